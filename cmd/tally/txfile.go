@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -138,19 +137,6 @@ func (t *txFile) recover(network *ledger.Network, i int) error {
 		}
 	}
 	s.Signer, s.Signature = &signer, signature[:]
-	return nil
-}
-
-// strictly reads one JSON value without unknown fields or anything after it.
-func strictly(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(v); err != nil {
-		return textfile.InJSON(data, err)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("there is something after the JSON value")
-	}
 	return nil
 }
 
