@@ -1,5 +1,5 @@
 # Tallystick as one static binary in an otherwise empty image.
-# docs/OPERATIONS.md, "In a container", says how to run it.
+# docs/DEPLOYMENT.md#docker says how to run it.
 
 FROM golang:1.26.8-bookworm AS build
 ENV GOTOOLCHAIN=local

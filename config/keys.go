@@ -106,7 +106,7 @@ var settings = []setting{
 		"address; of anything else it is not believed.", proxyForm,
 		func(c *Config) *[]string { return &c.RPC.TrustedProxies }, mostProxies, proxyKey)),
 
-	text("webhooks.file", "", "The file that names the webhooks (docs/OPERATIONS.md says how). Empty for none. A relative\n"+
+	text("webhooks.file", "", "The file that names the webhooks (docs/WEBHOOKS.md says how). Empty for none. A relative\n"+
 		"path begins at the node's directory.", "the path of a file, or an empty string",
 		func(c *Config) *string { return &c.Webhooks.File }, plainPath),
 	text("metrics.listen", "127.0.0.1:9464", "Where it listens: host:port. Empty for no such server.",
@@ -182,7 +182,7 @@ var settings = []setting{
 		func(c *Config) *time.Duration { return &c.Consensus.TimeoutCommit }, 0, time.Minute),
 	heights("consensus.skip_upgrades", "For a network that stands before an upgrade which no program knows: the upgrade's height. The node goes\n"+
 		"on without it as soon as validators with more than two thirds of the power name the height too.\n"+
-		"docs/OPERATIONS.md says how the operators do that together. Empty for none.",
+		"docs/UPGRADES.md says how the operators do that together. Empty for none.",
 		func(c *Config) *[]uint64 { return &c.Consensus.SkipUpgrades }),
 
 	whole("admission.workers", 0, "How many signatures are recovered at once. 0 is one a core.", "",

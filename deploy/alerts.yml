@@ -14,7 +14,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: "Is the process there? `journalctl -u tally` has why it stopped."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#as-a-service
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/DEPLOYMENT.md#systemd
 
       - alert: TallystickNotReady
         expr: tallystick_node_ready == 0
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready for clients"
           description: "`tally health --home /srv/tally --ready` says every reason. Send clients to another node meanwhile."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#watch
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/MONITORING.md#health-checks
 
       # Six heartbeats: a larger consensus.heartbeat_interval needs a larger number.
       - alert: TallystickNoBlocks
@@ -33,7 +33,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had no block for {{ $value | humanizeDuration }}"
           description: "On all nodes: the chain stands still. `tally status` names the validators whose votes are missing; call their operators. On this one alone: it is cut off."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#watch
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#halted-chain
 
       - alert: TallystickBehind
         expr: tallystick_node_catching_up == 1
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is behind the network"
           description: "`tally status` says how far, and why. If it does not come nearer, fetch the ledger anew with `tally join`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#bring-a-node-back
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#lagging-node
 
       - alert: TallystickIndexBehind
         expr: tallystick_app_height - tallystick_node_index_height > 10
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "The receipt index of {{ $labels.instance }} is {{ $value }} blocks behind"
           description: "Clients get receipts late. The disk is slow or the index is being made anew; the log says which."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#disks
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
       - alert: TallystickPeersMissing
         expr: tallystick_node_peers_connected < tallystick_node_peers_configured
@@ -60,7 +60,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is connected with {{ $value }} peers, fewer than configured"
           description: "`tally peers` names the missing ones. Is their node down, their address new, or a firewall between?"
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#when-hosts-or-lines-fail
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#host-and-network-failures
 
       - alert: TallystickVotesHeld
         expr: tallystick_node_votes_held == 1
@@ -69,7 +69,7 @@ groups:
         annotations:
           summary: "The validator {{ $labels.instance }} does not vote"
           description: "Its log says why. Is its signer away? Start that. Or it may have forgotten votes, and goes on after four blocks without it; if the chain waits for it, make sure that its key runs nowhere else, then `tally resume-votes`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#a-validator-signs-once
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/KEYS.md#double-sign-protection
 
       - alert: TallystickDiskFills
         expr: predict_linear(tallystick_node_disk_available_bytes[1d], 7 * 86400) < 0
@@ -78,7 +78,7 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is full within 7 days"
           description: "The node stops before that. Make room, set `storage.keep`, or move the directory to a larger disk."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#disks
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
       - alert: TallystickCertificateExpires
         expr: (tallystick_node_tls_certificate_expiry_seconds > 0) - time() < 14 * 86400
@@ -86,7 +86,7 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Put the new one in its place, and `systemctl reload tally`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#access
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#api-access
 
       - alert: TallystickClockOff
         expr: abs(tallystick_node_clock_offset_seconds) > 5
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the other nodes'"
           description: "Synchronise it by NTP. A node that is a minute behind takes no blocks."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#clocks
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#clock-skew
 
       - alert: TallystickReloadRefused
         expr: tallystick_node_reload_failed == 1
@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not taken its new settings"
           description: "It goes on with the old ones: an API key that was to be revoked still works. `journalctl -u tally` says what is wrong; correct it, and `systemctl reload tally`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#access
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#api-access
 
       - alert: TallystickWebhookLate
         expr: tallystick_webhook_lag_blocks > 100
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: "The webhook {{ $labels.webhook }} of {{ $labels.instance }} is {{ $value }} blocks behind"
           description: "Its receiver is down, slow, or refuses; the log says which. Nothing is lost: it gets everything once it answers."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/OPERATIONS.md#webhooks
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#webhooks
 
       - alert: TallystickExplorerWrong
         expr: tally_explorer_differences > 0

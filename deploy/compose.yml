@@ -1,5 +1,5 @@
 # Four members on this machine, each in a container of its own. In this directory, with the image
-# and `tally` of docs/OPERATIONS.md, "In a container":
+# and `tally` of docs/DEPLOYMENT.md#docker:
 #
 #   export TALLY_PASSPHRASE='only for trying it out' TALLY_USER="$(id -u):$(id -g)"
 #   for m in bank-a bank-b bank-c bank-d; do

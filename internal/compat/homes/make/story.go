@@ -215,7 +215,7 @@ func (m *maker) happen() {
 	}
 }
 
-// newKey gives the validator another consensus key, as docs/OPERATIONS.md tells.
+// newKey gives the validator another consensus key, as docs/KEYS.md tells.
 func (m *maker) newKey() {
 	m.tally("init", "--home", "next", "--moniker", "next")
 	next, err := os.ReadFile(filepath.Join(m.dir, "next/keys/priv_validator_key.json"))
