@@ -86,7 +86,7 @@ groups:
         annotations:
           summary: "The TLS certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
           description: "Put the new one in its place, and `systemctl reload tally`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#api-access
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#reloading-settings
 
       - alert: TallystickClockOff
         expr: abs(tallystick_node_clock_offset_seconds) > 5
@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not taken its new settings"
           description: "It goes on with the old ones: an API key that was to be revoked still works. `journalctl -u tally` says what is wrong; correct it, and `systemctl reload tally`."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#api-access
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#reloading-settings
 
       - alert: TallystickWebhookLate
         expr: tallystick_webhook_lag_blocks > 100
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: "The webhook {{ $labels.webhook }} of {{ $labels.instance }} is {{ $value }} blocks behind"
           description: "Its receiver is down, slow, or refuses; the log says which. Nothing is lost: it gets everything once it answers."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#webhooks
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#managing-webhooks
 
       - alert: TallystickExplorerWrong
         expr: tally_explorer_differences > 0
