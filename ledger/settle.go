@@ -79,17 +79,20 @@ func (o *Settle) apply(s *state, b *Body) Code {
 	for i := range o.Captures {
 		c := &o.Captures[i]
 		if code := s.captureHold(c.Hold, c.By, c.Amount, ""); code != Applied {
+			s.failedStep = i
 			return code
 		}
 	}
 	for i := range o.Legs {
 		if code := o.Legs[i].apply(s); code != Applied {
+			s.failedStep = len(o.Captures) + i
 			return code
 		}
 	}
 	for i := range o.Holds {
 		id := s.net.HoldID(b.Sender, b.Nonce, uint32(i))
 		if code := s.createHold(id, &o.Holds[i]); code != Applied {
+			s.failedStep = len(o.Captures) + len(o.Legs) + i
 			return code
 		}
 	}

@@ -42,6 +42,7 @@ type state struct {
 	keptParams    Params
 	events        []Event // of the current transaction; behind them is room for more
 	eventCapacity int     // how many events there was room for
+	failedStep    int     // index in movements of the step that was refused; read only by Locate
 }
 
 // tables has a table for each kind of records.

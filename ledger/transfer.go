@@ -75,6 +75,7 @@ func (t *Transfer) apply(s *state, b *Body) Code {
 	}
 	for i := range t.Legs {
 		if code := t.Legs[i].apply(s); code != Applied {
+			s.failedStep = i
 			return code
 		}
 	}

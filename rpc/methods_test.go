@@ -219,7 +219,7 @@ func TestTypedDataRefusesWhatCannotBeIncluded(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e := h.refused(t, wire.CodeRejected, c.code.String(), "ledger_typedData", c.body)
-			if e.Data.Code != uint32(c.code) || e.Message != c.code.Info().Meaning {
+			if e.Data.Code != uint32(c.code) || !strings.HasPrefix(e.Message, c.code.Info().Meaning) {
 				t.Errorf("%+v", e)
 			}
 		})

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -68,7 +69,7 @@ func TestSimulateTellsReasons(t *testing.T) {
 		if s.Status != c.status || s.Code != uint32(c.code) || len(s.Authorisers) != c.signers {
 			t.Errorf("%s: %+v", c.name, s)
 		}
-		if c.code != ledger.Applied && (s.Message != c.code.Info().Meaning || len(s.Events) != 0) {
+		if c.code != ledger.Applied && (!strings.HasPrefix(s.Message, c.code.Info().Meaning) || len(s.Events) != 0) {
 			t.Errorf("%s: %+v", c.name, s)
 		}
 		if c.signers > 0 && len(s.Authorisers[c.signers-1].Keys) != c.keys {

@@ -62,7 +62,7 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 			return err
 		}
 		if unavailable {
-			e.Message = verdict.Code.Info().Meaning
+			e.Message = native.RefusalAt(verdict.Code, verdict.Location).Message
 		}
 	}
 	return e

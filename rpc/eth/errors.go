@@ -32,8 +32,9 @@ func refusalOf(code ledger.Code, format string, args ...any) *jsonrpc.Error {
 // sendRefusal is why a transaction was not taken, as go-ethereum would word it. next
 // is its sender's next nonce, where the code is about nonces.
 func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint64) *jsonrpc.Error {
-	meaning := v.Code.Info().Meaning
-	e := refusalOf(v.Code, "%s", meaning)
+	e := native.RefusalAt(v.Code, v.Location)
+	e.Code = wire.CodeInvalidInput
+	meaning := e.Message
 	switch v.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow:
 		e.Message = fmt.Sprintf("nonce too low: next nonce %d, tx nonce %d: %s", next, tx.Nonce, meaning)

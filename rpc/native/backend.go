@@ -151,6 +151,9 @@ type Verdict struct {
 	// Of the transaction that has the nonce, for CodeNonceSpent and
 	// CodeDuplicateNonce, where it is known.
 	HolderHash, HolderBodyHash *crypto.Hash
+
+	// Location is the leg and address that caused a rejection. API.Admit sets it.
+	Location ledger.Location
 }
 
 // The conditions that a retry, here later or on another node at once, cures. They are told to

@@ -25,7 +25,11 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 		Authorisers: []wire.Authority{},
 	}
 	if result.Code != ledger.Applied {
-		out.Message = result.Code.Info().Meaning
+		at, err := ledger.Locate(net, time, state, &body, nil, result.Code)
+		if err != nil {
+			return nil, err
+		}
+		out.Message, out.Leg, out.Address = describeRejection(result.Code, at)
 	}
 	for i, e := range result.Events {
 		out.Events[i] = wire.Event{Event: e}

@@ -25,7 +25,7 @@ func (a *API) typedData(ctx context.Context, _ *jsonrpc.Request, body ledger.Bod
 // signable refuses what no signature could make includable, now or later.
 func (a *API) signable(ctx context.Context, body *ledger.Body) error {
 	if code := ledger.CheckBody(a.node.Network(), body); code != ledger.Applied {
-		return Refusal(code)
+		return RefusalAt(code, ledger.LocateInvalid(body, code))
 	}
 	if body.ValidUntil == 0 {
 		return nil
@@ -56,7 +56,7 @@ func (a *API) sendTransaction(ctx context.Context, req *jsonrpc.Request) (any, e
 // signatures, putting them in order is the costly part.
 func encodeSigned(net *ledger.Network, body *ledger.Body, sent []sentSignature) ([]byte, error) {
 	if code := ledger.CheckBody(net, body); code != ledger.Applied {
-		return nil, Refusal(code)
+		return nil, RefusalAt(code, ledger.LocateInvalid(body, code))
 	}
 	if len(sent) > ledger.MaxSignatures {
 		return nil, Refusal(ledger.CodeLimitExceeded)
@@ -98,6 +98,9 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) 
 func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verdict Verdict, err error) {
 	err = req.Admit(ctx, func() (err error) {
 		verdict, err = a.node.Submit(ctx, raw)
+		if err == nil && verdict.Code != ledger.Applied {
+			verdict.Location = a.locate(ctx, raw, verdict)
+		}
 		return err
 	})
 	return verdict, err
@@ -145,7 +148,7 @@ func Refusal(code ledger.Code) *jsonrpc.Error {
 
 // refusalOf is rejected with the transaction that has the nonce, where known.
 func refusalOf(v Verdict) *jsonrpc.Error {
-	e := Refusal(v.Code)
+	e := RefusalAt(v.Code, v.Location)
 	if v.HolderHash != nil {
 		e.Message += fmt.Sprintf(" (transaction %s)", *v.HolderHash)
 		e.Data.Hash, e.Data.BodyHash = v.HolderHash, v.HolderBodyHash

@@ -11,5 +11,8 @@ type ErrorData struct {
 	Hash     *crypto.Hash `json:"hash,omitempty"`     // timeout: of the transaction waited for; nonceSpent, duplicateNonce: of the one that has the nonce
 	BodyHash *crypto.Hash `json:"bodyHash,omitempty"` // nonceSpent, duplicateNonce: of the one that has the nonce
 
+	Leg     *int            `json:"leg,omitempty"`     // index in the operation's legs, from 0, of the leg that was rejected
+	Address *crypto.Address `json:"address,omitempty"` // the account, asset or hold that caused the rejection
+
 	RetryAfterMs uint64 `json:"retryAfterMs,omitempty"` // rateLimited: in how many milliseconds one call is free again
 }
