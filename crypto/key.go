@@ -2,6 +2,7 @@ package crypto
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -96,6 +97,41 @@ func (k *PrivateKey) Sign(digest Hash) Signature {
 		panic("crypto: sign: " + err.Error())
 	}
 	return s
+}
+
+// SignRandomized is like Sign, but returns a different valid signature on every
+// call. Two senders that share a key and sign the same digest can therefore tell
+// their transactions apart.
+//
+// The randomness is additional input to RFC 6979 (section 3.6), so a faulty random
+// source can repeat a signature but cannot reveal the key.
+func (k *PrivateKey) SignRandomized(digest Hash) Signature {
+	extra := make([]byte, 32)
+	rand.Read(extra) // never fails
+	return k.signWithExtra(digest, extra)
+}
+
+// signWithExtra computes ECDSA from btcec's primitives, because btcec's signing
+// functions accept no additional input. With a nil extra it equals Sign.
+func (k *PrivateKey) signWithExtra(digest Hash, extra []byte) Signature {
+	secret := k.key.Key.Bytes()
+	defer clear(secret[:])
+	nonce := btcec.NonceRFC6979(secret[:], digest[:], extra, nil, 0)
+	defer nonce.Zero()
+
+	var point btcec.JacobianPoint
+	btcec.ScalarBaseMultNonConst(nonce, &point)
+	point.ToAffine()
+	var r, s, z btcec.ModNScalar
+	r.SetBytes(point.X.Bytes())
+	z.SetByteSlice(digest[:])
+	s.Mul2(&r, &k.key.Key).Add(&z).Mul(nonce.InverseNonConst())
+
+	signature, err := CompleteSignature(r.Bytes(), s.Bytes(), digest, k.address)
+	if err != nil { // as improbable as in Sign
+		panic("crypto: sign: " + err.Error())
+	}
+	return signature
 }
 
 // Format writes the key's address for every verb, and never its secret.
