@@ -54,6 +54,25 @@ func testSubmitAgain(t *testing.T, refusal error, bound func(*config.Config)) {
 	}
 }
 
+func TestCommittedBytesAreAcceptedBelowTheNonceWindow(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	for nonce := ledger.Nonce(0); nonce <= 5000; nonce += 1000 {
+		net.commit(0, nonce)
+	}
+	b := net.nodes[0].backend
+	if v, err := b.Submit(t.Context(), net.transfer(b.Net, 0).Raw); err != nil || v.Code != ledger.Applied {
+		t.Errorf("a paid transaction: %v, %v", v, err)
+	}
+	if v, err := b.Submit(t.Context(), net.transfer(b.Net, 1).Raw); err != nil || v.Code != ledger.CodeNonceTooLow {
+		t.Errorf("an unpaid transaction: %v, %v", v, err)
+	}
+	if s, err := b.Status(t.Context()); err != nil || s.EarliestHeight != 1 || s.EarliestBlockTime == 0 {
+		t.Errorf("status %+v, %v", s, err)
+	}
+}
+
 // Before block 1 there is no committed state, and a client is told to wait.
 func TestNoStateBeforeTheFirstBlock(t *testing.T) {
 	t.Parallel()

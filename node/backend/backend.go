@@ -65,7 +65,22 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 		return s, err
 	}
 	s.Height, s.BlockHash, s.BlockTime, s.AppHash = uint64(block.Height), block.Hash, uint64(block.Time), block.Root
-	return s, nil
+	earliest, err := b.earliestBlock()
+	if earliest != nil {
+		s.EarliestHeight, s.EarliestBlockTime = uint64(earliest.Height), uint64(earliest.Time)
+	}
+	return s, err
+}
+
+// earliestBlock returns the first block whose receipts are retained, or nil if there is none.
+func (b *Backend) earliestBlock() (*index.BlockInfo, error) {
+	for {
+		base := b.Index.Base()
+		block, err := b.Index.Block(base + 1)
+		if block != nil || err != nil || b.Index.Base() == base { // otherwise it was just pruned
+			return block, err
+		}
+	}
 }
 
 // halted is why the node runs no further block; empty while it does.
@@ -112,16 +127,19 @@ func (b *Backend) unlessCommitted(hash crypto.Hash, reason error) (native.Verdic
 	return native.Verdict{Hash: hash}, err
 }
 
-// verdict adds to an admission what the sender needs to know. A nonce spent by
-// this very transaction is no refusal.
+// verdict adds the transaction that holds the nonce to an admission. Bytes that are
+// already committed are never rejected, whatever has happened to the sender since.
 func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict, error) {
 	v := native.Verdict{Hash: a.Hash, Code: a.Code}
 	switch a.Code {
-	case ledger.CodeNonceSpent:
+	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeSenderInactive:
 		if err := b.Index.WaitHeight(ctx, b.Store.Height()); err != nil {
 			return native.Verdict{}, err
 		}
 		holder, err := b.ReceiptByNonce(a.Tx.Sender, a.Tx.Nonce)
+		if a.Code != ledger.CodeNonceSpent && errors.Is(err, feed.ErrNotKept) {
+			return v, nil
+		}
 		if err != nil || holder == nil {
 			return v, err
 		}
@@ -131,6 +149,10 @@ func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict,
 		v.HolderHash, v.HolderBodyHash = &holder.Hash, &holder.BodyHash
 	case ledger.CodeDuplicateNonce:
 		v.HolderHash, v.HolderBodyHash = &a.Holder.Hash, &a.Holder.BodyHash
+	case ledger.CodeTooLarge: // for this node's mempool; another node may have accepted it
+		if _, committed, err := b.Index.Place(a.Hash); committed || err != nil {
+			return native.Verdict{Hash: a.Hash}, err
+		}
 	}
 	return v, nil
 }

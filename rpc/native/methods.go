@@ -46,7 +46,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 	return []*jsonrpc.Method{
 		{
 			Name: "ledger_status", Handle: func(ctx context.Context, _ *jsonrpc.Request) (any, error) { return a.node.Status(ctx) }, Summary: "The node and its newest height.",
-			Description: "Every other method answers for this height.",
+			Description: "Every other method answers for this height. The node retains blocks and receipts from earliestHeight, whose time is earliestBlockTime; both are omitted while it has no block.",
 			Result:      jsonrpc.Returns("status", jsonrpc.SchemaOf[wire.Status]()),
 		}, {
 			Name: "ledger_typedData", Handle: jsonrpc.With1(takeBody, a.typedData), Summary: "What to sign for an unsigned transaction.",
@@ -60,7 +60,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result:      jsonrpc.Returns("hash", jsonrpc.SchemaOf[crypto.Hash]()), Errors: []int{wire.CodeRejected}, Scope: apikey.Submit,
 		}, {
 			Name: "ledger_sendRawTransaction", Handle: jsonrpc.With1((*jsonrpc.Request).Bytes, a.submit), Summary: "Submit a signed transaction.",
-			Description: "Returns once the transaction is admitted. The same bytes again return the same hash, never an error.",
+			Description: "Returns once the transaction is admitted. Resending pending or committed bytes returns the same hash while the node retains their block. An error does not prove that the transaction was not paid: use ledger_getOutcome.",
 			Params:      []jsonrpc.Param{ParamRaw},
 			Result:      jsonrpc.Returns("hash", jsonrpc.SchemaOf[crypto.Hash]()), Errors: []int{wire.CodeRejected}, Scope: apikey.Submit,
 		}, {
@@ -75,9 +75,9 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result:      jsonrpc.Returns("receipt", jsonrpc.SchemaOf[wire.Receipt]()), Waits: true,
 		}, {
 			Name: "ledger_getReceipt", Handle: jsonrpc.Answer1((*jsonrpc.Request).Hash, a.node.Receipt), Summary: "What became of a transaction.",
-			Description: "Once a node has returned a receipt, every later read from it sees the transaction's effects.",
+			Description: "Once a node has returned a receipt, every later read from it sees the transaction's effects. A null result does not prove that the transaction was not paid, because the node may be pruned or lagging: use ledger_getOutcome.",
 			Params:      []jsonrpc.Param{ParamHash},
-			Result:      jsonrpc.ReturnsOrNull("receipt", "no committed transaction has this hash", jsonrpc.SchemaOf[wire.Receipt]()),
+			Result:      jsonrpc.ReturnsOrNull("receipt", "no block that this node retains includes the transaction", jsonrpc.SchemaOf[wire.Receipt]()),
 		}, {
 			Name: "ledger_getReceiptByNonce", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeNonce, a.node.ReceiptByNonce), Summary: "What became of the transaction that spent a nonce.",
 			Description: "Sender and nonce together are an idempotency key: the answer never changes once it is not null.",
@@ -85,6 +85,11 @@ func (a *API) Methods() []*jsonrpc.Method {
 				jsonrpc.Required("sender", formAddress, "The transaction's sender."), jsonrpc.Required("nonce", formNonce, "The transaction's nonce."),
 			},
 			Result: jsonrpc.ReturnsOrNull("receipt", "the sender has not spent this nonce", jsonrpc.SchemaOf[wire.Receipt]()),
+		}, {
+			Name: "ledger_getOutcome", Handle: jsonrpc.Answer1(takeBody, a.getOutcome), Summary: "Whether a transaction was paid, can never be paid, or is undecided.",
+			Description: "Call this after any error from a submission. The outcomes paid and failed are final, also on a pruned or lagging node. Sign the payment under a new nonce only after failed. The transaction is identified by its body, whoever signed it.",
+			Params:      []jsonrpc.Param{jsonrpc.Required("tx", formBody, "The transaction exactly as it was signed, without its signatures.")},
+			Result:      jsonrpc.Returns("outcome", jsonrpc.SchemaOf[wire.Outcome]()), Errors: []int{wire.CodeRejected, wire.CodeNotFound},
 		}, {
 			Name: "ledger_getTransaction", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.getTransaction), Summary: "A transaction, committed or pending.",
 			Description: "height, index and blockHash are null while it is pending. Of an Ethereum transaction, tx is the native equivalent.",

@@ -6,6 +6,7 @@ var typeTexts = map[string]string{
 	"TypedDataResult":    "What to sign for a transaction: typedData in a wallet (digest is what it signs, scheme 0), or bodyHash in a program (scheme 1).",
 	"TypedData":          "EIP-712 typed data, as eth_signTypedData_v4 takes it.",
 	"Simulation":         "What a transaction would do. status applied, refused (it would spend its nonce and do nothing else) or notIncludable (it would do nothing and spend nothing). leg (an index into legs, from 0) and address identify the cause of a rejection, if a single leg or address is responsible.",
+	"Outcome":            "The outcome of a transaction: paid (reason applied), failed (refused, nonceSpent, expired or nonceSkipped) or unknown (open or notRetained). receipt belongs to the transaction that spent the nonce, which for nonceSpent is another one.",
 	"Receipt":            "What became of a committed transaction: code 0 is applied, any other is refused, and message says why.",
 	"Transaction":        "A transaction. height, index and blockHash are null while it is pending; signatures is empty for Ethereum envelopes.",
 	"Block":              "A block. appHash and resultsHash are those of its header: of the state and the results of the block before it.",

@@ -57,6 +57,11 @@ type Status struct {
 	Reason           string         `json:"reason,omitempty"`    // why catchingUp, or why no blocks are made; for people
 	Protocols        []uint64       `json:"protocols,omitempty"` // versions of the ledger's rules that the node's program knows
 	Halted           string         `json:"halted,omitempty"`    // why the node runs no further block, and what to do; empty while it does
+
+	// The earliest block whose receipts the node retains, and its time. Both are 0
+	// if the node has no block, or if its release does not report them.
+	EarliestHeight    uint64 `json:"earliestHeight,omitempty"`
+	EarliestBlockTime uint64 `json:"earliestBlockTime,omitempty"`
 }
 
 // Signature is one signature of a native transaction.

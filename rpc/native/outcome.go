@@ -1,0 +1,67 @@
+package native
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// getOutcome reports whether a transaction body was paid, can never be paid, or is
+// undecided on this node. It is one call because a client that combined several
+// could get each answer from a different node behind a load balancer.
+func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
+	net := a.node.Network()
+	if code := ledger.CheckBody(net, &body); code != ledger.Applied {
+		return nil, Refusal(code)
+	}
+	// The height is read first, so that the receipt lookup covers at least that height.
+	height, bodyHash := a.node.Height(), net.BodyHash(&body)
+	spender, err := a.node.ReceiptByNonce(body.Sender, body.Nonce)
+	missing, pruned := errors.AsType[*NotKeptError](err)
+	if err != nil && !pruned {
+		return nil, err
+	}
+	if spender != nil {
+		return wire.OutcomeOf(bodyHash, spender), nil
+	}
+	window, blockTime, err := a.nonceWindow(body.Sender, height)
+	if err != nil {
+		return nil, err
+	}
+	o := &wire.Outcome{Outcome: wire.OutcomeUnknown, BodyHash: bodyHash, Height: uint64(height)}
+	nonce := window.Usable(body.Nonce)
+	// The state proves that a nonce is unspent however little history the node has.
+	unspent := nonce == ledger.Applied || nonce == ledger.CodeNonceTooHigh
+	switch {
+	case unspent && body.ValidUntil != 0 && body.ValidUntil < blockTime:
+		o.Outcome = wire.OutcomeFailed
+		o.Reason, o.Message = wire.ReasonExpired, "the transaction expired before a block included it"
+	case unspent:
+		o.Reason, o.Message = wire.ReasonOpen, fmt.Sprintf("the transaction was not paid up to block %d, and a later block can include it", height)
+	case pruned:
+		o.Reason, o.Message = wire.ReasonNotRetained, fmt.Sprintf("the transaction may have been paid before block %d, the earliest that this node retains", missing.From)
+	case nonce == ledger.CodeNonceTooLow:
+		o.Outcome = wire.OutcomeFailed
+		o.Reason, o.Message = wire.ReasonNonceSkipped, fmt.Sprintf("nonce %d was never spent and is now below the account's nonce window", body.Nonce)
+	default:
+		return nil, fmt.Errorf("nonce %d of %s is spent but has no receipt", body.Nonce, body.Sender)
+	}
+	return o, nil
+}
+
+// nonceWindow returns an account's spent nonces after a block, and that block's time.
+func (a *API) nonceWindow(address crypto.Address, height ledger.Height) (ledger.Window, ledger.UnixTime, error) {
+	state, blockTime, err := a.node.StateAt(height)
+	if err != nil {
+		return ledger.Window{}, 0, err
+	}
+	value, err := state.Get(ledger.KeyAccount(address))
+	if err != nil || value == nil {
+		return ledger.Window{}, blockTime, err
+	}
+	account, err := ledger.DecodeAccount(value)
+	return account.Window, blockTime, err
+}
