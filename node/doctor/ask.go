@@ -29,6 +29,7 @@ const (
 // answers are what a running node says. Each is nil where it did not answer.
 type answers struct {
 	ready      *node.Health
+	metrics    string                   // in the Prometheus text format
 	wrong      map[string]time.Duration // how far clocks are ahead that have been wrong for a while, by node ID
 	away       map[string]time.Time     // since when configured peers are not connected, by node ID
 	status     *wire.Status
@@ -90,11 +91,12 @@ func (e *evidence) askMetrics(ctx context.Context, url string) error {
 	if text, err = get(ctx, url+"/metrics"); err != nil {
 		return err
 	}
+	e.metrics = string(text)
 	e.wrong, e.away = map[string]time.Duration{}, map[string]time.Time{}
-	for id, seconds := range byNode(string(text), node.ClockMetric) {
+	for id, seconds := range byLastLabel(e.metrics, node.ClockMetric+"{node") {
 		e.wrong[id] = time.Duration(seconds * float64(time.Second))
 	}
-	for id, seconds := range byNode(string(text), node.AwayMetric) {
+	for id, seconds := range byLastLabel(e.metrics, node.AwayMetric+"{node") {
 		e.away[id] = time.Unix(int64(seconds), 0)
 	}
 	return nil
@@ -113,11 +115,12 @@ func get(ctx context.Context, url string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 }
 
-// byNode finds the values that a metric has by the IDs of nodes, in the text of all.
-func byNode(metrics, name string) map[string]float64 {
+// byLastLabel returns the samples that start with prefix, keyed by the value of their last
+// label. The prefix ends with that label's name.
+func byLastLabel(metrics, prefix string) map[string]float64 {
 	out := map[string]float64{}
 	for line := range strings.Lines(metrics) {
-		if rest, is := strings.CutPrefix(line, name+`{node="`); is {
+		if rest, is := strings.CutPrefix(line, prefix+`="`); is {
 			id, text, _ := strings.Cut(rest, `"} `)
 			if value, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
 				out[id] = value

@@ -106,6 +106,7 @@ var checks = []struct {
 	{"members", missingPeers},
 	{"clocks", clocks},
 	{"versions", versions},
+	{"webhooks", stuckWebhooks},
 	{"readiness", readiness},
 }
 

@@ -61,11 +61,14 @@ func newNetwork(t *testing.T, validators int) *network {
 
 const version = "test"
 
-func (n *network) start(i int) {
+func (n *network) start(i int, overrides ...func(*config.Config)) {
 	n.t.Helper()
 	settings, err := config.Load(n.Home(i).ConfigFile())
 	if err != nil {
 		n.t.Fatal(err)
+	}
+	for _, override := range overrides {
+		override(&settings)
 	}
 	started, err := node.New(settings, string(n.Home(i)), node.Options{Logger: devnettest.Log().With("node", i), Version: version})
 	if err != nil {

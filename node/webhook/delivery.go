@@ -23,6 +23,7 @@ type Delivery struct {
 type delivery struct {
 	after, upTo wire.Cursor
 	notices     []json.RawMessage
+	cursors     []wire.Cursor // one for each notice
 	bytes       int
 }
 
@@ -30,13 +31,29 @@ type delivery struct {
 func (d *delivery) fits() bool { return len(d.notices) < maxNotices && d.bytes < maxBytes }
 
 // add takes a notice in; false where it does not fit any more.
-func (d *delivery) add(notice []byte) bool {
+func (d *delivery) add(notice []byte, cursor wire.Cursor) bool {
 	if len(d.notices) > 0 && d.bytes+len(notice) > maxBytes {
 		return false
 	}
 	d.notices = append(d.notices, notice)
+	d.cursors = append(d.cursors, cursor)
 	d.bytes += len(notice)
 	return true
+}
+
+// split returns the leading notices that fit in limit bytes, at least one, and the rest.
+// rest is nil if all notices fit.
+func (d *delivery) split(limit int) (head, rest *delivery) {
+	n, size := 1, len(d.notices[0])
+	for ; n < len(d.notices) && size+len(d.notices[n]) <= limit; n++ {
+		size += len(d.notices[n])
+	}
+	if n == len(d.notices) {
+		return d, nil
+	}
+	cut := d.cursors[n-1]
+	return &delivery{after: d.after, upTo: cut, notices: d.notices[:n], cursors: d.cursors[:n], bytes: size},
+		&delivery{after: cut, upTo: d.upTo, notices: d.notices[n:], cursors: d.cursors[n:], bytes: d.bytes - size}
 }
 
 func (d *delivery) id() string {

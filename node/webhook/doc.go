@@ -10,8 +10,15 @@
 //
 // so that the receiver knows that the node has sent it, and when (Verify). An answer
 // of 2xx takes the delivery over. Everything else, a redirect and the lack of an answer
-// among it, is a failure, after which the same is sent again, later and later, for
-// ever: nothing is ever passed over.
+// among it, is a failure, after which the notices are retried indefinitely with
+// exponential backoff. No notice is ever skipped.
+//
+// # Delivery size
+//
+// After HTTP 413, a timeout, or several consecutive failures of any kind, the next attempt
+// carries only the first half of the delivery, under a different ID. The size grows again
+// as deliveries succeed. A notice is never split: if the receiver rejects a single notice,
+// the webhook keeps retrying it and reports itself in StuckMetric.
 //
 // # At least once
 //

@@ -70,7 +70,9 @@ type hookSender struct {
 	items    []feed.Item // of the block that is being told, those that are not sent yet
 	end      wire.Cursor // behind that block
 	log      *slog.Logger
-	failures int // in a row
+	limit    sizeLimit
+	failures int    // in a row
+	stuck    string // the published reason, or empty
 }
 
 // New prepares to send. It errs where a cursor cannot be read or the first one not
@@ -104,7 +106,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		if err != nil {
 			return nil, err
 		}
-		w.told = told
+		w.told, w.limit = told, sizeLimit{bytes: maxBytes}
 		w.height.Store(told.Height)
 		s.hooks = append(s.hooks, w)
 	}
@@ -133,6 +135,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		all.Go(func() {
 			err := w.run(ctx)
 			if errors.Is(err, feed.ErrNotKept) {
+				w.setStuck(StuckPruned)
 				// To go on would be to pass over it. The others go on.
 				w.log.Error("the webhook has stopped: the blocks behind its cursor are no longer kept; "+
 					"get them from another node, then change the cursor's file and start again", "err", err, "file", w.file.path)
@@ -161,20 +164,29 @@ func (w *hookSender) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if len(d.notices) > 0 {
-			if err := w.deliver(ctx, d); err != nil {
-				return err
-			}
-		} else if time.Since(written) < w.times.quiet {
+		switch {
+		case len(d.notices) > 0:
+			err = w.deliver(ctx, d)
+		case time.Since(written) >= w.times.quiet:
+			err = w.advance(d.upTo)
+		default:
 			continue
 		}
-		// The receiver has it. A crash before this write sends it again.
-		if err := w.file.write(d.upTo); err != nil {
+		if err != nil {
 			return err
 		}
-		w.told, written = d.upTo, time.Now()
-		w.height.Store(w.told.Height)
+		written = time.Now()
 	}
+}
+
+// advance durably moves the cursor.
+func (w *hookSender) advance(to wire.Cursor) error {
+	if err := w.file.write(to); err != nil {
+		return err
+	}
+	w.told = to
+	w.height.Store(to.Height)
+	return nil
 }
 
 // next collects what to send: as much as there is by now and fits. It waits for a
@@ -202,7 +214,7 @@ func (w *hookSender) next(ctx context.Context, reader *feed.Reader) (*delivery, 
 		if err != nil {
 			return nil, err
 		}
-		if !d.add(text) {
+		if !d.add(text, w.items[0].Cursor) {
 			return d, nil
 		}
 		d.upTo = w.items[0].Cursor
@@ -213,37 +225,70 @@ func (w *hookSender) next(ctx context.Context, reader *feed.Reader) (*delivery, 
 	return d, nil
 }
 
-// deliver sends until it is taken over, or ctx ends.
+// deliver sends d in parts that fit the size limit, until all are accepted or ctx ends.
 func (w *hookSender) deliver(ctx context.Context, d *delivery) error {
-	body, err := d.body(w)
-	if err != nil {
-		return err
-	}
-	pause := w.times.first
-	for {
-		after, err := w.post(ctx, d, body)
-		if err != nil && ctx.Err() != nil { // what was taken is written down even now
+	for d != nil {
+		part, rest := d.split(w.limit.bytes)
+		body, err := part.body(w)
+		if err != nil {
+			return err
+		}
+		retryAfter, err := w.post(ctx, part, body)
+		if err != nil && ctx.Err() != nil { // an accepted part is recorded even during shutdown
 			return ctx.Err()
 		}
 		w.metrics.count(w.Name, err)
-		if err == nil {
-			if w.failures > 0 {
-				w.log.Info("the webhook takes deliveries again", "failures", w.failures)
+		if err != nil {
+			pause := w.recordFailure(part, len(body), err)
+			select {
+			case <-time.After(min(max(pause, retryAfter), w.times.last)):
+				continue
+			case <-ctx.Done():
+				return ctx.Err()
 			}
-			w.failures = 0
-			return nil
 		}
-		if w.failures++; w.failures&(w.failures-1) == 0 { // the 1st, 2nd, 4th, …
-			w.log.Warn("the webhook did not take a delivery: it is sent again, later and later", "err", err, "delivery", d.id(), "failures", w.failures)
+		w.recordSuccess()
+		// The receiver has this part. A crash before this write sends it again.
+		if err := w.advance(part.upTo); err != nil {
+			return err
 		}
-		rest := min(max(pause/2+rand.N(pause), after), w.times.last)
-		pause = min(2*pause, w.times.last)
-		select {
-		case <-time.After(rest):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+		d = rest
 	}
+	return nil
+}
+
+func (w *hookSender) recordSuccess() {
+	if w.failures > 0 {
+		w.log.Info("webhook deliveries have resumed", "failures", w.failures)
+	}
+	w.failures = 0
+	w.setStuck("")
+	w.limit.recordSuccess()
+}
+
+// recordFailure adapts the size limit, reports the failure, and returns the retry delay.
+func (w *hookSender) recordFailure(d *delivery, bodyBytes int, err error) time.Duration {
+	tooLarge := hasStatus(err, http.StatusRequestEntityTooLarge)
+	if tooLarge && w.limit.shrink(d) {
+		return 0 // the receiver is healthy, and the next request is smaller
+	}
+	w.failures++
+	if isTimeout(err) || w.failures >= shrinkAfter {
+		w.limit.shrink(d)
+	}
+	message, wasStuck := "webhook delivery failed; retrying with backoff", w.stuck
+	if tooLarge {
+		message = "webhook receiver rejects a single notice as too large; raise its request size limit"
+		w.setStuck(StuckTooLarge)
+	} else if w.failures >= stuckAfter {
+		w.setStuck(StuckFailing)
+	}
+	if w.stuck != wasStuck || w.failures&(w.failures-1) == 0 { // the 1st, 2nd, 4th, …
+		w.log.Warn(message, "err", err, "delivery", d.id(), "bytes", bodyBytes, "failures", w.failures)
+	}
+	const maxDoublings = 16 // prevents overflow
+	pause := min(w.times.first<<min(w.failures-1, maxDoublings), w.times.last)
+	return pause/2 + rand.N(pause)
 }
 
 // post is one attempt. after is how long the receiver asks to be left alone.
@@ -275,5 +320,5 @@ func (w *hookSender) post(ctx context.Context, d *delivery, body []byte) (after 
 	if seconds, err := strconv.ParseUint(answer.Header.Get("Retry-After"), 10, 16); err == nil {
 		after = time.Duration(seconds) * time.Second
 	}
-	return after, fmt.Errorf("HTTP status %s", answer.Status)
+	return after, statusError{answer.StatusCode, answer.Status}
 }

@@ -122,6 +122,7 @@ type receiver struct {
 	mu    sync.Mutex            // guards what follows
 	judge func(attempt int) int // the status to answer with, or one of those below
 	count int
+	bytes int // size of the request that judge is called for
 	taken []Delivery
 }
 
@@ -151,6 +152,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		r.t.Errorf("%v in %s", err, body)
 	}
 	r.mu.Lock()
+	r.bytes = len(body)
 	status := r.judge(r.count)
 	r.count++
 	if status/100 == 2 || status == hangs {
@@ -301,17 +303,22 @@ func TestReceiverThatHangs(t *testing.T) {
 	s.times.answer = 200 * time.Millisecond
 	stop := start(t, s)
 	want := everything(0, 3)
-	eventually(t, "everything is taken", func() bool { return s.hooks[0].lag() == 0 })
+	eventually(t, "everything is taken", func() bool { return storedCursor(t, s).Compare(want[len(want)-1]) >= 0 })
 	stop()
-	if got := r.cursors(); len(got) < 3*len(want) || !slices.Equal(seenOnce(t, got), want) {
-		t.Errorf("got %v, want three times %v", got, want)
+	if got := r.cursors(); !slices.Equal(seenOnce(t, got), want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !slices.ContainsFunc(r.taken[:3], func(d Delivery) bool { return len(d.Notices) < len(want) }) {
+		t.Error("deliveries did not shrink after a timeout")
+	}
+	sizes := map[string]int{}
 	for _, d := range r.taken {
-		if d.ID != r.taken[0].ID {
-			t.Errorf("the delivery %s became %s when it was sent again", r.taken[0].ID, d.ID)
+		if size, seen := sizes[d.ID]; seen && size != len(d.Notices) {
+			t.Errorf("delivery %s had %d notices, then %d", d.ID, size, len(d.Notices))
 		}
+		sizes[d.ID] = len(d.Notices)
 	}
 }
 
@@ -411,6 +418,7 @@ func TestWebhooksAreIndependent(t *testing.T) {
 	}
 	eventually(t, "the others are done", func() bool { return len(r.cursors()) == len(want) && len(blocks.cursors()) == 30 })
 	eventually(t, "that is written down", func() bool { return s.hooks[1].lag() == 0 })
+	eventually(t, "the dead one is reported", func() bool { return g.stuck(t) == "failing dead" })
 	eventually(t, "the dead one was asked often", func() bool { dead.mu.Lock(); defer dead.mu.Unlock(); return dead.count > 5 })
 	stop()
 	if got := r.cursors(); !slices.Equal(got, want) {
@@ -425,7 +433,7 @@ func TestWebhooksAreIndependent(t *testing.T) {
 func TestDeliveriesAreBounded(t *testing.T) {
 	d := &delivery{}
 	for range maxNotices {
-		if !d.fits() || !d.add([]byte("{}")) {
+		if !d.fits() || !d.add([]byte("{}"), wire.Cursor{}) {
 			t.Fatal("full too early")
 		}
 	}
@@ -433,7 +441,7 @@ func TestDeliveriesAreBounded(t *testing.T) {
 		t.Error("too many notices fit")
 	}
 	large := make([]byte, maxBytes)
-	if d = (&delivery{}); !d.add(large) || d.add([]byte("{}")) || d.fits() {
+	if d = (&delivery{}); !d.add(large, wire.Cursor{}) || d.add([]byte("{}"), wire.Cursor{}) || d.fits() {
 		t.Error("beside a large notice another one fits")
 	}
 }
@@ -447,6 +455,7 @@ func TestWebhookBehindWhatIsKept(t *testing.T) {
 	old.From, other.From = from(5), from(15)
 	stop := start(t, g.sender(t, old, other))
 	want := everything(15, 20)
+	eventually(t, "the old one is reported", func() bool { return g.stuck(t) == "pruned old" })
 	eventually(t, "the other is done", func() bool { return len(r.cursors()) == len(want) })
 	stop()
 	if c, ok, err := (cursorFile{filepath.Join(g.dir, "old.json"), "test"}).read(); err != nil || !ok || c.Height != 5 {
