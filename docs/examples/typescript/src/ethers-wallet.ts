@@ -1,41 +1,36 @@
-// What any program for Ethereum does, unchanged: ethers' provider and contract
-// move the settlement asset as the coin, and every other asset as an ERC-20.
-import { Contract, JsonRpcProvider, Wallet, formatEther, formatUnits, parseEther, parseUnits } from "ethers";
-import { keyA, nodes } from "./settings.js";
+// Ethereum transactions with ethers: the settlement asset is the coin, and every other asset
+// is an ERC-20 token.
+import { Interface, JsonRpcProvider, type TransactionRequest, Wallet, parseEther, parseUnits } from "ethers";
+import { type Asset, read } from "./ledger.js";
+import { pay, uniqueGasLimit } from "./pay.js";
+import { report } from "./report.js";
+import { keyA, nodes, options, paymentId, to } from "./settings.js";
+import { decodeEthereum } from "./transaction.js";
 
-const erc20 = [
-  "function symbol() view returns (string)",
-  "function decimals() view returns (uint8)",
-  "function balanceOf(address) view returns (uint256)",
-  "function transfer(address to, uint256 amount) returns (bool)",
-  "event Transfer(address indexed from, address indexed to, uint256 value)",
-];
-
-const provider = new JsonRpcProvider(nodes[0]!, undefined, { polling: true, pollingInterval: 250 });
+const erc20 = new Interface(["function transfer(address to, uint256 amount) returns (bool)"]);
+const usd = await read<Asset>(nodes, "ledger_getAsset", "USD");
+const provider = new JsonRpcProvider(nodes[0]!);
 const wallet = new Wallet(keyA, provider);
-const to = Wallet.createRandom().address;
 
-// The coin.
-const payment = await wallet.sendTransaction({ to, value: parseEther("0.25") });
-const paid = await payment.wait();
-if (paid?.status !== 1) throw new Error("the payment failed");
-console.log(`coin: ${formatEther(await provider.getBalance(to))}, fee ${formatEther(paid.fee)}`);
+const tokenTransfer = (amount: string) => ({ to: usd.asset, data: erc20.encodeFunctionData("transfer", [to, parseUnits(amount, usd.decimals)]) });
 
-// A token: its address is the asset's, as `tally asset show USD` prints it.
-const usdAddress = process.env.USD ?? (await provider.send("ledger_getAsset", ["USD"])).asset;
-const usd = new Contract(usdAddress, erc20, wallet);
-const decimals = await usd.getFunction("decimals").staticCall();
-const transfer = await usd.getFunction("transfer").send(to, parseUnits("12.34", decimals));
-const receipt = await transfer.wait();
-const log = usd.interface.parseLog(receipt!.logs[0]!)!;
-console.log(`token: ${formatUnits(log.args.value, decimals)} ${await usd.getFunction("symbol").staticCall()} to ${log.args.to === to ? "the recipient" : log.args.to}`);
-
-// What the ledger would refuse fails before it is sent, with the reason.
-try {
-  await usd.getFunction("transfer").estimateGas(to, parseUnits("999999999999", decimals));
-  throw new Error("an impossible payment was estimated");
-} catch (e: any) {
-  if (!e.reason && e.code !== "CALL_EXCEPTION") throw e;
-  console.log(`refused: ${e.reason}`);
+// send replaces wallet.sendTransaction, which does not return the hash if the request fails.
+function send(name: string, request: TransactionRequest) {
+  return pay(options, `${paymentId}/${name}`, wallet.address, async (nonce, status) => {
+    const coin = await read<Asset>(nodes, "ledger_getAsset", status.settlementAsset);
+    const tx = await wallet.populateTransaction({ ...request, nonce }); // includes an estimate
+    return decodeEthereum(await wallet.signTransaction({ ...tx, gasLimit: uniqueGasLimit() }), coin);
+  });
 }
+
+// An estimate gives the reason for a rejection before anything is signed.
+try {
+  await wallet.estimateGas(tokenTransfer("999999999999"));
+} catch (error: any) {
+  if (error.code !== "CALL_EXCEPTION") throw error;
+  console.log(`estimate rejected: ${error.reason}`);
+}
+
+report(await send("coin", { to, value: parseEther("0.25") }));
+report(await send("token", tokenTransfer("12.34")));
 provider.destroy();

@@ -1,39 +1,39 @@
-// What any program for Ethereum does, unchanged: viem's clients move the
-// settlement asset as the coin, and every other asset as an ERC-20.
-import { createPublicClient, createWalletClient, defineChain, erc20Abi, formatEther, formatUnits, http, parseEther, parseEventLogs, parseUnits } from "viem";
-import { generatePrivateKey, privateKeyToAccount } from "viem/accounts";
-import { keyB, nodes } from "./settings.js";
+// Ethereum transactions with viem: the settlement asset is the coin, and every other asset
+// is an ERC-20 token.
+import { createWalletClient, defineChain, encodeFunctionData, erc20Abi, http, parseEther, parseUnits, publicActions } from "viem";
+import { privateKeyToAccount } from "viem/accounts";
+import { type Asset, type Hex, type Status, read } from "./ledger.js";
+import { pay, uniqueGasLimit } from "./pay.js";
+import { report } from "./report.js";
+import { keyB, nodes, options, paymentId, to } from "./settings.js";
+import { decodeEthereum } from "./transaction.js";
 
-const transport = http(nodes[0]!);
-const id = await createPublicClient({ transport }).getChainId();
+const { chainId, settlementAsset } = await read<Status>(nodes, "ledger_status");
+const coin = await read<Asset>(nodes, "ledger_getAsset", settlementAsset);
+const usd = await read<Asset>(nodes, "ledger_getAsset", "USD");
 const chain = defineChain({
-  id, name: "Tallystick", nativeCurrency: { name: "Tally", symbol: "TALLY", decimals: 18 }, rpcUrls: { default: { http: nodes } },
+  id: chainId, name: "Tallystick", nativeCurrency: { name: coin.symbol, symbol: coin.symbol, decimals: 18 }, rpcUrls: { default: { http: nodes } },
 });
 const account = privateKeyToAccount(keyB);
-const reads = createPublicClient({ chain, transport, pollingInterval: 250 });
-const wallet = createWalletClient({ chain, transport, account });
-const to = privateKeyToAccount(generatePrivateKey()).address;
+const wallet = createWalletClient({ chain, transport: http(), account }).extend(publicActions);
 
-// The coin.
-const hash = await wallet.sendTransaction({ to, value: parseEther("0.25") });
-const paid = await reads.waitForTransactionReceipt({ hash });
-if (paid.status !== "success") throw new Error("the payment failed");
-console.log(`coin: ${formatEther(await reads.getBalance({ address: to }))}, fee ${formatEther(paid.gasUsed * paid.effectiveGasPrice)}`);
+const tokenTransfer = (amount: string) => ({ abi: erc20Abi, functionName: "transfer", args: [to, parseUnits(amount, usd.decimals)] }) as const;
 
-// A token: its address is the asset's, as `tally asset show USD` prints it.
-const { asset } = (await reads.request({ method: "ledger_getAsset", params: ["USD"] } as never)) as { asset: `0x${string}` };
-const usd = { address: asset, abi: erc20Abi } as const;
-const decimals = await reads.readContract({ ...usd, functionName: "decimals" });
-const { request } = await reads.simulateContract({ ...usd, functionName: "transfer", args: [to, parseUnits("12.34", decimals)], account });
-const receipt = await reads.waitForTransactionReceipt({ hash: await wallet.writeContract(request) });
-const [log] = parseEventLogs({ abi: erc20Abi, eventName: "Transfer", logs: receipt.logs });
-console.log(`token: ${formatUnits(log!.args.value, decimals)} ${await reads.readContract({ ...usd, functionName: "symbol" })} to ${log!.args.to === to ? "the recipient" : log!.args.to}`);
-
-// What the ledger would refuse fails before it is sent, with the reason.
-try {
-  await reads.simulateContract({ ...usd, functionName: "transfer", args: [to, parseUnits("999999999999", decimals)], account });
-  throw new Error("an impossible payment was simulated");
-} catch (e: any) {
-  if (e.name !== "ContractFunctionExecutionError") throw e;
-  console.log(`refused: ${e.cause?.reason ?? e.shortMessage}`);
+// send replaces wallet.sendTransaction, which does not return the hash if the request fails.
+function send(name: string, request: { to: Hex; value?: bigint; data?: Hex }) {
+  return pay(options, `${paymentId}/${name}`, account.address, async (nonce) => {
+    const tx = await wallet.prepareTransactionRequest({ ...request, nonce }); // includes an estimate
+    return decodeEthereum(await wallet.signTransaction({ ...tx, gas: uniqueGasLimit() }), coin);
+  });
 }
+
+// A simulation gives the reason for a rejection before anything is signed.
+try {
+  await wallet.simulateContract({ address: usd.asset, ...tokenTransfer("999999999999") });
+} catch (error: any) {
+  if (error.cause?.name !== "ContractFunctionRevertedError") throw error;
+  console.log(`estimate rejected: ${error.cause.reason}`);
+}
+
+report(await send("coin", { to, value: parseEther("0.25") }));
+report(await send("token", { to: usd.asset, data: encodeFunctionData(tokenTransfer("12.34")) }));

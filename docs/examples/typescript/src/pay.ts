@@ -1,0 +1,87 @@
+// The retry rule: store the signed transaction before sending it, resend only the same bytes,
+// ask ledger_getOutcome after any error, and sign under a new nonce only after "failed".
+import { randomInt } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Journal } from "./journal.js";
+import { type Receipt, type Status, call, read } from "./ledger.js";
+import { type Signed, nativePrefix } from "./transaction.js";
+
+export interface Options { nodes: string[]; journalDirectory: string; timeoutMs: number }
+
+// "failed" means that the transaction can never be paid. "unknown" means that it may have been
+// paid or may be paid later.
+export type Outcome = { hash: string } & (
+  | { outcome: "paid"; receipt: Receipt }
+  | { outcome: "failed"; reason: string; message: string }
+  | { outcome: "unknown"; message: string }
+);
+
+// Sign must make the transaction unique: with the payment ID in its memo or reference, or with
+// uniqueGasLimit. ethers and viem sign deterministically, so two equal payments that pick the
+// same nonce would otherwise be one transaction, and both would report its receipt.
+export type Sign = (nonce: number, status: Status) => Promise<Signed>;
+
+// uniqueGasLimit distinguishes Ethereum transactions, which have no memo. Gas is never charged.
+export const uniqueGasLimit = () => BigInt(randomInt(1_000_000, 2 ** 48));
+
+// pay makes the payment with this ID at most once, however often it is called. If it throws or
+// the outcome is unknown, call it again with the same ID.
+export async function pay(options: Options, id: string, sender: string, sign: Sign): Promise<Outcome> {
+  const journal = new Journal(options.journalDirectory, id);
+  const stored = journal.count();
+  for (let n = Math.max(stored, 1), minNonce = 0; ; n++) {
+    if (n > stored) {
+      const status = await read<Status>(options.nodes, "ledger_status");
+      const { nextNonce } = await read<{ nextNonce: number }>(options.nodes, "ledger_getAccount", sender);
+      journal.add(n, await sign(Math.max(nextNonce, minNonce), status));
+    }
+    const attempt = journal.load(n);
+    console.error(`sending payment ${id} as ${attempt.hash}`);
+    const result = await settle(options, attempt);
+    if (result.outcome !== "failed" || result.reason !== "nonceSpent") return result;
+    minNonce = attempt.tx.nonce + 1; // a concurrent payment took this nonce
+  }
+}
+
+// settle sends a stored transaction to each node in turn until its outcome is known, every node
+// rejects it, or the timeout passes. It never throws.
+export async function settle({ nodes, timeoutMs }: Options, attempt: Signed): Promise<Outcome> {
+  const { raw, hash, tx } = attempt;
+  const deadline = Date.now() + timeoutMs;
+  let message = "no node returned a receipt";
+  for (;;) {
+    let rejections = 0;
+    for (const node of nodes) {
+      try {
+        const receipt = await call<Receipt>(node, "ledger_sendRawTransactionSync", raw, 5_000);
+        if (receipt?.hash === hash && receipt.status === "applied") return { outcome: "paid", hash, receipt };
+      } catch (error: any) {
+        // No error proves failure: the bytes may have reached this node or another one.
+        message = error.message;
+        if (isRejection(error)) rejections++;
+      }
+      const answer = await call<Answer>(node, "ledger_getOutcome", tx).catch(() => undefined);
+      const result = answer && definite(attempt, answer);
+      if (result) return result;
+    }
+    if (rejections === nodes.length || Date.now() >= deadline) return { outcome: "unknown", hash, message };
+    await sleep(250);
+  }
+}
+
+// isRejection reports whether an immediate resend is pointless. Nonce conflicts are worth
+// waiting for, because the next block resolves them.
+const isRejection = (error: any) => error.code === -32003 && !["duplicateNonce", "nonceSpent"].includes(error.data?.name);
+
+interface Answer { outcome: string; reason: string; message: string; receipt: Receipt | null }
+
+// definite interprets an answer of ledger_getOutcome. It returns undefined if the outcome is unknown.
+function definite({ raw, hash }: Signed, { outcome, reason, message, receipt }: Answer): Outcome | undefined {
+  if (outcome === "failed") return { outcome, hash, reason, message };
+  if (outcome !== "paid" || !receipt?.hash) return undefined;
+  // Equal Ethereum payments share a body hash, so only the transaction hash identifies this one.
+  if (!raw.startsWith(nativePrefix) && receipt.hash !== hash) {
+    return { outcome: "failed", hash, reason: "nonceSpent", message: `transaction ${receipt.hash} spent the nonce` };
+  }
+  return { outcome, hash: receipt.hash, receipt };
+}
