@@ -131,7 +131,7 @@ func typeText(s map[string]any) string {
 			return fmt.Sprint(s["type"], " (one of ", len(values), ")")
 		}
 		return strings.Join(values, ", ")
-	case s["type"] == "array" && s["items"] == nil:
+	case s["type"] == "array" && s["maxItems"] == 0.0:
 		return "empty list"
 	case s["type"] == "array":
 		return "list of " + typeText(s["items"].(map[string]any))

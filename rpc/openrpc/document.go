@@ -59,6 +59,7 @@ func Document(methodTable []*jsonrpc.Method, version string) ([]byte, error) {
 		errors = append(errors, member{e.key, schema{{"code", e.code}, {"message", e.message},
 			{"data", schema{{"schema", named("Bytes")(g)}, {"names", namesOf(e.code)}}}}})
 	}
+	addTitles(methods, g.defined)
 	components := schema{}
 	for _, name := range slices.Sorted(maps.Keys(g.defined)) {
 		components = append(components, member{name, g.defined[name]})

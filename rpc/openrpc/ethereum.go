@@ -35,6 +35,11 @@ func listOf[T any](g *schemas) schema {
 	return schema{{"type", "array"}, {"items", refTo[T](g)}}
 }
 
+// emptyList is an array that is always empty. Code generators still need its item type.
+func emptyList(item schema) schema {
+	return schema{{"type", "array"}, {"description", "Always empty"}, {"items", item}, {"maxItems", 0}}
+}
+
 func isEth(owner string) bool { return strings.HasPrefix(owner, "Eth") }
 
 const (
@@ -49,8 +54,8 @@ func addEthereum() {
 	leafSchemas["Slot"] = fixed(pattern("A place in storage", "^0x[0-9a-fA-F]{1,64}$"))
 	leafSchemas["Bloom"] = fixed(pattern("A filter of 2048 bits, in which addresses and topics of logs can be looked up", "^0x[0-9a-f]{512}$"))
 	leafSchemas["BlockNonce"] = fixed(pattern("8 bytes of zeros", "^0x0{16}$"))
-	leafSchemas["NoAccessList"] = fixed(schema{{"type", "array"}, {"description", "Always empty"}, {"maxItems", 0}})
-	leafSchemas["NoAccounts"] = fixed(schema{{"type", "array"}, {"description", "Always empty"}, {"maxItems", 0}})
+	leafSchemas["NoAccessList"] = fixed(emptyList(schema{{"type", "object"}}))
+	leafSchemas["NoAccounts"] = func(g *schemas) schema { return emptyList(refTo[crypto.Address](g)) }
 	leafSchemas["Percentiles"] = fixed(schema{{"type", "array"}, {"items", schema{{"type", "number"}, {"minimum", 0}, {"maximum", 100}}}, {"maxItems", eth.MaxPercentiles}})
 	leafSchemas["EthOverrides"] = fixed(schema{{"type", "object"}, {"description", "Always empty"}, {"maxProperties", 0}})
 	leafSchemas["Syncing"] = func(g *schemas) schema {

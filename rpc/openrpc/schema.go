@@ -22,6 +22,16 @@ type member struct {
 	value any
 }
 
+// get returns the value of a member, or nil if it is missing.
+func (s schema) get(key string) any {
+	for _, m := range s {
+		if m.key == key {
+			return m.value
+		}
+	}
+	return nil
+}
+
 // MarshalJSON writes the members in their order.
 func (s schema) MarshalJSON() ([]byte, error) {
 	out := []byte{'{'}
