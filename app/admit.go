@@ -61,21 +61,27 @@ type Admission struct {
 	Holder *ledger.Tx
 }
 
-// Admit judges a transaction from a client of this node: it must be includable
-// now, be alone in waiting for its nonce, and not be refused if it stood alone
-// in the next block. Then it waits for a block. Any number run in parallel.
+// Admit validates a transaction from a client of this node and adds it to the
+// mempool. The transaction must be includable now, be the only pending one with
+// its nonce, succeed in a simulation, and have no keyless recipient. Admit is safe
+// for concurrent use.
 // Errors: ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota, failures of
 // the machine.
 func (a *Application) Admit(raw []byte) (Admission, error) {
 	return a.admit(raw, "", func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		result, err := ledger.Simulate(c.net, c.time, c.reader, tx)
-		return result.Code, err
+		if err != nil || result.Code != ledger.Applied {
+			return result.Code, err
+		}
+		// Checked last, so that a committed transaction is reported by its spent nonce.
+		code, _, err := ledger.CheckRecipients(c.net, c.reader, &tx.Body, a.options.HoldHistory)
+		return code, err
 	})
 }
 
-// Offer judges a transaction from a peer, as Admit does but for the last
-// condition: it was the peer's to tell the sender of what would be refused, and
-// if it stands in a block its sender gets a receipt.
+// Offer is Admit for a transaction from a peer, without the simulation and the
+// recipient check. The peer has already accepted the transaction, so its sender
+// expects a receipt.
 func (a *Application) Offer(raw []byte, peer string) (Admission, error) {
 	return a.admit(raw, peer, func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		return ledger.Includable(c.net, c.time, c.reader, tx)

@@ -56,6 +56,8 @@ type Options struct {
 	Linger time.Duration
 	// MaxTxBytes bounds one transaction. 0: the ledger's bound.
 	MaxTxBytes int
+	// HoldHistory lets Admit reject payments to the IDs of ended holds. Optional.
+	HoldHistory ledger.HoldHistory
 	// Version is the software's version, for Info.
 	Version string
 	// Committed is called after each commit is durable and visible to reads,

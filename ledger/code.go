@@ -49,6 +49,8 @@ const (
 	// Shown by the block as a whole.
 	CodeDuplicateNonce Code = 33
 	CodeBlockLimit     Code = 34
+	// Node policy (see CheckRecipients); never the result of a transaction in a block.
+	CodeKeylessRecipient Code = 40
 
 	// Refusals: the nonce is spent.
 	CodeUnknownAsset         Code = 100
@@ -175,6 +177,7 @@ var codeTable = []CodeInfo{
 	{CodeLifetimeTooLong, "lifetimeTooLong", "validUntil lies too far ahead for a transaction that somebody else than the sender signs"},
 	{CodeDuplicateNonce, "duplicateNonce", "another transaction with the same sender and nonce waits already, or stands in the block"},
 	{CodeBlockLimit, "blockLimit", "the block carries more signatures, legs or bytes than one block may, or could create more accounts"},
+	{CodeKeylessRecipient, "keylessRecipient", "no key controls the recipient, so the funds would be lost: it is a hold ID, a validator's consensus address or the network's own address"},
 	{CodeUnknownAsset, "unknownAsset", "there is no asset at this address"},
 	{CodeNotIssuer, "notIssuer", "only the asset's issuer may do this"},
 	{CodeAssetPaused, "assetPaused", "the asset is paused: it must be resumed first, by who paused it (its issuer, or the members by vote)"},

@@ -472,6 +472,7 @@ func TestEveryCodeIsProduced(t *testing.T) {
 	for _, code := range slices.Concat(blockLimitCodes, holdCodes) {
 		produced[code.String()] = true
 	}
+	produced[ledger.CodeKeylessRecipient.String()] = true // node policy: see TestKeylessRecipients in package node
 	for _, code := range registrarCodes {
 		produced[code.String()] = true
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -117,10 +118,27 @@ func (a *API) estimable(c *Call, height ledger.Height) error {
 		return a.wouldMove(c, height)
 	}
 	asset, err := view.Asset(crypto.Address(*c.To))
-	if err == nil && asset != nil {
-		err = reverted(ledger.CodeRecipientIsAsset.Info().Meaning)
+	if err != nil {
+		return err
 	}
-	return err
+	if asset != nil {
+		return reverted(ledger.CodeRecipientIsAsset.Info().Meaning)
+	}
+	state, err := a.node.State()
+	if err != nil {
+		return err
+	}
+	return a.checkRecipient(state, crypto.Address(*c.To))
+}
+
+// checkRecipient reverts if admission would reject to as a keyless recipient.
+func (a *API) checkRecipient(state ledger.Reader, to crypto.Address) error {
+	body := ledger.Body{Op: &ledger.Transfer{Legs: []ledger.Leg{{To: to}}}}
+	code, _, err := ledger.CheckRecipients(a.node.Network(), state, &body, native.HoldHistory(a.node))
+	if err != nil || code == ledger.Applied {
+		return err
+	}
+	return reverted(code.Info().Meaning)
 }
 
 // noTransaction is why a call of an asset can be asked but not sent, in words that
@@ -178,6 +196,9 @@ func (a *API) wouldMove(c *Call, height ledger.Height) error {
 	if err != nil {
 		return err
 	}
+	if result.Code == ledger.Applied {
+		return a.checkRecipient(state, leg.To)
+	}
 	return a.refusedCall(result.Code, c, leg, state)
 }
 
@@ -195,9 +216,6 @@ func nextOf(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
 // but for coin that the sender does not have, for which wallets know go-ethereum's
 // words.
 func (a *API) refusedCall(code ledger.Code, c *Call, leg ledger.Leg, state ledger.Reader) error {
-	if code == ledger.Applied {
-		return nil
-	}
 	if !c.Value.IsZero() && leg.Asset == a.node.Network().Settlement && (code == ledger.CodeInsufficientBalance || code == ledger.CodeUnknownSender) {
 		return a.shortOf(code, c, leg.From, state)
 	}

@@ -18,7 +18,7 @@ func (a *API) locate(ctx context.Context, raw []byte, v Verdict) ledger.Location
 	if code != ledger.Applied {
 		return ledger.LocateInvalid(&tx.Body, v.Code)
 	}
-	if !v.Code.SpendsNonce() && v.Code != ledger.CodeUnauthorized {
+	if !v.Code.SpendsNonce() && v.Code != ledger.CodeUnauthorized && v.Code != ledger.CodeKeylessRecipient {
 		return ledger.Location{}
 	}
 	if tx.Envelope != ledger.EnvelopeNative || v.Code == ledger.CodeUnauthorized {
@@ -28,6 +28,10 @@ func (a *API) locate(ctx context.Context, raw []byte, v Verdict) ledger.Location
 	state, time, err := a.node.StateAt(a.node.Height())
 	if err != nil {
 		return ledger.Location{}
+	}
+	if v.Code == ledger.CodeKeylessRecipient {
+		_, at, _ := ledger.CheckRecipients(net, state, &tx.Body, HoldHistory(a.node))
+		return at
 	}
 	at, _ := ledger.Locate(net, time, state, &tx.Body, tx.Signers, v.Code)
 	return at

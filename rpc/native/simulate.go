@@ -16,7 +16,7 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 	if err != nil {
 		return nil, err
 	}
-	result, err := ledger.SimulateBody(net, time, state, &body, nil)
+	result, at, err := a.dryRun(state, time, &body)
 	if err != nil {
 		return nil, err
 	}
@@ -25,10 +25,6 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 		Authorisers: []wire.Authority{},
 	}
 	if result.Code != ledger.Applied {
-		at, err := ledger.Locate(net, time, state, &body, nil, result.Code)
-		if err != nil {
-			return nil, err
-		}
 		out.Message, out.Leg, out.Address = describeRejection(result.Code, at)
 	}
 	for i, e := range result.Events {
@@ -40,6 +36,22 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 	out.BodyHash = net.BodyHash(&body)
 	out.Authorisers, err = authorisersOf(state, &body)
 	return out, err
+}
+
+// dryRun applies the checks of admission to an unsigned body.
+func (a *API) dryRun(state ledger.Reader, time ledger.UnixTime, body *ledger.Body) (result ledger.TxResult, at ledger.Location, err error) {
+	net := a.node.Network()
+	if result, err = ledger.SimulateBody(net, time, state, body, nil); err != nil {
+		return result, at, err
+	}
+	if result.Code != ledger.Applied {
+		at, err = ledger.Locate(net, time, state, body, nil, result.Code)
+		return result, at, err
+	}
+	if result.Code, at, err = ledger.CheckRecipients(net, state, body, HoldHistory(a.node)); result.Code != ledger.Applied {
+		result.Events = nil
+	}
+	return result, at, err
 }
 
 // statusOf says in a word what became of a transaction.
