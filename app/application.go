@@ -54,6 +54,9 @@ type Options struct {
 	// Linger is how long this node waits at most for transactions when it is to propose, so that
 	// a quiet network makes fewer blocks. 0: not at all.
 	Linger time.Duration
+	// MaxBlockTimeAge is the age of a block's time above which this node proposes an
+	// empty block, so that the time catches up first. 0 disables the check.
+	MaxBlockTimeAge time.Duration
 	// MaxTxBytes bounds one transaction. 0: the ledger's bound.
 	MaxTxBytes int
 	// HoldHistory lets Admit reject payments to the IDs of ended holds. Optional.
@@ -96,6 +99,7 @@ type Application struct {
 	congestion congestion
 	pacer      *blockPacer
 	patience   patience
+	timeGuard  timeGuard
 	recent     recentTable
 	recovery   chan struct{} // one slot for each recovery that admission may run
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	abci "github.com/cometbft/cometbft/abci/types"
 
@@ -171,6 +172,7 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 		a.remember(e)
 	}
 	a.decided = e
+	a.timeGuard.decided(time.Now(), req.ProposerAddress)
 	a.metrics.executions.WithLabelValues(kind).Inc()
 	return e.response, nil
 }

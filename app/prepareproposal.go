@@ -48,6 +48,10 @@ func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrep
 	if a.skips(c) {
 		return &abci.ResponsePrepareProposal{Txs: [][]byte{SkipMark}}, nil
 	}
+	if age := a.timeGuard.age(time.Now(), req.Time); a.timeGuard.needsCatchUp(age, a.options.MaxBlockTimeAge, req.ProposerAddress) {
+		a.log.Info("proposing an empty block so that block time catches up", "height", req.Height, "age", age.Round(time.Second))
+		return &abci.ResponsePrepareProposal{}, nil
+	}
 	txs, err := a.choose(c, req)
 	if err != nil {
 		return nil, a.fail(fmt.Errorf("prepare proposal %d: %w", req.Height, err))
@@ -75,7 +79,12 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	if most := space.most; most > 0 {
 		bytes, signatures = min(bytes, most), min(signatures, max(most/space.weights.signature, 1))
 	}
-	return a.pick(c, blockTime(req.Time), space, inTime(a.pending.candidates(&params, 2*bytes, 2*signatures), now))
+	at, present := blockTime(req.Time), req.Time.Add(a.timeGuard.age(now, req.Time))
+	candidates := inTime(a.pending.candidates(&params, 2*bytes, 2*signatures), now)
+	if candidates, err = withoutMissedDeadlines(c.reader, candidates, at, blockTime(present)); err != nil {
+		return nil, err
+	}
+	return a.pick(c, at, space, candidates)
 }
 
 // inTime leaves out what has expired by this node's clock. The ledger goes by the block's

@@ -22,6 +22,7 @@ func (n *Node) openLedger() error {
 	o.AccountTxs, o.AccountBytes, o.MemberTxs, o.MemberBytes = pool.AccountTxs, pool.AccountBytes, pool.MemberTxs, pool.MemberBytes
 	o.Pace = pool.Pace
 	o.Linger = min(proposalLinger, n.config.Consensus.TimeoutPropose/4) // the others wait for so long
+	o.MaxBlockTimeAge = n.config.Consensus.HeartbeatInterval + n.config.Consensus.TimeoutCommit + blockTimeMargin
 	o.HoldHistory = func(addresses []crypto.Address) int { return native.HoldHistory(n.backend)(addresses) }
 	o.SkipUpgrades = skipUpgrades(n.config)
 	o.Committed, o.MembersChanged = n.committed, n.membersChanged

@@ -29,6 +29,9 @@ const (
 	gossipSleep = 25 * time.Millisecond
 	// proposalLinger is how long a proposer waits for transactions at most.
 	proposalLinger = 250 * time.Millisecond
+	// blockTimeMargin is how much older than the idle block interval a block's time may
+	// be before it counts as stale. It covers a commit, a failed round and small clock skew.
+	blockTimeMargin = 2 * time.Second
 	// peerBytesPerSecond bounds the traffic with one peer, each way: no bound
 	// on a local network, but no more than one peer can do harm with.
 	peerBytesPerSecond = 512 << 20

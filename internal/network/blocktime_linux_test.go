@@ -1,0 +1,54 @@
+package network
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// A payment signed after a halt is not included in a block dated before the halt.
+func TestBlockTimeAfterHalt(t *testing.T) {
+	t.Parallel()
+	stop, start := func(n *Network) { n.Kill(0) }, func(n *Network) { n.Start(0) }
+	for _, c := range []struct {
+		name         string
+		validators   int
+		halt, resume func(*Network)
+	}{
+		{"restart", 1, stop, start},
+		{"pause", 1, func(n *Network) { n.Pause(0) }, func(n *Network) { n.Resume(0) }},
+		{"lost quorum", 2, stop, start},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if c.name != "restart" && !InCampaign() {
+				t.Skip("runs only in scripts/campaign; package app tests the policy without waiting")
+			}
+			t.Parallel()
+			n := New(t, c.validators, Options{})
+			n.StartAll()
+			last := c.validators - 1
+			n.WaitHeight(last, n.payAndWait(last, 0).Height+1)
+			c.halt(n)
+			halted := time.Now()
+			// The outage exceeds the heartbeat, the proposer's 2 s margin and rounding to seconds.
+			time.Sleep(heartbeat + 3*time.Second)
+			c.resume(n)
+			if r := n.payAndWait(last, 1); int64(r.BlockTime) <= halted.Unix() {
+				t.Errorf("the payment is dated %d, but was signed after a halt that began at %d", r.BlockTime, halted.Unix())
+			}
+		})
+	}
+}
+
+// payAndWait sends a payment to validator i until it returns the receipt.
+func (n *Network) payAndWait(i int, nonce ledger.Nonce) (receipt wire.Receipt) {
+	n.t.Helper()
+	raw := n.Transfer(0, nonce, 1, 0)
+	n.Until(fmt.Sprintf("payment %d is committed", nonce), func() error {
+		return n.RPC(i).Read(n.t.Context(), &receipt, Ask("ledger_sendRawTransactionSync", wire.Bytes(raw)))
+	})
+	return receipt
+}

@@ -1,0 +1,25 @@
+package ledger
+
+// DeadlineBetween reports whether body acts on a hold or proposal whose deadline
+// is after from and no later than to. Such a transaction is on time in a block
+// dated from, but late in a block dated to. Proposers use this as policy; block
+// validity does not depend on it.
+func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
+	hold := func(h Hold, _ bool, err error) (bool, error) { return from < h.Expiry && h.Expiry <= to, err }
+	proposal := func(p Proposal, _ bool, err error) (bool, error) { return from < p.Due && p.Due <= to, err }
+	switch o := body.Op.(type) {
+	case *CaptureHold:
+		return hold(ReadHold(r, o.Hold))
+	case *Settle:
+		for i := range o.Captures {
+			if late, err := hold(ReadHold(r, o.Captures[i].Hold)); late || err != nil {
+				return late, err
+			}
+		}
+	case *CastVote:
+		return proposal(ReadProposal(r, ProposalID(o.Proposal)))
+	case *WithdrawProposal:
+		return proposal(ReadProposal(r, ProposalID(o.Proposal)))
+	}
+	return false, nil
+}
