@@ -101,13 +101,14 @@ func (a *API) lookAt(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, 
 
 // spentBySame answers for bytes that are in the chain already.
 func (a *API) spentBySame(hash crypto.Hash, raw []byte, height ledger.Height) error {
-	v := native.Verdict{Hash: hash, Code: ledger.CodeNonceSpent}
+	v := native.Verdict{Hash: hash, Code: ledger.CodeNonceSpent, HolderHash: &hash}
 	tx, next, err := a.lookAt(v, raw)
 	if err != nil {
 		return err
 	}
 	e := sendRefusal(v, tx, a.node.Network(), next)
-	e.Message += fmt.Sprintf(" (this very transaction stands in block %d)", height)
+	e.Message += fmt.Sprintf("; this same transaction is included in block %d", height)
+	e.Data.Hint = "do not pay again unless eth_getTransactionReceipt shows status 0x0 for data.hash"
 	return e
 }
 
@@ -129,7 +130,7 @@ func (a *API) awaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypt
 	_, err := a.native.AwaitReceipt(ctx, hash, timeout)
 	var e *jsonrpc.Error
 	if errors.As(err, &e) && e.Data.Name == jsonrpc.KindTimeout.Name {
-		late := jsonrpc.KindSyncTimeout.With("the transaction was taken, and there is no receipt within %d ms", timeout.Milliseconds())
+		late := jsonrpc.KindSyncTimeout.With("no receipt within %d ms; the transaction was accepted and may still be committed", timeout.Milliseconds())
 		late.PlainData = hash.String()
 		return nil, late
 	}

@@ -41,7 +41,7 @@ func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint
 	case ledger.CodeNonceTooHigh:
 		e.Message = fmt.Sprintf("nonce too high: next nonce %d, tx nonce %d: %s", next, tx.Nonce, meaning)
 	case ledger.CodeDuplicateNonce:
-		e.Message = "replacement transaction underpriced: another transaction with this nonce is waiting, and none replaces it, whatever it pays"
+		e.Message = "replacement transaction underpriced: another transaction with this nonce is pending and cannot be replaced at any price"
 	case ledger.CodeInsufficientBalance, ledger.CodeUnknownSender, ledger.CodeAmountOutOfRange:
 		if movesValue(tx, net) {
 			e.Message = "insufficient funds for gas * price + value: " + meaning
@@ -55,10 +55,15 @@ func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint
 	case ledger.CodeInvalidSignature:
 		e.Message = "invalid sender: " + meaning
 	}
-	e.Data.Hash = &v.Hash
-	if v.HolderHash != nil {
+	switch {
+	case v.HolderHash != nil:
 		e.Message += fmt.Sprintf(" (transaction %s)", *v.HolderHash)
 		e.Data.Hash, e.Data.BodyHash = v.HolderHash, v.HolderBodyHash
+	case v.Code == ledger.CodeNonceSpent || v.Code == ledger.CodeNonceTooLow:
+		// For these codes data.hash is the transaction that spent the nonce, which is unknown.
+		e.Message += "; this transaction may have been paid earlier, so check its outcome before paying again"
+	default:
+		e.Data.Hash = &v.Hash
 	}
 	return e
 }
