@@ -9,6 +9,9 @@
 // the request itself cannot be read. A 500 is a fault here or in the database, never
 // an answer to what a caller wrote.
 //
+// Every answer comes from one commit of the index and states its height (height.go). A
+// request for a past time that the index has not reached fails with 503.
+//
 // What can never change (a block; a transaction that spent its nonce) may be cached
 // for ever. Everything else may be kept, and must be asked for again with its ETag,
 // which package server in front of this one makes and compares.
@@ -127,6 +130,7 @@ const (
 // answer is what every operation answers with.
 type answer[T any] struct {
 	CacheControl string `header:"Cache-Control" doc:"How long the answer may be kept"`
+	Height       uint64 `header:"Tally-Height" doc:"The last block that the answer reflects"`
 	Body         T
 }
 
@@ -135,42 +139,71 @@ func current[T any](v *T, err error) (*answer[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &answer[T]{revalidate, *v}, nil
+	return &answer[T]{CacheControl: revalidate, Body: *v}, nil
 }
 
 // series are samples over time, the oldest first.
 type series[T any] struct {
+	query.Stamp
 	Items []T `json:"items"`
 }
 
 // sampled is a series of at most as many samples as were asked for.
 func sampled[T any](points []T, err error) (*answer[series[T]], error) {
-	return current(&series[T]{points}, err)
+	return current(&series[T]{Items: points}, err)
 }
 
-// read registers an operation that reads. Errors of the index become problems.
+// read registers an operation that is answered from one commit of the index.
 func read[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
+	register(a, s, op, s.q.Together, f)
+}
+
+// forward registers an operation that calls the node. It holds no database connection
+// during the call.
+func forward[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
+	register(a, s, op, func(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }, f)
+}
+
+// register runs f inside scope, adds the height to its answer, and turns errors into problems.
+func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(context.Context, func(context.Context) error) error, f func(context.Context, *I) (*O, error)) {
 	op.Method, op.Path = http.MethodGet, Prefix+op.Path
-	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests)
+	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable)
 	choosable[O](a, &op)
-	huma.Register(a, op, func(ctx context.Context, in *I) (*O, error) {
-		out, err := f(ctx, in)
+	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {
+		var at query.AsOf
+		err = scope(ctx, func(ctx context.Context) (err error) {
+			// Read the height first, so that a 404 never names a block that f did not search.
+			if at, err = s.q.AsOf(ctx); err != nil {
+				return err
+			}
+			if out, err = f(ctx, in); err != nil {
+				return err
+			}
+			at, err = s.q.AsOf(ctx) // f may have made the answer provisional
+			return err
+		})
 		if err != nil {
-			return nil, s.problem(ctx, op.OperationID, err)
+			return nil, s.problem(ctx, op.OperationID, at, err)
+		}
+		if answer, ok := any(out).(interface{ stamp(query.AsOf) }); ok { // an export sets its own headers
+			answer.stamp(at)
 		}
 		return out, nil
 	})
 }
 
 // problem is what a caller is told of an error.
-func (s *server) problem(ctx context.Context, operation string, err error) error {
+func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, err error) error {
 	var status huma.StatusError
 	var invalid *query.InvalidError
+	var behind *query.NotIndexedError
 	switch {
 	case errors.As(err, &status):
 		return err // with its headers
 	case errors.Is(err, query.ErrNotFound):
-		return huma.Error404NotFound("the index has no such thing: it may not exist, or not be indexed yet (see /api/v1/status)")
+		return notFound(tip)
+	case errors.As(err, &behind):
+		return notIndexed(behind)
 	case errors.As(err, &invalid):
 		return wrong(invalid.Field, "", invalid.Reason)
 	case ctx.Err() != nil:

@@ -87,7 +87,7 @@ func (s *server) block(ctx context.Context, in *BlockParam) (*answer[query.Block
 		if err != nil {
 			return nil, err
 		}
-		return &answer[query.Block]{forever, *b}, nil
+		return &answer[query.Block]{CacheControl: forever, Body: *b}, nil
 	}
 	n, err := number("block", in.Block)
 	if err != nil {
@@ -97,7 +97,7 @@ func (s *server) block(ctx context.Context, in *BlockParam) (*answer[query.Block
 	if err != nil {
 		return nil, err
 	}
-	return &answer[query.Block]{lasting, *b}, nil
+	return &answer[query.Block]{CacheControl: lasting, Body: *b}, nil
 }
 
 func (s *server) blockTransactions(ctx context.Context, in *struct {
@@ -105,9 +105,6 @@ func (s *server) blockTransactions(ctx context.Context, in *struct {
 	PageParams
 }) (*answer[query.List[query.Transaction]], error) {
 	height := ledger.Height(in.Height)
-	if _, err := s.q.Block(ctx, height); err != nil {
-		return nil, err
-	}
 	page := in.page()
 	page.Ascending = true
 	return current(s.q.Transactions(ctx, query.TransactionFilter{Height: &height}, page))
@@ -207,7 +204,7 @@ func (s *server) transaction(ctx context.Context, in *HashParam) (*answer[query.
 	if err != nil {
 		return nil, err
 	}
-	return &answer[query.TransactionDetail]{settled(t.Code), *t}, nil
+	return &answer[query.TransactionDetail]{CacheControl: settled(t.Code), Body: *t}, nil
 }
 
 func (s *server) transactionEvents(ctx context.Context, in *struct {
@@ -237,30 +234,11 @@ func (s *server) receipt(ctx context.Context, in *HashParam) (*answer[wire.Recei
 	if t.Index != nil {
 		receipt.Index = *t.Index
 	}
-	events, err := s.allEvents(ctx, t)
+	events, err := s.q.AllEvents(ctx, t)
 	for _, e := range events {
 		receipt.Events = append(receipt.Events, e.Event)
 	}
-	return &answer[wire.Receipt]{settled(t.Code), receipt}, err
-}
-
-// allEvents are all of a transaction's events. There are as many as it has bytes for.
-func (s *server) allEvents(ctx context.Context, t *query.TransactionDetail) ([]query.Event, error) {
-	if uint64(len(t.EventList)) == t.Events {
-		return t.EventList, nil
-	}
-	var all []query.Event
-	for page := (query.Page{Limit: query.MaxLimit}); ; {
-		part, err := s.q.TransactionEvents(ctx, t.Hash, page)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, part.Items...)
-		if part.Next == nil {
-			return all, nil
-		}
-		page.Cursor = *part.Next
-	}
+	return &answer[wire.Receipt]{CacheControl: settled(t.Code), Body: receipt}, err
 }
 
 // Prover proves receipts, as explorer.Source does. It is asked each time: the index
@@ -275,11 +253,11 @@ const proofRetry = "2"
 
 // proof registers what is asked of the node in place of the index.
 func (s *server) proof(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "getReceiptProof", Path: "/transactions/{hash}/proof", Tags: []string{"Transactions"}, Summary: "A transaction's receipt with its proof",
+	forward(a, s, huma.Operation{OperationID: "getReceiptProof", Path: "/transactions/{hash}/proof", Tags: []string{"Transactions"}, Summary: "A transaction's receipt with its proof",
 		Description: "All that is needed to check what became of it, for who trusts neither this explorer nor its node: `tally receipt verify` does, and docs/FORMATS.md says how. " +
 			"It comes from the node: 409 before the next block is there (Retry-After says when to ask again), 410 where the node no longer keeps the block, 502 where the node does not answer.",
 		Errors: []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.receiptProof)
-	read(a, s, huma.Operation{OperationID: "getFullReceiptProof", Path: "/transactions/{hash}/full-proof", Tags: []string{"Transactions"}, Summary: "The same for who has the genesis hash alone",
+	forward(a, s, huma.Operation{OperationID: "getFullReceiptProof", Path: "/transactions/{hash}/full-proof", Tags: []string{"Transactions"}, Summary: "The same for who has the genesis hash alone",
 		Description: "The receipt proof with the way from the genesis document to the validators that signed it. `tally receipt verify FILE --genesis-hash …` checks it. The errors are those of the receipt proof.",
 		Errors:      []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.fullReceiptProof)
 }
@@ -316,7 +294,7 @@ func proved[T any](ctx context.Context, s *server, in *HashParam, prove func(Pro
 		s.log.Error("explorer: the node does not prove a receipt", "hash", h, "err", err)
 		return nil, huma.NewError(http.StatusBadGateway, "the node behind this explorer does not answer; this has been logged")
 	case p == nil:
-		return nil, huma.Error404NotFound("the node behind this explorer does not have this transaction: it may be behind the index for a moment")
+		return nil, huma.Error404NotFound("the transaction is committed, but the node behind this explorer cannot prove it: the node may be behind the index, or may have pruned the block")
 	}
-	return &answer[T]{revalidate, *p}, nil
+	return &answer[T]{CacheControl: revalidate, Body: *p}, nil
 }

@@ -24,7 +24,7 @@ const csvWithin = 30 * time.Second
 // statementColumns are the columns of an export.
 var statementColumns = []string{
 	"time", "height", "index", "type", "in", "out", "set aside", "set free", "counterparty", "reference", "available", "held", "transaction",
-	"memo",
+	"memo", "as of height",
 }
 
 // StatementFileParams choose a statement and its form.
@@ -46,9 +46,11 @@ func (s *server) statementCSV(ctx context.Context, in *StatementFileParams) (*hu
 		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(c huma.Context) {
+		ctx := c.Context() // the first page's read transaction has ended; the cursor keeps its height
 		c.SetHeader("Content-Type", "text/csv; charset=utf-8; header=present")
 		c.SetHeader("Content-Disposition", fmt.Sprintf(`attachment; filename="statement-%s-%s%s.csv"`, first.Account, first.Symbol, periodName(first)))
 		c.SetHeader("Cache-Control", "no-store")
+		c.SetHeader(HeightHeader, strconv.FormatUint(first.AsOf.Height, 10))
 		_, w := humago.Unwrap(c)
 		e := export{control: http.NewResponseController(w), out: csv.NewWriter(c.BodyWriter()), text: harmless}
 		if in.Spreadsheet {
@@ -99,13 +101,17 @@ func (s *server) writeStatement(ctx context.Context, e export, f query.Statement
 	out := e.out
 	out.UseCRLF = true // RFC 4180
 	out.Write(statementColumns)
-	out.Write(balanceRow("opening balance", part.Opening.Time, part.Opening, part.Decimals))
+	write := func(row []string) {
+		row[len(row)-1] = strconv.FormatUint(part.AsOf.Height, 10)
+		out.Write(row)
+	}
+	write(balanceRow("opening balance", part.Opening.Time, part.Opening, part.Decimals))
 	for {
 		for i := range part.Items {
-			out.Write(statementRow(&part.Items[i], part.Decimals, e.text))
+			write(statementRow(&part.Items[i], part.Decimals, e.text))
 		}
 		if part.Next == nil && e.closing {
-			out.Write(closingRow(part))
+			write(closingRow(part))
 		}
 		out.Flush()
 		if err := out.Error(); err != nil || part.Next == nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"math/big"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -106,6 +107,7 @@ func TestExportIsTheStatement(t *testing.T) {
 				}
 				for i := range s.Items {
 					want := statementRow(&s.Items[i], s.Decimals, harmless)
+					want[len(want)-1] = strconv.FormatUint(s.AsOf.Height, 10)
 					if len(rows) == 0 || !slices.Equal(rows[0], want) {
 						t.Fatalf("%s: a line of the export is %q, want %q", asset, rows[:min(1, len(rows))], want)
 					}
@@ -115,7 +117,9 @@ func TestExportIsTheStatement(t *testing.T) {
 					rows, lines = rows[1:], lines+1
 				}
 				if s.Next == nil {
-					if want := balanceRow("balance so far", s.Newest, s.Closing, s.Decimals); !slices.Equal(last, want) {
+					want := balanceRow("balance so far", s.Newest, s.Closing, s.Decimals)
+					want[len(want)-1] = strconv.FormatUint(s.AsOf.Height, 10)
+					if !slices.Equal(last, want) {
 						t.Errorf("%s: the last line is %q, want %q", asset, last, want)
 					}
 					break

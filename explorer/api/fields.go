@@ -91,7 +91,8 @@ func fieldNames(answer reflect.Type) []string {
 	}
 	for _, f := range reflect.VisibleFields(body.Type) {
 		if nameOf(f) == itemsField && f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct {
-			return namesOf(f.Type.Elem())
+			// asOf belongs to the list, not to its items.
+			return slices.DeleteFunc(namesOf(f.Type.Elem()), func(name string) bool { return name == "asOf" })
 		}
 	}
 	return namesOf(body.Type)

@@ -21,6 +21,7 @@ type ValidatorParam struct {
 
 // members is a list that is never long enough for pages.
 type members struct {
+	query.Stamp
 	Items []query.Member `json:"items"`
 }
 
@@ -41,7 +42,7 @@ func (s *server) govern(a huma.API) {
 
 func (s *server) members(ctx context.Context, _ *struct{}) (*answer[members], error) {
 	list, err := s.q.Members(ctx)
-	return current(&members{list}, err)
+	return current(&members{Items: list}, err)
 }
 
 func (s *server) member(ctx context.Context, in *MemberParam) (*answer[query.Member], error) {

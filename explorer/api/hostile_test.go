@@ -168,7 +168,9 @@ func TestEmptyIndex(t *testing.T) {
 			}
 			target := h.fill(path, h.good())
 			w := h.get(target)
-			if w.Code != http.StatusOK && w.Code != http.StatusNotFound {
+			if strings.HasSuffix(path, "/balances") { // an empty list would be a wrong balance
+				wantHeight(t, target, w, http.StatusServiceUnavailable, 0)
+			} else if w.Code != http.StatusOK && w.Code != http.StatusNotFound {
 				t.Errorf("%s: %d %s", target, w.Code, w.Body)
 			}
 			h.check(t, path, target, w)

@@ -33,6 +33,7 @@ func (s *server) totals(ctx context.Context, _ *struct{}) (*answer[query.Totals]
 
 // statistics is a list that MaxBuckets bounds.
 type statistics struct {
+	query.Stamp
 	Period string            `json:"period"`
 	Items  []query.Statistic `json:"items"`
 }
@@ -46,7 +47,7 @@ func (s *server) statistics(ctx context.Context, in *struct {
 		return nil, err
 	}
 	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: in.Period, From: from, To: to})
-	return current(&statistics{in.Period, list}, err)
+	return current(&statistics{Period: in.Period, Items: list}, err)
 }
 
 func (s *server) differences(ctx context.Context, in *struct{ PageParams }) (*answer[query.List[query.Difference]], error) {
@@ -55,6 +56,7 @@ func (s *server) differences(ctx context.Context, in *struct{ PageParams }) (*an
 
 // hits is what a search found.
 type hits struct {
+	query.Stamp
 	Query string      `json:"query"`
 	Items []query.Hit `json:"items"`
 	More  bool        `json:"more"` // there are others
@@ -82,7 +84,7 @@ func (s *server) search(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	return current(&hits{text, append([]query.Hit{}, found.Items...), found.More}, nil)
+	return current(&hits{Query: text, Items: append([]query.Hit{}, found.Items...), More: found.More}, nil)
 }
 
 // describeEvents puts the live updates into the document, which huma cannot derive:
@@ -109,7 +111,9 @@ func describeEvents(o *huma.OpenAPI) {
 
 const description = "Everything on the ledger, read from an index of its committed blocks. Amounts are decimal strings in an asset's smallest " +
 	"unit, with the asset's decimals beside them; times are Unix seconds; addresses are EIP-55. Lists go in pages: ask again with cursor = next " +
-	"until next is null. Nothing here changes the ledger: transactions go to a node's JSON-RPC."
+	"until next is null. The Tally-Height header and the asOf field state the last block that an answer reflects; all pages of a list of " +
+	"balances or payments reflect the same block. A past time that the index has not reached is a 503. A 404 does not prove that a payment failed. " +
+	"Nothing here changes the ledger: transactions go to a node's JSON-RPC."
 
 var tags = []*huma.Tag{
 	{Name: "Network", Description: "The whole: status, figures, search and live updates"},

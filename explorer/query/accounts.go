@@ -20,6 +20,7 @@ type AccountFilter struct {
 
 // Account is an account. What is at a past moment is as it was then.
 type Account struct {
+	Stamp
 	Address    crypto.Address  `json:"address"`
 	Status     string          `json:"status"`
 	Member     *crypto.Address `json:"member"`     // null for none
@@ -133,10 +134,11 @@ func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[A
 // Account is an account now or, with a moment, as it was then.
 func (r *Reader) Account(ctx context.Context, account crypto.Address, at Moment) (*Account, error) {
 	return view(ctx, r, func(q *reading) *Account {
-		was, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], q.before(at))
+		end := q.before(at)
+		was, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], end)
 		a := one(q, "an account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", nothing, account[:])
 		a.set(was)
-		a.MemberName = ""
+		a.Stamp, a.MemberName = q.stamp(end), ""
 		if a.Member != nil {
 			q.find("a member", "SELECT name FROM members WHERE member = ?", []any{a.Member[:]}, &a.MemberName)
 		}
@@ -195,7 +197,11 @@ func (r *Reader) AccountHistory(ctx context.Context, account crypto.Address, p P
 func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment, p Page) (*List[Balance], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Balance] {
-		end := q.before(at)
+		p := q.pin(p)
+		if tip := q.newest(); tip.Time == 0 { // even genesis can have balances
+			q.fail(&NotIndexedError{tip})
+		}
+		end := min(q.before(at), q.end())
 		l := &list{letter: 'B', what: "balances", from: "balances", where: "account = ?", args: []any{account[:]}, texts: []string{"asset"},
 			columns: "d.asset, d.available, d.held, d.total, d.position"}
 		if end == math.MaxInt64 {
@@ -216,6 +222,7 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 				}
 			}
 		}
+		out.Stamp = q.stamp(end)
 		nameAssets(q, out.Items, func(b *Balance) *AssetRef { return &b.AssetRef })
 		return out
 	})

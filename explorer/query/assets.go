@@ -18,6 +18,7 @@ type AssetFilter struct {
 
 // Asset is an asset now.
 type Asset struct {
+	Stamp
 	AssetRef
 	Name         string         `json:"name"`
 	Issuer       crypto.Address `json:"issuer"`
@@ -37,19 +38,6 @@ type Asset struct {
 type SupplyPoint struct {
 	Time   uint64        `json:"time"`
 	Supply ledger.Amount `json:"supply"`
-}
-
-// Holder is an account that has an asset.
-type Holder struct {
-	Account   crypto.Address  `json:"account"`
-	Member    *crypto.Address `json:"member"`
-	Available ledger.Amount   `json:"available"`
-	Held      ledger.Amount   `json:"held"`
-	Total     ledger.Amount   `json:"total"`
-	// What the issuer says of it.
-	Approved     bool          `json:"approved"`
-	Frozen       bool          `json:"frozen"`
-	FrozenAmount ledger.Amount `json:"frozenAmount"`
 }
 
 // assetColumns are of d, a row of assets, with what is beside it.
@@ -113,21 +101,5 @@ func (r *Reader) AssetBySymbol(ctx context.Context, symbol string) (*Asset, erro
 func (r *Reader) oneAsset(ctx context.Context, where string, arg any) (*Asset, error) {
 	return glance(ctx, r, func(q *reading) *Asset {
 		return one(q, "an asset", scanAsset, "SELECT "+assetColumns+" FROM assets d "+assetJoins+" WHERE "+where, arg)
-	})
-}
-
-// Holders are who has an asset, the richest first.
-func (r *Reader) Holders(ctx context.Context, asset crypto.Address, p Page) (*List[Holder], error) {
-	p.Ascending = false
-	l := &list{letter: 'H', what: "holders", from: "balances", where: "asset = ? AND total > ?", args: []any{asset[:], nothing}, texts: []string{"total", "account"},
-		columns: "d.account, d.available, d.held, d.total, a.member, h.record",
-		joins:   "LEFT JOIN accounts a ON a.account = d.account LEFT JOIN holders h ON h.asset = d.asset AND h.account = d.account"}
-	return view(ctx, r, func(q *reading) *List[Holder] {
-		return page(q, l, p, func(scan store.Scanner) (h Holder, err error) {
-			var said store.HolderRecord
-			err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held), store.Amount(&h.Total), address{&h.Member}, store.Record(&said))
-			h.Approved, h.Frozen, h.FrozenAmount = said.Approved, said.Frozen, said.FrozenAmount
-			return h, err
-		})
 	})
 }

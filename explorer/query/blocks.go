@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -106,7 +105,7 @@ func (r *Reader) lag(s *Status) {
 	s.Source = max(s.Source, uint64(r.follower.Head()))
 	s.Lag = s.Source - s.Height
 	if s.Lag > 0 {
-		s.LagSecs = uint64(max(time.Now().Unix()-int64(s.BlockTime), 0))
+		s.LagSecs = uint64(max(r.now().Unix()-int64(s.BlockTime), 0))
 	}
 	s.Error = r.follower.Problem()
 	s.Behind = s.Error != "" || s.Lag >= behindBlocks && s.LagSecs >= behindSeconds

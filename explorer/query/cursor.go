@@ -5,10 +5,15 @@ import (
 	"encoding/binary"
 	"math"
 	"strings"
+
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // A cursor is base64url of the list's letter and of what the page before ended
-// with: numbers in 8 bytes, and bytes behind their length in one.
+// with: numbers in 8 bytes, and bytes behind their length in one. A pinned cursor
+// prefixes that with pinnedLetter and a height.
+
+const pinnedLetter = '@'
 
 // maxCursor bounds cursors, which come from strangers.
 const maxCursor = 400
@@ -28,6 +33,18 @@ func (c *cursor) text(b []byte) *cursor {
 }
 
 func (c *cursor) String() string { return base64.RawURLEncoding.EncodeToString(c.bytes) }
+
+// pinnedTo returns the cursor with a height.
+func (c *cursor) pinnedTo(height uint64) *cursor {
+	return &cursor{append(newCursor(pinnedLetter).number(int64(height)).bytes, c.bytes...)}
+}
+
+// splitPinned is the inverse of pinnedTo; ok is false if text is not a pinned cursor.
+func splitPinned(text string) (height ledger.Height, plain string, ok bool) {
+	c := parseCursor(pinnedLetter, text)
+	height = ledger.Height(c.number())
+	return height, (&cursor{c.rest}).String(), !c.bad && len(c.rest) > 0
+}
 
 // cursorReader reads a cursor; the first fault sticks.
 type cursorReader struct {

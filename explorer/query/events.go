@@ -47,11 +47,11 @@ func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 		}
 		return e, errDamaged
 	}, "SELECT "+firstColumns+" FROM movements m WHERE m.position = ? AND m.n >= ? AND m.type IN (1, 2, 3, 23) ORDER BY m.n LIMIT ?", int64(position), from, limit+1)
-	out := &List[Event]{Items: append(kept, told...)}
+	out := &List[Event]{Stamp: q.stamp(q.end()), Items: append(kept, told...)}
 	slices.SortFunc(out.Items, func(a, b Event) int { return int(a.Order) - int(b.Order) })
 	if len(out.Items) > limit && q.err == nil {
 		out.Items = out.Items[:limit]
-		out.Next = l.next([]any{int64(out.Items[limit-1].Order)})
+		out.Next = q.next(l, []any{int64(out.Items[limit-1].Order)})
 	}
 	for i := range out.Items {
 		out.Items[i].Place, out.Items[i].Hash = place, hash

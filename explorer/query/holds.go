@@ -2,6 +2,8 @@ package query
 
 import (
 	"context"
+	"fmt"
+	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -18,6 +20,7 @@ type HoldFilter struct {
 
 // Hold is a hold, open or ended.
 type Hold struct {
+	Stamp
 	Hold    crypto.Address  `json:"hold"`
 	From    crypto.Address  `json:"from"`
 	To      crypto.Address  `json:"to"`
@@ -35,10 +38,25 @@ type Hold struct {
 
 var holdStatuses = []store.HoldStatus{store.HoldOpen, store.HoldCaptured, store.HoldReleased, store.HoldExpired}
 
-// Holds lists holds.
-// They go by where they were made.
+// Holds lists holds in order of creation.
 func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], error) {
-	l := &list{letter: 'h', what: "holds", from: "holds", where: "1 = 1", numbers: []string{"created"}, texts: []string{"hold"}, span: everything, columns: "d.hold, d.record"}
+	return view(ctx, r, func(q *reading) *List[Hold] {
+		p := q.pin(p)
+		made := page(q, q.holdList(f), p, scanHold)
+		if q.outdated() {
+			for i, record := range pinnedRecords[store.HoldRecord](q, store.KindHold, made.Items, func(h held) []byte { return h.hold[:] }) {
+				made.Items[i].HoldRecord = record
+			}
+			made.Items = slices.DeleteFunc(made.Items, func(h held) bool { return f.Status != "" && h.Status.String() != f.Status })
+		}
+		return &List[Hold]{made.Stamp, q.showHolds(made.Items), made.Next}
+	})
+}
+
+// holdList chooses the index for a filter. If the pinned block is outdated, the list can
+// also contain holds that had another status in that block.
+func (q *reading) holdList(f HoldFilter) *list {
+	l := &list{letter: 'h', what: "holds", from: "holds", where: "1 = 1", numbers: []string{"created"}, texts: []string{"hold"}, span: span{0, q.end() - 1}, columns: "d.hold, d.record"}
 	switch {
 	case f.Account != nil:
 		l.where, l.or, l.args = "payer = ?", "payee = ?", []any{f.Account[:]}
@@ -48,16 +66,20 @@ func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], 
 	case f.Asset != nil:
 		l.where, l.args = "asset = ?", []any{f.Asset[:]}
 	}
-	return view(ctx, r, func(q *reading) *List[Hold] {
-		if f.Status != "" { // each index has it beside what it begins with
-			l.where, l.args = l.where+" AND status = ?", append(l.args, int64(status(q, f.Status, holdStatuses)))
-			if l.or != "" {
-				l.or += " AND status = ?"
-			}
+	if f.Status == "" {
+		return l
+	}
+	wanted := status(q, f.Status, holdStatuses)
+	if wanted == store.HoldOpen && q.outdated() {
+		if q.countUpTo(q.rewindLimit, "versions WHERE height > ?", int64(q.pinned.Height)) == q.rewindLimit {
+			return l // too many changes to inspect: page through holds of every status
 		}
-		made := page(q, l, p, scanHold)
-		return &List[Hold]{q.showHolds(made.Items), made.Next}
-	})
+		// Add the holds that have ended since. "+ 0" and LIMIT make the planner start from the recent versions.
+		l.also = fmt.Sprintf("(SELECT * FROM holds WHERE status <> %d AND hold IN (SELECT key FROM versions WHERE height > %d AND kind + 0 = %d) LIMIT %d) h",
+			store.HoldOpen, q.pinned.Height, store.KindHold, q.rewindLimit)
+	}
+	l.from = fmt.Sprintf("(SELECT * FROM holds WHERE status = %d) h", wanted)
+	return l
 }
 
 // held is a hold as the tables have it.

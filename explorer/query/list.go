@@ -14,6 +14,7 @@ type list struct {
 	what   string // for errors
 
 	from    string // the table
+	also    string // a second source of rows, disjoint from the first; empty for none
 	where   string // a condition that begins an index of it
 	or      string // another one, with the same parameters; empty for none
 	args    []any
@@ -48,7 +49,7 @@ func page[T any](q *reading, l *list, p Page, show func(store.Scanner) (T, error
 	for i := range last {
 		into[i] = &last[i]
 	}
-	out, found := &List[T]{Items: []T{}}, 0
+	out, found := &List[T]{Stamp: q.stamp(q.end()), Items: []T{}}, 0
 	q.each(l.what, func(scan store.Scanner) error {
 		if found++; found > limit {
 			return nil
@@ -60,7 +61,7 @@ func page[T any](q *reading, l *list, p Page, show func(store.Scanner) (T, error
 		slices.Concat(l.before, args, l.filters, []any{limit + 1})...)
 	// Where the page is not full, the next begins behind the last row that this one may look at.
 	if found > limit || look == scanned && q.find(l.what, "SELECT "+strings.Join(keys, ", ")+" FROM ("+rows+") d"+order+" LIMIT 1 OFFSET ?", append(args, look-1), into...) {
-		out.Next = l.next(last)
+		out.Next = q.next(l, last)
 	}
 	return out
 }
@@ -99,15 +100,21 @@ func (l *list) rows(after []any, p Page, look int) (string, []any) {
 		beyond += " AND (" + strings.Join(keys, " "+op+" ? OR ") + " " + op + " ?)"
 	}
 	args = append(append(args, after...), look)
-	along := func(where string) string {
-		return "SELECT * FROM " + l.from + " WHERE " + where + beyond + l.order("", p) + " LIMIT ?"
+	tail := l.order("", p) + " LIMIT ?"
+	var parts []string
+	for _, from := range []string{l.from, l.also} {
+		for _, where := range []string{l.where, l.or} {
+			if from != "" && where != "" {
+				parts = append(parts, "SELECT * FROM "+from+" WHERE "+where+beyond+tail)
+			}
+		}
 	}
-	if l.or == "" {
-		return along(l.where), args
+	if len(parts) == 1 {
+		return parts[0], args
 	}
-	// Behind so many rows, one of the two indexes may not have been read.
-	return "SELECT * FROM (SELECT * FROM (" + along(l.where) + ") x UNION ALL SELECT * FROM (" + along(l.or) + ") y) u" + l.order("", p) + " LIMIT ?",
-		slices.Concat(args, args, []any{look})
+	// The union is complete only up to look rows, because each part stops there.
+	return "SELECT * FROM (SELECT * FROM (" + strings.Join(parts, ") x UNION ALL SELECT * FROM (") + ") x) u" + tail,
+		append(slices.Repeat(args, len(parts)), look)
 }
 
 // after reads the cursor of a page: the keys that the page before ended with, or nil to
@@ -130,7 +137,7 @@ func (q *reading) after(l *list, p Page) (keys []any) {
 }
 
 // next is the cursor behind a row.
-func (l *list) next(keys []any) *string {
+func (q *reading) next(l *list, keys []any) *string {
 	c := newCursor(l.letter)
 	for _, key := range keys {
 		switch key := key.(type) {
@@ -139,6 +146,9 @@ func (l *list) next(keys []any) *string {
 		case []byte:
 			c.text(key)
 		}
+	}
+	if q.pinNext {
+		c = c.pinnedTo(q.newest().Height)
 	}
 	text := c.String()
 	return &text

@@ -11,6 +11,7 @@ import (
 
 // Member is an organisation of the network.
 type Member struct {
+	Stamp
 	Member           crypto.Address `json:"member"` // address of its admin account
 	Name             string         `json:"name"`
 	Status           string         `json:"status"` // active, suspended or removed

@@ -69,6 +69,7 @@ func (q *reading) movementType(name string) int64 {
 // Movements lists what moved.
 func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List[Movement], error) {
 	return view(ctx, r, func(q *reading) *List[Movement] {
+		p := q.pin(p)
 		l := &list{letter: 'm', what: "movements", from: "movements", where: "1 = 1", numbers: []string{"position", "n"}, span: q.during(f.From, f.To), columns: movementColumns,
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		reference := store.ReferenceKey(f.Reference)
@@ -134,7 +135,7 @@ func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *Lis
 	}
 	places := all(q, "an account's places", scanNumber, "SELECT position FROM subjects WHERE subject = ? AND position >= ? AND position <= ? ORDER BY position"+p.order()+" LIMIT ?",
 		account[:], l.span.low, l.span.high, placesAPage)
-	out := &List[Movement]{Items: []Movement{}}
+	out := &List[Movement]{Stamp: q.stamp(q.end()), Items: []Movement{}}
 	for part := range slices.Chunk(places, placesAtOnce) {
 		there := all(q, "movements", scanMovement, "SELECT "+movementColumns+" FROM movements m "+movementJoins+" WHERE m.position IN ("+store.Marks(len(part))+")"+beyond+
 			" AND "+ofAccount+l.filter+" ORDER BY m.position"+p.order()+", m.n"+p.order()+" LIMIT ?",
@@ -142,12 +143,12 @@ func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *Lis
 		if out.Items = append(out.Items, there...); len(out.Items) > limit {
 			out.Items = out.Items[:limit]
 			last := &out.Items[limit-1]
-			out.Next = l.next([]any{last.position(), int64(last.Order)})
+			out.Next = q.next(l, []any{last.position(), int64(last.Order)})
 			return out
 		}
 	}
 	if len(places) == placesAPage {
-		out.Next = l.next([]any{places[placesAPage-1], behind})
+		out.Next = q.next(l, []any{places[placesAPage-1], behind})
 	}
 	return out
 }

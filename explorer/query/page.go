@@ -39,6 +39,7 @@ type Page struct {
 
 // List is a page of a list.
 type List[T any] struct {
+	Stamp
 	Items []T `json:"items"`
 	// Next is the cursor of the page after this, or null at the end. A page may be
 	// shorter than asked for, or empty, and not the last: a filter that no index

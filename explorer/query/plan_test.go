@@ -141,6 +141,21 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 	pages(t, 1, true, func(p Page) (*List[PowerPoint], error) { return r.PowerHistory(ctx, key, p) })
 }
 
+// askOutdated requests pages that must undo many later blocks, or one.
+func askOutdated(t *testing.T, r *Reader, chain *explorertest.Chain) {
+	t.Helper()
+	for _, height := range []uint64{20, uint64(chain.Top()) - 1} {
+		holders := newCursor('H').text([]byte{0xff}).text(nil).pinnedTo(height)
+		if _, err := r.Holders(t.Context(), chain.Network().Settlement, Page{Cursor: holders.String()}); err != nil {
+			t.Fatal(err)
+		}
+		holds := newCursor('h').number(0).text(nil).pinnedTo(height)
+		if _, err := r.Holds(t.Context(), HoldFilter{Status: "open"}, Page{Cursor: holds.String(), Ascending: true}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // big are the tables that grow with the chain.
 const big = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|memos|trigrams|statistics|validator_sets"
 
@@ -175,6 +190,7 @@ func TestPlans(t *testing.T) {
 		spy := asked{db, new(sync.Mutex), map[string][]any{}}
 		r.db = spy
 		askEverything(t, r, chain)
+		askOutdated(t, r, chain)
 		if len(spy.queries) < 60 {
 			t.Fatalf("only %d different queries were asked", len(spy.queries))
 		}

@@ -18,6 +18,7 @@ type ProposalFilter struct {
 
 // Proposal is a proposal.
 type Proposal struct {
+	Stamp
 	Proposal     uint64                 `json:"proposal"`
 	Proposer     crypto.Address         `json:"proposer"`
 	ProposerName string                 `json:"proposerName"`
@@ -44,6 +45,7 @@ type Vote struct {
 
 // Parameters are what the members can change by vote.
 type Parameters struct {
+	Stamp
 	Protocol   uint64                    `json:"protocol"`
 	Upgrade    *wire.Upgrade             `json:"upgrade"`
 	Parameters []wire.Parameter          `json:"parameters"`
@@ -65,7 +67,7 @@ func (r *Reader) Proposals(ctx context.Context, f ProposalFilter, p Page) (*List
 			l.only("d.proposer = ?", f.Proposer[:])
 		}
 		made := page(q, l, p, scanProposal)
-		return &List[Proposal]{q.showProposals(made.Items), made.Next}
+		return &List[Proposal]{made.Stamp, q.showProposals(made.Items), made.Next}
 	})
 }
 
@@ -179,8 +181,9 @@ var parametersKey = []byte{0}
 // Parameters are what members change by vote, now or at a past moment.
 func (r *Reader) Parameters(ctx context.Context, at Moment) (*Parameters, error) {
 	return view(ctx, r, func(q *reading) *Parameters {
-		was, height := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, q.before(at))
-		out := &Parameters{Protocol: was.Protocol, Changed: height}
+		end := q.before(at)
+		was, height := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, end)
+		out := &Parameters{Stamp: q.stamp(end), Protocol: was.Protocol, Changed: height}
 		for _, n := range was.Params.List() {
 			out.Parameters = append(out.Parameters, wire.Parameter(n))
 		}

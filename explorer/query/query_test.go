@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/explorertest"
@@ -44,7 +45,9 @@ func indexed(t testing.TB, d explorertest.Database, chain *explorertest.Chain) (
 		}
 		stop()
 	}
-	return New(db, x), db
+	r := New(db, x)
+	r.now = func() time.Time { return time.Unix(int64(chain.At(chain.Top()).Time), 0) }
+	return r, db
 }
 
 // pages reads a whole list, so many items a page.

@@ -6,6 +6,10 @@
 // what is added meanwhile moves nothing. Every answer is bounded, and read along an
 // index: a test asks both databases for their plans.
 //
+// Lists of balances and payments are pinned: their cursors carry the height of the first
+// page, and later pages reflect that block (snapshot.go). A query for a past time fails
+// if the index has not reached that time (coverage.go).
+//
 // In JSON times are Unix seconds, addresses EIP-55, hashes 0x hex, and amounts
 // decimal strings in the asset's smallest unit with the asset's decimals beside
 // them. What is null or empty means that there is none.
@@ -15,6 +19,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
@@ -45,11 +50,14 @@ type database interface {
 // the database once or a few times each.
 //
 // Single objects: ErrNotFound where the index has none. Lists and filters: an
-// *InvalidError says what is wrong with a cursor, a limit or a filter. Any other error is
-// the database's.
+// *InvalidError says what is wrong with a cursor, a limit or a filter. A *NotIndexedError
+// means that the index is behind. Any other error is the database's.
 type Reader struct {
 	db       database
 	follower Follower // or nil
+
+	now         func() time.Time
+	rewindLimit int // maxRewind, except in tests
 
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
 
@@ -69,7 +77,7 @@ func New(db *store.Store, follower Follower) *Reader {
 	if err != nil {
 		panic("query: " + err.Error())
 	}
-	return &Reader{db: db, follower: follower, assets: assets}
+	return &Reader{db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, assets: assets}
 }
 
 // network is the identity of the ledger, as transactions are decoded by it.

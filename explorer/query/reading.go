@@ -18,21 +18,12 @@ import (
 // answer. So an answer is put together as if nothing could fail.
 type reading struct {
 	*Reader
+	*snapshot
 	ctx context.Context
-	v   store.Read
 	err error // the first
-}
 
-// together is the key of the commit that a context's answers are made from.
-type together struct{}
-
-// Together has ask's questions all answered from one commit, if they come with the context
-// that it is given. They must come one after the other.
-func (r *Reader) Together(ctx context.Context, ask func(context.Context) error) error {
-	if ctx.Value(together{}) != nil {
-		return ask(ctx)
-	}
-	return r.db.View(ctx, func(v store.Read) error { return ask(context.WithValue(ctx, together{}, v)) })
+	pinned  *AsOf // the block that the cursor names; nil if it names none
+	pinNext bool  // the next cursor names the answer's block
 }
 
 // view makes an answer from one commit.
@@ -46,11 +37,11 @@ func view[T any](ctx context.Context, r *Reader, answer func(*reading) T) (out T
 
 // glance makes an answer from one query, or from several that need not see the same commit.
 func glance[T any](ctx context.Context, r *Reader, answer func(*reading) T) (out T, err error) {
-	v, ok := ctx.Value(together{}).(store.Read)
+	s, ok := ctx.Value(snapshotKey{}).(*snapshot)
 	if !ok {
-		v = r.db
+		s = &snapshot{v: r.db}
 	}
-	q := &reading{Reader: r, ctx: ctx, v: v}
+	q := &reading{Reader: r, snapshot: s, ctx: ctx}
 	if made := answer(q); q.err == nil {
 		out = made
 	}
@@ -198,14 +189,13 @@ var everything = span{0, math.MaxInt64}
 
 // during is the positions of blocks whose times lie in a period, both ends included.
 func (q *reading) during(from, to *ledger.UnixTime) span {
-	s := everything
+	q.requirePeriod(from, to)
+	s := span{0, q.end() - 1}
 	if from != nil && *from > 0 {
 		s.low = q.firstAt(*from)
 	}
 	if to != nil {
-		if end := q.firstAfter(*to); end < math.MaxInt64 {
-			s.high = end - 1
-		}
+		s.high = min(s.high, q.firstAfter(*to)-1)
 	}
 	return s
 }
@@ -232,10 +222,10 @@ func (q *reading) before(m Moment) int64 {
 	case m.Height != nil && m.Time != nil:
 		q.fail(&InvalidError{"at", "give a height or a time, and not both"})
 	case m.Height != nil:
-		var there int64
-		q.row("a block", "SELECT height FROM blocks WHERE height = ?", []any{int64(*m.Height)}, &there)
+		q.indexedBlock(*m.Height)
 		return int64(store.OwnAt(*m.Height + 1))
 	case m.Time != nil:
+		q.requireThrough(*m.Time)
 		return q.firstAfter(*m.Time)
 	}
 	return math.MaxInt64

@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"math"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -19,6 +18,7 @@ type StatementFilter struct {
 // Statement is what moved a balance in a period. Opening and closing are those of
 // the whole period, on every page; lines go from the oldest, or the newest.
 type Statement struct {
+	Stamp
 	Account crypto.Address `json:"account"`
 	AssetRef
 	From    uint64          `json:"from"`   // of the period, block times
@@ -54,36 +54,36 @@ var sideNames = [...]string{"out", "in", "hold", "unhold", "heldOut"}
 // Statement is what moved an account's balance of one asset in a period.
 func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Statement, error) {
 	return view(ctx, r, func(q *reading) *Statement {
+		p := q.pin(p)
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
 			numbers: []string{"position", "line"}, span: s.period(q, f), columns: "d.side, d.available, d.held, t.memo, " + movementColumns,
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		shown := page(q, l, p, scanLine)
-		s.Items, s.Next = shown.Items, shown.Next
+		s.Stamp, s.Items, s.Next = shown.Stamp, shown.Items, shown.Next
 		return s
 	})
 }
 
 // period finds the positions of a period, and what was at its ends.
 func (s *Statement) period(q *reading, f StatementFilter) span {
-	period, end := everything, int64(math.MaxInt64)
+	start, end := int64(0), q.end()
 	if f.From != nil {
-		s.From, period.low = uint64(*f.From), q.firstAt(*f.From)
+		s.From, start = uint64(*f.From), min(q.firstAt(*f.From), end)
 	}
 	if f.To != nil {
-		s.To, end = uint64(*f.To), q.firstAt(*f.To)
-		period.high = end - 1
+		s.To, end = uint64(*f.To), min(q.firstAt(*f.To), end)
 	}
 	if f.From != nil && f.To != nil && *f.To < *f.From {
 		q.fail(&InvalidError{"to", "the period ends before it begins"})
 	}
-	s.Opening, _ = q.entryBefore(f.Account, f.Asset, period.low)
+	q.requireBefore(f.From)
+	q.requireBefore(f.To)
+	s.Opening, _ = q.entryBefore(f.Account, f.Asset, start)
 	s.Closing, _ = q.entryBefore(f.Account, f.Asset, end)
 	s.Opening.Time, s.Closing.Time = s.From, s.To
-	var ms uint64
-	q.row("the newest block", "SELECT time_ms FROM blocks ORDER BY height DESC LIMIT 1", nil, &ms)
-	s.Newest = ms / 1000
-	return period
+	s.Newest = q.newest().Time
+	return span{start, end - 1}
 }
 
 // lines are the entries, each with a number that tells it from others of its place: of the
@@ -137,6 +137,10 @@ func (q *reading) samples(s Span) (times []uint64, ends []int64) {
 		points = 100
 	case points < 1 || points > MaxPoints:
 		q.fail(&InvalidError{"points", "it is from 1 to 400"})
+	}
+	q.requireBefore(&s.From)
+	if s.To > 0 {
+		q.requireThrough(s.To)
 	}
 	var begin, now ledger.UnixTime
 	there := q.find("the chain's times", "SELECT (SELECT time_ms FROM blocks ORDER BY height LIMIT 1) / 1000, (SELECT time_ms FROM blocks ORDER BY height DESC LIMIT 1) / 1000 FROM progress WHERE id = 1", nil, &begin, &now)

@@ -53,6 +53,7 @@ type Statistic struct {
 
 // Totals are counts of everything.
 type Totals struct {
+	Stamp
 	Blocks       uint64 `json:"blocks"`
 	Transactions uint64 `json:"transactions"`
 	Refused      uint64 `json:"refused"`
@@ -88,6 +89,7 @@ func (r *Reader) Statistics(ctx context.Context, f StatisticsFilter) ([]Statisti
 		most = min(most, f.Newest)
 	}
 	return view(ctx, r, func(q *reading) []Statistic {
+		q.requirePeriod(f.From, f.To)
 		var first uint64 // the period of block 1, which no interval lies before
 		q.find("the first statistics", "SELECT start FROM statistics WHERE seconds = ? ORDER BY start LIMIT 1", []any{seconds}, &first)
 		out := all(q, "statistics", func(scan store.Scanner) (Statistic, error) { return scanStatistic(scan, first) },

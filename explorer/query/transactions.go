@@ -114,6 +114,7 @@ func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 // Transactions lists transactions.
 func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) (*List[Transaction], error) {
 	return view(ctx, r, func(q *reading) *List[Transaction] {
+		p := q.pin(p)
 		out := page(q, q.transactionList(f), p, scanTransaction)
 		nameAssets(q, out.Items, (*Transaction).asset)
 		return out
@@ -136,6 +137,7 @@ func (q *reading) transactionList(f TransactionFilter) *list {
 		if uint64(*f.Height) > ledger.MaxJSONInteger>>20 {
 			q.fail(&InvalidError{"height", "no block has it"})
 		}
+		q.indexedBlock(*f.Height) // an empty list would claim that the block has no transactions
 		l.span.low = max(l.span.low, int64(store.OwnAt(*f.Height)))
 		l.span.high = min(l.span.high, int64(store.OwnAt(*f.Height+1))-1)
 	}
@@ -249,6 +251,22 @@ func (q *reading) body(d *TransactionDetail) *ledger.Body {
 // TransactionEvents are all the events of a transaction.
 func (r *Reader) TransactionEvents(ctx context.Context, hash crypto.Hash, p Page) (*List[Event], error) {
 	return view(ctx, r, func(q *reading) *List[Event] { return q.eventsAt(q.findTransaction(hash), p) })
+}
+
+// AllEvents returns every event of a transaction. The transaction's size bounds their number.
+func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, error) {
+	if uint64(len(t.EventList)) == t.Events {
+		return t.EventList, nil
+	}
+	return view(ctx, r, func(q *reading) (events []Event) {
+		for p := (Page{Limit: MaxLimit}); ; {
+			part := q.eventsAt(store.Position(t.position()), p)
+			if events = append(events, part.Items...); part.Next == nil {
+				return events
+			}
+			p.Cursor = *part.Next
+		}
+	})
 }
 
 // BlockEvents are the events of a block itself; of height 0 the genesis'.

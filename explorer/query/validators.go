@@ -15,6 +15,7 @@ import (
 
 // Validators are those of one block.
 type Validators struct {
+	Stamp
 	Height     uint64      `json:"height"` // the newest block whose votes are known
 	TotalPower uint64      `json:"totalPower"`
 	Window     uint64      `json:"window"` // how many blocks Signed and Missed are counted over
@@ -37,6 +38,7 @@ type Validator struct {
 
 // HeatMap is how a validator voted on each of the last blocks.
 type HeatMap struct {
+	Stamp
 	ConsensusAddress wire.Bytes      `json:"consensusAddress"`
 	Member           *crypto.Address `json:"member"`
 	Name             string          `json:"name"`

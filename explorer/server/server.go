@@ -247,7 +247,7 @@ const eventsPath = api.Prefix + "/events"
 func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 	head := w.Header()
 	head.Set("Access-Control-Allow-Origin", "*")
-	head.Set("Access-Control-Expose-Headers", "ETag, Retry-After")
+	head.Set("Access-Control-Expose-Headers", "ETag, Retry-After, "+api.HeightHeader)
 	if r.Method != http.MethodOptions {
 		return false
 	}

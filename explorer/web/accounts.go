@@ -75,11 +75,7 @@ func (s *site) account(r *http.Request) (*view, error) {
 	d := &accountData{Account: account, Balances: balances, From: p.text("from", 40), To: p.text("to", 40),
 		At: p.text("at", 40), NotYet: notYet, Asset: assetName, QR: qrCode(address.String(), "QR code of the address", qr.M), API: "/api/v1/accounts/" + address.String()}
 	if at != nil {
-		status, err := s.q.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		d.Then = then(d.At, *at, status.BlockTime)
+		d.Then = then(d.At, *at, balances.AsOf.Provisional)
 	}
 	if d.Chosen, err = s.chosen(r, balances.Items, assetName); err != nil {
 		return nil, err
@@ -110,14 +106,15 @@ func (s *site) accountThen(ctx context.Context, address crypto.Address, at query
 	return a, err == nil, err
 }
 
-// then says of when balances are: of the end of a day, or of a time. newest is the time of
-// the last block.
-func then(typed string, at ledger.UnixTime, newest uint64) string {
+// then describes the moment of the balances: the end of a day, or a time.
+func then(typed string, at ledger.UnixTime, provisional bool) string {
 	_, day := api.ParseDay(typed)
 	switch {
+	case !day && provisional:
+		return "in the newest indexed block, which is not later than " + describe.UTC(uint64(at))
 	case !day:
 		return "at " + describe.UTC(uint64(at))
-	case uint64(at) >= newest:
+	case provisional:
 		return "last on " + typed + " (UTC), a day that is not over"
 	}
 	return "at the end of " + typed + " (UTC)"
@@ -150,7 +147,7 @@ func (s *site) accountMoney(r *http.Request, d *accountData, from, to *ledger.Un
 	if err != nil {
 		return err
 	}
-	d.Pager = pagerOf(r, d.Statement.Next)
+	d.Pager = pagerOf(r, d.Statement.Next, d.Statement.AsOf)
 	span := query.Span{Points: 120}
 	if from != nil {
 		span.From = *from

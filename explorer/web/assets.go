@@ -74,7 +74,7 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Movements, d.Pager = movements.Items, pagerOf(r, movements.Next)
+	d.Movements, d.Pager = movements.Items, pagerOf(r, movements.Next, movements.AsOf)
 	if d.Events, err = s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ func (s *site) block(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &blockData{Block: b, Txs: list.Items, Pager: pagerOf(r, list.Next), Events: events}
+	d := &blockData{Block: b, Txs: list.Items, Pager: pagerOf(r, list.Next, list.AsOf), Events: events}
 	if b.Height > 0 {
 		d.Previous = fmt.Sprint(b.Height - 1)
 	}
@@ -136,25 +136,23 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.Movements, d.Pager = list.Items, pagerOf(r, list.Next)
+		d.Movements, d.Pager = list.Items, pagerOf(r, list.Next, list.AsOf)
 		return v, nil
 	}
 	list, err := s.q.Transactions(r.Context(), f, page)
 	if err != nil {
 		return nil, err
 	}
-	d.Transactions, d.Pager = list.Items, pagerOf(r, list.Next)
+	d.Transactions, d.Pager = list.Items, pagerOf(r, list.Next, list.AsOf)
 	return v, nil
 }
 
 type transactionData struct {
 	*query.TransactionDetail
-	Asked     []describe.Sentence // what it asked for
-	AskedMore uint64
-	Left      uint64 // events that are not said here
-	Encoding  string // of the raw bytes, in words
-	Nothing   bool   // it spent no nonce
-	Provable  bool   // the block whose header has its result is there
+	Effects  []query.Event // all events; EventList has only the first query.MaxEvents
+	Encoding string        // of the raw bytes, in words
+	Nothing  bool          // it spent no nonce
+	Provable bool          // the block whose header has its result is there
 }
 
 // maxRaw is how many raw bytes a page shows; the API has all.
@@ -169,10 +167,9 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &transactionData{TransactionDetail: t, Left: t.Events - min(t.Events, uint64(len(t.EventList))), Nothing: !ledger.Code(t.Code).SpendsNonce()}
-	if t.Body != nil {
-		asked, more := s.describe.Operation(t.Sender, t.Body.Op)
-		d.Asked, d.AskedMore = asked, uint64(more)
+	d := &transactionData{TransactionDetail: t, Nothing: !ledger.Code(t.Code).SpendsNonce()}
+	if d.Effects, err = s.q.AllEvents(r.Context(), t); err != nil {
+		return nil, err
 	}
 	status, err := s.q.Status(r.Context())
 	if err != nil {
@@ -183,6 +180,15 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 		"native": "Native envelope, type 0x54", "legacy": "Ethereum transaction with EIP-155 protection", "dynamicFee": "Ethereum transaction, type 0x02",
 	}[t.Envelope]
 	return &view{name: "transaction", Title: "Transaction " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d}, nil
+}
+
+// requested describes every leg or action that a transaction asked for.
+func (s *site) requested(body *ledger.Body) []describe.Sentence {
+	sentences, omitted := s.describe.Operation(body.Sender, body.Op)
+	if omitted > 0 {
+		return s.describe.Whole(body.Sender, body.Op)
+	}
+	return sentences
 }
 
 // RawText is as much of the raw bytes as a page shows.

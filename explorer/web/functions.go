@@ -72,6 +72,8 @@ func (s *site) functions() template.FuncMap {
 		"action":  s.describe.Action,
 		"pretty":  pretty,
 
+		"requested": s.requested,
+
 		// Of the API's reference.
 		"paramsOf": paramsOf, "answerOf": answerOf, "exampleOf": exampleOf, "typeName": typeName, "typeLink": typeLink,
 		"sum": func(a, b ledger.Amount) ledger.Amount { // of one balance, which has room for both

@@ -165,9 +165,13 @@ func hashIn(r *http.Request, part string) (crypto.Hash, error) {
 
 // pager is how to go through a list: where its first part and its next are, or empty for
 // the one that is shown and at the end.
-type pager struct{ First, Next string }
+type pager struct {
+	First, Next string
+	AsOf        query.AsOf // the block that this page of the list reflects
+}
 
-func pagerOf(r *http.Request, next *string) (p pager) {
+func pagerOf(r *http.Request, next *string, at query.AsOf) (p pager) {
+	p.AsOf = at
 	values := r.URL.Query()
 	if next != nil {
 		values.Set("cursor", *next)
@@ -200,6 +204,6 @@ func list[T any](r *http.Request, p *parameters, v view, read func(context.Conte
 	if err != nil {
 		return nil, err
 	}
-	v.Data = &listData[T]{l.Items, pagerOf(r, l.Next), p}
+	v.Data = &listData[T]{l.Items, pagerOf(r, l.Next, l.AsOf), p}
 	return &v, nil
 }

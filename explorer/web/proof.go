@@ -32,7 +32,7 @@ type proofData struct {
 
 // proof is a receipt for paper: what happened, the proof of it, and how to check that.
 func (s *site) proof(r *http.Request) (*view, error) {
-	v, err := s.transaction(r)
+	v, err := s.consistent(s.transaction)(r)
 	if err != nil {
 		return nil, err
 	}
@@ -63,5 +63,5 @@ func (s *site) proof(r *http.Request) (*view, error) {
 			d.Codes = append(d.Codes, qrCode(code, fmt.Sprintf("QR code %d of %d", i+1, len(codes)), qr.L))
 		}
 	}
-	return &view{name: "proof", Title: "Receipt of " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d}, nil
+	return &view{name: "proof", Title: "Receipt of " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status}, nil
 }

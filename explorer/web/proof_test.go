@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +11,9 @@ import (
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -80,4 +83,24 @@ func TestProofPage(t *testing.T) {
 	check(http.StatusConflict, "with the next block")
 	proofs.err = explorer.ErrPruned
 	check(http.StatusGone, "no longer keeps")
+}
+
+func TestPageAndReceiptShowEveryLeg(t *testing.T) {
+	const legs = query.MaxLimit + 1
+	chain := explorertest.New(t, 71)
+	transfer := func(amount uint64) *ledger.Tx {
+		leg := ledger.Leg{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(amount), Reference: "salary"}
+		return chain.Sign("alice", &ledger.Transfer{Legs: slices.Repeat([]ledger.Leg{leg}, legs)}, "")
+	}
+	applied, refused := transfer(1), transfer(1000)
+	chain.Block(applied, refused)
+	pages := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain), Proofs: &prover{genesis: "{}"}})
+	for verdict, tx := range map[string]*ledger.Tx{"Applied": applied, "Refused": refused} {
+		for _, suffix := range []string{"", "/proof"} {
+			page := get(pages, "/transactions/"+tx.Hash.String()+suffix).Body.String()
+			if n := strings.Count(page, "<bdi>salary</bdi>"); n != legs || !strings.Contains(page, "<strong>"+verdict) {
+				t.Errorf("%s%s: %d legs, want %d", verdict, suffix, n, legs)
+			}
+		}
+	}
 }

@@ -68,7 +68,7 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	}
 	page.Limit, page.Ascending = sheetRows, true
 	f := statementFilter(address, asset.Asset, from, to)
-	d := &statementData{Name: asset.Name, Made: uint64(time.Now().Unix()), Begin: "the beginning", End: "now", CSV: exportPath(f)}
+	d := &statementData{Name: asset.Name, Made: uint64(time.Now().Unix()), Begin: "the beginning", End: "the block stated below", CSV: exportPath(f)}
 	if d.Statement, err = s.q.Statement(r.Context(), f, page); err != nil {
 		return nil, err
 	}
@@ -78,6 +78,6 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	if to != nil {
 		d.End = describe.UTC(uint64(*to))
 	}
-	d.Pager = pagerOf(r, d.Next)
+	d.Pager = pagerOf(r, d.Next, d.AsOf)
 	return &view{name: "statement", Title: "Statement of " + asset.Symbol, Nav: "accounts", Data: d}, nil
 }

@@ -106,7 +106,7 @@ func TestStatementTiesOut(t *testing.T) {
 		}
 	}
 	last := oldest[len(oldest)-1]
-	for _, want := range []string{"<dt>Total now</dt><dd>" + last["Total after"], "<dt>Available now</dt><dd>" + last["Available after"]} {
+	for _, want := range []string{"<dt>Total so far</dt><dd>" + last["Total after"], "<dt>Available so far</dt><dd>" + last["Available after"]} {
 		if !strings.Contains(sheet, want) {
 			t.Errorf("the sheet has no %s", want)
 		}
@@ -184,7 +184,7 @@ func TestStatementOfRunningPeriod(t *testing.T) {
 	} {
 		for _, path := range []string{account, account + "/statement"} {
 			page := get(pages, path+"?asset=COIN&from=2027-01-15&to="+c.to).Body.String()
-			if !strings.Contains(page, c.page) || strings.Contains(page, "Up to the newest block") != strings.Contains(c.page, "so far") {
+			if !strings.Contains(page, c.page) || strings.Contains(page, "The period is not over") != strings.Contains(c.page, "so far") {
 				t.Errorf("%s to %s does not say %s", path, c.to, c.page)
 			}
 		}

@@ -64,13 +64,11 @@ func New(o Options) http.Handler {
 	s.pages = parsePages(s.functions())
 	mux := http.NewServeMux()
 	for path, f := range map[string]handler{
-		"/{$}":                 s.live(s.home),
-		"/blocks":              s.live(s.blocks),
+		"/{$}":                 s.home,
+		"/blocks":              s.blocks,
 		"/blocks/{block}":      s.block,
-		"/transactions":        s.live(s.transactions),
+		"/transactions":        s.transactions,
 		"/transactions/{hash}": s.transaction,
-
-		"/transactions/{hash}/proof": s.proof,
 
 		"/accounts":           s.accounts,
 		"/accounts/{account}": s.account,
@@ -96,10 +94,11 @@ func New(o Options) http.Handler {
 		"/address/{address}": s.address,
 
 		"/network": s.network,
-		"/api":     s.reference,
 	} {
-		mux.Handle("GET "+path, s.page(f))
+		mux.Handle("GET "+path, s.page(s.consistent(f)))
 	}
+	mux.Handle("GET /transactions/{hash}/proof", s.page(s.proof))
+	mux.Handle("GET /api", s.page(s.reference))
 	mux.HandleFunc("GET /static/{name}", s.files.serve)
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.files.path("icon.svg"), http.StatusFound)
@@ -117,15 +116,21 @@ func New(o Options) http.Handler {
 // handler makes a page's content.
 type handler func(*http.Request) (*view, error)
 
-// live has a page's content from one commit, and its status with it: the page shows the
-// blocks after that as they come, and none is left out or comes twice.
-func (s *site) live(f handler) handler {
+// consistent reads a page's content and the index status from one commit. The height that
+// the page states is therefore exact, and a live page neither skips nor repeats a block.
+// f holds a database connection, so it must not call the node or use s.names.
+func (s *site) consistent(f handler) handler {
 	return func(r *http.Request) (v *view, err error) {
-		err = s.q.Together(r.Context(), func(ctx context.Context) (err error) {
-			if v, err = f(r.WithContext(ctx)); err != nil {
+		err = s.q.Together(r.Context(), func(ctx context.Context) error {
+			status, err := s.q.Status(ctx)
+			if err != nil {
 				return err
 			}
-			v.status, err = s.q.Status(ctx)
+			if v, err = f(r.WithContext(ctx)); err == nil {
+				v.status = status
+			} else if errors.Is(err, query.ErrNotFound) {
+				return &notFoundError{status}
+			}
 			return err
 		})
 		return v, err
@@ -165,7 +170,7 @@ type view struct {
 	Data  any
 	moved string // in place of all that: where to go
 
-	status *query.Status // of the commit that a live page's content is from
+	status *query.Status // of the commit that the content is from
 }
 
 // refusal is an error that the reader can do something about.
@@ -192,6 +197,9 @@ func (s *site) page(f handler) http.Handler {
 		v, err := f(r)
 		if err != nil {
 			status, v = s.failure(r, err)
+			if status == http.StatusServiceUnavailable {
+				w.Header().Set("Retry-After", api.RetryNotIndexed)
+			}
 		} else if v.moved != "" {
 			http.Redirect(w, r, v.moved, http.StatusFound)
 			return
@@ -204,6 +212,8 @@ func (s *site) page(f handler) http.Handler {
 func (s *site) failure(r *http.Request, err error) (int, *view) {
 	var refused *refusal
 	var invalid *query.InvalidError
+	var behind *query.NotIndexedError
+	var absent *notFoundError
 	errorPage := func(code int, title, reason string) (int, *view) {
 		return code, &view{name: "error", Title: title, Data: map[string]any{"Code": code, "Reason": reason}}
 	}
@@ -212,8 +222,14 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 		return errorPage(refused.status, "This cannot be shown", refused.reason)
 	case errors.As(err, &invalid):
 		return errorPage(http.StatusBadRequest, "This cannot be shown", refuse(invalid.Field, invalid.Reason).Error())
+	case errors.As(err, &behind):
+		return errorPage(http.StatusServiceUnavailable, "Not indexed yet", "This page would be out of date, because "+behind.Error()+". Try again later.")
+	case errors.As(err, &absent):
+		code, v := errorPage(http.StatusNotFound, "Not found in the index", absent.reason(r))
+		v.status = absent.status
+		return code, v
 	case errors.Is(err, query.ErrNotFound):
-		return errorPage(http.StatusNotFound, "There is no such page", s.missing(r))
+		return errorPage(http.StatusNotFound, "There is no such page", "This link leads to no page. The search above finds blocks, transactions, accounts, assets, members and proposals.")
 	case r.Context().Err() != nil:
 		return errorPage(http.StatusServiceUnavailable, "Too late", "The request ended before its answer was there.")
 	}
@@ -221,22 +237,19 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 	return errorPage(http.StatusInternalServerError, "The index does not answer", "This is a fault of the explorer, not of the ledger, and has been logged. Try again in a moment.")
 }
 
-// missing says what is not there, and how far the index is: what was asked for may
-// be younger.
-func (s *site) missing(r *http.Request) string {
-	kind, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	what := map[string]string{
-		"blocks": "This block", "transactions": "This transaction", "accounts": "This account", "assets": "This asset", "holds": "This hold",
-		"members": "This member", "validators": "This validator", "proposals": "This proposal",
-	}[kind]
-	if what == "" {
-		return "This link leads to no page. The search above finds blocks, transactions, accounts, assets, members and proposals."
+// notFoundError is query.ErrNotFound with the status of the commit that was searched.
+type notFoundError struct{ status *query.Status }
+
+func (*notFoundError) Error() string { return query.ErrNotFound.Error() }
+
+// reason never claims that the object does not exist: the index may be lagging.
+func (e *notFoundError) reason(r *http.Request) string {
+	coverage := query.AsOf{Height: e.status.Height, Time: e.status.BlockTime}.Coverage()
+	if strings.HasPrefix(r.URL.Path, "/transactions/") {
+		return "This transaction is not in the index: " + coverage + ". It may be pending or in a later block. " +
+			"This does not prove that a payment failed, so check its outcome with a node before you pay again."
 	}
-	reason := what + " is not in the index. It may not exist on this network, or be so new that it is not indexed yet."
-	if status, err := s.q.Status(r.Context()); err == nil {
-		reason += " The index has the blocks up to " + count(status.Height) + "."
-	}
-	return reason
+	return "The requested item is not in the index: " + coverage + ". It may be in a later block, or may not exist on this network."
 }
 
 // write renders a page. A template that fails sends nothing of itself.

@@ -85,6 +85,9 @@ func TestPagesOfIndex(t *testing.T) {
 				continue
 			}
 			checkElements(t, name, page)
+			if !strings.Contains(page, `indexed up to <a href="/blocks/`+count(h.Chain.Top())+`">`) {
+				t.Errorf("%s does not state its height", name)
+			}
 			if strings.Contains(page, "NaN") || strings.Contains(page, "Inf\"") || strings.Contains(page, "+Inf") || strings.Contains(page, "%!") {
 				t.Errorf("%s: something could not be written", name)
 			}
@@ -319,7 +322,7 @@ func differ(t *testing.T, db *store.Store) {
 
 func TestMissing(t *testing.T) {
 	pages, _ := hostilePages(t)
-	for path, says := range map[string]string{"/nothing": "This link leads to no page", "/blocks/999": "up to 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "This account is not in the index"} {
+	for path, says := range map[string]string{"/nothing": "This link leads to no page", "/blocks/999": "last indexed block is 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index"} {
 		if w := get(pages, path); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), says) {
 			t.Errorf("%s: %d", path, w.Code)
 		}

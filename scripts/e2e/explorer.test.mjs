@@ -284,7 +284,7 @@ test("a refused transaction says why, and an address that is not there says so",
   await page.goto(site + paths.refused);
   assert.match(await page.locator(".verdict-refused").textContent(), /^Refused in block \d+, [^:]+:\d\d:\d\d UTC: \S.{10,}/);
   await page.goto(site + paths["missing-block"]);
-  assert.match(await page.locator(".lead").textContent(), /is not in the index.*blocks up to/);
+  assert.match(await page.locator(".lead").textContent(), /is not in the index.*last indexed block is/);
   await context.close();
 });
 

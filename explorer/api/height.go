@@ -1,0 +1,44 @@
+package api
+
+import (
+	"net/http"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tallystick/tallystick/explorer/query"
+)
+
+// HeightHeader is the response header that states the last block an answer reflects.
+const HeightHeader = "Tally-Height"
+
+// RetryNotIndexed is the Retry-After value, in seconds, for a *query.NotIndexedError.
+const RetryNotIndexed = "5"
+
+// stamp states the answer's height in its header and, if the body embeds query.Stamp, in
+// its body. A body that already names a block keeps it.
+func (a *answer[T]) stamp(at query.AsOf) {
+	if body, ok := any(&a.Body).(interface{ Stamped() *query.AsOf }); ok {
+		if *body.Stamped() == (query.AsOf{}) {
+			*body.Stamped() = at
+		}
+		at = *body.Stamped()
+	}
+	a.Height = at.Height
+}
+
+// notFound never claims that the object does not exist: the index may be lagging.
+func notFound(tip query.AsOf) error {
+	detail := "not found in the index: " + tip.Coverage() + ". It may be pending or in a later block; this answer does not prove that a payment failed"
+	return huma.ErrorWithHeaders(huma.Error404NotFound(detail), problemHeaders(tip))
+}
+
+func notIndexed(err *query.NotIndexedError) error {
+	headers := problemHeaders(err.Tip)
+	headers.Set("Retry-After", RetryNotIndexed)
+	return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(err.Error()+". Retry later; "+Prefix+"/status shows the progress"), headers)
+}
+
+func problemHeaders(tip query.AsOf) http.Header {
+	return http.Header{HeightHeader: {strconv.FormatUint(tip.Height, 10)}, "Cache-Control": {"no-store"}}
+}

@@ -1,0 +1,135 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// AsOf identifies the last block that an answer reflects.
+type AsOf struct {
+	Height      uint64 `json:"height" doc:"The last block that the answer reflects"`
+	Time        uint64 `json:"time" doc:"The time of that block; 0 if the index is empty"`
+	Provisional bool   `json:"provisional,omitempty" doc:"True if no indexed block is later than a requested time, so that later blocks can change the answer"`
+}
+
+// Stamp is embedded in answers that can change from block to block. Reader sets it on
+// lists, statements and answers for a Moment. It is zero on the items of a list.
+type Stamp struct {
+	AsOf AsOf `json:"asOf,omitzero"`
+}
+
+// Stamped gives access to the Stamp of any answer that embeds one.
+func (s *Stamp) Stamped() *AsOf { return &s.AsOf }
+
+// snapshot is one read transaction. It belongs to one goroutine.
+type snapshot struct {
+	v           store.Read
+	head        ledger.Height // the node's height when the request arrived
+	tip         *AsOf         // the newest indexed block; nil until it is read
+	provisional bool          // a query named a time that no block has passed
+}
+
+// snapshotKey is the context key of a *snapshot.
+type snapshotKey struct{}
+
+// catchUpTimeout bounds how long a request waits for blocks that are being indexed.
+const catchUpTimeout = 2 * time.Second
+
+// Together answers all queries that use ask's context from one commit. The queries must
+// be sequential. On a busy chain the index always trails the node slightly, so if ask
+// fails with a *NotIndexedError, Together waits briefly for the node's blocks and calls
+// ask once more.
+func (r *Reader) Together(ctx context.Context, ask func(context.Context) error) error {
+	if ctx.Value(snapshotKey{}) != nil {
+		return ask(ctx)
+	}
+	var head ledger.Height
+	if r.follower != nil {
+		head = r.follower.Head()
+	}
+	read := func(v store.Read) error {
+		return ask(context.WithValue(ctx, snapshotKey{}, &snapshot{v: v, head: head}))
+	}
+	err := r.db.View(ctx, read)
+	if behind, ok := errors.AsType[*NotIndexedError](err); !ok || behind.Tip.Height >= uint64(head) || r.follower.Problem() != "" {
+		return err
+	}
+	wait, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if r.db.Wait(wait, head) != nil {
+		return err
+	}
+	return r.db.View(ctx, read)
+}
+
+// AsOf returns the newest indexed block. Within Together, it describes the answers given
+// so far that have no Stamp.
+func (r *Reader) AsOf(ctx context.Context) (AsOf, error) {
+	return glance(ctx, r, func(q *reading) AsOf { return q.stamp(math.MaxInt64).AsOf })
+}
+
+// newest returns the last block that the answer may reflect: the block that its cursor
+// is pinned to, or else the newest indexed block.
+func (q *reading) newest() AsOf {
+	if q.pinned != nil {
+		return *q.pinned
+	}
+	if q.tip == nil {
+		q.tip = new(AsOf)
+		q.tip.Provisional = !q.find("the newest block", "SELECT height, time_ms / 1000 FROM blocks ORDER BY height DESC LIMIT 1", nil, &q.tip.Height, &q.tip.Time)
+	}
+	return *q.tip
+}
+
+// indexedBlock fails with ErrNotFound if the height is not indexed.
+func (q *reading) indexedBlock(height ledger.Height) AsOf {
+	at := AsOf{Height: uint64(height)}
+	q.row("a block", "SELECT time_ms / 1000 FROM blocks WHERE height = ?", []any{int64(height)}, &at.Time)
+	return at
+}
+
+// stamp describes an answer that reflects the positions before end.
+func (q *reading) stamp(end int64) Stamp {
+	at := q.newest()
+	if height := store.Position(max(end-1, 0)).Height(); uint64(height) < at.Height {
+		at = q.indexedBlock(height)
+	}
+	at.Provisional = at.Provisional || q.provisional
+	return Stamp{at}
+}
+
+// pin makes every page of a list reflect the same block as its first page. It must be
+// the first call of a reading, and returns p with the list's plain cursor. The caller
+// must ignore everything from q.end() on.
+//
+// A cursor from release 0.2.0 or earlier has no height. It keeps its behaviour: it and
+// its successors read the newest block.
+func (q *reading) pin(p Page) Page {
+	height, plain, ok := splitPinned(p.Cursor)
+	q.pinNext = ok || p.Cursor == ""
+	if !ok {
+		return p
+	}
+	if uint64(height) > q.newest().Height {
+		q.fail(&InvalidError{"cursor", "it names a block that this explorer has not indexed; retry later, or request the first page again"})
+	}
+	at := q.indexedBlock(height)
+	q.pinned, p.Cursor = &at, plain
+	return p
+}
+
+// outdated reports whether blocks were indexed after the pinned block.
+func (q *reading) outdated() bool { return q.pinned != nil && q.pinned.Height < q.tip.Height }
+
+// end returns the first position that the answer must ignore; math.MaxInt64 if none.
+func (q *reading) end() int64 {
+	if !q.outdated() {
+		return math.MaxInt64
+	}
+	return int64(store.OwnAt(ledger.Height(q.pinned.Height + 1)))
+}
