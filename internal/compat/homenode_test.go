@@ -138,6 +138,11 @@ func (n *opened) listenForWebhook() {
 var corrected = map[string]string{
 	`eth_getBlockByNumber["0x0",true]`: "block 0 had logs and not the transaction that made them: indexers stopped there",
 	`eth_getBlockReceipts["0x0"]`:      "the same",
+
+	"/api/v1/accounts/0xF5836AC6D8E258870eeDF41134F7008F2087dcc7/transactions": "the cursor had no height, so later pages included newer blocks",
+	"/api/v1/accounts/0x06CF8efD49fFc3c2d023Fc768C8fa503AaDA7c42/transactions": "the cursor had no height, so later pages included newer blocks",
+	"/api/v1/accounts/0x1B0e013951eBd5405d79cb5dC92192984F95d095/transactions": "the cursor had no height, so later pages included newer blocks",
+	"/api/v1/assets/EUR/movements":                                             "the cursor had no height, so later pages included newer blocks",
 }
 
 // ask asks again what was asked of the released program, and wants the same answers, but
