@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/cmd/signing"
+	"github.com/tallystick/tallystick/cmd/strictflags"
 	"github.com/tallystick/tallystick/node/pkcs11"
 )
 
@@ -35,7 +36,10 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errs)
-	err := root.ExecuteContext(ctx)
+	err := strictflags.Rules{AllowEmpty: []string{"start --network"}}.Apply(root, arguments)
+	if err == nil {
+		err = root.ExecuteContext(ctx)
+	}
 	if err == nil {
 		return 0
 	}

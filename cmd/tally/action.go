@@ -35,7 +35,10 @@ func (f *actionFlag) Type() string { return f.form }
 
 func (*actionFlag) String() string { return "" }
 
-func (f *actionFlag) Set(text string) error {
+func (f *actionFlag) Set(text string) error { return f.Append(text) }
+
+// Append adds an action. Having this method makes the flag repeatable.
+func (f *actionFlag) Append(text string) error {
 	maker, err := f.parse(text)
 	if err != nil {
 		return err

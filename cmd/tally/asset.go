@@ -92,7 +92,7 @@ func newAssetIssue() *cobra.Command {
 	to := c.Flags().String("to", "", "the `address` that receives; left out, the issuer")
 	required(c, "asset", "amount")
 	return sending(c, func(o *offer) ledger.Operation {
-		recipient := o.optional(*to)
+		recipient := o.party("--to", *to)
 		asset, amount := o.money(m)
 		return &ledger.Issue{Asset: asset, To: o.orSender(recipient), Amount: amount, Reference: m.reference}
 	})
@@ -114,7 +114,7 @@ func newAssetRedeem() *cobra.Command {
 	holder := c.Flags().String("holder", "", "the `address` whose balance it is, and which signs too; left out, the issuer's")
 	required(c, "asset", "amount")
 	return sending(c, func(o *offer) ledger.Operation {
-		from := o.optional(*holder)
+		from := o.party("--holder", *holder)
 		asset, amount := o.money(m)
 		return &ledger.Redeem{Asset: asset, From: o.orSender(from), Amount: amount, Reference: m.reference}
 	})
@@ -312,7 +312,7 @@ func newAssetClawback() *cobra.Command {
 	reason := c.Flags().Uint16("reason", 0, fmt.Sprintf("what for: 1 to %d, of a list that you keep", math.MaxUint16))
 	required(c, "asset", "amount", "holder", "reason")
 	return sending(c, func(o *offer) ledger.Operation {
-		from, recipient := o.address(*holder), o.optional(*to)
+		from, recipient := o.address(*holder), o.party("--to", *to)
 		asset, amount := o.money(m)
 		return &ledger.Clawback{Asset: asset, From: from, To: o.orSender(recipient), Amount: amount, Reason: *reason, Reference: m.reference}
 	})

@@ -40,7 +40,7 @@ func newHoldCreate() *cobra.Command {
 		until, err := expiry(time.Duration(in), *at)
 		o.fail(err)
 		terms := &ledger.CreateHold{Expiry: until, To: o.address(*to), Arbiter: o.optional(*arbiter), Reference: m.reference}
-		from := o.optional(*payer)
+		from := o.party("--payer", *payer)
 		terms.Asset, terms.Amount = o.money(m)
 		terms.From = o.orSender(from)
 		return terms

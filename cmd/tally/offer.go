@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -54,7 +55,17 @@ func (o *offer) optional(text string) crypto.Address {
 	return o.address(text)
 }
 
-// orSender is the sender in the place of the zero address.
+// party reads an address flag that defaults to the sender, and returns zero if it is omitted.
+// An explicit zero address is an error, because orSender would replace it.
+func (o *offer) party(flag, text string) crypto.Address {
+	address := o.optional(text)
+	if text != "" && address.IsZero() {
+		o.fail(fails(exitUsage, fmt.Errorf("%s is the zero address", flag), "give an account's address, or omit the flag to use the sender's"))
+	}
+	return address
+}
+
+// orSender returns the result of party, or the sender if the flag was omitted.
 func (o *offer) orSender(address crypto.Address) crypto.Address {
 	if address.IsZero() && o.connected() {
 		return o.from.Address
