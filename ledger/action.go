@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -149,8 +150,8 @@ func ActionKinds() []ActionKind {
 // with the action under its name: [{"setPower":{…}}].
 type ActionList []Action
 
-// actionForm is the form of one action in JSON. That it is one is judged apart.
-var actionForm jsonForm
+// actionSchema has a field for every action. UnmarshalJSON checks that exactly one is set.
+var actionSchema jsonfile.Schema
 
 // MarshalJSON writes what UnmarshalJSON reads.
 func (l ActionList) MarshalJSON() ([]byte, error) {
@@ -165,22 +166,22 @@ func (l ActionList) MarshalJSON() ([]byte, error) {
 // around it.
 func (l *ActionList) UnmarshalJSON(data []byte) error {
 	var items []map[string]json.RawMessage
-	if err := json.Unmarshal(data, &items); err != nil {
+	if err := jsonfile.Unmarshal(data, &items); err != nil {
 		return err
 	}
 	*l = make(ActionList, len(items))
 	for i, item := range items {
 		if len(item) != 1 {
-			return fmt.Errorf("actions[%d]: an action is an object with one name, and the action under it; this one has %d", i, len(item))
+			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action is an object with one name, and the action under it; this one has %d", len(item)))
 		}
 		for name, raw := range item { // the only one
 			kind, known := ParseActionKind(name)
 			if !known {
-				return fmt.Errorf("actions[%d]: %q is not an action", i, name)
+				return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("%q is not an action", name))
 			}
 			(*l)[i] = NewAction(kind)
-			if err := json.Unmarshal(raw, (*l)[i]); err != nil {
-				return under(fmt.Sprintf("actions[%d].%s", i, name), err)
+			if err := jsonfile.Unmarshal(raw, (*l)[i]); err != nil {
+				return jsonfile.At(data, fmt.Sprintf("[%d].%s", i, name), err)
 			}
 		}
 	}
@@ -255,6 +256,6 @@ func (l ActionList) sign(m *message) {
 		return crypto.EncodeUint(uint64(a.ActionKind())), uint8(a.ActionKind())
 	})
 	if t := m.typ; t != nil { // JSON has the list as it is
-		t.form = append(t.form[:len(t.form)-actionKinds-1], jsonField{name: "actions", form: actionForm})
+		t.form = t.form[:len(t.form)-actionKinds-1].Object("actions", actionSchema)
 	}
 }

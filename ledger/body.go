@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -138,11 +138,11 @@ func (b Body) MarshalJSON() ([]byte, error) {
 // nothing is null. It does not judge the values: CheckBody does.
 func (b *Body) UnmarshalJSON(data []byte) error {
 	var fields map[string]json.RawMessage
-	if err := strictJSON(data, bodyForm, &fields); err != nil {
+	if err := jsonfile.UnmarshalStrict(data, bodySchema, &fields); err != nil {
 		return err
 	}
 	var head bodyCommon
-	if err := json.Unmarshal(data, &head); err != nil {
+	if err := jsonfile.Unmarshal(data, &head); err != nil {
 		return err
 	}
 	var op Operation
@@ -154,8 +154,8 @@ func (b *Body) UnmarshalJSON(data []byte) error {
 		}
 		count++
 		op = s.empty()
-		if err := json.Unmarshal(raw, op); err != nil {
-			return under(s.name, err)
+		if err := jsonfile.Unmarshal(raw, op); err != nil {
+			return jsonfile.At(data, s.name, err)
 		}
 	}
 	if count != 1 {
@@ -163,15 +163,4 @@ func (b *Body) UnmarshalJSON(data []byte) error {
 	}
 	*b = Body{Sender: head.Sender, Nonce: Nonce(head.Nonce), ValidUntil: UnixTime(head.ValidUntil), Memo: head.Memo, Op: op}
 	return nil
-}
-
-// under names the field in which decoding failed, with those around it.
-func under(name string, err error) error {
-	var wrong *json.UnmarshalTypeError
-	if !errors.As(err, &wrong) {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	named := *wrong
-	named.Struct, named.Field = "Body", strings.TrimSuffix(name+"."+named.Field, ".")
-	return &named
 }

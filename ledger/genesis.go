@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -124,23 +125,23 @@ func (g Genesis) MarshalJSON() ([]byte, error) {
 	return json.Marshal(plain(g))
 }
 
-// genesisForm is the form of app_state.
-var genesisForm = append(all("networkId", "chainId", "settlement"),
-	jsonField{"params", false, append(
-		all("accountPolicy", "maxNewAccounts", "maxMultiPartyLifetime", "maxBlockSignatures", "maxBlockLegs", "maxBlockBytes").with("minProposalDelay", "keyRotationCooldown"),
-		jsonField{"thresholds", true, all("action", "numerator", "denominator")})},
-	jsonField{"assets", false, all("symbol", "name", "decimals", "issuer", "cap", "flags")},
-	jsonField{"members", true, all("admin", "name", "roles", "consensusKey", "power", "nodeIds")},
-	jsonField{"accounts", false, append(all("address").with("threshold", "member"), jsonField{"keys", true, all("address", "weight")})},
-	jsonField{"balances", false, all("account", "symbol", "amount")},
-	jsonField{"holders", true, all("account", "symbol")},
-)
+// genesisSchema lists the fields of app_state.
+var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").
+	Object("params", jsonfile.Required("accountPolicy", "maxNewAccounts", "maxMultiPartyLifetime", "maxBlockSignatures", "maxBlockLegs", "maxBlockBytes").
+		Optional("minProposalDelay", "keyRotationCooldown").
+		OptionalObject("thresholds", jsonfile.Required("action", "numerator", "denominator"))).
+	Object("assets", jsonfile.Required("symbol", "name", "decimals", "issuer", "cap", "flags")).
+	OptionalObject("members", jsonfile.Required("admin", "name", "roles", "consensusKey", "power", "nodeIds")).
+	Object("accounts", jsonfile.Required("address").Optional("threshold", "member").
+		OptionalObject("keys", jsonfile.Required("address", "weight"))).
+	Object("balances", jsonfile.Required("account", "symbol", "amount")).
+	OptionalObject("holders", jsonfile.Required("account", "symbol"))
 
 // ParseGenesis reads app_state strictly: members, holders, and an account's keys,
 // threshold and member may be left out, and nothing else; unknown fields are errors.
 func ParseGenesis(data []byte) (*Genesis, error) {
 	var g Genesis
-	if err := strictJSON(data, genesisForm, &g); err != nil {
+	if err := jsonfile.UnmarshalStrict(data, genesisSchema, &g); err != nil {
 		return nil, fmt.Errorf("genesis app_state: %w", err)
 	}
 	return &g, nil
@@ -247,7 +248,7 @@ func (b *genesisBuilder) assets() error {
 func (b *genesisBuilder) asset(address crypto.Address, a GenesisAsset) error {
 	op := CreateAsset{Symbol: a.Symbol, Name: a.Name, Decimals: a.Decimals, Cap: a.Cap, Flags: a.Flags}
 	if code := faultOf(&op); code != Applied {
-		return fmt.Errorf("%s: symbol must be 1 to %d of A-Z and 0-9, name 1 to %d bytes, decimals at most %d", code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
+		return fmt.Errorf("%s: symbol must be 1 to %d of A-Z and 0-9, name 1 to %d bytes without control characters, decimals at most %d", code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
 	}
 	if a.Flags&^allFlags != 0 {
 		return fmt.Errorf("flags: %s", CodeUnsupportedFlags.Info().Meaning)

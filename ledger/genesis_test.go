@@ -110,8 +110,8 @@ func TestGenesisText(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]string{
-		"":                  "EOF",
-		"{":                 "EOF",
+		"":                  "is empty",
+		"{":                 "unexpected end",
 		string(good) + "{}": "after the JSON value",
 		string(good[:len(good)-1]) + `,"extra":1}`:                            "unknown field",
 		string(good[:len(good)-1]) + `,"chainId":7}`:                          "given twice",

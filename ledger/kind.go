@@ -1,6 +1,10 @@
 package ledger
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/tallystick/tallystick/config/jsonfile"
+)
 
 // Kind numbers an operation in the native envelope. Kinds are never reused.
 type Kind uint8
@@ -121,9 +125,8 @@ func operation[T any, P interface {
 // specs are the kindSpecs by their numbers.
 var specs [256]*kindSpec
 
-// bodyForm is the form of a body's JSON. That it has one operation is judged
-// apart.
-var bodyForm = all("sender", "nonce").with("validUntil", "memo")
+// bodySchema has a field for every operation. UnmarshalJSON checks that exactly one is set.
+var bodySchema = jsonfile.Required("sender", "nonce").Optional("validUntil", "memo")
 
 // capital is a name as EIP-712's types begin.
 func capital(name string) string { return strings.ToUpper(name[:1]) + name[1:] }
@@ -131,11 +134,11 @@ func capital(name string) string { return strings.ToUpper(name[:1]) + name[1:] }
 func init() {
 	for _, s := range actionSpecs {
 		s.typ = typeOf(capital(s.name)+"Action", s.empty())
-		actionForm = append(actionForm, jsonField{s.name, true, s.typ.form})
+		actionSchema = actionSchema.OptionalObject(s.name, s.typ.form)
 	}
 	for _, s := range kindSpecs {
 		s.typ = typeOf(capital(s.name), &Body{Op: s.empty()})
-		bodyForm = append(bodyForm, jsonField{s.name, true, typeOf("", s.empty()).form})
+		bodySchema = bodySchema.OptionalObject(s.name, typeOf("", s.empty()).form)
 		specs[s.kind] = s
 	}
 }

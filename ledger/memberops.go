@@ -3,6 +3,8 @@ package ledger
 import (
 	"encoding/json"
 	"slices"
+
+	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
 // RotateValidatorKey gives the sender's validator another consensus key. It
@@ -77,7 +79,7 @@ func (n NodeIDs) MarshalJSON() ([]byte, error) { return json.Marshal(append([]No
 // UnmarshalJSON reads a list; one of nothing is nil, as a decoder makes it.
 func (n *NodeIDs) UnmarshalJSON(data []byte) error {
 	var list []NodeID
-	if err := json.Unmarshal(data, &list); err != nil {
+	if err := jsonfile.Unmarshal(data, &list); err != nil {
 		return err
 	}
 	*n = append(NodeIDs(nil), list...)
@@ -93,7 +95,7 @@ func (r RoleNames) MarshalJSON() ([]byte, error) { return json.Marshal(Roles(r).
 // UnmarshalJSON reads names in any order, each once.
 func (r *RoleNames) UnmarshalJSON(data []byte) error {
 	var names []string
-	if err := json.Unmarshal(data, &names); err != nil {
+	if err := jsonfile.Unmarshal(data, &names); err != nil {
 		return err
 	}
 	roles, err := ParseRoles(names)

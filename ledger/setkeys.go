@@ -3,6 +3,8 @@ package ledger
 import (
 	"encoding/json"
 	"slices"
+
+	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
 // SetKeys replaces the sender's authority: whose signatures act for it from the
@@ -34,7 +36,7 @@ func (o SetKeys) MarshalJSON() ([]byte, error) {
 // them.
 func (o *SetKeys) UnmarshalJSON(data []byte) error {
 	type plain SetKeys
-	if err := json.Unmarshal(data, (*plain)(o)); err != nil {
+	if err := jsonfile.Unmarshal(data, (*plain)(o)); err != nil {
 		return err
 	}
 	if len(o.Keys) == 0 {

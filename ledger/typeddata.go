@@ -1,6 +1,9 @@
 package ledger
 
-import "github.com/tallystick/tallystick/crypto"
+import (
+	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/crypto"
+)
 
 // TypedDataDigest is what a wallet signs for body: keccak256(0x1901 ‖
 // domainSeparator ‖ hashStruct(message)), see EIP-712. The domain is {name:
@@ -80,7 +83,7 @@ func (m *message) add(name, typ string, word [32]byte, value func() any) {
 	}
 	if m.typ != nil {
 		m.typ.fields = append(m.typ.fields, TypedField{name, typ})
-		m.typ.form = append(m.typ.form, jsonField{name: name})
+		m.typ.form = append(m.typ.form, jsonfile.Field{Name: name})
 	}
 }
 
@@ -112,6 +115,6 @@ func (m *message) array(name string, typ *structType, n int, item func(i int) fi
 	m.add(name, typ.name+"[]", crypto.Keccak256(hashes), func() any { return values })
 	if m.typ != nil {
 		m.typ.parts = append(m.typ.parts, typ)
-		m.typ.form[len(m.typ.form)-1].form = typ.form
+		m.typ.form[len(m.typ.form)-1].Fields = typ.form
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -332,7 +333,7 @@ type structType struct {
 	name   string
 	fields []TypedField
 	parts  []*structType // those that its fields have lists of
-	form   jsonForm
+	form   jsonfile.Schema
 	hash   crypto.Hash // of the EIP-712 type
 }
 
@@ -348,7 +349,7 @@ func typeOf(name string, x fielded) *structType {
 func (v *visitor) optional() {
 	if v.does == signs && v.m.typ != nil {
 		form := v.m.typ.form
-		form[len(form)-1].optional = true
+		form[len(form)-1].Optional = true
 	}
 }
 

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/node/nodehome"
 
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
 // addresses finds out where peers are. A peer's name is looked up anew each time,
@@ -39,7 +39,7 @@ func loadAddresses(file string, log *slog.Logger) *addresses {
 	a := &addresses{file: file, log: log}
 	data, err := os.ReadFile(file)
 	if err == nil {
-		err = json.Unmarshal(data, &a.last)
+		err = jsonfile.Unmarshal(data, &a.last)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("the last addresses of peers cannot be read: their names are looked up", "file", file, "err", err)

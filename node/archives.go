@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	cometstore "github.com/cometbft/cometbft/store"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/archive"
@@ -142,7 +142,7 @@ type archiveOrder struct {
 func readArchiveOrder(home nodehome.Dir) (o archiveOrder, err error) {
 	text, err := os.ReadFile(home.ArchiveOrderFile())
 	if err == nil {
-		err = json.Unmarshal(text, &o)
+		err = jsonfile.Unmarshal(text, &o)
 	}
 	return o, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -34,7 +35,7 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}
 	var p wire.FullReceiptProof
-	if err := json.Unmarshal(data, &p); err != nil {
+	if err := jsonfile.Unmarshal(data, &p); err != nil {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}
 	own, err := json.Marshal(p)

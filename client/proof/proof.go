@@ -7,11 +7,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 
 	"github.com/cometbft/cometbft/crypto/merkle"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -61,16 +61,13 @@ func Read(data []byte) (*wire.ReceiptProof, error) {
 	if err := checkLists(data, leastItem); err != nil {
 		return nil, fmt.Errorf("receipt proof: %w", err)
 	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
 	var p wire.ReceiptProof
-	if err := d.Decode(&p); err != nil && p.Format != "" && p.Format != wire.ReceiptProofFormat {
-		return nil, fmt.Errorf("receipt proof: the format is %q, and this reads %q", p.Format, wire.ReceiptProofFormat)
-	} else if err != nil {
+	if err := jsonfile.UnmarshalStrict(data, jsonfile.SchemaOf(p), &p); err != nil {
+		head := struct{ Format string }{wire.ReceiptProofFormat}
+		if json.Unmarshal(data, &head) == nil && head.Format != wire.ReceiptProofFormat {
+			return nil, fmt.Errorf("receipt proof: the format is %q, and this reads %q", head.Format, wire.ReceiptProofFormat)
+		}
 		return nil, fmt.Errorf("receipt proof: %w", err)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("receipt proof: there is something after its end")
 	}
 	if len(p.Validators) > maxValidators || len(p.TransactionPath) > maxSteps || len(p.ResultPath) > maxSteps {
 		return nil, errors.New("receipt proof: it has more validators or steps than any")

@@ -11,6 +11,7 @@ import (
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -115,12 +116,12 @@ func Genesis(document []byte) (Trust, error) {
 		Validators json.RawMessage `json:"validators"`
 		State      json.RawMessage `json:"app_state"`
 	}
-	if err := json.Unmarshal(document, &fields); err != nil {
+	if err := jsonfile.Unmarshal(document, &fields); err != nil {
 		return Trust{}, fmt.Errorf("genesis document: %w", err)
 	}
 	state, err := ledger.ParseGenesis(fields.State)
 	if err != nil {
-		return Trust{}, fmt.Errorf("genesis document: %w", err)
+		return Trust{}, fmt.Errorf("genesis document: %w", jsonfile.At(document, "app_state", errors.Unwrap(err)))
 	}
 	built, err := state.Build()
 	if err != nil {
@@ -136,7 +137,7 @@ func Genesis(document []byte) (Trust, error) {
 		}
 	}
 	if len(state.Members) == 0 {
-		trust.Validators, err = listed(fields.Validators)
+		trust.Validators, err = listed(document, fields.Validators)
 	}
 	if err == nil && len(trust.Validators) == 0 {
 		err = errors.New("it has no validators")
@@ -148,13 +149,13 @@ func Genesis(document []byte) (Trust, error) {
 }
 
 // listed are the validators of a document whose network began without members.
-func listed(raw json.RawMessage) (out []Validator, err error) {
+func listed(document []byte, raw json.RawMessage) (out []Validator, err error) {
 	if len(raw) == 0 || bytes.Equal(raw, []byte("null")) {
 		return nil, nil
 	}
 	var list []types.GenesisValidator
-	if err := cometjson.Unmarshal(raw, &list); err != nil {
-		return nil, err
+	if err := jsonfile.UnmarshalWith(cometjson.Unmarshal, raw, &list); err != nil {
+		return nil, jsonfile.At(document, "validators", err)
 	}
 	total := uint64(0)
 	for i, v := range list {

@@ -142,7 +142,12 @@ func fromFile(parse func(data []byte, network *ledger.Network) (ledger.ActionLis
 
 // parseActions reads a list of actions in JSON, as a transaction has them.
 func parseActions(data []byte, _ *ledger.Network) (ledger.ActionList, error) {
-	op, err := parseOperation(ledger.KindPropose, fmt.Appendf(nil, `{"actions":%s,"votingPeriod":60,"delay":0}`, data))
+	return parseActionsAt("%s", "", data)
+}
+
+// parseActionsAt is parseOperation for a template and path within a list of actions.
+func parseActionsAt(template, path string, data []byte) (ledger.ActionList, error) {
+	op, err := parseOperation(`"propose":{"votingPeriod":60,"delay":0,"actions":`+template+`}`, "propose.actions"+path, data)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +170,7 @@ func parseAdmission(data []byte, network *ledger.Network) (ledger.ActionList, er
 			return nil, err
 		}
 	}
-	return parseActions(fmt.Appendf(nil, `[{%q:%s}]`, ledger.ActionAdmitMember, data), network)
+	return parseActionsAt(`[{"admitMember":%s}]`, "[0].admitMember", data)
 }
 
 // number reads a whole number that JSON can carry.

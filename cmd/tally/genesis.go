@@ -267,17 +267,7 @@ func readStart(path string, f *genesis.Founding) error {
 	if err != nil {
 		return fmt.Errorf("--file %s: %w", path, err)
 	}
-	start := struct {
-		Params     *ledger.GenesisParams    `json:"params"`
-		Settlement *string                  `json:"settlement"`
-		Assets     *[]ledger.GenesisAsset   `json:"assets"`
-		Accounts   *[]ledger.GenesisAccount `json:"accounts"`
-		Balances   *[]ledger.GenesisBalance `json:"balances"`
-	}{&f.Params, &f.Settlement, &f.Assets, &f.Accounts, &f.Balances}
-	if err := strictly(data, &start); err != nil {
-		return fmt.Errorf("--file %s: %w", path, err)
-	}
-	return nil
+	return f.ParseStartFile("--file "+path, data)
 }
 
 func genesisWords(r *genesis.Report) string {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -174,24 +173,12 @@ func newHoldSettle() *cobra.Command {
 			o.fail(err)
 			return nil
 		}
-		op, err := parseOperation(ledger.KindSettle, data)
+		op, err := parseOperation(`"settle":%s`, "settle", data)
 		if err != nil {
 			o.fail(fails(exitConfig, fmt.Errorf("settlement in %s: %w", *file, err), "see `tally hold settle --help` for its form"))
 		}
 		return op
 	})
-}
-
-// parseOperation reads the JSON form of an operation as strictly as that of a
-// whole transaction.
-func parseOperation(kind ledger.Kind, data []byte) (ledger.Operation, error) {
-	if !json.Valid(data) {
-		return nil, errors.New("it is not one JSON value")
-	}
-	whole := fmt.Sprintf(`{"sender":%q,"nonce":0,%q:%s}`, crypto.Address{19: 1}, kind, data)
-	var body ledger.Body
-	err := strictly([]byte(whole), &body)
-	return body.Op, err
 }
 
 func newHoldShow() *cobra.Command {

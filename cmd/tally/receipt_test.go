@@ -92,7 +92,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 
 	changed := file("changed.json", bytes.Replace(proof, []byte(`"code": 0`), []byte(`"code": 100`), 1))
 	says(tally(exitFailed, "receipt", "verify", changed, "--genesis", genesis), "proves nothing", "do not rely on it")
-	says(tally(exitConfig, "receipt", "verify", file("bad.json", append(proof, '1'))), "something after its end")
+	says(tally(exitConfig, "receipt", "verify", file("bad.json", append(proof, '1'))), "after the JSON value")
 	tally(exitConfig, "receipt", "verify", filepath.Join(dir, "nothing"))
 	tally(exitConfig, "receipt", "verify", path, "--genesis", path)
 	document, err := os.ReadFile(genesis)

@@ -1,23 +1,35 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
+	"strings"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/ledger"
 )
 
-// strictly reads one JSON value without unknown fields or anything after it.
+// strictly decodes a transaction file or body.
 func strictly(data []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(v); err != nil {
-		return textfile.InJSON(data, err)
+	schema := jsonfile.SchemaOf(v)
+	if i := schema.Index("signatures"); i >= 0 { // a signature pasted from a wallet defaults to scheme 0
+		signature := schema[i].Fields
+		signature[signature.Index("scheme")].Optional = true
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("there is something after the JSON value")
+	return jsonfile.UnmarshalStrict(data, schema, v)
+}
+
+// parseOperation decodes a file that holds part of an operation, as strictly as a whole body.
+// template is the operation's field, on one line, with %s for the file; path is the file's
+// position in it.
+func parseOperation(template, path string, data []byte) (ledger.Operation, error) {
+	if err := jsonfile.CheckSyntax(data); err != nil {
+		return nil, err
 	}
-	return nil
+	var body ledger.Body
+	err := body.UnmarshalJSON(fmt.Appendf(nil, `{"sender":%q,"nonce":0,`+template+`}`, body.Sender, data))
+	if e, ok := errors.AsType[*jsonfile.Error](err); ok {
+		e.Path = strings.TrimPrefix(strings.TrimPrefix(e.Path, path), ".")
+	}
+	return body.Op, err
 }

@@ -2,7 +2,6 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -46,29 +45,6 @@ func TestSecretIsWhatOneSees(t *testing.T) {
 		if got, err := Secret([]byte(around + "a \u200bb" + around)); err != nil || string(got) != "a \u200bb" {
 			t.Errorf("%+q: %+q, %v", around, got, err)
 		}
-	}
-}
-
-// What a word processor puts in the place of quotes and spaces is named, and nothing else.
-func TestInJSON(t *testing.T) {
-	for text, want := range map[string]string{
-		"{\n“a”: 1}":             `line 2: '“' (U+201C) stands there, as word processors write it: put " in its place`,
-		"{\n\n\u00a0\"a\": 1}":   `line 3: '\u00a0' (U+00A0) stands there`,
-		"{\"a\": 1}\u200b":       `line 1: '\u200b' (U+200B) stands there`,
-		"{\"a\": ‘b’}":           `put ' in its place`,
-		"{\"“ä”\": 1,}":          "invalid character '}'",
-		"{ä: 1}":                 "invalid character 'Ã'",
-		"{\"a\": 1":              "unexpected end",
-		"{\"“\": 1, \"b\": [2}}": "invalid character '}'",
-	} {
-		var into any
-		err := json.Unmarshal([]byte(text), &into)
-		if got := InJSON([]byte(text), err); !strings.Contains(got.Error(), want) {
-			t.Errorf("%q: %v, want %q", text, got, want)
-		}
-	}
-	if err := InJSON(nil, ErrEncoding); err != ErrEncoding {
-		t.Errorf("another error is %v", err)
 	}
 }
 

@@ -1,9 +1,6 @@
 package textfile
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -32,18 +29,4 @@ func Typographic(text []byte, at int) string {
 		return ""
 	}
 	return fmt.Sprintf("%q (%U) stands there, as word processors write it: put %s in its place", r, r, plain)
-}
-
-// InJSON returns err, which a text in JSON has given, and in its place what Typographic says
-// where that is the cause.
-func InJSON(text []byte, err error) error {
-	syntax, ok := errors.AsType[*json.SyntaxError](err)
-	if !ok {
-		return err
-	}
-	at := int(syntax.Offset) - 1 // of the byte that was wrong
-	if cause := Typographic(text, at); cause != "" {
-		return fmt.Errorf("line %d: %s", 1+bytes.Count(text[:at], []byte("\n")), cause)
-	}
-	return err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -83,7 +84,7 @@ func parse(data []byte) (*keyFile, error) {
 		return nil, err
 	}
 	file := new(keyFile)
-	if err := json.Unmarshal(data, file); err != nil {
+	if err := jsonfile.Unmarshal(data, file); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if err := file.parseAddress(); err != nil {
@@ -98,17 +99,13 @@ func parse(data []byte) (*keyFile, error) {
 // checkVersion reads the version alone, so that a file of another version is
 // called that and not damaged.
 func checkVersion(data []byte) error {
-	var whole json.RawMessage
-	if err := json.Unmarshal(data, &whole); err != nil {
-		if why := textfile.InJSON(data, err); why != err {
-			return fmt.Errorf("%w: %w", ErrNotJSON, why)
-		}
-		return ErrNotJSON // any other error might repeat a secret
+	if err := jsonfile.CheckSyntax(data); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotJSON, err)
 	}
 	var head struct {
 		Version json.RawMessage `json:"version"`
 	}
-	if err := json.Unmarshal(data, &head); err != nil {
+	if err := jsonfile.Unmarshal(data, &head); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if len(head.Version) == 0 {

@@ -29,6 +29,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -96,7 +97,7 @@ func Open(dir string) (*Archive, error) {
 
 func parseManifest(text []byte) (*Manifest, error) {
 	var m Manifest
-	if err := json.Unmarshal(text, &m); err != nil {
+	if err := jsonfile.Unmarshal(text, &m); err != nil {
 		return nil, fmt.Errorf("it is cut short or changed (%w): copy it again", err)
 	}
 	if m.Format > Format {

@@ -17,7 +17,6 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,6 +25,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -82,7 +82,7 @@ func Open(dir string) (*Backup, error) {
 		return nil, err
 	}
 	m := new(Manifest)
-	if err := json.Unmarshal(text, m); err != nil {
+	if err := jsonfile.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is no backup's manifest: %w", filepath.Join(dir, manifestName), err)
 	}
 	if m.Format != Format {

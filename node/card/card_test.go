@@ -99,12 +99,12 @@ func TestChangedCard(t *testing.T) {
 	}{
 		{"version", 2, "version: is 2"},
 		{"version", "1", "version: "},
-		{"version", nil, "version: is missing"},
+		{"version", nil, `"version" is missing`},
 		{"name", "Bank B", altered},
 		{"name", "", "name: must be"},
 		{"name", strings.Repeat("x", 200), "name: must be"},
 		{"name", "a\u0007b", "name: must be"},
-		{"name", nil, "name: is missing"},
+		{"name", nil, `"name" is missing`},
 		{"admin", other.Admin, altered},
 		{"admin", "0x0000000000000000000000000000000000000000", "admin: is the zero address"},
 		{"admin", "0x12", "admin: address"},
@@ -140,14 +140,14 @@ func TestChangedCard(t *testing.T) {
 		{"time", 1767323046, altered},
 		{"time", 0, "time: 0"},
 		{"time", uint64(latestTime) + 1, "time: "},
-		{"time", nil, "time: is missing"},
+		{"time", nil, `"time" is missing`},
 		{"adminSignature", other.AdminSignature, "adminSignature: is not by the key of admin"},
 		{"adminSignature", "0x", "adminSignature: is not by"},
 		{"consensusSignature", other.ConsensusSignature, "consensusSignature: is not by the key of consensusKey"},
 		{"consensusSignature", "0x00", "consensusSignature: is not by"},
 		{"nodeSignature", other.NodeSignature, "nodeSignature: is not by the key of nodeKey"},
-		{"nodeSignature", nil, "nodeSignature: is missing"},
-		{"note", "x", "note: a card has no such field"},
+		{"nodeSignature", nil, `"nodeSignature" is missing`},
+		{"note", "x", `unknown field "note"`},
 	} {
 		t.Run(c.field, func(t *testing.T) {
 			_, err := Parse(spoiled(t, c.field, c.value))

@@ -3,8 +3,9 @@ package card
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
+
+	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
 // MaxBytes bounds a card's text.
@@ -28,12 +29,18 @@ func Parse(data []byte) (*Card, error) {
 	if len(data) > MaxBytes {
 		return nil, fmt.Errorf("%d bytes: a card has at most %d", len(data), MaxBytes)
 	}
-	var given map[string]json.RawMessage
-	if err := json.Unmarshal(data, &given); err != nil || given == nil {
-		return nil, errors.New("it is no JSON object: a card is what `tally member card` prints, whole")
+	if err := jsonfile.CheckSyntax(data); err != nil {
+		return nil, fmt.Errorf("%w: a card is the complete output of `tally member card`", err)
+	}
+	// Another version may have other fields, so the version is checked first.
+	head := struct{ Version uint64 }{Version}
+	if json.Unmarshal(data, &head) == nil && head.Version != Version {
+		return nil, jsonfile.At(data, "version", fmt.Errorf("is %d, but this release supports version %d of cards", head.Version, Version))
 	}
 	c := new(Card)
-	if err := c.take(given); err != nil {
+	schema := jsonfile.SchemaOf(c)
+	schema[schema.Index("roles")].Optional = false
+	if err := jsonfile.UnmarshalStrict(data, schema, c); err != nil {
 		return nil, err
 	}
 	if got, want := plain(data), plain(c.Text()); !bytes.Equal(got, want) {
@@ -54,36 +61,6 @@ func plain(data []byte) []byte {
 	}
 	json.HTMLEscape(&escaped, compact.Bytes())
 	return escaped.Bytes()
-}
-
-// take sets each field from its JSON.
-func (c *Card) take(given map[string]json.RawMessage) error {
-	fields := []struct {
-		name string
-		at   any
-	}{
-		{"version", &c.Version}, {"name", &c.Name}, {"admin", &c.Admin}, {"consensusKey", &c.ConsensusKey},
-		{"nodeKey", &c.NodeKey}, {"nodeId", &c.NodeID}, {"address", &c.Address}, {"roles", &c.Roles},
-		{"power", &c.Power}, {"networkId", &c.NetworkID}, {"time", &c.Time}, {"adminSignature", &c.AdminSignature},
-		{"consensusSignature", &c.ConsensusSignature}, {"nodeSignature", &c.NodeSignature},
-	}
-	for _, f := range fields {
-		value, ok := given[f.name]
-		if !ok {
-			return fmt.Errorf("%s: is missing", f.name)
-		}
-		if err := json.Unmarshal(value, f.at); err != nil {
-			return fmt.Errorf("%s: %w", f.name, err)
-		}
-		if f.name == "version" && c.Version != Version {
-			return fmt.Errorf("version: is %d, but this program knows version %d of cards", c.Version, Version)
-		}
-		delete(given, f.name)
-	}
-	for name := range given {
-		return fmt.Errorf("%s: a card has no such field", name)
-	}
-	return nil
 }
 
 // firstDifference shows where a text leaves the form that it should have.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/card"
 )
@@ -29,6 +30,8 @@ type Founding struct {
 	Assets     []ledger.GenesisAsset // the settlement asset among them
 	Accounts   []ledger.GenesisAccount
 	Balances   []ledger.GenesisBalance
+
+	start startFile // set by ParseStartFile
 }
 
 // Document makes the genesis document. The error names the field or the cards
@@ -38,7 +41,11 @@ func (f Founding) Document() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return spec.Document()
+	document, err := spec.Document()
+	if err != nil {
+		return nil, f.inStartFile(err)
+	}
+	return document, nil
 }
 
 // spec makes each card a member with its admin account, and its validator one of
@@ -115,14 +122,14 @@ func parseCards(data []byte) ([]*card.Card, error) {
 	var document struct {
 		Cards []json.RawMessage `json:"cards"`
 	}
-	if err := json.Unmarshal(data, &document); err != nil {
-		return nil, fmt.Errorf("cards: %w", err)
+	if err := jsonfile.Unmarshal(data, &document); err != nil {
+		return nil, err
 	}
 	var cards []*card.Card
 	for i, text := range document.Cards {
 		c, err := card.Parse(text)
 		if err != nil {
-			return nil, fmt.Errorf("cards[%d]: %w", i, err)
+			return nil, jsonfile.At(data, fmt.Sprintf("cards[%d]", i), err)
 		}
 		cards = append(cards, c)
 	}

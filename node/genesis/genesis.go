@@ -23,6 +23,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -207,10 +208,16 @@ func Read(path string) (*Document, error) {
 	text := textfile.Lines(data)
 	g, err := Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("genesis document %s: %w", path, err)
+		return nil, fmt.Errorf("genesis document %s: %w", path, withLine(text, err))
 	}
 	g.resaved = !bytes.Equal(text, data)
 	return g, nil
+}
+
+// withLine adds the line of the field that a validation error names, if the document has it.
+func withLine(data []byte, err error) error {
+	path := fieldPath.FindString(strings.Replace(err.Error(), appStatePrefix, "app_state.", 1))
+	return &jsonfile.Error{Line: jsonfile.Line(data, path), Err: err}
 }
 
 // Parse checks a document before CometBFT sees it, which fills in what
@@ -220,7 +227,7 @@ func Parse(data []byte) (*Document, error) {
 		return nil, err
 	}
 	var doc types.GenesisDoc
-	if err := cometjson.Unmarshal(data, &doc); err != nil {
+	if err := jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &doc); err != nil {
 		return nil, fmt.Errorf("not a genesis document: %w", err)
 	}
 	for _, check := range []func(*types.GenesisDoc) error{checkHeader, checkParams, checkValidators} {
@@ -233,7 +240,7 @@ func Parse(data []byte) (*Document, error) {
 	}
 	state, err := ledger.ParseGenesis(doc.AppState)
 	if err != nil {
-		return nil, err
+		return nil, jsonfile.At(data, "app_state", errors.Unwrap(err))
 	}
 	if state.NetworkID != doc.ChainID {
 		return nil, fmt.Errorf("chain_id: is %q, but app_state.networkId is %q: they must be the same", doc.ChainID, state.NetworkID)
@@ -265,8 +272,8 @@ func Parse(data []byte) (*Document, error) {
 // knownFields refuses a misspelt field, which CometBFT would read as a missing one.
 func knownFields(data []byte) error {
 	var fields map[string]json.RawMessage
-	if err := json.Unmarshal(data, &fields); err != nil {
-		return fmt.Errorf("not a JSON object: %w", textfile.InJSON(data, err))
+	if err := jsonfile.Unmarshal(data, &fields); err != nil {
+		return fmt.Errorf("not a JSON object: %w", err)
 	}
 	known := []string{"genesis_time", "chain_id", "initial_height", "consensus_params", "validators", "app_hash", "app_state", "cards"}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {

@@ -22,6 +22,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -237,8 +238,7 @@ func ReadNodeKey(home Dir) (*p2p.NodeKey, error) {
 	var key p2p.NodeKey
 	data, err := os.ReadFile(home.NodeKeyFile())
 	if err == nil {
-		data = textfile.Plain(data)
-		err = textfile.InJSON(data, cometjson.Unmarshal(data, &key))
+		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
 	}
 	if err == nil {
 		err = checkKey(key.PrivKey)
@@ -287,8 +287,7 @@ func readValidatorFile(path string) (privval.FilePVKey, error) {
 	var key privval.FilePVKey
 	data, err := os.ReadFile(path)
 	if err == nil {
-		data = textfile.Plain(data)
-		err = textfile.InJSON(data, cometjson.Unmarshal(data, &key))
+		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
 	}
 	if err == nil {
 		err = checkKey(key.PrivKey)
@@ -359,7 +358,7 @@ func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, l
 		return nil, nil, fmt.Errorf("read validator state: %w", err)
 	}
 	var record privval.FilePVLastSignState
-	if err := cometjson.Unmarshal(textfile.Plain(data), &record); err != nil {
+	if err := jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &record); err != nil {
 		return validator, fmt.Errorf("%s is damaged: %w", path, err), nil
 	}
 	last := &validator.LastSignState

@@ -3,12 +3,12 @@ package nodehome
 import (
 	stdcrypto "crypto"
 	stded25519 "crypto/ed25519"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -44,8 +44,8 @@ func ReadOrganisation(home Dir) (o Organisation, err error) {
 		return o, err
 	}
 	data = textfile.Plain(data)
-	if err := json.Unmarshal(data, &o); err != nil {
-		return o, fmt.Errorf("%s: %w", home.MemberFile(), textfile.InJSON(data, err))
+	if err := jsonfile.Unmarshal(data, &o); err != nil {
+		return o, fmt.Errorf("%s: %w", home.MemberFile(), err)
 	}
 	return o, nil
 }

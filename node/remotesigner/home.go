@@ -1,6 +1,7 @@
 package remotesigner
 
 import (
+	"cmp"
 	"crypto"
 	stded25519 "crypto/ed25519"
 	"encoding/json"
@@ -16,6 +17,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/nodehome"
@@ -222,8 +224,8 @@ func (h Home) settings() (s settings, err error) {
 		return s, err
 	}
 	data = textfile.Plain(data)
-	if err := json.Unmarshal(data, &s); err != nil {
-		return s, fmt.Errorf("%s: %w", h.file(), textfile.InJSON(data, err))
+	if err := jsonfile.Unmarshal(data, &s); err != nil {
+		return s, fmt.Errorf("%s: %w", h.file(), err)
 	}
 	return s, nil
 }
@@ -288,7 +290,7 @@ func readRecord(file string) (last privval.FilePVLastSignState, err error) {
 	}
 	data = textfile.Plain(data)
 	var says struct{ Height *json.RawMessage }
-	if err := errors.Join(cometjson.Unmarshal(data, &last), json.Unmarshal(data, &says)); err != nil {
+	if err := cmp.Or(jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &last), jsonfile.Unmarshal(data, &says)); err != nil {
 		return privval.FilePVLastSignState{}, fmt.Errorf("%w: %s is damaged: %w", ErrNoRecord, file, err)
 	}
 	if says.Height == nil || last.Height < 0 {

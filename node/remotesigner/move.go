@@ -19,6 +19,7 @@ import (
 
 	"github.com/cometbft/cometbft/privval"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/genesis"
@@ -172,7 +173,7 @@ func readMoved(home nodehome.Dir) (*SealedKey, error) {
 func ParseSealed(data []byte) (*SealedKey, error) {
 	sealed := new(SealedKey)
 	data = textfile.Plain(data)
-	err := textfile.InJSON(data, json.Unmarshal(data, sealed))
+	err := jsonfile.Unmarshal(data, sealed)
 	if err == nil && len(sealed.Sealed) == 0 {
 		err = errors.New("there is none in it")
 	}
@@ -320,7 +321,7 @@ func unseal(private *ecdh.PrivateKey, sealed []byte) (*carried, error) {
 		return nil, fmt.Errorf("the sealed key is damaged: fetch the file again with `tally signer send` on the old machine: %w", err)
 	}
 	c := new(carried)
-	if err := json.Unmarshal(text, c); err != nil {
+	if err := jsonfile.Unmarshal(text, c); err != nil {
 		return nil, fmt.Errorf("the sealed key: %w", err)
 	}
 	return c, nil

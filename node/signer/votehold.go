@@ -8,6 +8,8 @@ import (
 	"os"
 
 	"github.com/cometbft/cometbft/libs/tempfile"
+
+	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
 // quietHeights is how many heights must be committed without the validator after its newest
@@ -45,7 +47,7 @@ func readHold(file string) (*VoteHold, error) {
 	}
 	h := new(VoteHold)
 	if err == nil {
-		if err = json.Unmarshal(data, h); err != nil {
+		if err = jsonfile.Unmarshal(data, h); err != nil {
 			err = fmt.Errorf("%w: %w", errDamaged, err)
 		}
 	}

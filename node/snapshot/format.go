@@ -26,6 +26,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -74,7 +75,7 @@ func ParseManifest(text []byte) (*Manifest, error) {
 		return nil, fmt.Errorf("the manifest has %d bytes, more than %d", len(text), maxManifestBytes)
 	}
 	var m Manifest
-	if err := json.Unmarshal(text, &m); err != nil {
+	if err := jsonfile.Unmarshal(text, &m); err != nil {
 		return nil, errors.New("it has no manifest of a snapshot, but something else or a part of one")
 	}
 	if m.Format != Format {

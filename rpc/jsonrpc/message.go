@@ -8,6 +8,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -49,8 +50,7 @@ func (s *Server) parse(raw []byte, who caller) *message {
 	case !utf8.Valid(raw):
 		return who.refuse(KindParse.With("the message is not valid UTF-8"))
 	case !json.Valid(raw):
-		var whole json.RawMessage
-		return who.refuse(KindParse.With("the message is not valid JSON: %s", jsonProblem(json.Unmarshal(raw, &whole))))
+		return who.refuse(KindParse.With("the message is not valid JSON: %s", jsonfile.CheckSyntax(raw)))
 	case raw[0] == '[':
 		return s.parseBatch(raw, who)
 	}

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -71,7 +71,7 @@ func (req *Request) TextOf(raw []byte) (s string, ok bool) {
 		return string(raw[1 : len(raw)-1]), true
 	}
 	if err := json.Unmarshal(raw, &s); err != nil {
-		req.Fail("cannot be read: %s", jsonProblem(err))
+		req.Fail("cannot be read: %s", err)
 		return "", false
 	}
 	return s, true
@@ -171,77 +171,19 @@ func (req *Request) OneOf(words ...string) string {
 	return s
 }
 
-// Object decodes a JSON object strictly: only the given keys, each exactly as
-// written here and once in its object.
-func (req *Request) Object(raw []byte, into any, keys []string) bool {
+// Object decodes a JSON object strictly: it may have only the fields of into, each once and in
+// the same letter case. See jsonfile.SchemaOf for which are required.
+func (req *Request) Object(raw []byte, into any) bool {
 	if raw[0] != '{' {
 		req.Fail("is %s", TypeName(raw))
 		return false
 	}
-	if problem := strictKeys(raw, keys); problem != "" {
-		req.Fail("%s", problem)
-		return false
+	err := jsonfile.UnmarshalStrict(raw, jsonfile.SchemaOf(into), into)
+	if e, ok := errors.AsType[*jsonfile.Error](err); ok {
+		e.Line = 0 // it counts from the parameter, not from the request
 	}
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		req.Fail("cannot be read: %s", jsonProblem(err))
-		return false
+	if err != nil {
+		req.Fail("cannot be read: %s", err)
 	}
-	return true
-}
-
-// strictKeys says what is wrong with the keys of a JSON value, at any depth:
-// encoding/json by itself takes the last of equal keys, and any letter case.
-func strictKeys(raw []byte, allowed []string) string {
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.UseNumber()
-	type level struct {
-		object bool
-		isKey  bool
-		seen   []string
-	}
-	var stack []level
-	for {
-		token, err := d.Token()
-		if err != nil {
-			return "" // the end; the syntax has been judged before
-		}
-		top := len(stack) - 1
-		if delim, ok := token.(json.Delim); ok {
-			if delim == '{' || delim == '[' {
-				if top >= 0 {
-					stack[top].isKey = stack[top].object
-				}
-				stack = append(stack, level{object: delim == '{', isKey: delim == '{'})
-			} else {
-				stack = stack[:top]
-			}
-			continue
-		}
-		if top < 0 || !stack[top].object {
-			continue
-		}
-		l := &stack[top]
-		if l.isKey {
-			key, _ := token.(string)
-			if !slices.Contains(allowed, key) {
-				return fmt.Sprintf("has an unknown field %s", Quote(key))
-			}
-			if slices.Contains(l.seen, key) {
-				return fmt.Sprintf("has the field %q twice in one object", key)
-			}
-			l.seen = append(l.seen, key)
-		}
-		l.isKey = !l.isKey
-	}
-}
-
-// jsonProblem words a decoding error for a person who does not know Go.
-func jsonProblem(err error) string {
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) && wrong.Field != "" {
-		return fmt.Sprintf("field %q cannot be %s", wrong.Field, Clip([]byte(wrong.Value)))
-	}
-	return strings.TrimPrefix(err.Error(), "json: ")
+	return err == nil
 }

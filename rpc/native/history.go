@@ -13,8 +13,6 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-var subjectKeys = fieldNames(subjectType)
-
 const (
 	// HistoryBytes is the length from which on a page of a history has no further
 	// item. The largest receipt has some 3 MiB.

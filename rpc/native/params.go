@@ -2,7 +2,6 @@ package native
 
 import (
 	"encoding/json"
-	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -125,7 +124,7 @@ func takePage[C any](req *jsonrpc.Request, parse func(cursor string) (after C, o
 		Limit  *json.RawMessage `json:"limit"`
 		Cursor *string          `json:"cursor"`
 	}
-	if !req.Object(raw, &given, pageKeys) {
+	if !req.Object(raw, &given) {
 		return p
 	}
 	if given.Limit != nil {
@@ -158,7 +157,7 @@ func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
 // takeBody takes an unsigned transaction. It is not judged yet.
 func takeBody(req *jsonrpc.Request) (b ledger.Body) {
 	if raw := req.Take(); raw != nil {
-		req.Object(raw, &b, bodyKeys)
+		req.Object(raw, &b)
 	}
 	return b
 }
@@ -177,7 +176,7 @@ type sentSignature struct {
 func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignature) {
 	raw := req.Take()
 	var given sentTransaction
-	if raw == nil || !req.Object(raw, &given, signedKeys) {
+	if raw == nil || !req.Object(raw, &given) {
 		return body, nil
 	}
 	if given.Tx == nil || given.Signatures == nil {
@@ -207,8 +206,6 @@ func takeWholeNumber(req *jsonrpc.Request) uint64 {
 	return n
 }
 
-var subjectType = reflect.TypeFor[wire.Subject]()
-
 // subject is whose history is asked for, and the symbol of an asset that is still to be found.
 type subject struct {
 	PlaceQuery
@@ -231,7 +228,7 @@ func takeSubject(req *jsonrpc.Request) (of subject) {
 		Asset     *string `json:"asset"`
 		Reference *string `json:"reference"`
 	}
-	if !req.Object(raw, &given, subjectKeys) {
+	if !req.Object(raw, &given) {
 		return of
 	}
 	count := 0
@@ -273,7 +270,7 @@ func takePendingFilter(req *jsonrpc.Request) *crypto.Address {
 	var given struct {
 		Account *string `json:"account"`
 	}
-	if !req.Object(raw, &given, filterKeys) || given.Account == nil {
+	if !req.Object(raw, &given) || given.Account == nil {
 		return nil
 	}
 	return addressPointer(req, *given.Account)

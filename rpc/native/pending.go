@@ -3,7 +3,6 @@ package native
 import (
 	"context"
 	"errors"
-	"reflect"
 	"slices"
 	"strconv"
 	"time"
@@ -35,8 +34,6 @@ type PendingTx struct {
 	Since  time.Time  // when it came to this node
 	Reason string     // why it is in no block yet: one of wire.PendingReasons
 }
-
-var filterKeys = fieldNames(reflect.TypeFor[wire.PendingFilter]())
 
 func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Address, part page[uint64]) (any, error) {
 	page, err := a.pendingPage(PendingQuery{Sender: sender, After: part.after, Limit: part.limit + 1})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"reflect"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -88,13 +87,11 @@ type sentCursor struct {
 	Index  *json.RawMessage `json:"index"`
 }
 
-var optionKeys = fieldNames(reflect.TypeFor[sentOptions](), reflect.TypeFor[sentCursor]())
-
 // takeSubscribeOptions takes the options of a kind of subscription.
 func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter, cursor *wire.Cursor) {
 	raw := req.Take()
 	var given sentOptions
-	if raw == nil || !req.Object(raw, &given, optionKeys) {
+	if raw == nil || !req.Object(raw, &given) {
 		return filter, nil
 	}
 	filter = feed.Filter{Account: given.Account, Asset: given.Asset, Member: given.Member, Reference: given.Reference}

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,6 +19,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
@@ -190,7 +190,7 @@ func (f *Files) read() (*recordContent, error) {
 		return nil, err
 	}
 	var record recordContent
-	if err := json.Unmarshal(data, &record); err != nil {
+	if err := jsonfile.Unmarshal(data, &record); err != nil {
 		return nil, fmt.Errorf("%s is damaged (%w): remove the directory to start over", path, err)
 	}
 	switch {
