@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,42 +9,64 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// DefaultValidFor is how long a transaction may be included unless it is said
-// otherwise: whoever has not seen its receipt by then knows that it never will
-// be.
+// DefaultValidFor is how long a transaction can be included by default.
 const DefaultValidFor = 10 * time.Minute
 
-// BuildOptions fill in a transaction. The zero value works.
+// BuildOptions complete a transaction. The zero value works.
 type BuildOptions struct {
-	Nonce *ledger.Nonce // nil: NextNonce
-	// ValidFor is the time until which it may be included, from now by this
-	// machine's clock; 0: DefaultValidFor, below 0: for ever.
+	Nonce *ledger.Nonce // nil: the sender's next nonce that this Client has not reserved
+	// ValidFor is how long the transaction can be included, by this machine's clock.
+	// 0 means DefaultValidFor, and a negative value means indefinitely.
 	ValidFor time.Duration
 	Memo     string // up to ledger.MaxMemoBytes
 }
 
-// Build makes a transaction of an operation, unsigned: what Sign takes. It asks
-// a node for the sender's next nonce where none is given, and judges what the
-// transaction's bytes alone can show; the error is an *Error.
+// Build makes an unsigned transaction for Sign, and runs the checks that need no
+// state. Unless a nonce is given, it reserves one until the transaction expires, so
+// every call on one Client builds a separate payment. Identical bodies from different
+// Clients are one payment; Pay does not have this limit. The error is an *Error.
 func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Operation, o BuildOptions) (ledger.Body, error) {
-	body := ledger.Body{Sender: sender, Memo: o.Memo, Op: op}
-	switch {
-	case o.ValidFor == 0:
-		body.ValidUntil = ledger.UnixTime(time.Now().Add(DefaultValidFor).Unix())
-	case o.ValidFor > 0:
-		body.ValidUntil = ledger.UnixTime(time.Now().Add(o.ValidFor).Unix())
-	}
+	body := ledger.Body{Sender: sender, Memo: o.Memo, Op: op, ValidUntil: validUntil(o.ValidFor)}
 	if o.Nonce != nil {
 		body.Nonce = *o.Nonce
-	} else {
+	}
+	if e := c.checkBody(&body); e != nil {
+		return ledger.Body{}, e
+	}
+	if o.Nonce == nil {
 		next, err := c.NextNonce(ctx, sender)
 		if err != nil {
 			return ledger.Body{}, err
 		}
-		body.Nonce = next
-	}
-	if code := ledger.CheckBody(c.network, &body); code != ledger.Applied {
-		return ledger.Body{}, Rejected(code)
+		body.Nonce = c.nonces.Reserve(sender, next, 0, body.ValidUntil)
 	}
 	return body, nil
+}
+
+// validUntil converts BuildOptions.ValidFor to an expiry.
+func validUntil(validFor time.Duration) ledger.UnixTime {
+	if validFor < 0 {
+		return 0
+	}
+	return ledger.UnixTime(time.Now().Add(cmp.Or(validFor, DefaultValidFor)).Unix())
+}
+
+// checkBody rejects a body that is invalid on any state.
+func (c *Client) checkBody(body *ledger.Body) *Error {
+	if code := ledger.CheckBody(c.network, body); code != ledger.Applied {
+		return InvalidBody(body, code)
+	}
+	return nil
+}
+
+// InvalidBody is Rejected for a code from ledger.CheckBody. It names the leg at fault.
+func InvalidBody(body *ledger.Body, code ledger.Code) *Error {
+	e := Rejected(code)
+	if at := ledger.LocateInvalid(body, code); at.List != "" {
+		e.Message, e.Address = e.Message+" ("+at.String()+")", &at.Address
+		if at.List == "legs" {
+			e.Leg = &at.Index
+		}
+	}
+	return e
 }

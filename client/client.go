@@ -17,6 +17,10 @@ type Client struct {
 	nodes   []*node
 	network *ledger.Network
 	current atomic.Int32 // index of the node that reads go to first
+
+	// The clients that At returns share these.
+	nonces       *memoryAllocator
+	paymentSlots chan struct{} // one element for each running call of Pay
 }
 
 // patience bounds one attempt to read from one node, so that a node that
@@ -37,7 +41,7 @@ func DialWith(ctx context.Context, o Options, urls ...string) (*Client, error) {
 	if len(urls) == 0 {
 		return nil, &Error{Name: NameUnreachable, Message: "no node's address was given"}
 	}
-	c := &Client{network: o.Network}
+	c := &Client{network: o.Network, nonces: &memoryAllocator{}, paymentSlots: make(chan struct{}, maxPaymentsInFlight)}
 	for _, u := range urls {
 		n, err := newNode(u, o)
 		if err != nil {
@@ -132,7 +136,16 @@ func (c *Client) URLs() []string {
 // At returns a client of the node at index i of URLs alone. It shares c's
 // connections: closing either closes them for both.
 func (c *Client) At(i int) *Client {
-	return &Client{nodes: c.nodes[i : i+1], network: c.network}
+	return &Client{nodes: c.nodes[i : i+1], network: c.network, nonces: c.nonces, paymentSlots: c.paymentSlots}
+}
+
+// order returns the indexes of the nodes, starting with the one that reads go to.
+func (c *Client) order() []int {
+	start, order := int(c.current.Load()), make([]int, len(c.nodes))
+	for i := range order {
+		order[i] = (start + i) % len(order)
+	}
+	return order
 }
 
 // Close closes the connections. Calls under way fail.
@@ -186,10 +199,8 @@ func (c *Client) read(ctx context.Context, result any, method string, args ...an
 
 // readRound asks each node once.
 func (c *Client) readRound(ctx context.Context, result any, method string, args ...any) error {
-	start := int(c.current.Load())
 	var failure error
-	for i := range c.nodes {
-		next := (start + i) % len(c.nodes)
+	for _, next := range c.order() {
 		err := c.attempt(ctx, next, patience, result, method, args...)
 		if err == nil {
 			c.current.Store(int32(next))
@@ -206,9 +217,8 @@ func (c *Client) readRound(ctx context.Context, result any, method string, args 
 	return failure
 }
 
-// NextNonce returns a nonce that sender has not spent: one above the highest
-// that it has. A sender with transactions still pending counts on from there
-// itself; up to 1024 nonces may be in use ahead of it, in any order.
+// NextNonce returns the nonce after the highest one that sender has spent. It ignores
+// pending transactions and reserves nothing; Pay and Build allocate distinct nonces.
 func (c *Client) NextNonce(ctx context.Context, sender crypto.Address) (ledger.Nonce, error) {
 	account, err := c.Account(ctx, sender, nil)
 	if err != nil {

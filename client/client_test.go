@@ -227,7 +227,7 @@ func TestASilentNodeIsUnreachable(t *testing.T) {
 		t.Fatal(err)
 	}
 	e := wants(t, n.attempt(t.Context(), 20*time.Millisecond, new(any), "ledger_status"), NameUnreachable)
-	if !e.Temporary() || !e.doubtful() {
-		t.Errorf("%+v: want temporary and doubtful", e)
+	if !e.Temporary() || e.unsent {
+		t.Errorf("%+v: want temporary, and possibly sent", e)
 	}
 }

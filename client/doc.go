@@ -1,44 +1,43 @@
-// Package client is the Go client of a Tallystick network: it builds, signs
-// and submits transactions, waits for their receipts, and reads the ledger.
+// Package client is the Go client of a Tallystick network. It makes payments, builds,
+// signs and submits transactions, and reads and follows the ledger.
 //
-// # Building and signing
+// # Paying
 //
-// Build fills in nonce and last moment. Sign has Signers sign: keys in memory
-// (LocalSigner), key files (KeystoreSigner), hardware modules and key services
-// (ExternalSigner), or any other with an address and a way to sign 32 bytes.
-// What they answer with is checked before it is used.
+// Pay builds, signs and submits an operation in one step and waits for the receipt.
+// Any number of goroutines and machines can pay from one account without managing
+// nonces, and every success is a separate payment.
+//
+// If the signers are in different places, use Build, Sign and SubmitAndWait instead.
+// Such a transaction keeps its nonce and is identified by its body hash: submitting
+// the same body again, with any valid signatures, returns the same receipt.
+//
+// A Signer is a key in memory (LocalSigner), a key file (KeystoreSigner), an HSM or key
+// service (ExternalSigner), or any other type that has an address and signs 32 bytes.
+// Every signature is verified before it is used.
+//
+// # Outcomes and retries
+//
+// A payment is paid, has failed, or has an unknown outcome. Error.Outcome distinguishes
+// the last two. Only wire.OutcomeFailed makes it safe to sign the payment again. After
+// wire.OutcomeUnknown, resend the same bytes: with ResumePayment if they came from Pay,
+// and otherwise with SubmitAndWait. To survive a crash, store the bytes before they are
+// sent (PayOptions.Record). docs/PAYMENTS.md explains the rule.
 //
 // # Several nodes
 //
-// Dial takes the addresses of one or more nodes of the same network, over
-// HTTP or WebSocket, and refuses nodes of different networks. Reads go to one
-// node, and move to the next when it does not answer or says that it cannot
-// for now, is of another network or no node at all. A node that was away at
-// Dial is asked for its network before it is believed. The node that gave a
-// receipt serves the reads that follow, so that they see its effects.
-//
-// # Exactly once
-//
-// A transaction's bytes hold the sender and a nonce that can be spent once. So
-// sending the same bytes again, to the same or to another node, does no harm,
-// and SubmitAndWait does so until it has the receipt, or a refusal, or its
-// context ends. Keep the signed bytes until then: with them anybody can go on,
-// after a crash too. What must never be done is to sign again under another
-// nonce: then both could be committed. When an attempt ended in doubt, the error
-// says so (Error.Pending) and holds the hash to ask for (Error.Submitted).
+// Dial takes the HTTP or WebSocket addresses of one or more nodes and rejects nodes of
+// different networks. A node that was offline at Dial is checked on first use. Reads go
+// to one node and fail over to the next. The node that returned a receipt serves the
+// reads that follow, so that they see its effects.
 //
 // # Following
 //
-// Follow reads the ledger as one stream of what happened, each notice with the
-// cursor behind it, and goes on from there by itself when a connection or a node
-// is lost. A program that stores the cursor together with what it makes of the
-// notice sees everything once, whatever ends in between.
+// Follow reads the ledger as one stream of notices, each with a cursor, and resumes
+// automatically when a connection or node is lost. A program that stores the cursor
+// atomically with the effects of each notice processes every notice exactly once.
 //
 // # Errors
 //
-// Every error about a call is an *Error with a stable name. A transaction that
-// was committed and refused is no error: its receipt says why.
-//
-// All methods may be used by many goroutines. Nothing is retried for ever: the
-// context bounds every call.
+// Every error from a call is an *Error with a stable name. All methods are safe for
+// concurrent use, and the context bounds every call, including its retries.
 package client

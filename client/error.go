@@ -27,7 +27,13 @@ const (
 	NameSigner      = "signer"      // a signer failed, or signed something else
 	NameAddress     = "address"     // the address of a node is no URL that can be called
 	NamePruned      = "blockPruned" // no node keeps the block any more; a node says so, too
+	NameRecord      = "record"      // PayOptions.Record failed
 )
+
+// nameForeign is the name of a JSON-RPC error that has none, such as a gateway's.
+const nameForeign = "error"
+
+const codeMethodNotFound = -32601
 
 // nameHalted is what a node says that runs no further block until its operator acts.
 // Another may go on; where none does, waiting helps nobody.
@@ -49,14 +55,24 @@ type Error struct {
 	Hash, BodyHash *crypto.Hash
 	// Submitted is the hash of the bytes that were submitted, where there were any.
 	Submitted *crypto.Hash
-	// Pending says that what was submitted may be committed all the same: an
-	// attempt to send it reached a node, or may have, and was not answered.
+	// Outcome is set by the calls that pay or submit. wire.OutcomeFailed means that
+	// the payment was not made and never will be; only then is it safe to sign it
+	// under a new nonce. Otherwise it is wire.OutcomeUnknown.
+	Outcome string
+	// Pending reports that the outcome is unknown and that a node may hold the
+	// transaction. False does not imply failure, because an earlier call may have
+	// sent the same body: use Outcome to decide whether to sign again.
 	Pending bool
+	// Leg is the index, from 0, of the leg that was rejected, and Address is the
+	// account, asset or hold that caused the rejection. Each is nil if unknown.
+	Leg     *int
+	Address *crypto.Address
 	// RetryAfter is when the node will take another call; 0 where it did not say.
 	RetryAfter time.Duration
 	// Node is the address of the node that answered, or did not.
 	Node string
 
+	raw    string // see Raw; a string keeps Error comparable
 	cause  error
 	unsent bool // the request did not reach the node
 }
@@ -64,14 +80,18 @@ type Error struct {
 // Error returns the message, then what to do.
 func (e *Error) Error() string {
 	text := e.Message
-	if e.Pending && e.Submitted != nil {
-		text += fmt.Sprintf("; transaction %s may still be committed", e.Submitted)
+	if e.Submitted != nil && (e.Pending || e.Outcome == wire.OutcomeUnknown) {
+		text += fmt.Sprintf("; outcome unknown: transaction %s may still be committed, if it is not already", e.Submitted)
 	}
 	if e.Hint != "" {
 		text += ": " + e.Hint
 	}
 	return text
 }
+
+// Raw returns the argument for ResumePayment after Pay ended with an unknown outcome.
+// For other errors it is empty.
+func (e *Error) Raw() []byte { return []byte(e.raw) }
 
 // Unwrap returns the cause, such as a context's error, where there is one.
 func (e *Error) Unwrap() error { return e.cause }
@@ -80,31 +100,37 @@ func (e *Error) Unwrap() error { return e.cause }
 // node: no node answered, or one said that it cannot for now.
 func (e *Error) Temporary() bool { return e.Code == wire.CodeUnavailable || e.Name == NameUnreachable }
 
-// final reports whether no other node need be asked: one has judged the
-// transaction, or understood the call and refused it, or there is no time left.
-// What a web page or a node of another network says is not final, nor is what a
-// node says that does not serve this client's key.
+// final reports whether asking another node is pointless: a node understood the call
+// and rejected it, or the context ended.
 func (e *Error) final() bool {
-	switch e.Name {
-	case NameAnswer, NameNetwork, "keyMissing", "keyUnknown", "scopeMissing":
-		return false
-	}
-	return !e.Temporary()
+	return !e.retryable() && !e.accessDenied() && e.Name != NameNetwork && e.Name != nameHalted
 }
 
-// doubtful reports whether a transaction sent with this outcome may have
-// entered the node's pool.
-func (e *Error) doubtful() bool {
-	if e.unsent {
-		return false
-	}
+// retryable reports whether the call may succeed if it is repeated on the same node.
+func (e *Error) retryable() bool {
+	return e.Temporary() && e.Name != nameHalted || e.Name == NameAnswer || e.Name == nameForeign
+}
+
+// accessDenied reports whether the node rejected the client's API key.
+func (e *Error) accessDenied() bool {
+	return e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing"
+}
+
+// overloaded reports whether the node declined to validate a transaction.
+func (e *Error) overloaded() bool {
 	switch e.Name {
 	case "busy", "poolFull", "accountQuota", "memberQuota", "catchingUp", nameHalted, "rateLimited":
-		return false
-	case NameTimeout, NameAnswer:
 		return true
 	}
-	return e.Temporary()
+	return false
+}
+
+// invalidAsSigned reports whether a transaction was rejected for its encoding or its
+// signatures. Other rejections depend on balances, nonces or time, on which nodes
+// routinely differ.
+func (e *Error) invalidAsSigned() bool {
+	code := e.LedgerCode
+	return ledger.Applied < code && code < ledger.CodeUnknownSender || ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
 }
 
 // Rejected returns the error for a verdict about a transaction, as a node
@@ -163,7 +189,7 @@ func badAnswer(url string, err error) *Error {
 
 // fromNode reads an error that the node gave.
 func fromNode(url string, called rpc.Error) *Error {
-	e := &Error{Code: called.ErrorCode(), Name: "error", Message: called.Error(), Node: url}
+	e := &Error{Code: called.ErrorCode(), Name: nameForeign, Message: called.Error(), Node: url}
 	with, ok := called.(rpc.DataError)
 	if !ok || with.ErrorData() == nil {
 		return e
@@ -178,5 +204,6 @@ func fromNode(url string, called rpc.Error) *Error {
 	}
 	e.RetryAfter = time.Duration(min(data.RetryAfterMs, 1<<31)) * time.Millisecond
 	e.Hint, e.LedgerCode, e.Hash, e.BodyHash = data.Hint, ledger.Code(data.Code), data.Hash, data.BodyHash
+	e.Leg, e.Address = data.Leg, data.Address
 	return e
 }

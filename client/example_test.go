@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The whole life of a payment: dial several nodes, build, sign, submit, wait.
+// A payment that is made exactly once, even if the program crashes.
 func Example() {
 	urls, stop := startDevnet()
 	defer stop()
@@ -43,26 +43,19 @@ func Example() {
 		panic(err)
 	}
 
-	// Built and signed once: keep tx.Raw before it is sent, and whatever happens
-	// to this program, the same bytes can be sent again and are committed once.
-	body, err := c.Build(ctx, signer.Address(), &ledger.Transfer{Legs: []ledger.Leg{
+	// A real program stores these bytes in its database, next to the invoice.
+	var stored []byte
+	options := client.PayOptions{Record: func(tx *ledger.Tx) error { stored = tx.Raw; return nil }}
+	receipt, err := c.Pay(ctx, signer.Address(), &ledger.Transfer{Legs: []ledger.Leg{
 		{From: signer.Address(), To: to, Asset: usd.Asset, Amount: amount, Reference: "invoice-17"},
-	}}, client.BuildOptions{Memo: "for the coffee"})
+	}}, options, signer)
 	if err != nil {
-		panic(err)
+		panic(err) // its Outcome says whether the payment failed or must be resumed
 	}
-	tx, err := c.Sign(ctx, body, ledger.SchemeTypedData, signer)
-	if err != nil {
-		panic(err)
-	}
+	fmt.Println(receipt.Status, receipt.Kind)
 
-	receipt, err := c.SubmitAndWait(ctx, tx.Raw)
-	if err != nil {
-		panic(err)
-	}
-	fmt.Println(receipt.Status, receipt.Kind, receipt.Hash == tx.Hash)
-
-	again, err := c.SubmitAndWait(ctx, tx.Raw)
+	// After a crash or an unknown outcome, resume the payment instead of paying again.
+	again, err := c.ResumePayment(ctx, stored)
 	if err != nil {
 		panic(err)
 	}
@@ -72,7 +65,7 @@ func Example() {
 	}
 
 	// Output:
-	// applied transfer true
+	// applied transfer
 	// again: true
 	// 12.34 USD invoice-17
 }

@@ -193,7 +193,7 @@ func TestDoubtOutlivesADuplicateNonce(t *testing.T) {
 	a.on(sync_, func([]json.RawMessage) (any, *fakeError) { panic("hang up") })
 	for code, pending := range map[ledger.Code]bool{ledger.CodeDuplicateNonce: true, ledger.CodeNonceSpent: false} {
 		c.current.Store(0)
-		b.fails(sync_, wire.CodeRejected, wire.ErrorData{Name: code.String(), Code: uint32(code), Hash: &other})
+		b.fails(sync_, wire.CodeRejected, wire.ErrorData{Name: code.String(), Code: uint32(code), Hash: &other, BodyHash: &other})
 		for _, n := range []*fakeNode{a, b} {
 			n.on(receipt, func([]json.RawMessage) (any, *fakeError) { return nil, nil })
 		}

@@ -23,22 +23,22 @@ func (c *Client) TypedData(ctx context.Context, body ledger.Body) (*wire.TypedDa
 	return answer[wire.TypedData](ctx, c, "ledger_typedData", body)
 }
 
-// Receipt returns the receipt of a committed transaction, or nil where the
-// node has none.
+// Receipt returns the receipt of a committed transaction, or nil if no node that
+// answers has it. Nil does not prove that the transaction was not paid: see Outcome.
 func (c *Client) Receipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
-	return optional[wire.Receipt](ctx, c, "ledger_getReceipt", hash)
+	return findOnAny[wire.Receipt](ctx, c, "ledger_getReceipt", hash)
 }
 
 // ReceiptByNonce returns the receipt of the transaction that spent a nonce, or
-// nil where the node has none.
+// nil if no node that answers has it.
 func (c *Client) ReceiptByNonce(ctx context.Context, sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error) {
-	return optional[wire.Receipt](ctx, c, "ledger_getReceiptByNonce", sender, nonce)
+	return findOnAny[wire.Receipt](ctx, c, "ledger_getReceiptByNonce", sender, nonce)
 }
 
-// Transaction returns a transaction, pending or committed, or nil where the
-// node has none.
+// Transaction returns a transaction, pending or committed, or nil if no node that
+// answers has it.
 func (c *Client) Transaction(ctx context.Context, hash crypto.Hash) (*wire.Transaction, error) {
-	return optional[wire.Transaction](ctx, c, "ledger_getTransaction", hash)
+	return findOnAny[wire.Transaction](ctx, c, "ledger_getTransaction", hash)
 }
 
 // LatestBlock returns the newest block.
@@ -134,6 +134,33 @@ func optional[T any](ctx context.Context, c *Client, method string, args ...any)
 		return nil, err
 	}
 	return v, nil
+}
+
+// findOnAny is optional for history, which a pruned or lagging node may lack: it asks
+// every node until one has the value. Later reads go to that node.
+func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
+	var failure, mayExist error
+	absent := false
+	for _, at := range c.order() {
+		v, err := optional[T](ctx, c.At(at), method, args...)
+		switch {
+		case v != nil:
+			c.current.Store(int32(at))
+			return v, nil
+		case err == nil:
+			absent = true
+		case asError(ctx, "", err).Name == "notYetProvable":
+			return nil, err
+		case notFound(err): // the node has pruned the block
+			mayExist = err
+		case failure == nil:
+			failure = err
+		}
+	}
+	if absent || mayExist != nil {
+		return nil, mayExist
+	}
+	return nil, failure
 }
 
 // required reads what is called what, and must be there.
@@ -348,11 +375,11 @@ func (c *Client) StateProof(ctx context.Context, key []byte) (*wire.StateProof, 
 // checks; nil where no committed transaction has this hash. Until the block after the
 // transaction's is there the error is Temporary, with the name notYetProvable.
 func (c *Client) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
-	return optional[wire.ReceiptProof](ctx, c, "ledger_getReceiptProof", hash)
+	return findOnAny[wire.ReceiptProof](ctx, c, "ledger_getReceiptProof", hash)
 }
 
 // FullReceiptProof is ReceiptProof's with the way from the genesis document to who signed it:
 // proof.VerifyFull checks it with the genesis hash alone. Errors are those of ReceiptProof.
 func (c *Client) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
-	return optional[wire.FullReceiptProof](ctx, c, "ledger_getFullReceiptProof", hash)
+	return findOnAny[wire.FullReceiptProof](ctx, c, "ledger_getFullReceiptProof", hash)
 }

@@ -35,10 +35,17 @@ func NewLocalSigner(key *crypto.PrivateKey) LocalSigner { return LocalSigner{key
 // Address implements Signer.
 func (s LocalSigner) Address() crypto.Address { return s.key.Address() }
 
-// SignDigest implements Signer. It does not wait for anything.
+// randomizeKey marks the context of a signature for Pay. Unlike an optional method, a
+// context value also reaches a LocalSigner inside an application's own Signer.
+type randomizeKey struct{}
+
+// SignDigest implements Signer. The signature is deterministic, except within Pay.
 func (s LocalSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error) {
 	if err := ctx.Err(); err != nil {
 		return crypto.Signature{}, err
+	}
+	if ctx.Value(randomizeKey{}) != nil {
+		return s.key.SignRandomized(digest), nil
 	}
 	return s.key.Sign(digest), nil
 }
@@ -49,8 +56,8 @@ func (s LocalSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto
 // *Error, with NameSigner where a signer failed, and that of Rejected where no
 // signature could make body right; nobody is asked to sign it then.
 func (c *Client) Sign(ctx context.Context, body ledger.Body, scheme ledger.Scheme, signers ...Signer) (*ledger.Tx, error) {
-	if code := ledger.CheckBody(c.network, &body); code != ledger.Applied {
-		return nil, Rejected(code)
+	if e := c.checkBody(&body); e != nil {
+		return nil, e
 	}
 	if len(signers) > ledger.MaxSignatures {
 		return nil, Rejected(ledger.CodeTooManySignatures)

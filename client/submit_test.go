@@ -23,7 +23,7 @@ func (n *fakeNode) gives(code ledger.Code) {
 		if json.Unmarshal(params[0], &raw) != nil {
 			return nil, &fakeError{Code: -32602, Message: "bad bytes"}
 		}
-		return wire.Receipt{Hash: crypto.Keccak256(raw), Code: uint32(code)}, nil
+		return receiptOf(&ledger.Tx{Hash: crypto.Keccak256(raw)}, code), nil
 	})
 }
 
@@ -110,7 +110,7 @@ func TestSubmitAndWaitSearchesAfterDoubt(t *testing.T) {
 		t.Errorf("%+v: want pending, with the hash", e)
 	}
 	c.current.Store(0)
-	a.on(receipt, func([]json.RawMessage) (any, *fakeError) { return wire.Receipt{Hash: tx.Hash}, nil })
+	a.returns("ledger_getOutcome", wire.OutcomeOf(tx.BodyHash, receiptOf(tx, ledger.Applied)))
 	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash {
 		t.Errorf("receipt %+v, %v", r, err)
 	}
@@ -139,10 +139,10 @@ func TestSubmitAndWaitEndsWithItsContext(t *testing.T) {
 }
 
 func TestDoubt(t *testing.T) {
-	c, hash, doubt := &Client{}, crypto.Hash{1}, false
+	s := &submission{hash: crypto.Hash{1}}
 	step := func(e *Error, want bool) {
 		t.Helper()
-		if got := c.failed(t.Context(), e, hash, &doubt); got.Pending != want || *got.Hash != hash {
+		if got := s.report(s.note(t.Context(), e), wire.OutcomeUnknown); got.Pending != want || *got.Hash != s.hash {
 			t.Errorf("%s: pending %v, want %v", e.Name, got.Pending, want)
 		}
 	}
@@ -151,15 +151,12 @@ func TestDoubt(t *testing.T) {
 		step(unavailable(name), false)
 	}
 	step(&Error{Name: NameUnreachable, unsent: true}, false)
-	step(Rejected(ledger.CodeExpired), false)
-	if ended(t.Context(), hash, doubt).Pending {
-		t.Error("pending although no attempt was taken")
-	}
+	step(Rejected(ledger.CodeUnauthorized), false)
 	step(&Error{Name: NameUnreachable}, true)
 	step(unavailable("busy"), true)
-	step(Rejected(ledger.CodeExpired), true)
+	step(Rejected(ledger.CodeUnauthorized), true)
 	for _, name := range []string{"timeout", "internal", "shuttingDown"} {
-		doubt = false
+		s.inDoubt = false
 		step(unavailable(name), true)
 	}
 }

@@ -20,7 +20,7 @@
 // # What it shares with the client
 //
 // Funding and admitting are the client's: its Build, Sign with any Signer,
-// SubmitAndWait. The load is not: its transactions are encoded and signed here,
+// Pay. The load is not: its transactions are encoded and signed here,
 // sent over a WebSocket with thousands of calls under way and read without a
 // JSON library, so that what is measured is the network and not its client.
 //

@@ -181,6 +181,8 @@ func (a *api) Status() wire.Status {
 	return wire.Status{NetworkID: l.network.ID, ChainID: l.network.ChainID, Height: l.height, SettlementAsset: settlement}
 }
 
+func (a *api) Simulate(ledger.Body) wire.Simulation { return wire.Simulation{Status: "applied"} }
+
 func (a *api) GetAsset(string) wire.Asset {
 	return wire.Asset{Asset: settlement, Symbol: "TALLY", Decimals: 18}
 }

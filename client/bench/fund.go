@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	"github.com/holiman/uint256"
@@ -13,7 +12,6 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
@@ -134,22 +132,9 @@ func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent 
 }
 
 func admitAll(ctx context.Context, c *client.Client, registrar client.Signer, part []crypto.Address) error {
-	ctx, cancel := context.WithTimeout(ctx, fundingWait)
-	defer cancel()
-	nonce, err := c.NextNonce(ctx, registrar.Address())
-	if err != nil {
-		return err
-	}
 	group, ctx := errgroup.WithContext(ctx)
-	for i, account := range part {
-		nonce := nonce + ledger.Nonce(i)
-		group.Go(func() error {
-			receipt, _, err := send(ctx, c, registrar, nonce, &ledger.AdmitAccount{Account: account})
-			if err == nil && receipt.Code != uint32(ledger.Applied) {
-				err = client.Rejected(ledger.Code(receipt.Code))
-			}
-			return err
-		})
+	for _, account := range part {
+		group.Go(func() error { return transact(ctx, c, registrar, &ledger.AdmitAccount{Account: account}) })
 	}
 	return group.Wait()
 }
@@ -160,12 +145,8 @@ func (p *plan) pay(ctx context.Context, c *client.Client, signer client.Signer, 
 	for i, at := range part {
 		legs[i] = ledger.Leg{From: signer.Address(), To: p.accounts[at].address, Asset: p.address, Amount: amount}
 	}
-	receipt, err := transact(ctx, c, signer, &ledger.Transfer{Legs: legs})
-	if err != nil {
+	if err := transact(ctx, c, signer, &ledger.Transfer{Legs: legs}); err != nil {
 		return err
-	}
-	if receipt.Code != uint32(ledger.Applied) {
-		return client.Rejected(ledger.Code(receipt.Code))
 	}
 	for _, at := range part {
 		sum, ok := p.accounts[at].opening.Add(amount)
@@ -177,48 +158,15 @@ func (p *plan) pay(ctx context.Context, c *client.Client, signer client.Signer, 
 	return nil
 }
 
-// transact signs an operation under a fresh nonce and waits for the receipt.
-// Several runs may share a funder, so the nonce is picked at random among the
-// next ones, and again when another has it.
-func transact(ctx context.Context, c *client.Client, signer client.Signer, op ledger.Operation) (*wire.Receipt, error) {
+// transact applies an operation. It retries if a block refused the operation because
+// other transactions had used up that block's limit on new accounts.
+func transact(ctx context.Context, c *client.Client, signer client.Signer, op ledger.Operation) error {
 	ctx, cancel := context.WithTimeout(ctx, fundingWait)
 	defer cancel()
 	for try := 1; ; try++ {
-		nonce, err := c.NextNonce(ctx, signer.Address())
-		if err != nil {
-			return nil, err
+		receipt, err := c.Pay(ctx, signer.Address(), op, client.PayOptions{}, signer)
+		if try == fundingTries || receipt == nil || receipt.Code != uint32(ledger.CodeNewAccountLimit) {
+			return err
 		}
-		receipt, hash, err := send(ctx, c, signer, nonce+ledger.Nonce(rand.N(64)), op)
-		if try < fundingTries && anotherNonceCures(receipt, err, hash) {
-			continue
-		}
-		return receipt, err
 	}
-}
-
-// send signs an operation under a nonce and waits for the receipt.
-func send(ctx context.Context, c *client.Client, signer client.Signer, nonce ledger.Nonce, op ledger.Operation) (*wire.Receipt, crypto.Hash, error) {
-	body, err := c.Build(ctx, signer.Address(), op, client.BuildOptions{Nonce: &nonce})
-	if err != nil {
-		return nil, crypto.Hash{}, err
-	}
-	tx, err := c.Sign(ctx, body, ledger.SchemeBodyHash, signer)
-	if err != nil {
-		return nil, crypto.Hash{}, err
-	}
-	receipt, err := c.SubmitAndWait(ctx, tx.Raw)
-	return receipt, tx.Hash, err
-}
-
-// anotherNonceCures reports whether the transaction was certainly not applied,
-// for a reason that has gone by the next try.
-func anotherNonceCures(receipt *wire.Receipt, err error, hash crypto.Hash) bool {
-	if err == nil {
-		return receipt.Code == uint32(ledger.CodeNewAccountLimit)
-	}
-	var e *client.Error
-	if !errors.As(err, &e) || e.Pending || e.Hash == nil || *e.Hash == hash {
-		return false
-	}
-	return e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeDuplicateNonce
 }

@@ -1,0 +1,147 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Outcome reports whether a transaction body was paid, can never be paid, or is
+// undecided, whoever signed it. It sends nothing. It asks one node after another until
+// one has a final outcome, and returns an error only if no node answers.
+func (c *Client) Outcome(ctx context.Context, body ledger.Body) (*wire.Outcome, error) {
+	if e := c.checkBody(&body); e != nil {
+		return nil, e
+	}
+	return c.outcome(ctx, &ledger.Tx{Body: body, BodyHash: c.network.BodyHash(&body)}, byBody)
+}
+
+// PaymentOutcome is Outcome for the bytes that Pay passed to PayOptions.Record. An
+// identical body with other signatures counts as another sender's payment.
+func (c *Client) PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome, error) {
+	tx, code := ledger.Decode(c.network, raw)
+	if code != ledger.Applied {
+		return nil, Rejected(code)
+	}
+	return c.outcome(ctx, tx, bySignatures)
+}
+
+// identity says which committed transactions count as a given payment.
+type identity int
+
+const (
+	// byBody: any transaction with the same body. Co-signers can send one body with
+	// different subsets of their signatures.
+	byBody identity = iota
+	// bySignatures: only the same bytes. Pay's randomised signatures are all that
+	// distinguishes two identical payments from senders that share a key.
+	bySignatures
+)
+
+func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire.Outcome, error) {
+	var unknown *wire.Outcome
+	var failure error
+	for _, at := range c.order() {
+		o, err := c.At(at).nodeOutcome(ctx, tx)
+		if err == nil && id == bySignatures && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash {
+			o, err = c.At(at).twinOutcome(ctx, tx, o)
+		}
+		switch {
+		case err != nil:
+			failure = err
+		case o.Outcome != wire.OutcomeUnknown:
+			c.current.Store(int32(at))
+			return o, nil
+		case unknown == nil || o.Height > unknown.Height:
+			unknown = o
+		}
+	}
+	if unknown == nil {
+		return nil, failure
+	}
+	return unknown, nil
+}
+
+// nodeOutcome asks c's only node, and checks that the reply is consistent and about tx.
+func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx) (*wire.Outcome, error) {
+	o, err := answer[wire.Outcome](ctx, c, "ledger_getOutcome", tx.Body)
+	if e, is := errors.AsType[*Error](err); is && (e.Code == codeMethodNotFound || e.Code == wire.CodeRejected) {
+		o, err = c.outcomeByNonce(ctx, tx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	consistent := o.Outcome == wire.OutcomeUnknown && o.Reason != wire.ReasonApplied && o.Reason != wire.ReasonRefused ||
+		o.Outcome == wire.OutcomeFailed && (o.Reason == wire.ReasonExpired || o.Reason == wire.ReasonNonceSkipped)
+	if r := o.Receipt; r != nil {
+		implied := wire.OutcomeOf(tx.BodyHash, r)
+		consistent = r.Sender == tx.Sender && r.Nonce == uint64(tx.Nonce) && validReceipt(r) &&
+			(r.Hash != tx.Hash || r.BodyHash == tx.BodyHash) && implied.Outcome == o.Outcome && implied.Reason == o.Reason
+	}
+	if !consistent || o.BodyHash != tx.BodyHash {
+		return nil, badAnswer(c.nodes[0].url, errors.New("the outcome is inconsistent or belongs to another transaction"))
+	}
+	return o, nil
+}
+
+// outcomeByNonce is the fallback for releases up to 0.2.0, which lack ledger_getOutcome.
+func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outcome, error) {
+	spender, err := c.ReceiptByNonce(ctx, tx.Sender, tx.Nonce)
+	if err != nil {
+		return nil, err
+	}
+	if spender == nil {
+		return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonOpen, BodyHash: tx.BodyHash,
+			Message: "the node has no receipt for the transaction's nonce"}, nil
+	}
+	return wire.OutcomeOf(tx.BodyHash, spender), nil
+}
+
+// twinOutcome decides the outcome of tx after its body was committed with other
+// signatures. The twin is another sender's payment only if it has none of tx's
+// signatures: anyone who saw tx could have recombined them.
+func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, o *wire.Outcome) (*wire.Outcome, error) {
+	found, err := required[wire.Transaction](ctx, c, "transaction "+o.Receipt.Hash.String(), "ledger_getTransaction", o.Receipt.Hash)
+	if err != nil {
+		return nil, err
+	}
+	twin, code := ledger.Decode(c.network, found.Raw)
+	if code != ledger.Applied || twin.Hash != o.Receipt.Hash {
+		return nil, badAnswer(c.nodes[0].url, errors.New("the transaction does not match its hash"))
+	}
+	shared := slices.ContainsFunc(twin.Signatures, func(s ledger.Signature) bool { return slices.Contains(tx.Signatures, s) })
+	if shared && o.Outcome == wire.OutcomePaid {
+		o.Outcome, o.Message = wire.OutcomeUnknown, fmt.Sprintf("transaction %s paid the same body with some of the same signatures, and may be this payment", twin.Hash)
+	} else {
+		o.Outcome, o.Message = wire.OutcomeFailed, fmt.Sprintf("nonce %d was spent by another sender's identical transaction, %s", tx.Nonce, twin.Hash)
+	}
+	o.Reason = wire.ReasonNonceSpent
+	return o, nil
+}
+
+// validReceipt reports whether a receipt's status matches its code. A reply that lost
+// its code would otherwise read as applied.
+func validReceipt(r *wire.Receipt) bool {
+	return (r.Status == "applied") == (ledger.Code(r.Code) == ledger.Applied)
+}
+
+// Simulate reports what a body would do if it were signed and alone in the next block.
+func (c *Client) Simulate(ctx context.Context, body ledger.Body) (*wire.Simulation, error) {
+	return answer[wire.Simulation](ctx, c, "ledger_simulate", body)
+}
+
+// Check simulates a body and returns the ledger's rejection, if any, as an *Error. For
+// a transfer the error names the leg and the address.
+func (c *Client) Check(ctx context.Context, body ledger.Body) error {
+	s, err := c.Simulate(ctx, body)
+	if err != nil || ledger.Code(s.Code) == ledger.Applied {
+		return err
+	}
+	e := Rejected(ledger.Code(s.Code))
+	e.Message, e.Leg, e.Address = s.Message, s.Leg, s.Address
+	return e
+}

@@ -1,0 +1,151 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func (n *fakeNode) returns(method string, result any) {
+	n.on(method, func([]json.RawMessage) (any, *fakeError) { return result, nil })
+}
+
+func receiptOf(tx *ledger.Tx, code ledger.Code) *wire.Receipt {
+	r := &wire.Receipt{Hash: tx.Hash, BodyHash: tx.BodyHash, Sender: tx.Sender, Nonce: uint64(tx.Nonce), Code: uint32(code), Status: "refused"}
+	if code == ledger.Applied {
+		r.Status = "applied"
+	}
+	return r
+}
+
+func rejection(code ledger.Code) *fakeError {
+	return &fakeError{wire.CodeRejected, code.Info().Meaning, wire.ErrorData{Name: code.String(), Code: uint32(code), Hint: "sign again"}}
+}
+
+func TestRepliesThatProveNothingLeaveTheOutcomeUnknown(t *testing.T) {
+	tx := signed(t, dial(t, newFake(t, "net-a")))
+	for name, reply := range map[string]any{
+		"gateway error":               &fakeError{Code: -32603, Message: "upstream error"},
+		"pruned node":                 &fakeError{wire.CodeNotFound, "not kept", wire.ErrorData{Name: "notKept"}},
+		"nonce too low":               rejection(ledger.CodeNonceTooLow),
+		"nonce too high":              rejection(ledger.CodeNonceTooHigh),
+		"nonce spent by unknown":      rejection(ledger.CodeNonceSpent),
+		"pending conflict":            rejection(ledger.CodeDuplicateNonce),
+		"rejected at admission":       rejection(ledger.CodeInsufficientBalance),
+		"empty result":                struct{}{},
+		"another receipt":             wire.Receipt{Hash: crypto.Hash{1}, Status: "applied"},
+		"refusal without its code":    wire.Receipt{Hash: tx.Hash, Status: "refused"},
+		"in a block, nonce not spent": receiptOf(tx, ledger.CodeUnauthorized),
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := newFake(t, "net-a"), newFake(t, "net-a")
+			c := dial(t, a, b)
+			failure, _ := reply.(*fakeError)
+			for _, n := range []*fakeNode{a, b} {
+				n.on(sync_, func([]json.RawMessage) (any, *fakeError) { return reply, failure })
+			}
+			_, err := c.SubmitAndWait(t.Context(), tx.Raw)
+			if e, is := errors.AsType[*Error](err); !is || e.Outcome != wire.OutcomeUnknown || !e.Pending || *e.Submitted != tx.Hash || e.Hint != resendHint {
+				t.Fatalf("%#v", err)
+			}
+			// The second node, of an older release, has the body under other signatures.
+			paid := receiptOf(tx, ledger.Applied)
+			paid.Hash = crypto.Hash{2}
+			b.returns("ledger_getReceiptByNonce", paid)
+			if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != paid.Hash {
+				t.Errorf("receipt %+v, %v", r, err)
+			}
+		})
+	}
+}
+
+func TestOutcomeRejectsInconsistentReplies(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	tx := signed(t, c)
+	for name, corrupt := range map[string]func(*wire.Outcome){
+		"another body":     func(o *wire.Outcome) { o.BodyHash[0]++ },
+		"another nonce":    func(o *wire.Outcome) { o.Receipt.Nonce++ },
+		"no receipt":       func(o *wire.Outcome) { o.Receipt = nil },
+		"failed, but paid": func(o *wire.Outcome) { o.Outcome = wire.OutcomeFailed },
+		"unknown, applied": func(o *wire.Outcome) { o.Outcome, o.Receipt = wire.OutcomeUnknown, nil },
+	} {
+		o := wire.OutcomeOf(tx.BodyHash, receiptOf(tx, ledger.Applied))
+		corrupt(o)
+		n.returns("ledger_getOutcome", o)
+		if got, err := c.Outcome(t.Context(), tx.Body); err == nil {
+			t.Errorf("%s: accepted %+v", name, got)
+		}
+	}
+}
+
+func TestATwinIsAnotherPaymentUnlessItSharesASignature(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	body := signed(t, c).Body
+	signedBy := func(ids ...byte) *ledger.Tx {
+		var keys []*crypto.PrivateKey
+		for _, id := range ids {
+			key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), id))
+			keys = append(keys, key)
+		}
+		tx, _ := ledger.Sign(c.network, body, ledger.SchemeBodyHash, keys...)
+		return tx
+	}
+	for want, committed := range map[string]*ledger.Tx{wire.OutcomePaid: signedBy(1, 2), wire.OutcomeUnknown: signedBy(2, 3), wire.OutcomeFailed: signedBy(3, 4)} {
+		n.returns("ledger_getOutcome", wire.OutcomeOf(committed.BodyHash, receiptOf(committed, ledger.Applied)))
+		n.returns("ledger_getTransaction", wire.Transaction{Tx: body, Raw: committed.Raw})
+		if o, err := c.PaymentOutcome(t.Context(), signedBy(1, 2).Raw); err != nil || o.Outcome != want {
+			t.Errorf("%+v, %v; want %s", o, err, want)
+		}
+	}
+}
+
+func TestReceiptAsksEveryNode(t *testing.T) {
+	pruned, full := newFake(t, "net-a"), newFake(t, "net-a")
+	c := dial(t, pruned, full)
+	tx := signed(t, c)
+	pruned.returns(receipt, nil)
+	full.returns(receipt, receiptOf(tx, ledger.Applied))
+	if r, err := c.Receipt(t.Context(), tx.Hash); err != nil || r == nil {
+		t.Errorf("receipt %+v, %v", r, err)
+	}
+}
+
+func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
+	key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))
+	for _, reply := range []*fakeError{
+		rejection(ledger.CodeDuplicateNonce), rejection(ledger.CodeNonceTooLow), rejection(ledger.CodeNonceSpent),
+		rejection(ledger.CodeInsufficientBalance), {Code: -32603, Message: "upstream error"},
+	} {
+		n := newFake(t, "net-a")
+		c := dial(t, n)
+		n.returns("ledger_getAccount", wire.Account{})
+		n.returns("ledger_simulate", wire.Simulation{})
+		ctx, cancel := context.WithCancel(t.Context())
+		n.on(sync_, func([]json.RawMessage) (any, *fakeError) {
+			if n.count(sync_) == 3 {
+				cancel()
+			}
+			return nil, reply
+		})
+		var attempts []*ledger.Tx
+		record := func(tx *ledger.Tx) error { attempts = append(attempts, tx); return nil }
+		_, err := c.Pay(ctx, key.Address(), signed(t, c).Op, PayOptions{Record: record}, NewLocalSigner(key))
+		cancel()
+		if e := asError(ctx, "", err); len(attempts) != 1 || e.Outcome != wire.OutcomeUnknown || string(e.Raw()) != string(attempts[0].Raw) {
+			t.Errorf("%s: %d signatures, %#v", reply.Message, len(attempts), e)
+		}
+
+		sent := n.count(sync_)
+		_, err = c.Pay(t.Context(), key.Address(), signed(t, c).Op, PayOptions{Record: func(*ledger.Tx) error { return errors.New("disk full") }}, NewLocalSigner(key))
+		if e := wants(t, err, NameRecord); e.Outcome != wire.OutcomeFailed || n.count(sync_) != sent {
+			t.Errorf("a transaction that could not be recorded: %#v", e)
+		}
+	}
+}

@@ -1,0 +1,211 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Together these limits keep a client's nonces inside ledger.WindowAbove.
+const (
+	maxPaymentsInFlight = 512 // calls of Pay per Client; further calls wait
+	maxNonceSkip        = 256 // nonces skipped to avoid senders on other machines
+)
+
+// PayOptions configure Pay. The zero value works.
+type PayOptions struct {
+	Memo string // up to ledger.MaxMemoBytes
+	// ValidFor is how long the payment can be included, as in BuildOptions.
+	ValidFor time.Duration
+	// ValidUntil, if not 0, sets the expiry instead of ValidFor.
+	ValidUntil ledger.UnixTime
+	// Record, if not nil, receives each signed transaction before it is sent. Store
+	// tx.Raw durably, replacing the previous one, so that ResumePayment can finish the
+	// payment after a crash. If Record fails, the transaction is not sent.
+	Record func(tx *ledger.Tx) error
+	// Nonces, if not nil, replaces the client's in-memory allocator.
+	Nonces NonceAllocator
+}
+
+// Pay builds, simulates, signs and submits an operation, and waits for its receipt.
+// Every successful call is a separate payment, even if other goroutines or machines
+// make identical calls with the same key. If another transaction takes the nonce, Pay
+// signs again under a new one, but only once the first attempt can never be paid.
+//
+// A nil error means that the operation was applied. Otherwise the error is an *Error,
+// and its Outcome says what to do:
+//
+//   - wire.OutcomeFailed: nothing was paid. Discard any recorded bytes; calling Pay
+//     again is safe. If a block refused the transaction, its receipt is returned too.
+//   - wire.OutcomeUnknown: do not call Pay again. Pass Error.Raw to ResumePayment
+//     until the outcome is known.
+//
+// Pay tells identical payments apart by their randomised signatures. With an external
+// signer that is deterministic, identical payments from two Clients can be one
+// payment; give each payment a unique reference or memo in that case.
+func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Operation, o PayOptions, signers ...Signer) (*wire.Receipt, error) {
+	select {
+	case c.paymentSlots <- struct{}{}:
+		defer func() { <-c.paymentSlots }()
+	case <-ctx.Done():
+		return nil, notSent(&Error{Name: NameTimeout, Message: "the context ended before the payment was signed", cause: ctx.Err()})
+	}
+	if o.ValidUntil == 0 {
+		o.ValidUntil = validUntil(o.ValidFor)
+	}
+	if o.Nonces == nil {
+		o.Nonces = c.nonces
+	}
+	p := &payCall{client: c, options: o, signers: signers, body: ledger.Body{Sender: sender, Op: op, Memo: o.Memo, ValidUntil: o.ValidUntil}}
+	if e := c.checkBody(&p.body); e != nil {
+		return nil, notSent(e)
+	}
+	for {
+		receipt, e := p.attempt(ctx)
+		lostNonce := e != nil && e.Outcome == wire.OutcomeFailed && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
+		if !lostNonce {
+			return paymentResult(receipt, e)
+		}
+		p.widenSkip()
+	}
+}
+
+// ResumePayment finishes a call of Pay that crashed or ended with an unknown outcome.
+// raw is Error.Raw, or the last transaction passed to PayOptions.Record. That call must
+// have ended, because it could otherwise sign again. ResumePayment resends raw, never
+// signs, and returns the same results as Pay.
+func (c *Client) ResumePayment(ctx context.Context, raw []byte) (*wire.Receipt, error) {
+	s := c.newSubmission(raw, bySignatures)
+	s.inDoubt = true
+	receipt, e := s.wait(ctx)
+	if e != nil && e.Outcome == wire.OutcomeUnknown {
+		e.raw = string(raw)
+	}
+	return paymentResult(receipt, e)
+}
+
+// paymentResult turns a refusal in a block into an error.
+func paymentResult(receipt *wire.Receipt, e *Error) (*wire.Receipt, error) {
+	if e != nil || ledger.Code(receipt.Code) == ledger.Applied {
+		return plain(receipt, e)
+	}
+	e = Rejected(ledger.Code(receipt.Code))
+	e.Hash, e.Submitted, e.Outcome = &receipt.Hash, &receipt.Hash, wire.OutcomeFailed
+	return receipt, e
+}
+
+// payCall is the state of one call of Pay.
+type payCall struct {
+	client  *Client
+	options PayOptions
+	signers []Signer
+	body    ledger.Body  // only the nonce changes between attempts
+	maxSkip ledger.Nonce // the next attempt skips a random number of nonces up to this
+}
+
+// widenSkip spreads out senders that compete for nonces. If all of them took the
+// account's next nonce again, only one would succeed per block.
+func (p *payCall) widenSkip() { p.maxSkip = min(max(4*p.maxSkip, 16), maxNonceSkip) }
+
+// attempt makes the payment under one nonce.
+func (p *payCall) attempt(ctx context.Context) (*wire.Receipt, *Error) {
+	if e := p.prepare(ctx); e != nil {
+		return nil, notSent(e)
+	}
+	tx, e := p.sign(ctx)
+	if e != nil {
+		p.options.Nonces.Release(p.body.Sender, p.body.Nonce)
+		return nil, notSent(e)
+	}
+	s := p.client.newSubmission(tx.Raw, bySignatures)
+	receipt, e := s.wait(ctx)
+	switch {
+	case e == nil || e.Outcome == wire.OutcomeFailed:
+	case !s.delivered || !s.inDoubt && e.invalidAsSigned():
+		// The bytes are new, so no earlier submission can have reached a node.
+		e.Outcome = wire.OutcomeFailed
+	default:
+		e.Pending, e.raw, e.Hint = true, string(tx.Raw), resendHint
+	}
+	return receipt, e
+}
+
+// prepare reserves a nonce under which the payment passes simulation on some node. A
+// rejection here is a definite failure, which a rejection of signed bytes is not.
+func (p *payCall) prepare(ctx context.Context) *Error {
+	var pause backoff
+	for {
+		var failure *Error
+		retry := false
+		for _, at := range p.client.order() {
+			err := p.prepareOn(ctx, p.client.At(at))
+			if err == nil {
+				p.client.current.Store(int32(at))
+				return nil
+			}
+			failure = asError(ctx, "", err)
+			switch code := failure.LedgerCode; {
+			case code == ledger.CodeNonceSpent || code == ledger.CodeNonceTooLow:
+				p.widenSkip()
+				retry = true
+			case code == ledger.CodeNonceTooHigh || failure.retryable():
+				retry = true
+			case failure.final():
+				return failure
+			}
+		}
+		if !retry {
+			return failure
+		}
+		if !pause.wait(ctx) {
+			return &Error{Name: NameTimeout, Message: "no node accepted payments in time (last error: " + failure.Message + ")", cause: ctx.Err()}
+		}
+	}
+}
+
+func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
+	status, err := node.Status(ctx)
+	switch {
+	case err != nil:
+		return err
+	case status.Halted != "":
+		return &Error{Code: wire.CodeUnavailable, Name: nameHalted, Message: status.Halted}
+	case status.CatchingUp:
+		return &Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
+	}
+	next, err := node.NextNonce(ctx, p.body.Sender)
+	if err != nil {
+		return err
+	}
+	p.body.Nonce = p.options.Nonces.Reserve(p.body.Sender, next, rand.N(p.maxSkip+1), p.body.ValidUntil)
+	if err = node.Check(ctx, p.body); err != nil {
+		p.options.Nonces.Release(p.body.Sender, p.body.Nonce)
+	}
+	return err
+}
+
+// sign signs the body with randomised signatures and records the transaction.
+func (p *payCall) sign(ctx context.Context) (*ledger.Tx, *Error) {
+	tx, err := p.client.Sign(context.WithValue(ctx, randomizeKey{}, true), p.body, ledger.SchemeTypedData, p.signers...)
+	if err != nil {
+		return nil, asError(ctx, "", err)
+	}
+	if p.options.Record != nil {
+		if err := p.options.Record(tx); err != nil {
+			return nil, &Error{Name: NameRecord, Message: fmt.Sprintf("record the payment: %v", err), Hint: "nothing was paid", cause: err}
+		}
+	}
+	return tx, nil
+}
+
+// notSent returns a copy of e for an attempt that ended before its bytes were sent.
+func notSent(e *Error) *Error {
+	out := *e
+	out.Outcome = wire.OutcomeFailed
+	return &out
+}

@@ -1,0 +1,195 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Tests shorten these.
+var (
+	// oneWait is how long one of several nodes waits for a receipt before the bytes
+	// go to the next. It is the delay that an unresponsive node causes.
+	oneWait = 5 * time.Second
+	// answerSlack is the time that a node may need beyond the requested wait.
+	answerSlack = 3 * time.Second
+)
+
+// onlyWait replaces oneWait if there is no other node.
+const onlyWait = 20 * time.Second
+
+var errWrongTransaction = errors.New("the result is incomplete or belongs to another transaction")
+
+// submission sends one signed transaction and determines its outcome.
+type submission struct {
+	client   *Client
+	hash     crypto.Hash
+	tx       *ledger.Tx // nil if only the hash is known, or the bytes do not decode
+	identity identity
+	method   string // the call that waits for the receipt
+	argument any    // its first parameter
+
+	delivered bool // a request may have passed a node's access checks
+	inDoubt   bool // a node may have admitted the transaction
+}
+
+func (c *Client) newSubmission(raw []byte, id identity) *submission {
+	tx, code := ledger.Decode(c.network, raw)
+	s := &submission{client: c, hash: tx.Hash, identity: id, method: "ledger_sendRawTransactionSync", argument: wire.Bytes(raw)}
+	if code == ledger.Applied && (tx.Envelope == ledger.EnvelopeNative || tx.RecoverSigners() == ledger.Applied) {
+		s.tx = tx
+	}
+	return s
+}
+
+// wait tries the nodes in rounds until the outcome is final, retrying cannot help, or
+// ctx ends.
+func (s *submission) wait(ctx context.Context) (*wire.Receipt, *Error) {
+	var pause backoff
+	for {
+		receipt, failure, retry := s.round(ctx)
+		if receipt == nil {
+			receipt, failure = s.resolve(ctx, failure)
+		}
+		if receipt != nil || failure.Outcome == wire.OutcomeFailed || !retry && ctx.Err() == nil {
+			return receipt, failure
+		}
+		if !pause.wait(ctx) {
+			timeout := &Error{Name: NameTimeout, Message: "no receipt arrived in time", cause: ctx.Err()}
+			if failure.Name != NameTimeout {
+				timeout.Message += " (last error: " + failure.Message + ")"
+			}
+			return nil, s.report(timeout, wire.OutcomeUnknown)
+		}
+	}
+}
+
+// round tries each node until one returns the receipt or rejects the transaction.
+// retry reports whether another round can help.
+func (s *submission) round(ctx context.Context) (receipt *wire.Receipt, failure *Error, retry bool) {
+	for _, at := range s.client.order() {
+		receipt, err := s.waitOn(ctx, at)
+		if err == nil {
+			s.client.current.Store(int32(at))
+			return receipt, nil, false
+		}
+		failure = s.note(ctx, err)
+		transient := s.transient(failure)
+		if failure.final() && !transient {
+			return nil, failure, false
+		}
+		retry = retry || transient
+	}
+	return nil, failure, retry
+}
+
+// transient reports whether resending the same bytes after e can lead to a final outcome.
+func (s *submission) transient(e *Error) bool {
+	nonceConflict := e.LedgerCode == ledger.CodeDuplicateNonce || e.LedgerCode == ledger.CodeNonceSpent
+	if s.identity == bySignatures { // Pay waits for conflicts to resolve, and for lagging nodes
+		return e.retryable() || nonceConflict || e.LedgerCode == ledger.CodeNonceTooHigh
+	}
+	sameBody := s.tx != nil && e.BodyHash != nil && *e.BodyHash == s.tx.BodyHash
+	return e.Temporary() && e.Name != nameHalted || nonceConflict && sameBody
+}
+
+// waitOn makes one waiting call to one node.
+func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) {
+	c, limit := s.client, oneWait
+	if len(c.nodes) == 1 {
+		limit = onlyWait
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = max(min(limit, time.Until(deadline)), time.Millisecond)
+	}
+	var receipt *wire.Receipt
+	if err := c.attempt(ctx, at, limit+answerSlack, &receipt, s.method, s.argument, limit.Milliseconds()); err != nil {
+		return nil, err
+	}
+	if receipt == nil || receipt.Hash != s.hash || !validReceipt(receipt) {
+		return nil, badAnswer(c.nodes[at].url, errWrongTransaction)
+	}
+	if code := ledger.Code(receipt.Code); s.tx != nil && !code.SpendsNonce() {
+		// An earlier transaction in the block invalidated this one. Its bytes are now
+		// public and its nonce is unspent, so a later block can still apply it.
+		s.inDoubt = true
+		return nil, Rejected(code)
+	}
+	return receipt, nil
+}
+
+// note records what a failed attempt implies about where the bytes may be.
+func (s *submission) note(ctx context.Context, err error) *Error {
+	e := asError(ctx, "", err)
+	if !e.unsent && e.Name != NameNetwork && !e.accessDenied() {
+		s.delivered = true
+		s.inDoubt = s.inDoubt || !e.overloaded() && !e.invalidAsSigned()
+	}
+	return e
+}
+
+// resolve determines the outcome after a failed attempt. It returns the receipt if the
+// transaction was committed, and otherwise an error that states the outcome.
+func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Error) {
+	if s.tx == nil || ctx.Err() != nil || !s.inDoubt && e.Code != wire.CodeRejected {
+		return nil, s.report(e, wire.OutcomeUnknown)
+	}
+	o, err := s.client.outcome(ctx, s.tx, s.identity)
+	switch {
+	case err == nil && (o.Reason == wire.ReasonApplied || o.Reason == wire.ReasonRefused):
+		return o.Receipt, nil
+	case err == nil && o.Outcome == wire.OutcomeFailed:
+		return nil, s.report(failureOf(o, e.Node), wire.OutcomeFailed)
+	case s.provesFailure(e):
+		return nil, s.report(e, wire.OutcomeFailed)
+	}
+	return nil, s.report(e, wire.OutcomeUnknown)
+}
+
+// provesFailure reports whether a rejection alone shows that the transaction can never
+// be paid. Callers with a submit-only API key or an older node have no other proof.
+func (s *submission) provesFailure(e *Error) bool {
+	if e.Code != wire.CodeRejected || e.Name != e.LedgerCode.String() {
+		return false
+	}
+	if e.LedgerCode == ledger.CodeNonceSpent {
+		return e.Hash != nil && *e.Hash != s.hash && e.BodyHash != nil && *e.BodyHash != s.tx.BodyHash
+	}
+	// The ledger checks the nonce first, so "expired" implies that it is unspent.
+	return e.LedgerCode == ledger.CodeExpired
+}
+
+// failureCodes are the ledger's codes for the reasons that leave no receipt.
+var failureCodes = map[string]ledger.Code{
+	wire.ReasonNonceSpent:   ledger.CodeNonceSpent,
+	wire.ReasonExpired:      ledger.CodeExpired,
+	wire.ReasonNonceSkipped: ledger.CodeNonceTooLow,
+}
+
+func failureOf(o *wire.Outcome, node string) *Error {
+	e := Rejected(failureCodes[o.Reason])
+	e.Message, e.Node = o.Message, node
+	if o.Receipt != nil {
+		e.Hash, e.BodyHash = &o.Receipt.Hash, &o.Receipt.BodyHash
+	}
+	return e
+}
+
+// report returns a copy of e that names the transaction and its outcome.
+func (s *submission) report(e *Error, outcome string) *Error {
+	out := *e
+	out.Submitted, out.Outcome, out.Pending = &s.hash, outcome, s.inDoubt && outcome == wire.OutcomeUnknown
+	if out.Hash == nil {
+		out.Hash = &s.hash
+	}
+	if out.Pending { // replaces the hints of older nodes, which advise signing again
+		out.Hint = resendHint
+	}
+	return &out
+}
+
+const resendHint = "resend the same bytes, which is always safe; do not sign the payment under a new nonce"
