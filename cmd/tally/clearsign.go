@@ -34,15 +34,26 @@ func present(c *cobra.Command, d describer, network *ledger.Network, body ledger
 		return confirmedTx{}, fails(exitFailed, fmt.Errorf("this program has no words for %q, and signs nothing that it cannot say", body.Op.Kind()),
 			"use a newer version")
 	}
+	printStatement(c, d, network, body, yes)
+	return confirmedTx{network, body}, confirm(c, yes, question)
+}
+
+func printStatement(c *cobra.Command, d describer, network *ledger.Network, body ledger.Body, yes bool) {
 	if !asJSON(c) || !yes {
 		fmt.Fprint(c.ErrOrStderr(), visible(d.statement(network, &body, time.Now())))
 	}
-	return confirmedTx{network, body}, confirm(c, yes, question)
 }
 
 // sign adds a signature by each signer, and builds the transaction.
 func (a confirmedTx) sign(ctx context.Context, node *client.Client, scheme ledger.Scheme, signers ...client.Signer) (*ledger.Tx, error) {
 	return node.Sign(ctx, a.body, scheme, signers...)
+}
+
+// pay signs and sends the transaction. Only its nonce can differ from what was shown.
+func (a confirmedTx) pay(ctx context.Context, node *client.Client, o client.PayOptions, signers ...client.Signer) (*wire.Receipt, error) {
+	o.Memo, o.ValidUntil = a.body.Memo, a.body.ValidUntil
+	o.ValidFor = -1 // a ValidUntil of 0 means no expiry, not the default
+	return node.Pay(ctx, a.body.Sender, a.body.Op, o, signers...)
 }
 
 // signature is one signer's, made without a node.

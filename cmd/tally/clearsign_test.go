@@ -323,7 +323,7 @@ func TestVisibleKeepsText(t *testing.T) {
 // Only what was shown is signed: no other file of this program signs anything but
 // identity cards and consensus keys, which are no transactions.
 func TestOnlyWhatWasShownIsSigned(t *testing.T) {
-	signs := regexp.MustCompile(`\.(Sign|SignDigest|SignHash|SignTypedData)\(`)
+	signs := regexp.MustCompile(`\.(Pay|Sign|SignRandomized|SignDigest|SignHash|SignTypedData)\(`)
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)

@@ -110,6 +110,8 @@ func fromClient(err error) error {
 		code = exitUsage
 	case e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing":
 		code = exitConfig
+	case e.Outcome == wire.OutcomeUnknown && e.Code != wire.CodeRejected:
+		code = exitPending
 	case e.Name == client.NameTimeout || e.Temporary():
 		code = exitUnreachable
 	case e.Code == wire.CodeRejected:
@@ -117,16 +119,12 @@ func fromClient(err error) error {
 	case e.Code == wire.CodeNotFound:
 		code = exitNotFound
 	}
-	message := e.Message
 	hint := commandHint(e)
-	if e.Pending && e.Submitted != nil {
-		message += fmt.Sprintf("; transaction %s may still be committed", e.Submitted)
-		hint = fmt.Sprintf("`tally tx pending` shows what waits and why, and `tally tx get --wait %s` waits again", e.Submitted)
-	}
 	if code == exitNotFound && hint == "" {
-		hint = whereToLook(message)
+		hint = whereToLook(e.Message)
 	}
-	return &failure{code: code, err: errors.New(message), hint: hint, name: e.Name}
+	return &failure{code: code, err: errors.New(e.Message), hint: hint, name: e.Name,
+		payment: paymentReport{Outcome: e.Outcome, Hash: e.Submitted, Leg: e.Leg, Address: e.Address}}
 }
 
 func heightFlag(c *cobra.Command) *uint64 {

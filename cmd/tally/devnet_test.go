@@ -113,6 +113,7 @@ func listenToBlocks(t *testing.T, url string) (check func()) {
 func TestAgainstANode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "devnet")
 	url := startDevnet(t, dir)
+	gateway := startGateway(t, url)
 	explorerHears := listenToBlocks(t, url)
 	defer explorerHears()
 	t.Run("receipt", func(t *testing.T) { testReceipt(t, dir, url) })
@@ -125,6 +126,7 @@ func TestAgainstANode(t *testing.T) {
 			Setup: func(e *testscript.Env) error {
 				e.Setenv("HOME", e.WorkDir)
 				e.Setenv("RPC", url)
+				e.Setenv("GATEWAY", gateway)
 				e.Setenv("NODE", filepath.Join(dir, "node0"))
 				e.Setenv("TALLY_PASSPHRASE", "x")
 				return nil

@@ -21,7 +21,7 @@ const (
 	exitUnreachable = 5 // no node answered, or none could for now
 	exitNotFound    = 6 // what was asked for is not on the ledger
 	exitRefused     = 7 // the ledger's rules are against the transaction: it changed nothing
-	exitPending     = 8 // no answer in time: the transaction may still be committed
+	exitPending     = 8 // the outcome is unknown: the transaction may be committed, now or later
 	exitDiffers     = 9 // bench: nodes differ from the receipts or each other, or transactions were lost
 
 	exitFindings = 10 // doctor: something is wrong with the node
@@ -49,6 +49,8 @@ type failure struct {
 	err  error
 	hint string // may be empty
 	name string // in place of the code's own name, such as that of a result code; may be empty
+
+	payment paymentReport // zero unless the failure concerns a transaction
 }
 
 // label is the failure's name in JSON.
@@ -82,13 +84,10 @@ func asFailure(err error) *failure {
 
 // print writes the failure for a person, or for a program.
 func (f *failure) print(w io.Writer, asJSON bool) {
-	message := strings.TrimSpace(f.err.Error())
+	message := joinClauses(strings.TrimSpace(f.err.Error()), f.payment.summary())
+	hint := joinClauses(f.hint, f.payment.advice())
 	if !asJSON {
-		line := "tally: " + message
-		if f.hint != "" {
-			line += "; " + f.hint
-		}
-		fmt.Fprintln(w, visible(line))
+		fmt.Fprintln(w, visible("tally: "+joinClauses(message, hint)))
 		return
 	}
 	type document struct {
@@ -96,8 +95,14 @@ func (f *failure) print(w io.Writer, asJSON bool) {
 		Name    string `json:"name"`
 		Message string `json:"message"`
 		Hint    string `json:"hint"`
+		paymentReport
 	}
-	_ = json.NewEncoder(w).Encode(map[string]document{"error": {f.code, f.label(), message, f.hint}})
+	_ = json.NewEncoder(w).Encode(map[string]document{"error": {f.code, f.label(), message, hint, f.payment}})
+}
+
+// joinClauses joins the non-empty parts of a message.
+func joinClauses(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), "; ")
 }
 
 // wantsJSON looks for --json where the command line could not be parsed.

@@ -7,12 +7,14 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // commandHints say what to do in this program's words, where the node's are
 // about its methods.
 var commandHints = map[string]string{
 	"unknownHeight":                          "`tally status` shows the newest height",
+	"notKept":                                "use --rpc to ask a node that retains earlier blocks",
 	"noSuchAsset":                            "`tally asset list` shows the assets",
 	"catchingUp":                             "`tally status` says when it is up to date; or ask another node with --rpc",
 	client.NameUnreachable:                   "check that the node runs, or give the address of another with --rpc or $" + rpcVariable,
@@ -23,18 +25,18 @@ var commandHints = map[string]string{
 	"keyMissing":                             "ask the node's operator for a key, and give it with --api-key-file or $TALLY_API_KEY",
 	ledger.CodeMalformed.String():            "make the transaction with `tally tx build`",
 	ledger.CodeWrongNetwork.String():         "`tally status` shows which network this node is of",
-	ledger.CodeNonceSpent.String():           "`tally tx get` shows that one; if it is not what you meant, take another nonce (leave --nonce out) and sign again",
-	ledger.CodeDuplicateNonce.String():       "wait for that one with `tally tx get --wait`, or take another --nonce",
-	ledger.CodeNonceTooLow.String():          "leave --nonce out, or see the account's next one with `tally account show`",
-	ledger.CodeNonceTooHigh.String():         "leave --nonce out, or see the account's next one with `tally account show`",
-	ledger.CodeExpired.String():              "sign it again with a later time (--valid-for)",
+	ledger.CodeNonceSpent.String():           "check with `tally tx get` whether the transaction that spent the nonce was an earlier attempt at this payment",
+	ledger.CodeDuplicateNonce.String():       "either transaction may be committed",
+	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
+	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",
+	ledger.CodeExpired.String():              "it can be signed again with a later expiry (--valid-for)",
 	ledger.CodeUnauthorized.String():         "the sender and every account that pays must sign: see --also-sign, and `tally tx sign`; `tally tx show` with --rpc counts",
 	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc says which; take it out of the file's signatures",
 	ledger.CodeInsufficientBalance.String():  "`tally account show` shows what there is",
 	ledger.CodeRecipientNotAdmitted.String(): "a member's registrar admits it with `tally account admit`",
 	ledger.CodeUnknownAsset.String():         "`tally asset list` shows the assets",
-	ledger.CodeLifetimeTooLong.String():      "sign it again with a nearer time (--valid-for)",
-	ledger.CodeLifetimeRequired.String():     "build it again with --valid-for",
+	ledger.CodeLifetimeTooLong.String():      "use a shorter --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
+	ledger.CodeLifetimeRequired.String():     "use --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
 	ledger.CodeNotMember.String():            "send it from a member's admin account: `tally member list` shows them",
 	ledger.CodeMissingRole.String():          "`tally member show` shows the roles; members give others by `tally proposal create --set-roles`",
 	ledger.CodeNotIssuer.String():            "`tally asset show` shows the issuer: name its key with --from",
@@ -83,7 +85,10 @@ func whereToLook(message string) string {
 }
 
 func commandHint(e *client.Error) string {
-	if hint, ok := commandHints[e.Name]; ok {
+	if e.Outcome == wire.OutcomeUnknown && (e.Name == client.NameTimeout || e.Temporary()) {
+		return "`tally tx pending` lists pending transactions" // the usual hints suggest repeating the command
+	}
+	if hint, ok := commandHints[e.Name]; ok || e.Pending { // paymentReport.advice covers pending transactions
 		return hint
 	}
 	return e.Hint

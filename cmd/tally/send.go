@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -29,6 +29,7 @@ type sendFlags struct {
 	memo     string
 	yes      bool
 	out      string
+	record   string
 }
 
 func (f *sendFlags) add(c *cobra.Command) {
@@ -36,16 +37,24 @@ func (f *sendFlags) add(c *cobra.Command) {
 	f.keys.add(c)
 	c.Flags().StringVar(&f.from, "from", "", "the `key` of the sender, by address or file; left out, the only one there is")
 	c.Flags().StringSliceVar(&f.also, "also-sign", nil, "further `keys` that sign, where the transaction needs them")
-	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce; left out, the account's next")
+	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce, which is then never changed; defaults to the account's next free one")
 	durationVar(c, &f.validFor, "valid-for", 10*time.Minute, "how long it may be included; 0 is for ever")
 	c.Flags().StringVar(&f.memo, "memo", "", "up to 256 bytes of text, visible to everybody")
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask before signing")
 	c.Flags().StringVar(&f.out, "build", "", "write the unsigned transaction to this `file` in place of signing and sending it")
+	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to this new `file` before sending it, so that it can be retried safely after a crash")
+	c.MarkFlagsMutuallyExclusive("record", "build")
+	c.MarkFlagsMutuallyExclusive("record", "nonce")
 }
 
 // send makes a transaction, shows it in words and has it confirmed, signs it,
 // sends it and waits.
 func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offer) ledger.Operation) error {
+	if f.record != "" {
+		if err := checkNewRecord(f.record); err != nil {
+			return err
+		}
+	}
 	o := &offer{flags: f, c: c, arguments: arguments}
 	defer func() {
 		if o.node != nil {
@@ -60,28 +69,86 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offe
 	if err != nil {
 		return err
 	}
-	if f.out != "" {
-		return writeUnsigned(c, f.out, o.node.Network(), body)
+	switch {
+	case f.out != "":
+		return writeDraft(o.ctx, c, o.node, f.out, body, c.Flags().Changed("nonce"))
+	case c.Flags().Changed("nonce"):
+		return hintedFor(op.Kind(), f.sendWithNonce(o, body))
 	}
+	return hintedFor(op.Kind(), f.pay(o, body))
+}
+
+// pay makes a one-step payment, which moves to another nonce if its first is taken.
+func (f *sendFlags) pay(o *offer, body ledger.Body) error {
+	network := o.node.Network()
+	allocator := newPaymentNonces(nonceFileOf(network, body.Sender), body.Nonce, body.ValidUntil)
+	defer allocator.close()
+	body.Nonce = allocator.shown
+	confirmed, signers, err := f.authorise(o, body)
+	if err != nil {
+		return err
+	}
+	record := &recordWriter{path: f.record}
+	defer record.close()
+	var latest *ledger.Tx
+	options := client.PayOptions{Nonces: allocator, Record: func(tx *ledger.Tx) error {
+		if latest = tx; f.record == "" {
+			return nil
+		}
+		return record.write(newSignedFile(recordFormat, network, tx))
+	}}
+	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
+		receipt, err := confirmed.pay(ctx, node, options, signers...)
+		if errors.Is(err, fs.ErrExist) { // a concurrent command created the record first
+			return recordExists(f.record)
+		}
+		if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed {
+			if err := record.discard(); err != nil {
+				warn(o.c, "the record of the failed payment must be deleted, not sent: %v", err)
+			}
+		}
+		return reportOutcome(o.c, describerOf(ctx, node), receipt, err, func() string {
+			if f.record != "" {
+				return f.record
+			}
+			return saveUnresolved(recordFormat, network, latest)
+		})
+	})
+}
+
+// sendWithNonce signs and sends a transaction under the nonce that the user chose.
+func (f *sendFlags) sendWithNonce(o *offer, body ledger.Body) error {
+	confirmed, signers, err := f.authorise(o, body)
+	if err != nil {
+		return err
+	}
+	tx, err := confirmed.sign(o.c.Context(), o.node, ledger.SchemeTypedData, signers...)
+	if err != nil {
+		return err
+	}
+	nonceFileOf(o.node.Network(), body.Sender).claim(&body)
+	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
+		receipt, err := node.SubmitAndWait(ctx, tx.Raw)
+		return reportOutcome(o.c, describerOf(ctx, node), receipt, err, func() string { return saveUnresolved("", node.Network(), tx) })
+	})
+}
+
+// authorise simulates a transaction, asks the user to confirm it, and unlocks its keys.
+func (f *sendFlags) authorise(o *offer, body ledger.Body) (confirmedTx, []client.Signer, error) {
 	keys, question, err := f.signing(o.ctx, o.node, body, o.from)
 	if err != nil {
-		return err
+		return confirmedTx{}, nil, err
 	}
-	shown, err := present(c, describerOf(o.ctx, o.node), o.node.Network(), body, f.yes, question)
+	if e := predictRejection(o.ctx, o.node, body); e != nil {
+		printStatement(o.c, describerOf(o.ctx, o.node), o.node.Network(), body, f.yes)
+		return confirmedTx{}, nil, e
+	}
+	confirmed, err := present(o.c, describerOf(o.ctx, o.node), o.node.Network(), body, f.yes, question)
 	if err != nil {
-		return err
+		return confirmedTx{}, nil, err
 	}
-	signers, err := f.signers(c, keys)
-	if err != nil {
-		return err
-	}
-	tx, err := shown.sign(c.Context(), o.node, ledger.SchemeTypedData, signers...)
-	if err != nil {
-		return err
-	}
-	return hintedFor(op.Kind(), f.node.withNewTimeout(c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
-		return submit(ctx, c, node, tx.Raw)
-	}))
+	signers, err := f.signers(o.c, keys)
+	return confirmed, signers, err
 }
 
 // sender finds the key that --from names. The account's address is enough to write a
@@ -98,7 +165,8 @@ func (f *sendFlags) sender() (keyFile, error) {
 	return k, err
 }
 
-// body fills in what the flags and the node say.
+// body builds the transaction. Without --nonce it has the account's next nonce, which
+// the caller replaces with a reserved one.
 func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Client, sender crypto.Address, op ledger.Operation) (ledger.Body, error) {
 	o := client.BuildOptions{ValidFor: f.validFor, Memo: f.memo}
 	switch {
@@ -124,52 +192,6 @@ func (f *sendFlags) signers(c *cobra.Command, keys []keyFile) (signers []client.
 		signers = append(signers, s)
 	}
 	return signers, nil
-}
-
-// submit sends signed bytes, waits for the receipt and shows it.
-func submit(ctx context.Context, c *cobra.Command, node *client.Client, raw []byte) error {
-	receipt, err := node.SubmitAndWait(ctx, raw)
-	if err != nil {
-		return err
-	}
-	return showReceipt(c, describerOf(ctx, node), receipt)
-}
-
-// showReceipt prints a receipt. One of a refusal is also a failure.
-func showReceipt(c *cobra.Command, d describer, r *wire.Receipt) error {
-	if err := show(c, r, d.receipt(r)); err != nil || r.Code == uint32(ledger.Applied) {
-		return err
-	}
-	info := ledger.Code(r.Code).Info()
-	err := errors.New("refused: " + info.Meaning)
-	if info.Code == ledger.CodeUpgradeHeight {
-		err = fmt.Errorf("%w, which was %d: %d was the lowest", err, r.Height, ledger.LeastUpgradeHeight(ledger.Height(r.Height)))
-	}
-	hint := "its nonce is spent: sign again with another"
-	if first := commandHints[info.Name]; first != "" {
-		hint = first + "; " + hint
-	}
-	return &failure{code: exitRefused, name: info.Name, err: err, hint: hint}
-}
-
-func (d describer) receipt(r *wire.Receipt) string {
-	var t strings.Builder
-	fmt.Fprintf(&t, "%s  %s\nhash     %s\nblock    %d, place %d, %s\nsender   %s, nonce %d\n",
-		r.Status, r.Kind, r.Hash, r.Height, r.Index, describe.UTC(r.BlockTime), r.Sender, r.Nonce)
-	if r.Message != "" {
-		fmt.Fprintf(&t, "reason   %s\n", r.Message)
-	}
-	for i := range r.Events {
-		t.WriteString("event    " + d.event(&r.Events[i].Event) + "\n")
-	}
-	for i := range r.Events {
-		if e := &r.Events[i]; e.Type == ledger.EventVoteCast {
-			if p := d.findProposal(ledger.ProposalID(e.Number)); p != nil {
-				fmt.Fprintf(&t, "proposal %d: %s\n", p.Proposal, nextWords(p))
-			}
-		}
-	}
-	return t.String()
 }
 
 // signing finds the keys that sign, and asks about them: those of --also-sign, and the

@@ -151,8 +151,12 @@ func statusText(s *wire.Status) string {
 	if s.Halted != "" {
 		state = "and no further: " + s.Halted
 	}
+	retained := ""
+	if s.EarliestHeight != 0 {
+		retained = fmt.Sprintf("retains     blocks from %d (%s)\n", s.EarliestHeight, describe.UTC(s.EarliestBlockTime))
+	}
 	return fmt.Sprintf("network     %s (chain %d)\nheight      %d, %s\nblock       %s\ntime        %s\n"+
 		"app hash    %s\nnode        %s\nvalidator   0x%x\nsettlement  %s\nversion     %s\n",
 		s.NetworkID, s.ChainID, s.Height, state, s.BlockHash, describe.UTC(s.BlockTime), s.AppHash, s.NodeID,
-		s.ValidatorAddress, s.SettlementAsset, s.Version)
+		s.ValidatorAddress, s.SettlementAsset, s.Version) + retained
 }

@@ -11,9 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // buildFlags are what tx build makes a transaction from.
@@ -47,7 +45,7 @@ func newTxBuild() *cobra.Command {
 	c.Flags().StringVar(&f.sender, "sender", "", "the `address` whose nonce it takes; left out, that of the first leg")
 	c.Flags().StringArrayVar(&f.legs, "leg", nil, "a movement `FROM:TO:ASSET:AMOUNT[:REFERENCE]`; may be repeated")
 	c.Flags().StringVar(&f.memo, "memo", "", "up to 256 bytes of text, visible to everybody")
-	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce; left out, the sender's next")
+	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce; defaults to the sender's next free one")
 	durationVar(c, &f.validFor, "valid-for", 24*time.Hour, "how long it may be included; 0 is for ever")
 	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's ID, to build without a node")
 	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the network's chain ID, to build without a node")
@@ -69,21 +67,21 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if err != nil {
 			return fails(exitUsage, err, "")
 		}
-		return f.fromBody(c, network)
+		return f.fromBody(c, network, func(body ledger.Body) error { return writeNumbered(c, f.out, network, body) })
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) error {
 		if f.body != "" {
-			return f.fromBody(c, node.Network())
+			return f.fromBody(c, node.Network(), func(body ledger.Body) error { return writeDraft(ctx, c, node, f.out, body, true) })
 		}
 		body, err := f.fromLegs(ctx, c, node)
 		if err != nil {
 			return err
 		}
-		return writeUnsigned(c, f.out, node.Network(), body)
+		return writeDraft(ctx, c, node, f.out, body, c.Flags().Changed("nonce"))
 	})
 }
 
-func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network) error {
+func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network, write func(ledger.Body) error) error {
 	data, err := readLimited(c, f.body)
 	if err != nil {
 		return err
@@ -93,9 +91,34 @@ func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network) error {
 		return fails(exitConfig, fmt.Errorf("transaction in %s: %w", f.body, err), "")
 	}
 	if code := checkUnsettled(network, &body); code != ledger.Applied {
-		return client.Rejected(code)
+		return client.InvalidBody(&body, code)
 	}
-	return writeUnsigned(c, f.out, network, body)
+	return write(body)
+}
+
+// writeDraft writes an unsigned transaction. Unless the user chose its nonce, it gets
+// the first nonce from body.Nonce on that no other local draft or payment has.
+func writeDraft(ctx context.Context, c *cobra.Command, node *client.Client, name string, body ledger.Body, explicitNonce bool) (err error) {
+	warnOfRejection(ctx, c, node, body)
+	if explicitNonce {
+		return writeNumbered(c, name, node.Network(), body)
+	}
+	if err := mayReplace(name); err != nil {
+		return err
+	}
+	if body.Nonce, err = nonceFileOf(node.Network(), body.Sender).reserveDraft(c, body.Nonce, body.ValidUntil); err != nil {
+		return err
+	}
+	return writeUnsigned(c, name, node.Network(), body)
+}
+
+// writeNumbered writes an unsigned transaction under the nonce that the user chose.
+func writeNumbered(c *cobra.Command, name string, network *ledger.Network, body ledger.Body) error {
+	if err := mayReplace(name); err != nil {
+		return err
+	}
+	nonceFileOf(network, body.Sender).claim(&body)
+	return writeUnsigned(c, name, network, body)
 }
 
 func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, error) {
@@ -147,7 +170,8 @@ func newTxSend() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send FILE",
 		Short: "Send a signed transaction file, and wait for the receipt",
-		Long:  "Send the transaction in FILE and wait for its receipt. Sending it again does no harm: it is committed once.",
+		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. Sending\n" +
+			"the same file again never pays twice. After exit code 8 the outcome is unknown: run the command again.",
 		Example: "  tally tx send swap.json\n" +
 			"  tally tx send swap.json --rpc http://node1:8545,http://node2:8545 --json",
 	}
@@ -155,6 +179,9 @@ func newTxSend() *cobra.Command {
 	f.add(c)
 	return running(c, func(c *cobra.Command, arguments []string) error {
 		t, _, err := readTx(c, arguments[0])
+		if err == nil {
+			err = t.checkSettled(c, arguments[0])
+		}
 		if err != nil {
 			return err
 		}
@@ -166,65 +193,12 @@ func newTxSend() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return submit(ctx, c, node, raw)
+			submit := node.SubmitAndWait
+			if t.Format == recordFormat {
+				submit = node.ResumePayment
+			}
+			receipt, err := submit(ctx, raw)
+			return reportOutcome(c, describerOf(ctx, node), receipt, err, func() string { return arguments[0] })
 		})
 	})
-}
-
-func newTxGet() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "get HASH",
-		Short: "Show a transaction on the ledger and its receipt",
-		Long: "Show a transaction and, once it is committed, its receipt; with --wait, wait for that. With\n" +
-			"--json the document is {\"transaction\", \"receipt\"}, where the receipt is null while it is pending.",
-		Example: "  tally tx get 0x5f3c…\n  tally tx get 0x5f3c… --wait",
-	}
-	wait := c.Flags().Bool("wait", false, "wait until it is committed")
-	return showing(c, parseTxHash, func(ctx context.Context, node *client.Client, hash crypto.Hash) (any, string, error) {
-		return getTx(ctx, node, hash, *wait)
-	})
-}
-
-func parseTxHash(text string) (crypto.Hash, error) {
-	hash, err := pasted.Hash(text)
-	return hash, fails(exitUsage, err, "a transaction's hash is 0x and 64 hex digits")
-}
-
-// unknownTx is the failure of a transaction that a node does not know. Without the older blocks a
-// node cannot say that it is in none: who believed that might pay again.
-func unknownTx(ctx context.Context, node *client.Client, hash crypto.Hash) error {
-	_, err := node.BlockAt(ctx, 1)
-	if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" {
-		return &failure{code: exitNotFound, name: e.Name, hint: "it may be in an older one: ask a node that has them, with --rpc",
-			err: fmt.Errorf("this node does not know transaction %s: %s", hash, e.Message)}
-	}
-	return fails(exitNotFound, fmt.Errorf("transaction %s is not on the ledger, nor pending on this node", hash), "")
-}
-
-func getTx(ctx context.Context, node *client.Client, hash crypto.Hash, wait bool) (any, string, error) {
-	var receipt *wire.Receipt
-	var err error
-	if wait {
-		receipt, err = node.WaitReceipt(ctx, hash)
-	} else {
-		receipt, err = node.Receipt(ctx, hash)
-	}
-	if err != nil {
-		return nil, "", err
-	}
-	tx, err := node.Transaction(ctx, hash)
-	if err != nil {
-		return nil, "", err
-	}
-	if tx == nil {
-		return nil, "", unknownTx(ctx, node, hash)
-	}
-	d, text := describerOf(ctx, node), "pending\n"
-	if receipt != nil {
-		text = d.receipt(receipt)
-	}
-	if tx.Tx.Memo != "" {
-		text += fmt.Sprintf("memo     %s\n", quoted(tx.Tx.Memo))
-	}
-	return map[string]any{"transaction": tx, "receipt": receipt}, text + d.operation(tx.Tx.Sender, tx.Tx.Op), nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +25,7 @@ import (
 // Everything that a signature binds stands in it, so it can be signed on a
 // machine that reaches no node.
 type txFile struct {
+	Format     string           `json:"format,omitempty"` // recordFormat, or empty
 	NetworkID  string           `json:"networkId"`
 	ChainID    uint64           `json:"chainId"`
 	Tx         ledger.Body      `json:"tx"`
@@ -81,18 +81,31 @@ func readTx(c *cobra.Command, name string) (*txFile, *ledger.Network, error) {
 	return t, network, nil
 }
 
+// readDraft reads a file for a command that changes or copies signatures. It rejects
+// payment records, because their signatures identify the payment.
+func readDraft(c *cobra.Command, name string) (*txFile, *ledger.Network, error) {
+	t, network, err := readTx(c, name)
+	if err == nil && t.Format == recordFormat {
+		err = fails(exitConfig, fmt.Errorf("%s is a payment record, which is already signed", name), "use `tally tx send` to finish the payment")
+	}
+	return t, network, err
+}
+
 // parseTx reads the content of a transaction file strictly.
 func parseTx(data []byte) (*txFile, *ledger.Network, error) {
 	var t txFile
 	if err := strictly(data, &t); err != nil {
 		return nil, nil, err
 	}
+	if t.Format != "" && t.Format != recordFormat {
+		return nil, nil, fmt.Errorf("this release does not support the format %q", t.Format)
+	}
 	network, err := t.network()
 	if err != nil {
 		return nil, nil, err
 	}
 	if code := checkUnsettled(network, &t.Tx); code != ledger.Applied {
-		return nil, nil, fmt.Errorf("%s: %s", code, code.Info().Meaning)
+		return nil, nil, fmt.Errorf("%s: %s", code, client.InvalidBody(&t.Tx, code).Message)
 	}
 	if len(t.Signatures) > ledger.MaxSignatures {
 		return nil, nil, fmt.Errorf("%d signatures: at most %d", len(t.Signatures), ledger.MaxSignatures)
@@ -140,38 +153,25 @@ func (t *txFile) recover(network *ledger.Network, i int) error {
 	return nil
 }
 
-// write puts the file in place in one step. - is standard output.
-func (t *txFile) write(c *cobra.Command, name string) error {
+func (t *txFile) marshal() ([]byte, error) {
 	if t.Signatures == nil {
 		t.Signatures = []wire.Signature{}
 	}
 	data, err := json.MarshalIndent(t, "", "  ")
+	return append(data, '\n'), err
+}
+
+// write replaces the file atomically. - is standard output.
+func (t *txFile) write(c *cobra.Command, name string) error {
+	data, err := t.marshal()
 	if err != nil {
 		return err
 	}
-	data = append(data, '\n')
 	if name == "-" {
 		_, err := c.OutOrStdout().Write(data)
 		return err
 	}
 	return fails(exitFailed, replaceFile(name, data), "")
-}
-
-// replaceFile writes data beside the file called name and renames it.
-func replaceFile(name string, data []byte) error {
-	temporary, err := os.CreateTemp(filepath.Dir(name), ".tally-tx-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temporary.Name())
-	_, err = temporary.Write(data)
-	if err == nil {
-		err = temporary.Sync()
-	}
-	if err = errors.Join(err, temporary.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	return os.Rename(temporary.Name(), name)
 }
 
 // mayReplace keeps a new transaction from taking the place of what somebody has
@@ -191,9 +191,6 @@ func mayReplace(name string) error {
 // writeUnsigned writes a transaction for others to sign.
 func writeUnsigned(c *cobra.Command, name string, network *ledger.Network, body ledger.Body) error {
 	t := txFile{NetworkID: network.ID, ChainID: network.ChainID, Tx: body}
-	if err := mayReplace(name); err != nil {
-		return err
-	}
 	if err := t.write(c, name); err != nil || name == "-" {
 		return err
 	}
@@ -305,8 +302,8 @@ func (t *txFile) has(signer crypto.Address) bool {
 	return slices.ContainsFunc(t.Signatures, func(s wire.Signature) bool { return *s.Signer == signer })
 }
 
-// text says how far it has come, and what is to be done next.
-func (p *progress) text(file string) string {
+// text describes the signatures that the transaction has and needs.
+func (p *progress) text() string {
 	var b strings.Builder
 	for _, a := range p.Accounts {
 		state := fmt.Sprintf("%d of %d weights", a.Weight, a.Threshold)
@@ -328,9 +325,6 @@ func (p *progress) text(file string) string {
 	}
 	for _, signer := range p.Superfluous {
 		fmt.Fprintf(&b, "superfluous %s has signed, and no account needs it: take that signature out of the file\n", signer)
-	}
-	if p.Complete {
-		fmt.Fprintf(&b, "complete    send it with `tally tx send %s`\n", shellWord(file))
 	}
 	return b.String()
 }

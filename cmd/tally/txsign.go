@@ -16,14 +16,17 @@ func newTxShow() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show FILE",
 		Short: "Show a transaction file: what it does and who has signed",
-		Long: "Show what the transaction in FILE does and who has signed it. With --rpc a node says which assets\n" +
-			"those are, and how much weight the signatures have of what each account needs.",
+		Long: "Show what the transaction in FILE does and who has signed it. With --rpc, also show the assets, the\n" +
+			"signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
 		Example: "  tally tx show swap.json\n  tally tx show swap.json --rpc http://127.0.0.1:8545",
 	}
 	f := nodeFlags{}
 	f.addOptional(c)
 	return running(c, func(c *cobra.Command, arguments []string) error {
 		t, network, err := readTx(c, arguments[0])
+		if err == nil {
+			err = t.checkSettled(c, arguments[0])
+		}
 		if err != nil {
 			return err
 		}
@@ -39,8 +42,8 @@ func newTxShow() *cobra.Command {
 			if known.progress == nil {
 				return show(c, v, t.text(offline, network)+t.signers())
 			}
-			v["progress"] = known.progress
-			return show(c, v, t.text(known.describer, network)+known.progress.text(arguments[0]))
+			v["progress"], v["outcome"] = known.progress, known.outcome
+			return show(c, v, t.text(known.describer, network)+known.text(arguments[0]))
 		})
 	})
 }
@@ -48,7 +51,22 @@ func newTxShow() *cobra.Command {
 // known is what a node knows of a transaction file; without one, nothing.
 type known struct {
 	describer describer
-	progress  *progress // nil without a node
+	progress  *progress     // nil without a node
+	outcome   *wire.Outcome // nil without a node
+	rejection *client.Error // why the ledger would reject the transaction now, or nil
+}
+
+// text describes the signatures, the outcome and the next step.
+func (k known) text(file string) string {
+	text := k.progress.text() + fmt.Sprintf("outcome     %s: %s\n", k.outcome.Outcome, k.outcome.Message)
+	switch {
+	case k.outcome.Reason != wire.ReasonOpen:
+	case k.rejection != nil:
+		text += "warning     the ledger would reject this transaction now: " + k.rejection.Message + "\n"
+	case k.progress.Complete:
+		text += fmt.Sprintf("complete    send it with `tally tx send %s`\n", shellWord(file))
+	}
+	return text
 }
 
 // ask asks a node, which must be of the file's network. It may be nil.
@@ -60,7 +78,25 @@ func (t *txFile) ask(ctx context.Context, node *client.Client, name string) (kno
 		return known{}, err
 	}
 	p, err := t.count(ctx, node)
-	return known{describerOf(ctx, node), p}, err
+	if err != nil {
+		return known{}, err
+	}
+	outcome, err := t.outcome(ctx, node)
+	if err != nil {
+		outcome = &wire.Outcome{Outcome: wire.OutcomeUnknown, Message: err.Error(), BodyHash: node.Network().BodyHash(&t.Tx)}
+	}
+	return known{describerOf(ctx, node), p, outcome, predictRejection(ctx, node, t.Tx)}, nil
+}
+
+func (t *txFile) outcome(ctx context.Context, node *client.Client) (*wire.Outcome, error) {
+	if t.Format != recordFormat {
+		return node.Outcome(ctx, t.Tx)
+	}
+	raw, err := t.raw(node.Network())
+	if err != nil {
+		return nil, err
+	}
+	return node.PaymentOutcome(ctx, raw)
 }
 
 // signFlags are those of tx sign.
@@ -88,7 +124,7 @@ func newTxSign() *cobra.Command {
 	c.Flags().Uint8Var(&f.scheme, "scheme", 0, "0 over typed data, as wallets sign; 1 over the body hash")
 	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask before signing")
 	return running(c, func(c *cobra.Command, arguments []string) error {
-		t, network, err := readTx(c, arguments[0])
+		t, network, err := readDraft(c, arguments[0])
 		if err != nil {
 			return err
 		}
@@ -121,6 +157,11 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 		if err := known.progress.check(k.Address); err != nil {
 			return err
 		}
+		if known.outcome.Reason != wire.ReasonOpen {
+			warn(c, "outcome %s: %s", known.outcome.Outcome, known.outcome.Message)
+		} else if known.rejection != nil {
+			warn(c, "the ledger would reject this transaction now: %s", known.rejection.Message)
+		}
 	}
 	shown, err := present(c, known.describer, network, t.Tx, f.yes, "Sign as "+k.Address.String()+"?")
 	if err != nil {
@@ -150,12 +191,12 @@ func (f *signFlags) showSigned(c *cobra.Command, node *client.Client, name strin
 		return show(c, v, text)
 	}
 	return f.node.withNewTimeout(c.Context(), node, func(ctx context.Context, node *client.Client) error {
-		p, err := t.count(ctx, node)
+		known, err := t.ask(ctx, node, name)
 		if err != nil {
 			return err
 		}
-		v["progress"] = p
-		return show(c, v, text+p.text(name))
+		v["progress"] = known.progress
+		return show(c, v, text+known.text(name))
 	})
 }
 
@@ -174,12 +215,12 @@ func newTxJoin() *cobra.Command {
 		},
 	}
 	return running(c, func(c *cobra.Command, arguments []string) error {
-		t, network, err := readTx(c, arguments[0])
+		t, network, err := readDraft(c, arguments[0])
 		if err != nil {
 			return err
 		}
 		for _, name := range arguments[1:] {
-			other, itsNetwork, err := readTx(c, name)
+			other, itsNetwork, err := readDraft(c, name)
 			if err != nil {
 				return err
 			}

@@ -12,9 +12,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Only a node with all blocks says that a transaction is not on the ledger.
+// A missing transaction has an unknown outcome, and pruned nodes are named.
 func TestUnknownTransactionOfOldBlocks(t *testing.T) {
-	for kept, want := range map[bool]string{true: "is not on the ledger", false: "the blocks from 861 on"} {
+	for kept, want := range map[bool]string{true: "was not found", false: "the blocks from 861 on"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var call struct {
 				ID     json.RawMessage
@@ -43,7 +43,7 @@ func TestUnknownTransactionOfOldBlocks(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, _, err = getTx(t.Context(), node, crypto.Hash{1}, false)
-		if f := asFailure(err); f.code != exitNotFound || !strings.Contains(f.Error(), want) || kept == strings.Contains(f.hint, "--rpc") {
+		if f := asFailure(err); f.code != exitNotFound || !strings.Contains(f.Error(), want) || f.payment.Outcome != wire.OutcomeUnknown {
 			t.Errorf("all blocks are kept: %t, and it says %v; %s", kept, err, f.hint)
 		}
 	}

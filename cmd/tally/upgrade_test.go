@@ -68,7 +68,7 @@ func TestUpgradeWarning(t *testing.T) {
 func TestRefusedUpgradeSaysHowFar(t *testing.T) {
 	c := newStatus()
 	c.SetOut(io.Discard)
-	err := showReceipt(c, offline, &wire.Receipt{Height: 41, Code: uint32(ledger.CodeUpgradeHeight), Status: "refused"})
+	err := reportOutcome(c, offline, &wire.Receipt{Height: 41, Code: uint32(ledger.CodeUpgradeHeight), Status: "refused"}, nil, nil)
 	if err == nil || !strings.Contains(err.Error(), "which was 41: 43 was the lowest") {
 		t.Error(err)
 	}

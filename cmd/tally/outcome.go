@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// paymentReport is the part of an error that describes a transaction. Its fields
+// appear in JSON errors if they are set.
+type paymentReport struct {
+	Outcome string          `json:"outcome,omitempty"` // wire.OutcomeFailed or wire.OutcomeUnknown
+	Hash    *crypto.Hash    `json:"hash,omitempty"`    // of the bytes that were sent
+	File    string          `json:"file,omitempty"`    // the file with which `tally tx send` retries
+	Leg     *int            `json:"leg,omitempty"`
+	Address *crypto.Address `json:"address,omitempty"`
+}
+
+// summary states the hash and outcome of a transaction that was sent, and is otherwise "".
+func (p paymentReport) summary() string {
+	switch {
+	case p.Hash == nil:
+		return ""
+	case p.Outcome == wire.OutcomeFailed:
+		return fmt.Sprintf("transaction %s was not paid", p.Hash)
+	}
+	return fmt.Sprintf("outcome unknown for transaction %s", p.Hash)
+}
+
+// advice returns the next step after an unknown outcome, and otherwise "".
+func (p paymentReport) advice() string {
+	switch {
+	case p.Outcome != wire.OutcomeUnknown:
+		return ""
+	case p.File != "":
+		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", shellWord(p.File))
+	case p.Hash != nil:
+		return fmt.Sprintf("do not pay again: `tally tx get --wait %s` waits for the receipt", p.Hash)
+	}
+	return ""
+}
+
+// warn prints a warning on standard error.
+func warn(c *cobra.Command, format string, args ...any) {
+	fmt.Fprintln(c.ErrOrStderr(), visible("tally: warning: "+fmt.Sprintf(format, args...)))
+}
+
+// predictRejection returns the reason for which the ledger would reject body now. It
+// returns nil if there is none, or if no up-to-date node can tell. It ignores a spent
+// nonce, because this very transaction may have spent it.
+func predictRejection(ctx context.Context, node *client.Client, body ledger.Body) *client.Error {
+	e, failed := errors.AsType[*client.Error](node.Check(ctx, body))
+	if !failed || e.Code != wire.CodeRejected || e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow {
+		return nil
+	}
+	if status, err := node.Status(ctx); err != nil || status.CatchingUp {
+		return nil
+	}
+	return e
+}
+
+// warnOfRejection is for drafts, which may be prepared before they can be applied.
+func warnOfRejection(ctx context.Context, c *cobra.Command, node *client.Client, body ledger.Body) {
+	if e := predictRejection(ctx, node, body); e != nil {
+		warn(c, "the ledger would reject this transaction now: %s", e.Message)
+	}
+}
+
+// reportOutcome prints the result of a submission and returns the matching failure. It
+// calls retryFile only if the outcome is unknown.
+func reportOutcome(c *cobra.Command, d describer, r *wire.Receipt, err error, retryFile func() string) error {
+	// The exit code must state the outcome even if the output cannot be written.
+	signal.Ignore(syscall.SIGPIPE)
+	if r == nil {
+		f := asFailure(fromClient(err))
+		if f.payment.Outcome == wire.OutcomeUnknown {
+			f.payment.File = retryFile()
+		}
+		return f
+	}
+	err = show(c, r, d.receipt(r))
+	if ledger.Code(r.Code) != ledger.Applied {
+		return refusedInBlock(r)
+	}
+	if err != nil {
+		warn(c, "transaction %s was paid, but its receipt could not be printed: %v", r.Hash, err)
+	}
+	return nil
+}
+
+func refusedInBlock(r *wire.Receipt) error {
+	info := ledger.Code(r.Code).Info()
+	err := errors.New("refused: " + info.Meaning)
+	if info.Code == ledger.CodeUpgradeHeight {
+		err = fmt.Errorf("%w, which was %d: %d was the lowest", err, r.Height, ledger.LeastUpgradeHeight(ledger.Height(r.Height)))
+	}
+	return &failure{code: exitRefused, name: info.Name, err: err, payment: paymentReport{Outcome: wire.OutcomeFailed, Hash: &r.Hash},
+		hint: joinClauses(commandHints[info.Name], "its nonce is spent: sign again with another")}
+}
+
+func (d describer) receipt(r *wire.Receipt) string {
+	var t strings.Builder
+	fmt.Fprintf(&t, "%s  %s\nhash     %s\nblock    %d, place %d, %s\nsender   %s, nonce %d\n",
+		r.Status, r.Kind, r.Hash, r.Height, r.Index, describe.UTC(r.BlockTime), r.Sender, r.Nonce)
+	if r.Message != "" {
+		fmt.Fprintf(&t, "reason   %s\n", r.Message)
+	}
+	for i := range r.Events {
+		t.WriteString("event    " + d.event(&r.Events[i].Event) + "\n")
+	}
+	for i := range r.Events {
+		if e := &r.Events[i]; e.Type == ledger.EventVoteCast {
+			if p := d.findProposal(ledger.ProposalID(e.Number)); p != nil {
+				fmt.Fprintf(&t, "proposal %d: %s\n", p.Proposal, nextWords(p))
+			}
+		}
+	}
+	return t.String()
+}
