@@ -35,7 +35,7 @@ func (n *Network) tallyWith(env []string, want int, says string, arguments ...st
 	n.Until("tally "+strings.Join(arguments, " "), func() error {
 		n.t.Helper()
 		cmd := exec.Command(Build(n.t), arguments...)
-		cmd.Env = append(append(cleanEnvironment(), "TALLY_PASSPHRASE="+passphrase), env...)
+		cmd.Env = append(append(cleanEnvironment(), "TALLY_PASSPHRASE="+passphrase, "HOME="+Dir(n.t)), env...)
 		var o, e bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &o, &e
 		err := cmd.Run()

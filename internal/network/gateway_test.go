@@ -1,0 +1,147 @@
+package network
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+)
+
+// faultyGateway is a load balancer that sends each request to a random node, and
+// drops, delays, duplicates and garbles requests and replies.
+type faultyGateway struct {
+	nodes []string
+	http  *http.Client
+
+	mu          sync.Mutex // guards the fields below
+	random      *rand.Rand
+	submitted   map[string]bool            // every signed transaction seen, in hex
+	lastResults map[string]json.RawMessage // by method
+	faults      int
+}
+
+// The faults of the gateway.
+const (
+	dropRequest = iota
+	dropReply
+	delayReply
+	deliverLate
+	duplicateRequest
+	internalError
+	truncateReply
+	corruptReply
+	emptyResult
+	repeatResult
+	faultKinds
+)
+
+func newFaultyGateway(random *rand.Rand, nodes ...string) *faultyGateway {
+	return &faultyGateway{
+		nodes: nodes, random: random, submitted: map[string]bool{}, lastResults: map[string]json.RawMessage{},
+		http: &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
+	}
+}
+
+func (g *faultyGateway) intN(n int) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.random.IntN(n)
+}
+
+type gatewayCall struct {
+	ID     json.RawMessage
+	Method string
+	Params []any
+}
+
+// chooseFault returns the fault for a call, or -1. A third of the calls that decide an
+// outcome fail. Other calls fail less often, so that most senders get as far as sending.
+func (g *faultyGateway) chooseFault(call *gatewayCall) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	oneIn, kinds := 3, faultKinds
+	switch {
+	case strings.HasPrefix(call.Method, "ledger_sendRaw"):
+		g.submitted[call.Params[0].(string)] = true
+	case call.Method != "ledger_getOutcome" && call.Method != "ledger_getTransaction":
+		oneIn, kinds = 12, corruptReply // clients must trust well-formed asset details
+	}
+	if g.random.IntN(oneIn) != 0 {
+		return -1
+	}
+	g.faults++
+	return g.random.IntN(kinds)
+}
+
+func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var call gatewayCall
+	request, err := io.ReadAll(r.Body)
+	if err != nil || json.Unmarshal(request, &call) != nil {
+		return // the sender was killed
+	}
+	fault, delay := g.chooseFault(&call), time.Duration(g.intN(500))*time.Millisecond
+	switch fault {
+	case deliverLate:
+		time.AfterFunc(delay, func() { g.forward(request) })
+		fallthrough
+	case dropRequest:
+		panic(http.ErrAbortHandler)
+	case duplicateRequest:
+		go g.forward(request)
+	}
+	reply := g.forward(request)
+	if reply == nil {
+		http.Error(w, "no reply from the node", http.StatusBadGateway)
+		return
+	}
+	previous := g.swapResult(call.Method, reply)
+	switch fault {
+	case dropReply:
+		panic(http.ErrAbortHandler)
+	case delayReply:
+		time.Sleep(delay)
+	case internalError:
+		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":-32603,"message":"upstream error"}}`, call.ID)
+	case truncateReply:
+		reply = reply[:g.intN(len(reply))]
+	case corruptReply:
+		reply[g.intN(len(reply))] ^= 1 << g.intN(7)
+	case emptyResult:
+		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":{}}`, call.ID)
+	case repeatResult:
+		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(reply)
+}
+
+// swapResult stores the result of a reply, and returns the method's previous result.
+func (g *faultyGateway) swapResult(method string, reply []byte) json.RawMessage {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	previous := g.lastResults[method]
+	var parsed struct{ Result json.RawMessage }
+	if json.Unmarshal(reply, &parsed) == nil && parsed.Result != nil {
+		g.lastResults[method] = parsed.Result
+	}
+	return previous
+}
+
+// forward returns the reply of a random node, or nil.
+func (g *faultyGateway) forward(request []byte) []byte {
+	response, err := g.http.Post(g.nodes[g.intN(len(g.nodes))], "application/json", bytes.NewReader(request))
+	if err != nil {
+		return nil
+	}
+	defer response.Body.Close()
+	reply, err := io.ReadAll(response.Body)
+	if err != nil || len(reply) == 0 {
+		return nil
+	}
+	return reply
+}

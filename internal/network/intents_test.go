@@ -1,0 +1,211 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/keystore"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// The nodes of TestIntents.
+const (
+	fullNode = iota
+	prunedNode
+	laggingNode
+)
+
+const (
+	intentAccounts = 4 // the last one runs out of money
+	intentSenders  = 40
+)
+
+// Every payment that a sender reports as paid is on the ledger exactly once, and no other
+// payment is, whatever happens to the senders and their requests.
+func TestIntents(t *testing.T) {
+	t.Parallel()
+	n, random := newIntentNetwork(t), Random(t)
+	url := func(i int) string { return "http://" + n.validators[i].rpc }
+	gateway := newFaultyGateway(rand.New(rand.NewPCG(random.Uint64(), 0)), url(fullNode), url(fullNode), url(prunedNode), url(prunedNode), url(laggingNode))
+	server := httptest.NewServer(gateway)
+	defer server.Close()
+	direct, err := client.Dial(t.Context(), url(fullNode))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer direct.Close()
+	asset, err := direct.Asset(t.Context(), Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var kills atomic.Int64
+	intents := planIntents(random, Rounds(t, 60, 300, 10_000), asset.Asset, n.newMachines(&kills, server.URL+"/a", server.URL+"/b"))
+	n.runIntents(intents)
+
+	// A failure must be permanent: deliver every transaction that was ever sent once more.
+	server.Close()
+	for raw := range gateway.submitted {
+		_, _ = n.RPC(fullNode).Call(t.Context(), Ask("ledger_sendRawTransactionSync", raw))
+	}
+	paid := checkIntents(t, direct, intents)
+	t.Logf("%d transfers in %d intents, with %d signed transactions, %d gateway faults and %d killed senders",
+		paid, len(intents), len(gateway.submitted), gateway.faults, kills.Load())
+	if paid < len(intents)/2 || paid == len(intents) || kills.Load() == 0 {
+		t.Error("the run did not exercise successes, failures and kills")
+	}
+}
+
+// newIntentNetwork starts three nodes, of which the full one has a quorum alone, and
+// waits until the pruned one has lost its first blocks.
+func newIntentNetwork(t *testing.T) *Network {
+	n := New(t, 3, Options{
+		Power: func(i int) uint64 { return []uint64{100, 1, 1}[i] * card.DefaultPower },
+		Config: func(i int, c *config.Config) {
+			slowBlocks(i, c)
+			if i == prunedNode {
+				c.Snapshot.Interval, c.Storage.Keep = time.Second, "1 blocks"
+			}
+		},
+	})
+	evidenceAge := regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`) // pruning keeps blocks for evidence
+	for _, i := range n.All() {
+		document, err := os.ReadFile(n.Home(i).GenesisFile())
+		if err == nil {
+			err = os.WriteFile(n.Home(i).GenesisFile(), evidenceAge.ReplaceAll(document, []byte(`$1"2"`)), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.StartAll()
+	n.Until("a node has pruned blocks", func() error {
+		if s, err := n.RPC(prunedNode).Status(t.Context()); err != nil || s.EarliestHeight <= 1 {
+			return errors.Join(err, errors.New("it retains block 1"))
+		}
+		return nil
+	})
+	return n
+}
+
+func (n *Network) newMachines(kills *atomic.Int64, urls ...string) (machines []*machine) {
+	keys := n.t.TempDir()
+	for i := range intentAccounts {
+		if _, err := keystore.Store(keys, key(i), passphrase, true); err != nil {
+			n.t.Fatal(err)
+		}
+	}
+	for range 3 {
+		c, err := client.DialWith(n.t.Context(), client.Options{Network: n.Ledger}, urls...)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		n.t.Cleanup(c.Close)
+		machines = append(machines, &machine{Build(n.t), n.t.TempDir(), keys, strings.Join(urls, ","), c, kills})
+	}
+	return machines
+}
+
+// planIntents makes groups of eight identical payments, spread over machines and senders.
+func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []*machine) (intents []*intent) {
+	for id := range count {
+		group, at := id/8, random.IntN(len(machines))
+		in := &intent{id: id, account: group % intentAccounts, machine: machines[at], validFor: 8 * time.Second,
+			random: rand.New(rand.NewPCG(random.Uint64(), 0)), send: (*intent).payInGo}
+		in.leg = ledger.Leg{From: address(in.account), To: ledgertest.Address("payee"), Asset: asset,
+			Amount: ledger.NewAmount(100), Reference: fmt.Sprint("group ", group)}
+		if in.account == intentAccounts-1 {
+			in.leg.Amount = ledger.NewAmount(funds / uint64(count/6))
+		}
+		// Identical drafts are separate payments only if they share nonce reservations.
+		switch kind := random.IntN(30); {
+		case kind < 4:
+			in.send = (*intent).payByCommand
+		case kind < 5:
+			in.send, in.leg.Reference = (*intent).draftByCommand, fmt.Sprint("file ", at)
+		case kind < 8:
+			in.send, in.leg.Reference = (*intent).draftInGo, fmt.Sprint("draft ", at)
+		case kind < 11:
+			in.validFor = time.Second / 2
+		}
+		intents = append(intents, in)
+	}
+	return intents
+}
+
+// runIntents sends all intents. Meanwhile the lagging node is alternately cut off from
+// its peers, serving a stale state, and reconnected.
+func (n *Network) runIntents(intents []*intent) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	slots := make(chan struct{}, intentSenders)
+	isolated := []string{"TALLY_P2P_LISTEN=" + freeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + freeAddress(n.t)}
+	for i, in := range intents {
+		switch i % 300 {
+		case 50:
+			n.Kill(laggingNode)
+			n.Start(laggingNode, isolated...)
+		case 200:
+			n.Kill(laggingNode)
+			n.Start(laggingNode)
+		}
+		slots <- struct{}{}
+		senders.Go(func() {
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(n.t.Context(), patience)
+			defer cancel()
+			var err error
+			for try := 0; try < 3 && in.receipt == nil && err == nil; try++ { // a failure permits a new payment
+				in.receipt, err = in.send(in, ctx)
+				in.validFor *= 2
+			}
+			if err != nil {
+				n.t.Errorf("intent %d: %v", in.id, err)
+			}
+		})
+	}
+}
+
+// checkIntents matches the reported successes one to one with the payee's history, and
+// returns their number.
+func checkIntents(t *testing.T, c *client.Client, intents []*intent) (paid int) {
+	unclaimed := map[crypto.Hash]ledger.Leg{}
+	for item, err := range c.WholeHistory(t.Context(), wire.Subject{Account: &intents[0].leg.To}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range item.Receipt.Events {
+			if e.Type == ledger.EventTransfer {
+				unclaimed[item.Receipt.Hash] = ledger.Leg{From: e.From, To: e.To, Asset: e.Asset, Amount: e.Amount, Reference: e.Reference}
+			}
+		}
+	}
+	for _, in := range intents {
+		if in.receipt == nil {
+			continue
+		}
+		if paid++; unclaimed[in.receipt.Hash] != in.leg {
+			t.Errorf("intent %d reported success with %s, which is not a payment of its own", in.id, in.receipt.Hash)
+		}
+		delete(unclaimed, in.receipt.Hash)
+	}
+	for hash, leg := range unclaimed {
+		t.Errorf("%s paid %q, but no sender reported it", hash, leg.Reference)
+	}
+	return paid
+}

@@ -1,0 +1,172 @@
+package network
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// intent is one payment that somebody wants to make. Its senders follow the retry rule
+// of docs/PAYMENTS.md, and return the receipt if it was paid and nil if it failed.
+type intent struct {
+	id       int
+	account  int
+	leg      ledger.Leg
+	validFor time.Duration
+	machine  *machine
+	random   *rand.Rand
+	send     func(*intent, context.Context) (*wire.Receipt, error)
+
+	receipt *wire.Receipt // what the sender was finally told
+}
+
+// machine is a sender's computer. Machines share only the keys.
+type machine struct {
+	program, home, keys, rpc string
+	client                   *client.Client
+	kills                    *atomic.Int64
+}
+
+// lifetime returns a context that, one time in four, ends early to kill a sender.
+func (in *intent) lifetime(ctx context.Context) (context.Context, context.CancelFunc) {
+	if in.random.IntN(4) == 0 {
+		return context.WithTimeout(ctx, time.Duration(1+in.random.IntN(1<<(4+in.random.IntN(8))))*time.Millisecond)
+	}
+	return context.WithCancel(ctx)
+}
+
+// call runs a Go sender once. A killed sender loses its result.
+func (in *intent) call(ctx context.Context, f func(context.Context) (*wire.Receipt, error)) (r *wire.Receipt, final bool) {
+	ctx, cancel := in.lifetime(ctx)
+	defer cancel()
+	r, err := f(ctx)
+	if ctx.Err() != nil {
+		in.machine.kills.Add(1)
+		return nil, false
+	}
+	if e, failed := errors.AsType[*client.Error](err); failed {
+		return nil, e.Outcome == wire.OutcomeFailed
+	}
+	if ledger.Code(r.Code) != ledger.Applied {
+		return nil, true
+	}
+	return r, true
+}
+
+// untilFinal repeats a step until it reaches a final outcome.
+func untilFinal(ctx context.Context, step func() (*wire.Receipt, bool)) (*wire.Receipt, error) {
+	for ctx.Err() == nil {
+		if r, final := step(); final {
+			return r, nil
+		}
+		time.Sleep(10 * lookAgain)
+	}
+	return nil, ctx.Err()
+}
+
+func (in *intent) transfer() ledger.Operation { return &ledger.Transfer{Legs: []ledger.Leg{in.leg}} }
+
+func (in *intent) payInGo(ctx context.Context) (*wire.Receipt, error) {
+	var recorded []byte
+	options := client.PayOptions{ValidFor: in.validFor, Record: func(tx *ledger.Tx) error { recorded = tx.Raw; return nil }}
+	return untilFinal(ctx, func() (*wire.Receipt, bool) {
+		return in.call(ctx, func(ctx context.Context) (*wire.Receipt, error) {
+			if recorded != nil {
+				return in.machine.client.ResumePayment(ctx, recorded)
+			}
+			return in.machine.client.Pay(ctx, in.leg.From, in.transfer(), options, client.NewLocalSigner(key(in.account)))
+		})
+	})
+}
+
+func (in *intent) draftInGo(ctx context.Context) (*wire.Receipt, error) {
+	c := in.machine.client
+	body, err := c.Build(ctx, in.leg.From, in.transfer(), client.BuildOptions{ValidFor: in.validFor})
+	if err != nil {
+		return nil, nil
+	}
+	tx, err := c.Sign(ctx, body, ledger.SchemeBodyHash, client.NewLocalSigner(key(in.account)))
+	if err != nil {
+		return nil, err
+	}
+	return untilFinal(ctx, func() (*wire.Receipt, bool) {
+		return in.call(ctx, func(ctx context.Context) (*wire.Receipt, error) { return c.SubmitAndWait(ctx, tx.Raw) })
+	})
+}
+
+// The exit codes on which senders act.
+const (
+	exitKilled  = -1
+	exitPaid    = 0
+	exitFailed  = 7
+	exitUnknown = 8
+)
+
+// run runs a command once, and returns its exit code and the receipt of a payment.
+func (in *intent) run(ctx context.Context, arguments ...string) (*wire.Receipt, int) {
+	ctx, cancel := in.lifetime(ctx)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, in.machine.program, append(arguments, "--json")...)
+	cmd.Env = append(cleanEnvironment(), "HOME="+in.machine.home, "TALLY_RPC="+in.machine.rpc, "TALLY_PASSPHRASE="+passphrase)
+	out, _ := cmd.Output()
+	code := cmd.ProcessState.ExitCode()
+	if code == exitKilled {
+		in.machine.kills.Add(1)
+	}
+	if code != exitPaid {
+		return nil, code
+	}
+	var receipt struct{ Hash crypto.Hash }
+	_ = json.Unmarshal(out, &receipt) // the final check rejects a zero hash
+	return &wire.Receipt{Hash: receipt.Hash}, code
+}
+
+func (in *intent) file() string { return filepath.Join(in.machine.home, fmt.Sprint(in.id, ".json")) }
+
+func (in *intent) runTransfer(ctx context.Context, fileFlag string) (*wire.Receipt, int) {
+	return in.run(ctx, "transfer", "--yes", "--keys", in.machine.keys, "--from", in.leg.From.String(), "--to", in.leg.To.String(),
+		"--asset", Second, "--amount", client.FormatDecimal(in.leg.Amount, 2), "--reference", in.leg.Reference,
+		"--valid-for", in.validFor.String(), fileFlag, in.file())
+}
+
+func (in *intent) payByCommand(ctx context.Context) (*wire.Receipt, error) {
+	if r, code := in.runTransfer(ctx, "--record"); code != exitUnknown && code != exitKilled {
+		return r, nil
+	}
+	if _, err := os.Stat(in.file()); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return in.sendFile(ctx)
+}
+
+func (in *intent) draftByCommand(ctx context.Context) (*wire.Receipt, error) {
+	_, code := in.runTransfer(ctx, "--build")
+	if code == 0 {
+		_, code = in.run(ctx, "tx", "sign", in.file(), "--yes", "--keys", in.machine.keys, "--from", in.leg.From.String())
+	}
+	if code != 0 {
+		return nil, os.RemoveAll(in.file())
+	}
+	return in.sendFile(ctx)
+}
+
+func (in *intent) sendFile(ctx context.Context) (*wire.Receipt, error) {
+	r, err := untilFinal(ctx, func() (*wire.Receipt, bool) {
+		r, code := in.run(ctx, "tx", "send", in.file())
+		return r, code == exitPaid || code == exitFailed
+	})
+	return r, errors.Join(err, os.Remove(in.file()))
+}
