@@ -214,7 +214,7 @@ func errorReference() string {
 	for _, k := range jsonrpc.ErrorKinds {
 		fmt.Fprintf(&out, "| %d | `%s` | %s | %s |\n", k.Code, k.Name, cell(k.Meaning), cell(k.Hint))
 	}
-	fmt.Fprintf(&out, "| %d | the ledger's code | the ledger's rules are against the transaction; see below | what the message or the hint says; never the same bytes again |\n", wire.CodeRejected)
+	fmt.Fprintf(&out, "| %d | the ledger's code | the ledger's rules are against the transaction; see below | follow the hint; sign under a new nonce only if ledger_getOutcome says failed |\n", wire.CodeRejected)
 	return out.String()
 }
 

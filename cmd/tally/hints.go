@@ -34,6 +34,7 @@ var commandHints = map[string]string{
 	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc says which; take it out of the file's signatures",
 	ledger.CodeInsufficientBalance.String():  "`tally account show` shows what there is",
 	ledger.CodeRecipientNotAdmitted.String(): "a member's registrar admits it with `tally account admit`",
+	ledger.CodeKeylessRecipient.String():     "check the recipient's address; a hold is paid with `tally hold capture`",
 	ledger.CodeUnknownAsset.String():         "`tally asset list` shows the assets",
 	ledger.CodeLifetimeTooLong.String():      "use a shorter --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
 	ledger.CodeLifetimeRequired.String():     "use --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
