@@ -14,6 +14,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -25,50 +26,58 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
-	// archive has the homes; homes/make makes it.
-	archive = "testdata/b3fdabc/homes.tar.zst"
-	// webhookURL is where the archive's webhook posts to.
-	webhookURL = "http://127.0.0.1:11105/"
+	anyPort = "127.0.0.1:0"
 	// patience ends a wait for what never comes.
 	patience = 5 * time.Minute
 )
 
-// opened is a home of the archive with today's node running in it.
+// opened is an unpacked fixture and, after start, the current node running in one of its homes.
 type opened struct {
-	t        *testing.T
-	home     string
-	was      *homes.Recording
-	client   *client.Client
-	rpc      string
-	explorer string
-	told     chan wire.Notice // by the webhook
+	t         *testing.T
+	release   released.Release
+	dir, home string
+	settings  config.Config
+	options   node.Options
+	was       *homes.Recording
+	client    *client.Client
+	rpc       string
+	explorer  string
+	told      chan wire.Notice // by the webhook
 }
 
-// start unpacks the archive and starts a node in one of its directories, with its
-// configuration. Only the addresses are others.
-func start(t *testing.T, which string) *opened {
+// unpack extracts a release's fixture and selects one of its homes. Only the addresses
+// in its configuration change.
+func unpack(t *testing.T, r released.Release, which string) *opened {
 	t.Helper()
 	dir := t.TempDir()
-	was, err := homes.Unpack(archive, dir)
+	was, err := homes.Unpack(r.Testdata(homes.File), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &opened{t: t, home: filepath.Join(dir, which), was: was, told: make(chan wire.Notice, 1000)}
+	n := &opened{t: t, release: r, dir: dir, home: filepath.Join(dir, which), was: was, told: make(chan wire.Notice, 1000)}
 	n.listenForWebhook()
-	n.markExplorer()
 	settings, err := config.Load(nodehome.Dir(n.home).ConfigFile())
 	if err != nil {
 		t.Fatal(err)
 	}
-	const free = "127.0.0.1:0"
-	settings.P2P.Listen, settings.RPC.Listen, settings.Metrics.Listen, settings.Explorer.Listen = free, free, free, free
+	settings.P2P.Listen, settings.RPC.Listen, settings.Metrics.Listen, settings.Explorer.Listen = anyPort, anyPort, anyPort, anyPort
+	n.settings = settings
+	return n
+}
+
+// start runs the current node in the home until the test ends.
+func (n *opened) start() {
+	t := n.t
+	t.Helper()
 	var log record
-	running, err := node.New(settings, n.home, node.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	n.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	running, err := node.New(n.settings, n.home, n.options)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
@@ -84,11 +93,10 @@ func start(t *testing.T, which string) *opened {
 		t.Fatalf("%v\n%s", err, &log)
 	}
 	n.rpc, n.explorer = "http://"+running.RPCAddress(), "http://"+running.ExplorerAddress()
-	if n.client, err = client.DialWith(t.Context(), client.Options{APIKey: was.APIKey}, n.rpc); err != nil {
+	if n.client, err = client.DialWith(t.Context(), client.Options{APIKey: n.was.APIKey}, n.rpc); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.client.Close)
-	return n
 }
 
 // record is a log that may be written and read at the same time.
@@ -125,24 +133,22 @@ func (n *opened) listenForWebhook() {
 	n.t.Cleanup(server.Close)
 	file := filepath.Join(n.home, "webhooks.toml")
 	text, err := os.ReadFile(file)
-	if err != nil || !bytes.Contains(text, []byte(webhookURL)) {
+	webhookURL := regexp.MustCompile(`http://127\.0\.0\.1:\d+/`)
+	if err != nil || !webhookURL.Match(text) {
 		n.t.Fatalf("webhooks.toml does not name %s: %s, %v", webhookURL, text, err)
 	}
-	if err := os.WriteFile(file, bytes.Replace(text, []byte(webhookURL), []byte(server.URL), 1), 0o600); err != nil {
+	if err := os.WriteFile(file, webhookURL.ReplaceAll(text, []byte(server.URL)), 0o600); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
-// corrected are questions to which the released program gave wrong answers, with what was
-// wrong. Each must have another answer today.
-var corrected = map[string]string{
-	`eth_getBlockByNumber["0x0",true]`: "block 0 had logs and not the transaction that made them: indexers stopped there",
-	`eth_getBlockReceipts["0x0"]`:      "the same",
-
-	"/api/v1/accounts/0xF5836AC6D8E258870eeDF41134F7008F2087dcc7/transactions": "the cursor had no height, so later pages included newer blocks",
-	"/api/v1/accounts/0x06CF8efD49fFc3c2d023Fc768C8fa503AaDA7c42/transactions": "the cursor had no height, so later pages included newer blocks",
-	"/api/v1/accounts/0x1B0e013951eBd5405d79cb5dC92192984F95d095/transactions": "the cursor had no height, so later pages included newer blocks",
-	"/api/v1/assets/EUR/movements":                                             "the cursor had no height, so later pages included newer blocks",
+// corrected lists, by release, the requests that it answered wrongly, with the reason.
+// The current response to each must differ.
+var corrected = map[string]map[string]string{
+	"0.1.0": {
+		`eth_getBlockByNumber["0x0",true]`: "block 0 had logs and not the transaction that made them: indexers stopped there",
+		`eth_getBlockReceipts["0x0"]`:      "the same",
+	},
 }
 
 // ask asks again what was asked of the released program, and wants the same answers, but
@@ -156,7 +162,7 @@ func (n *opened) ask(which func(homes.Question) bool) {
 		}
 		asked++
 		answer := n.answer(q)
-		if difference := covers(decode(n.t, answer), decode(n.t, q.Answer), ""); (difference != "") != (corrected[q.Name()] != "") {
+		if difference := covers(decode(n.t, answer), decode(n.t, q.Answer), ""); (difference != "") != (corrected[n.release.Name][q.Name()] != "") {
 			n.t.Errorf("%s: %s", q.Name(), difference)
 		}
 	}

@@ -6,23 +6,34 @@ import (
 	"testing"
 	"time"
 
+	abci "github.com/cometbft/cometbft/abci/types"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The holds and proposals of the archive are open for a year and 90 days. They are open
-// for the first block that is made after a start too, whenever that is: its time is that
-// of the votes on the block before. So each of these tests makes one transaction first.
+// proposeAtRecordedTime makes the node include pending transactions in its first block,
+// instead of letting block time catch up first. That block takes its time from the
+// recorded votes, so the fixture's holds and proposals are still open in it, however old
+// the fixture is.
+func (n *opened) proposeAtRecordedTime() {
+	n.options.Application.Propose = func(request *abci.RequestPrepareProposal) [][]byte { return request.Txs }
+}
 
 // TestStopped shows that today's program goes on where the released one was stopped: it
 // gives every answer that the released one gave, and what was left open can be ended.
-func TestStopped(t *testing.T) {
-	t.Parallel()
-	n := start(t, homes.Stopped)
+func TestStopped(t *testing.T) { forEach(t, released.All, testStopped) }
+
+func testStopped(t *testing.T, r released.Release) {
+	n := unpack(t, r, homes.Stopped)
+	n.markExplorer()
+	n.proposeAtRecordedTime()
+	n.start()
 	n.explorerAt(n.was.Height)
 	n.ask(func(homes.Question) bool { return true })
 
@@ -31,6 +42,9 @@ func TestStopped(t *testing.T) {
 		t.Fatal(err)
 	}
 	captured := n.send(ledgertest.Key("bob"), &ledger.CaptureHold{Hold: hold, Amount: ledger.NewAmount(500), Reference: "the rest"})
+	if receipt, err := n.client.Receipt(t.Context(), captured); err != nil || receipt.Height != n.was.Height+1 {
+		t.Errorf("the capture must be in the first new block, or it will fail once the hold expires: %+v, %v", receipt, err)
+	}
 	n.pay()
 	n.explorerAt(n.pay())
 	n.sameExplorer()
@@ -46,9 +60,12 @@ func TestStopped(t *testing.T) {
 
 // TestVote shows that a proposal which was open can still be decided, with the admin key
 // that lies in the home.
-func TestVote(t *testing.T) {
-	t.Parallel()
-	n := start(t, homes.Stopped)
+func TestVote(t *testing.T) { forEach(t, released.All, testVote) }
+
+func testVote(t *testing.T, r released.Release) {
+	n := unpack(t, r, homes.Stopped)
+	n.proposeAtRecordedTime()
+	n.start()
 	files, err := filepath.Glob(filepath.Join(n.home, "keys", "UTC--*"))
 	if err != nil || len(files) != 1 {
 		t.Fatalf("the admin keys are %v, %v", files, err)
@@ -69,10 +86,12 @@ func TestVote(t *testing.T) {
 
 // TestKilled shows that today's program opens what the released one had written when it
 // was killed, with the same past, and goes on.
-func TestKilled(t *testing.T) {
-	t.Parallel()
-	n := start(t, homes.Killed)
-	n.ask(func(q homes.Question) bool { return !q.Newest && q.Method != "" })
+func TestKilled(t *testing.T) { forEach(t, released.All, testKilled) }
+
+func testKilled(t *testing.T, r released.Release) {
+	n := unpack(t, r, homes.Killed)
+	n.start()
+	n.ask(func(q homes.Question) bool { return !q.Newest && isRPC(q) })
 	n.explorerAt(n.pay())
 }
 

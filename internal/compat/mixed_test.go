@@ -20,21 +20,37 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestMixed runs validators of the released commit and of today in one network: they
-// agree, tell each other what waits, and one may take the other's place on its home, until
-// the members vote for rules that neither knows.
+// TestMixed runs the oldest release, the newest release and two current validators in one
+// network. A campaign also gives each release half of a network, so that no block can be
+// committed without that release's vote.
 func TestMixed(t *testing.T) {
-	old := Program(t)
+	releases := []released.Release{released.All[0], released.Latest()}
+	pairs := [][]released.Release{releases}
+	if network.InCampaign() {
+		releases = released.All
+		for _, r := range releases {
+			pairs = append(pairs, []released.Release{r, r})
+		}
+	}
+	binaries := buildReleases(t, releases...)
+	for _, old := range pairs {
+		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
+	}
+}
+
+// testMixed runs validators 0 and 1 on the old releases, and 2 and 3 on the current code.
+// They must agree on blocks, exchange pending transactions, allow a rolling upgrade,
+// activate the newest protocol version they share, and halt before an unknown one.
+func testMixed(t *testing.T, old []released.Release, binaries map[released.Release]string) {
 	today := network.Build(t)
-	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{
-		Program: map[int][]string{0: {old, "start"}, 1: {old, "start"}},
-		People:  []string{payer},
-	})}
-	m.forReleased(old, 0, 1)
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{People: []string{payer}})}
+	for i, r := range old {
+		m.useRelease(i, binaries[r])
+	}
 	m.StartAll()
-	for _, i := range m.All() {
-		if version := m.WaitHeight(i, 1).Version; (version == released.Version) != (i < 2) {
-			t.Fatalf("validator %d runs version %q", i, version)
+	for i, r := range old {
+		if version := m.WaitHeight(i, 1).Version; version != r.Name {
+			t.Fatalf("validator %d runs version %q, want %s", i, version, r.Name)
 		}
 	}
 	load := m.StartLoad(network.LoadOptions{})
@@ -43,19 +59,24 @@ func TestMixed(t *testing.T) {
 	load.WaitReceipts(50)
 	// While there is load: on an idle network each transaction takes two blocks, so that
 	// only every other validator would ever propose one with a transaction.
-	m.gossip(0, 2, 3)
-	m.gossip(2, 0, 1)
+	for i := range old {
+		m.gossip(i, 2, 3)
+		m.gossip(2, i)
+	}
 	load.Stop()
 	load.Verify(m.All()...)
 	m.SameChain(m.All()...)
 	m.connected()
 
-	m.Stop(1)
-	m.Replace(1, today, "start")
-	m.Start(1)
-	m.WaitCaughtUp(1)
-	load.Verify(1)
+	m.Stop(0)
+	m.Replace(0, today, "start")
+	m.Start(0)
+	m.WaitCaughtUp(0)
+	load.Verify(0)
 	m.connected()
+	if protocol := old[1].Protocol; protocol > ledger.FirstProtocol {
+		m.activate(protocol)
+	}
 	m.SameChain(m.All()...)
 	m.VotedOnce()
 
@@ -69,30 +90,30 @@ const payer = "payer"
 // mixed is a network of validators of both programs.
 type mixed struct {
 	*network.Network
-	t      *testing.T
-	nonces map[string]ledger.Nonce // the next, by sender
+	t         *testing.T
+	nonces    map[string]ledger.Nonce // the next, by sender
+	proposals uint64                  // how many have been made
 }
 
-// forReleased takes out of validators' configurations what the released program does not
-// know: today's program has written them, and may have more settings.
-func (m *mixed) forReleased(program string, validators ...int) {
+// useRelease switches validator i to a released binary, and removes the settings that the
+// release does not know from its configuration.
+func (m *mixed) useRelease(i int, program string) {
 	m.t.Helper()
+	m.Replace(i, program, "start")
 	home := filepath.Join(m.t.TempDir(), "released")
 	if out, err := exec.Command(program, "init", "--home", home).CombinedOutput(); err != nil {
 		m.t.Fatalf("%v: %s", err, out)
 	}
 	known := m.settings(filepath.Join(home, "config.toml"))
-	for _, i := range validators {
-		file := m.Home(i).ConfigFile()
-		settings := m.settings(file)
-		retain(settings, known)
-		text, err := toml.Marshal(settings)
-		if err != nil {
-			m.t.Fatal(err)
-		}
-		if err := os.WriteFile(file, text, 0o600); err != nil {
-			m.t.Fatal(err)
-		}
+	file := m.Home(i).ConfigFile()
+	settings := m.settings(file)
+	retain(settings, known)
+	text, err := toml.Marshal(settings)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	if err := os.WriteFile(file, text, 0o600); err != nil {
+		m.t.Fatal(err)
 	}
 }
 
@@ -214,12 +235,11 @@ func (m *mixed) send(to int, sender string, op ledger.Operation) (receipt wire.R
 	return receipt, nil
 }
 
-// upgrade has the members vote for rules that no program here knows, and checks that all
-// validators stop before the block that would follow them, and say which release it takes:
-// when the members have decided, and when they are started again.
-func (m *mixed) upgrade() (height uint64) {
+// schedule passes a proposal for a protocol upgrade, advances the chain to the block
+// before it, and returns the upgrade height.
+func (m *mixed) schedule(protocol uint64, release string) (height uint64) {
 	m.t.Helper()
-	const release = "of the far future"
+	m.proposals++
 	height = m.Height() + 60
 	sure := func(sender string, op ledger.Operation) {
 		m.Until(fmt.Sprintf("%s has its receipt", sender), func() error {
@@ -228,10 +248,10 @@ func (m *mixed) upgrade() (height uint64) {
 		})
 	}
 	sure("validator0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
-		&ledger.ScheduleUpgradeAction{Version: 1000, Height: height, Name: release},
+		&ledger.ScheduleUpgradeAction{Version: protocol, Height: height, Name: release},
 	}})
-	sure("validator1", &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes})
-	sure("validator2", &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes})
+	sure("validator1", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	sure("validator2", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
 	m.Until(fmt.Sprintf("the network is at height %d", height-1), func() error {
 		if top := m.Height(); top < height-1 {
 			_, err := m.send(2, payer, m.payment())
@@ -239,6 +259,32 @@ func (m *mixed) upgrade() (height uint64) {
 		}
 		return nil
 	})
+	return height
+}
+
+// activate upgrades the network to a protocol version that all validators support.
+func (m *mixed) activate(protocol uint64) {
+	m.t.Helper()
+	height := m.schedule(protocol, "supported")
+	m.Until("a payment is committed after the upgrade", func() error {
+		_, err := m.send(1, payer, m.payment())
+		return err
+	})
+	for _, i := range m.All() {
+		m.WaitHeight(i, height+1)
+		var params struct{ Protocol uint64 }
+		if m.Read(i, &params, network.Ask("ledger_getParams")); params.Protocol != protocol {
+			m.t.Errorf("validator %d uses protocol %d, want %d", i, params.Protocol, protocol)
+		}
+	}
+}
+
+// upgrade schedules a protocol version that no validator supports. All must halt before
+// the upgrade height and name the required release, both after the vote and on restart.
+func (m *mixed) upgrade() (height uint64) {
+	m.t.Helper()
+	const release = "of the far future"
+	height = m.schedule(1000, release)
 	for _, i := range m.All() {
 		m.WaitHeight(i, height-1)
 	}

@@ -2,9 +2,7 @@ package compat
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/internal/compat/released"
@@ -16,14 +14,34 @@ func TestMain(m *testing.M) {
 	network.Main(m)
 }
 
-// TestReleased shows that the released commit is at hand, and its program runs.
-func TestReleased(t *testing.T) {
-	module, err := os.ReadFile(filepath.Join(Source(t), "go.mod"))
-	if err != nil || !strings.HasPrefix(string(module), "module github.com/tallystick/tallystick\n") {
-		t.Errorf("its go.mod begins with %.60q, %v", module, err)
+// forEach runs a test once for each release, in parallel.
+func forEach(t *testing.T, releases []released.Release, test func(*testing.T, released.Release)) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.Name, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
 	}
-	out, err := exec.Command(Program(t), "version", "--json").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), `"`+released.Version+`"`) {
-		t.Errorf("its program says %s, %v", out, err)
+}
+
+// buildReleases returns the path of each release's binary. It skips the test unless
+// TALLY_RELEASED is set, because building is slow and needs the Git history.
+func buildReleases(t *testing.T, releases ...released.Release) map[released.Release]string {
+	t.Helper()
+	if os.Getenv("TALLY_RELEASED") == "" {
+		t.Skip("this test builds earlier releases; run it with TALLY_RELEASED=1 go test ./internal/compat")
 	}
+	binaries := map[released.Release]string{}
+	for _, r := range releases {
+		dir := filepath.Join(t.TempDir(), r.Name)
+		err := r.Extract(dir)
+		if err == nil {
+			binaries[r], err = r.Build(dir)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return binaries
 }

@@ -1,7 +1,6 @@
-// Package homes reads and writes the archive of node directories that the released
-// commit's program has written, with what that program answered about them. The program
-// in make is how the archive came to be; the tests of package compat open it with
-// today's program.
+// Package homes packs and unpacks the data that a released binary stored, together with
+// the responses it gave. The record command writes these fixtures, and the tests of
+// package compat open them with the current code.
 package homes
 
 import (
@@ -19,11 +18,18 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Directories of the archive. All are of one validator, at different times.
+// File is the fixture's name in a release's test data.
+const File = "homes.tar.zst"
+
+// The contents of a fixture, all from one validator. Release 0.1.0 has only the first two.
 const (
-	Stopped = "stopped" // as it left its home when it was asked to stop
-	Killed  = "killed"  // later, as kill -9 left it
-	Papers  = "papers"  // files that commands read, beside any node
+	Stopped    = "stopped"     // its home after a clean shutdown
+	Killed     = "killed"      // its home one payment later, after kill -9
+	Backup     = "backup"      // taken while it ran, at the height of Stopped
+	Archive    = "archive"     // its blocks below the height of Stopped
+	Snapshot   = "snapshot"    // a file exported a few blocks before that height
+	Signer     = "signer"      // the remote signer that its key was moved to at the end
+	SignerNode = "signer-node" // its home after it used that signer
 )
 
 // recordingFile is where the Recording is in the archive.

@@ -1,44 +1,67 @@
-// Package released has the source and the program of the released commit, out of the
-// history of the repository.
+// Package released lists the releases that later code must stay compatible with, and
+// builds their binaries from the repository's history.
 package released
 
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 )
 
-// Commit is the first that counts as released: what it offered and stored works in every
-// later one.
-const Commit = "b3fdabc3e41f29db2c1fb14a55ae93fb1d6f37f8"
+// Release is a published version.
+type Release struct {
+	Name     string
+	Commit   string
+	Protocol uint64 // the newest protocol version that it supports
+}
 
-// Version is what its program says of itself, where Build has made it.
-var Version = Commit[:7]
+// All lists the releases, oldest first. After adding a row, run
+//
+//	go run ./internal/compat/record
+var All = []Release{
+	{"0.1.0", "b3fdabc3e41f29db2c1fb14a55ae93fb1d6f37f8", 1},
+	{"0.2.0", "20f122716d8607dd166a47b29ad9fb6b90df9495", 2},
+}
 
-// Source writes all files of the commit into dir, which exists. It runs in a clone.
-func Source(dir string) error {
+// Latest returns the newest release.
+func Latest() Release { return All[len(All)-1] }
+
+// Testdata returns the absolute path of a file recorded from the release, or of their
+// directory if name is empty.
+func (r Release) Testdata(name string) string {
+	_, file, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(file), "..", "testdata", r.Commit[:7], name)
+}
+
+// Extract writes the release's source tree to dir. It must run inside a Git clone.
+func (r Release) Extract(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
 	root, err := run(".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return err
 	}
-	if _, err := run(root, "git", "cat-file", "-e", Commit+"^{commit}"); err != nil {
-		return fmt.Errorf("this clone does not have the released commit; fetch it with `git fetch --unshallow`, or `git fetch origin %s`: %w", Commit, err)
+	if _, err := run(root, "git", "cat-file", "-e", r.Commit+"^{commit}"); err != nil {
+		return fmt.Errorf("this clone does not have release %s; fetch it with `git fetch --unshallow`, or `git fetch origin %s`: %w", r.Name, r.Commit, err)
 	}
 	archive := filepath.Join(dir, ".released.tar")
-	if _, err := run(root, "git", "archive", "--output", archive, Commit); err != nil {
+	if _, err := run(root, "git", "archive", "--output", archive, r.Commit); err != nil {
 		return err
 	}
 	_, err = run(dir, "tar", "-xf", archive)
 	return err
 }
 
-// Build compiles the tally of the source in dir, and returns its path: a minute, and
-// longer where no library is compiled yet.
-func Build(dir string) (program string, err error) {
-	program = filepath.Join(dir, "tally-"+Version)
-	_, err = run(dir, "go", "build", "-buildvcs=false", "-ldflags", "-X main.version="+Version, "-o", program, "./cmd/tally")
+// Build compiles tally from the source tree that Extract wrote to dir, and returns the
+// binary's path. The binary reports the release's name as its version.
+func (r Release) Build(dir string) (program string, err error) {
+	program = filepath.Join(dir, "tally-"+r.Name)
+	_, err = run(dir, "go", "build", "-buildvcs=false", "-ldflags", "-s -X main.version="+r.Name, "-o", program, "./cmd/tally")
 	return program, err
 }
 

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
 // CommandLine is what a program offers to people and scripts.
@@ -75,14 +77,16 @@ func (l *CommandLine) add(c *cobra.Command) {
 	}
 }
 
-// CheckCommands fails where the released commit's command lines do not work any more.
+// CheckCommands fails if a command line that a release accepted no longer works.
 func CheckCommands(t testing.TB, now CommandLine) {
 	t.Helper()
-	var old CommandLine
-	if err := json.Unmarshal(Baseline(t, "commands.json"), &old); err != nil {
-		t.Fatal(err)
-	}
-	Check(t, Commands, compareCommands(old, now))
+	checkReleases(t, Commands, func(r released.Release) []string {
+		var old CommandLine
+		if err := json.Unmarshal(baseline(t, r, "commands.json"), &old); err != nil {
+			t.Fatal(err)
+		}
+		return compareCommands(old, now)
+	})
 }
 
 func compareCommands(old, now CommandLine) []string {

@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
 // strictly are the components that the released commit's own readers read strictly,
 // besides those that the OpenRPC document closes: client/proof takes no field that it
 // does not know.
-var strictly = []string{"ReceiptProof"}
+var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 
 // Calls that were written by the released OpenRPC document are answered as it says.
 func TestJSONRPCStays(t *testing.T) {
@@ -23,7 +24,9 @@ func TestJSONRPCStays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	Check(t, JSONRPC, compareOpenRPC(decode(t, string(Source(t, "rpc/testdata/openrpc.json"))), decode(t, string(now))))
+	checkReleases(t, JSONRPC, func(r released.Release) []string {
+		return compareOpenRPC(decode(t, string(Source(t, r, "rpc/testdata/openrpc.json"))), decode(t, string(now)))
+	})
 }
 
 func compareOpenRPC(old, now object) []string {
@@ -114,7 +117,9 @@ func unique(changes []string) []string {
 // Requests that were written by the released OpenAPI document are answered as it says.
 func TestRESTStays(t *testing.T) {
 	now := api.New(api.Options{Version: "dev"}).Document()
-	Check(t, REST, compareOpenAPI(decode(t, string(Baseline(t, "openapi.json"))), decode(t, string(now))))
+	checkReleases(t, REST, func(r released.Release) []string {
+		return compareOpenAPI(decode(t, string(baseline(t, r, "openapi.json"))), decode(t, string(now)))
+	})
 }
 
 func compareOpenAPI(old, now object) []string {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
 // The bytes and JSON that the released commit wrote are written still: addresses,
@@ -16,7 +18,11 @@ import (
 // tests of those packages hold the code to their files, which can be rewritten; this
 // one holds the files to what they were. What is new has lines of its own.
 func TestGoldenFilesStay(t *testing.T) {
-	names, err := fs.Glob(openSource(t), "ledger/testdata/*")
+	checkReleases(t, Formats, func(r released.Release) []string { return changedGoldenFiles(t, r) })
+}
+
+func changedGoldenFiles(t *testing.T, r released.Release) []string {
+	names, err := fs.Glob(openSource(t, r), "ledger/testdata/*")
 	if err != nil || len(names) < 10 {
 		t.Fatal(names, err)
 	}
@@ -27,11 +33,11 @@ func TestGoldenFilesStay(t *testing.T) {
 			changes = append(changes, name+": the file is gone")
 			continue
 		}
-		if lost := lostLines(name, Source(t, name), now); len(lost) > 0 {
+		if lost := lostLines(name, Source(t, r, name), now); len(lost) > 0 {
 			changes = append(changes, fmt.Sprintf("%s: %d lines changed or gone, the first: %s", name, len(lost), lost[0]))
 		}
 	}
-	Check(t, Formats, changes)
+	return changes
 }
 
 func lostLines(name string, old, now []byte) []string {

@@ -11,13 +11,14 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
 const module = "github.com/tallystick/tallystick/"
@@ -30,8 +31,17 @@ var promised = []string{
 
 // Programs that were written for the released packages compile with today's.
 func TestGoPackagesStay(t *testing.T) {
-	before := &released{archive: openSource(t), files: token.NewFileSet(), done: map[string]*types.Package{}}
-	today := load(t, before.needs(t))
+	importers := map[released.Release]*sourceImporter{}
+	var paths []string
+	for _, r := range released.All {
+		importers[r] = &sourceImporter{archive: openSource(t, r), files: token.NewFileSet(), done: map[string]*types.Package{}}
+		paths = append(paths, importers[r].needs(t)...)
+	}
+	today := load(t, unique(paths))
+	checkReleases(t, GoPackages, func(r released.Release) []string { return changedPackages(t, importers[r], today) })
+}
+
+func changedPackages(t *testing.T, before *sourceImporter, today map[string]*types.Package) []string {
 	before.others = today
 	var changes []string
 	for _, name := range promised {
@@ -49,7 +59,7 @@ func TestGoPackagesStay(t *testing.T) {
 	for _, err := range before.problems {
 		changes = append(changes, "the released source does not fit what it imports: "+err)
 	}
-	Check(t, GoPackages, changes)
+	return changes
 }
 
 // incompatible lists what of a package would break who uses it.
@@ -88,10 +98,10 @@ func load(t *testing.T, paths []string) map[string]*types.Package {
 	return found
 }
 
-// released makes the types of the released packages from their source, with everything
+// sourceImporter makes the types of the released packages from their source, with everything
 // that is not ours as it is today. Source is kept, and not the compiler's export data,
 // because that depends on Go's version, and because a person can read it.
-type released struct {
+type sourceImporter struct {
 	archive  *zip.ReadCloser
 	files    *token.FileSet
 	others   map[string]*types.Package
@@ -100,7 +110,7 @@ type released struct {
 }
 
 // Import implements types.Importer.
-func (r *released) Import(importPath string) (*types.Package, error) {
+func (r *sourceImporter) Import(importPath string) (*types.Package, error) {
 	name, ours := strings.CutPrefix(importPath, module)
 	if !ours {
 		if p := r.others[importPath]; p != nil {
@@ -125,7 +135,7 @@ func (r *released) Import(importPath string) (*types.Package, error) {
 }
 
 // parse reads the files of a package that belong to this machine.
-func (r *released) parse(dir string) ([]*ast.File, error) {
+func (r *sourceImporter) parse(dir string) ([]*ast.File, error) {
 	entries, err := fs.ReadDir(r.archive, dir)
 	if err != nil {
 		return nil, fmt.Errorf("source.zip: %w", err)
@@ -152,11 +162,19 @@ func (r *released) parse(dir string) ([]*ast.File, error) {
 }
 
 // needs lists the promised packages, and what the released ones import.
-func (r *released) needs(t *testing.T) []string {
+func (r *sourceImporter) needs(t *testing.T) []string {
 	t.Helper()
 	var paths []string
 	for _, name := range promised {
 		paths = append(paths, module+name)
+	}
+	var dirs []string
+	for _, file := range r.archive.File {
+		if path.Ext(file.Name) == ".go" {
+			dirs = append(dirs, path.Dir(file.Name))
+		}
+	}
+	for _, name := range unique(dirs) {
 		files, err := r.parse(name)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", name, len(files), err)
@@ -173,6 +191,5 @@ func (r *released) needs(t *testing.T) []string {
 			}
 		}
 	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
+	return paths
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/explorer/live"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/node/webhook"
@@ -214,7 +215,10 @@ func columns(t *testing.T) string {
 
 // What receivers of webhooks, live updates and exports were written for is there.
 func TestSamplesStay(t *testing.T) {
-	Check(t, Messages, missing("", decode(t, string(Baseline(t, "samples.json"))), samples(t)))
+	now := samples(t)
+	checkReleases(t, Messages, func(r released.Release) []string {
+		return missing("", decode(t, string(baseline(t, r, "samples.json"))), now)
+	})
 }
 
 // missing lists what of a JSON value is not in another one. What is more in that passes,

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/webhook"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -24,8 +25,16 @@ import (
 // A configuration that was written for the released commit means the same: whole in a
 // file, left to the defaults, or in the environment.
 func TestSettingsStay(t *testing.T) {
-	// The released commit's program has written both, with every key.
-	standard, full := flat(t, Source(t, "config/testdata/default.toml")), flat(t, Source(t, "config/testdata/full.toml"))
+	checkReleases(t, Settings, func(r released.Release) (changes []string) {
+		// A subtest, so that one release's environment variables are unset before the next.
+		t.Run(r.Name, func(t *testing.T) { changes = changedSettings(t, r) })
+		return changes
+	})
+}
+
+func changedSettings(t *testing.T, r released.Release) []string {
+	// The release wrote both files, with every key.
+	standard, full := flat(t, Source(t, r, "config/testdata/default.toml")), flat(t, Source(t, r, "config/testdata/full.toml"))
 	const noKeys = "# all defaults\n"
 	var changes []string
 	for _, c := range []struct {
@@ -33,8 +42,8 @@ func TestSettingsStay(t *testing.T) {
 		file string
 		want map[string]any
 	}{
-		{"in a file", string(Source(t, "config/testdata/full.toml")), full},
-		{"in a file of defaults", string(Source(t, "config/testdata/default.toml")), standard},
+		{"in a file", string(Source(t, r, "config/testdata/full.toml")), full},
+		{"in a file of defaults", string(Source(t, r, "config/testdata/default.toml")), standard},
 		{"by default", noKeys, standard},
 	} {
 		changes = append(changes, different(t, c.how, c.file, c.want)...)
@@ -46,12 +55,15 @@ func TestSettingsStay(t *testing.T) {
 		}
 		text := fmt.Sprint(value)
 		if list, is := value.([]any); is {
-			text = strings.Join(texts(list), ",")
+			items := make([]string, len(list))
+			for i, item := range list {
+				items[i] = fmt.Sprint(item)
+			}
+			text = strings.Join(items, ",")
 		}
 		t.Setenv("TALLY_"+strings.ToUpper(strings.ReplaceAll(key, ".", "_")), text)
 	}
-	changes = append(changes, different(t, "in the environment", noKeys, full)...)
-	Check(t, Settings, changes)
+	return append(changes, different(t, "in the environment", noKeys, full)...)
 }
 
 // different loads a configuration file and lists the settings that are not as wanted.

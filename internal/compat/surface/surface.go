@@ -1,29 +1,22 @@
-// Package surface compares what this source offers to programs, scripts and
-// operators with what the released commit offered: Go packages, JSON-RPC, REST,
-// commands, settings, and what is sent or stored as JSON, TOML or CSV.
+// Package surface compares the current interfaces with those of every release: Go
+// packages, JSON-RPC, REST, commands, settings, and JSON, TOML and CSV formats.
 //
-// What the released commit offered stands in ../testdata/b3fdabc, made by that
-// commit's own code; baselines.sh there makes it again. It is never edited, and
-// never made from later code, so nothing here is updated when a test fails:
-// either the change is mended, so that what was offered is there again, or it stands
-// in the table allowed with its reason.
-//
-// An addition passes where the released commit's readers accept it.
+// The baselines in ../testdata were produced by each release's own code and are never
+// edited. If a test fails, either restore the interface or add the change and its reason
+// to the allowed table. An addition passes if the releases' readers accept it.
 package surface
 
 import (
 	"archive/zip"
+	"bytes"
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"testing"
-)
 
-// Released is the commit whose surface is kept.
-const Released = "b3fdabc"
+	"github.com/tallystick/tallystick/internal/compat/released"
+)
 
 // Area is a part of the surface. One test checks each.
 type Area string
@@ -63,10 +56,25 @@ func Check(t testing.TB, area Area, changes []string) {
 		t.Error(problem)
 	}
 	if len(problems) > 0 {
-		t.Logf("Commit %s is released, and this breaks who uses it: keep what it offered, and add beside it. "+
-			"What corrects a wrong answer, or comes to a network only when its members vote for new rules, can be put "+
-			"into `allowed` in internal/compat/surface/surface.go, word for word and with the reason.", Released)
+		t.Log("This breaks users of a released interface: keep the old form and add the new one alongside it. " +
+			"If the change corrects a wrong result or needs a protocol upgrade to take effect, " +
+			"add it verbatim, with the reason, to the allowed table in internal/compat/surface/surface.go.")
 	}
+}
+
+// checkReleases calls Check with the changes since every release. One allowance covers
+// the same change from all releases.
+func checkReleases(t testing.TB, area Area, changesSince func(released.Release) []string) {
+	t.Helper()
+	var all []string
+	for _, r := range released.All {
+		for _, change := range changesSince(r) {
+			t.Logf("since %s: %s", r.Name, change)
+			all = append(all, change)
+		}
+	}
+	slices.Sort(all)
+	Check(t, area, slices.Compact(all))
 }
 
 func disallowed(allowed []allowance, area Area, changes []string) []string {
@@ -84,20 +92,32 @@ func disallowed(allowed []allowance, area Area, changes []string) []string {
 	return problems
 }
 
-// Baseline reads a file of the released commit's surface.
+// Baseline reads a baseline that must be identical in all releases.
 func Baseline(t testing.TB, name string) []byte {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(baselines(), name))
+	latest := baseline(t, released.Latest(), name)
+	for _, r := range released.All {
+		if !bytes.Equal(baseline(t, r, name), latest) {
+			t.Fatalf("%s differs between %s and %s", name, r.Name, released.Latest().Name)
+		}
+	}
+	return latest
+}
+
+// baseline reads a file recorded from a release.
+func baseline(t testing.TB, r released.Release, name string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(r.Testdata(name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return data
 }
 
-// Source reads a file of the released commit's source, as far as source.zip has it.
-func Source(t testing.TB, name string) []byte {
+// Source reads a file from a release's source.zip.
+func Source(t testing.TB, r released.Release, name string) []byte {
 	t.Helper()
-	archive := openSource(t)
+	archive := openSource(t, r)
 	file, err := archive.Open(name)
 	if err != nil {
 		t.Fatal(err)
@@ -110,18 +130,12 @@ func Source(t testing.TB, name string) []byte {
 	return data
 }
 
-func openSource(t testing.TB) *zip.ReadCloser {
+func openSource(t testing.TB, r released.Release) *zip.ReadCloser {
 	t.Helper()
-	archive, err := zip.OpenReader(filepath.Join(baselines(), "source.zip"))
+	archive, err := zip.OpenReader(r.Testdata("source.zip"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { archive.Close() })
 	return archive
-}
-
-// baselines is their directory, which tests of other packages read too.
-func baselines() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "testdata", Released)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,29 +15,35 @@ import (
 	"sync/atomic"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Where the node listens; docs/decisions/0005 has the ranges of ports.
+// The default is in the range that docs/decisions/0005 reserves for this command.
+var basePort = flag.Int("base-port", 11101, "the first of six consecutive `port`s to listen on")
+
+// Offsets from basePort.
 const (
-	p2pAddress      = "127.0.0.1:11101"
-	rpcAddress      = "127.0.0.1:11102"
-	metricsAddress  = "127.0.0.1:11103"
-	explorerAddress = "127.0.0.1:11104"
-	webhookAddress  = "127.0.0.1:11105"
+	p2pPort = iota
+	rpcPort
+	metricsPort
+	explorerPort
+	webhookPort
+	signerPort
 )
 
-const (
-	networkID  = "released-b3fdabc"
-	passphrase = "only for tests"
-)
+func local(offset int) string { return fmt.Sprintf("127.0.0.1:%d", *basePort+offset) }
+
+const passphrase = "only for tests"
 
 // banks are the members. The first alone runs a node, and its validator.
 var banks = []string{"Bank A", "Bank B", "Bank C", "Bank D"}
 
 // maker is the network being made, and those who act there.
 type maker struct {
+	release      released.Release
 	program, dir string
+	nodeID       string
 	node         *exec.Cmd // nil while none runs
 	apiKey       string
 	keys         map[string]*crypto.PrivateKey // by name
@@ -50,25 +57,31 @@ type maker struct {
 	told atomic.Pointer[delivery] // the last to the webhook
 }
 
-func newMaker(program, dir string) *maker {
-	program, err := filepath.Abs(program)
-	must(err)
-	m := &maker{program: program, dir: dir, keys: map[string]*crypto.PrivateKey{}, nonces: map[string]uint64{}, assets: map[string]string{}}
+func newMaker(r released.Release, program, dir string) *maker {
+	m := &maker{release: r, program: program, dir: dir, keys: map[string]*crypto.PrivateKey{}, nonces: map[string]uint64{}, assets: map[string]string{}}
 	for _, name := range people {
 		m.keys[name] = ledgertest.Key(name)
 	}
 	return m
 }
 
+func (m *maker) networkID() string { return "released-" + m.release.Commit[:7] }
+
 // home is the node's directory.
 func (m *maker) home() string { return filepath.Join(m.dir, "bank-a") }
 
 func homeOf(bank string) string { return strings.ReplaceAll(strings.ToLower(bank), " ", "-") }
 
-// tally runs a command of the program and returns what it prints.
-func (m *maker) tally(arguments ...string) string {
+// command prepares a command of the released binary.
+func (m *maker) command(arguments ...string) *exec.Cmd {
 	cmd := exec.Command(m.program, arguments...)
 	cmd.Dir, cmd.Env = m.dir, []string{"HOME=" + m.dir, "TALLY_PASSPHRASE=" + passphrase, "TALLY_API_KEY=" + m.apiKey}
+	return cmd
+}
+
+// tally runs a command and returns its standard output.
+func (m *maker) tally(arguments ...string) string {
+	cmd := m.command(arguments...)
 	var problems bytes.Buffer
 	cmd.Stderr = &problems
 	out, err := cmd.Output()
@@ -86,16 +99,20 @@ func (m *maker) write(name, text string) {
 // found makes the four banks' homes and the genesis document, and configures the one
 // that runs.
 func (m *maker) found() {
-	create := []string{"genesis", "create", "--network-id", networkID, "--settlement", "EUR:2:Euro:Bank A", "--file", "start.json"}
+	create := []string{"genesis", "create", "--network-id", m.networkID(), "--settlement", "EUR:2:Euro:Bank A", "--file", "start.json"}
 	for i, bank := range banks {
 		home := homeOf(bank)
-		address := p2pAddress
-		card := []string{"member", "card", "--home", home, "--network-id", networkID}
+		address := local(p2pPort)
+		card := []string{"member", "card", "--home", home, "--network-id", m.networkID()}
 		if i > 0 {
 			address = fmt.Sprintf("bank-%d.example:26656", i)
 			card = append(card, "--roles", "issuer,registrar", "--power", "0")
 		}
-		m.tally("init", "--home", home, "--name", bank, "--light", "--address", address)
+		var identity struct{ NodeID string }
+		must(json.Unmarshal([]byte(m.tally("init", "--home", home, "--name", bank, "--light", "--address", address, "--json")), &identity))
+		if i == 0 {
+			m.nodeID = identity.NodeID
+		}
 		m.write(home+".json", m.tally(card...))
 		create = append(create, home+".json")
 		secret := strings.TrimSpace(m.tally("key", "export", "--private-key", "--keys", home+"/keys", m.admin(home)))
@@ -111,10 +128,10 @@ func (m *maker) found() {
 	must(json.Unmarshal([]byte(m.tally("apikey", "new", "--name", "all", "--scope", "read,submit,admin", "--file", "bank-a/apikeys.toml", "--json")), &key))
 	m.apiKey = key.Secret
 	m.write("bank-a/erp.secret", "a secret that nobody needs to keep\n")
-	m.write("bank-a/webhooks.toml", fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n", webhookAddress))
+	m.write("bank-a/webhooks.toml", fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n", local(webhookPort)))
 	m.configure(map[string]string{
-		"p2p.peers": `[]`, "p2p.listen": `"` + p2pAddress + `"`, "rpc.listen": `"` + rpcAddress + `"`, "rpc.keys_file": `"apikeys.toml"`,
-		"metrics.listen": `"` + metricsAddress + `"`, "explorer.listen": `"` + explorerAddress + `"`,
+		"p2p.peers": `[]`, "p2p.listen": `"` + local(p2pPort) + `"`, "rpc.listen": `"` + local(rpcPort) + `"`, "rpc.keys_file": `"apikeys.toml"`,
+		"metrics.listen": `"` + local(metricsPort) + `"`, "explorer.listen": `"` + local(explorerPort) + `"`,
 		"webhooks.file":                `"webhooks.toml"`,
 		"consensus.heartbeat_interval": `"1h"`, // no block that nobody asked for
 		"state.cache_bytes":            `16777216`,
@@ -189,7 +206,7 @@ func (m *maker) try(method string, params ...any) (json.RawMessage, error) {
 	}
 	body, err := json.Marshal(map[string]any{"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
 	must(err)
-	request, err := http.NewRequest(http.MethodPost, "http://"+rpcAddress, bytes.NewReader(body))
+	request, err := http.NewRequest(http.MethodPost, "http://"+local(rpcPort), bytes.NewReader(body))
 	must(err)
 	request.Header.Set("content-type", "application/json")
 	request.Header.Set("authorization", "Bearer "+m.apiKey)

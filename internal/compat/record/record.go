@@ -22,7 +22,7 @@ type delivery struct {
 
 // receive is the server that the webhook posts to.
 func (m *maker) receive() {
-	must(http.ListenAndServe(webhookAddress, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	must(http.ListenAndServe(local(webhookPort), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		d := new(delivery)
 		if json.NewDecoder(r.Body).Decode(d) == nil {
 			m.told.Store(d)
@@ -45,7 +45,7 @@ func (m *maker) toldAll() bool {
 }
 
 // papers writes the files that commands read: a card, a genesis document, encrypted
-// keys, a transaction that two have signed, and a receipt's proof.
+// keys, a transaction that two have signed, and receipt proofs.
 func (m *maker) papers(dir string) {
 	must(os.RemoveAll(dir))
 	must(os.MkdirAll(dir, 0o755))
@@ -58,13 +58,15 @@ func (m *maker) papers(dir string) {
 	m.tally("key", "import", "--light", "--keys", "people", "secret.txt")
 	m.write("secret.txt", fmt.Sprintf("%x\n", m.keys["bob"].Bytes()))
 	m.tally("key", "import", "--light", "--keys", "people", "secret.txt")
-	m.tally("tx", "build", "--rpc", "http://"+rpcAddress, "--sender", m.address("alice"), "--memo", "two sign", "--nonce", "900",
+	m.tally("tx", "build", "--rpc", "http://"+local(rpcPort), "--sender", m.address("alice"), "--memo", "two sign", "--nonce", "900",
 		"--leg", strings.Join([]string{m.address("alice"), m.address("bob"), "EUR", "1.50", "invoice 7"}, ":"),
 		"--leg", strings.Join([]string{m.address("bob"), m.address("alice"), "NOTE", "0.001"}, ":"), "--out", "tx.json")
 	m.tally("tx", "sign", "tx.json", "--keys", "people", "--from", m.address("alice"), "--yes")
 	m.tally("tx", "sign", "tx.json", "--keys", "people", "--from", m.address("bob"), "--scheme", "1", "--yes")
-	m.tally("receipt", "proof", m.sent[0], "--rpc", "http://"+rpcAddress, "--out", "receipt.json")
-	for _, name := range []string{"tx.json", "receipt.json"} {
+	m.tally("receipt", "proof", m.sent[0], "--rpc", "http://"+local(rpcPort), "--out", "receipt.json")
+	// The last transaction follows two validator set changes, which the proof must link.
+	m.tally("receipt", "proof", m.sent[len(m.sent)-1], "--full", "--rpc", "http://"+local(rpcPort), "--out", "full-receipt.json")
+	for _, name := range []string{"tx.json", "receipt.json", "full-receipt.json"} {
 		data, err := os.ReadFile(filepath.Join(m.dir, name))
 		must(err)
 		must(os.WriteFile(filepath.Join(dir, name), data, 0o644))
@@ -75,7 +77,7 @@ func (m *maker) papers(dir string) {
 // get returns a page of the explorer, after a pause where it says that it was asked too
 // much.
 func get(path string) ([]byte, error) {
-	response, err := http.Get("http://" + explorerAddress + path)
+	response, err := http.Get("http://" + local(explorerPort) + path)
 	if err != nil {
 		return nil, err
 	}
@@ -155,6 +157,7 @@ func (r recorder) blocks() {
 			r.ask(false, "ledger_getBlock", h)
 		}
 		if h%few == 1 && h < r.out.Height { // the newest is told to be that
+			r.ask(false, "ledger_getSignedBlock", h)
 			r.read(false, "/blocks/%d", h)
 			r.read(false, "/blocks/%d/events", h)
 		}
@@ -169,6 +172,7 @@ func (r recorder) transactions() {
 		}
 		if i%few == 0 {
 			r.ask(false, "ledger_getReceiptProof", hash)
+			r.ask(false, "ledger_getFullReceiptProof", hash)
 			r.read(false, "/transactions/%s", hash)
 			r.read(false, "/transactions/%s/events", hash)
 			r.read(false, "/transactions/%s/receipt", hash)

@@ -25,6 +25,7 @@ type object = map[string]any
 type receipt struct {
 	Hash, Message string
 	Code          uint32
+	Height        uint64
 	Events        []struct {
 		Type, Hold, Asset string
 		Proposal          uint64
@@ -126,7 +127,7 @@ func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amoun
 		SettlementAsset crypto.Address
 	}
 	m.call(&status, "ledger_status")
-	network, err := ledger.NewNetwork(networkID, status.ChainID, status.SettlementAsset, 2)
+	network, err := ledger.NewNetwork(m.networkID(), status.ChainID, status.SettlementAsset, 2)
 	must(err)
 	token, err := crypto.ParseAddress(m.assets[asset])
 	must(err)
@@ -144,6 +145,11 @@ func (m *maker) leg(from, to, asset string, amount uint64, reference string) obj
 }
 
 func legs(legs ...object) object { return object{"legs": legs} }
+
+// pay sends one cent from alice to bob.
+func (m *maker) pay(reference string) receipt {
+	return m.send("alice", "transfer", legs(m.leg("alice", "bob", "EUR", 1, reference)))
+}
 
 // newHold makes a hold of alice's euros for bob, and returns its ID.
 func (m *maker) newHold(amount uint64, expiry int64, arbiter string) string {
@@ -200,6 +206,7 @@ func (m *maker) happen() {
 	m.accounts()
 	m.assetsAndHolders()
 	m.payments()
+	m.upgrade()
 	m.holdsAndSettlements()
 	m.council(resolution)
 
@@ -207,7 +214,7 @@ func (m *maker) happen() {
 		time.Sleep(time.Second)
 	}
 	for range 2 { // a block's time is that of the votes on the block before
-		m.send("alice", "transfer", legs(m.leg("alice", "bob", "EUR", 1, "")))
+		m.pay("")
 	}
 	var end struct{ Status string }
 	if m.call(&end, "ledger_getProposal", expires); end.Status != "expired" {
@@ -222,7 +229,7 @@ func (m *maker) newKey() {
 	must(err)
 	var rotated receipt
 	must(json.Unmarshal([]byte(m.tally("member", "rotate-key", "--key-file", "next/keys/priv_validator_key.json",
-		"--keys", "bank-a/keys", "--yes", "--json", "--rpc", "http://"+rpcAddress)), &rotated))
+		"--keys", "bank-a/keys", "--yes", "--json", "--rpc", "http://"+local(rpcPort))), &rotated))
 	m.sent = append(m.sent, rotated.Hash)
 	m.nonces["Bank A"]++
 	var key struct{ Address string }
@@ -307,6 +314,15 @@ func (m *maker) payments() {
 	m.ethereum(ledger.EnvelopeDynamicFee, "alice", "dave", "EUR", 301)
 	m.ethereum(ledger.EnvelopeLegacy, "alice", "bob", "GOLD", 302)
 	m.ethereum(ledger.EnvelopeDynamicFee, "bob", "dave", "NOTE", 3)
+}
+
+// upgrade activates the release's newest protocol version.
+func (m *maker) upgrade() {
+	height := m.pay("before the upgrade").Height + 12
+	action := object{"scheduleUpgrade": object{"version": m.release.Protocol, "height": height, "name": m.release.Name}}
+	m.vote(m.propose("Bank A", 3600, 0, action), yes, "Bank B", "Bank C")
+	until("the upgrade height", func() bool { return m.pay("").Height >= height })
+	m.ethereum(ledger.EnvelopeDynamicFee, "bob", "dave", "NOTE", 0) // invalid under protocol 1
 }
 
 func (m *maker) holdsAndSettlements() {

@@ -1,0 +1,52 @@
+#!/bin/sh
+# Writes the interface baselines that package surface reads. The record command runs
+# it from the repository root:
+#
+#	interfaces.sh COMMIT SOURCE OUTPUT
+#
+# SOURCE is a scratch copy of COMMIT's files. Both directories are absolute paths.
+set -eu
+commit=$1 source=$2 output=$3
+
+# The public Go packages, the packages they import, and the golden files.
+packages=$(cd "$source" && go list -deps ./client ./client/proof ./rpc/wire ./ledger ./crypto/...)
+set -f # git expands the patterns, not the shell
+git archive --format=zip -9 --output="$output/source.zip" "$commit" -- \
+	$(echo "$packages" | sed -n 's|^github.com/tallystick/tallystick/\(.*\)|:(glob)\1/*.go|p') \
+	':(exclude,glob)**/*_test.go' \
+	'config/testdata/*.toml' rpc/testdata/openrpc.json node/card/testdata/card.json 'ledger/testdata/*.*'
+
+# The other baselines come from running the release's own test functions.
+writer() { # PACKAGE IMPORT STATEMENTS
+	cat <<GO
+package $1
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+
+	"github.com/tallystick/tallystick/$2"
+)
+
+func TestWrite(t *testing.T) {
+	write := func(name string, value any) {
+		text, err := json.MarshalIndent(value, "", " ")
+		if err == nil {
+			err = os.WriteFile("$output/"+name, append(text, '\n'), 0o644)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	$3
+}
+GO
+}
+cd "$source"
+variables=$(grep -oE '[[:alnum:]]+Variable' cmd/tally/surface_test.go | paste -sd, -)
+writer surface explorer/api 'write("samples.json", samples(t))
+	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >internal/compat/surface/write_test.go
+writer main internal/compat/surface 'write("transaction.json", sampleTx(t))
+	write("commands.json", surface.DescribeCommands(t, newRoot, exitNames, '"$variables))" >cmd/tally/write_test.go
+go test -vet=off -count=1 -run '^TestWrite$' ./internal/compat/surface ./cmd/tally

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/tallystick/tallystick/internal/compat/homes"
+)
+
+// output returns a path in the directory that is packed at the end.
+func (m *maker) output(name string) string { return filepath.Join(m.dir, "output", name) }
+
+// saveHome copies the node's home to the output directory.
+func (m *maker) saveHome(name string) { must(os.CopyFS(m.output(name), os.DirFS(m.home()))) }
+
+// exportSnapshot takes a snapshot and exports it. A snapshot is complete only when later
+// blocks prove it, so payments continue until then.
+func (m *maker) exportSnapshot() {
+	create := m.command("snapshot", "create", "--home", m.home())
+	create.Stderr = os.Stderr
+	must(create.Start())
+	defer create.Process.Kill()
+	done := make(chan error, 1)
+	go func() { done <- create.Wait() }()
+	for {
+		select {
+		case err := <-done:
+			must(err)
+			m.tally("snapshot", "export", "--home", m.home(), m.output(homes.Snapshot))
+			return
+		case <-time.After(2 * time.Second):
+			m.pay("during the snapshot")
+		}
+	}
+}
+
+// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits a
+// payment with it, and stops both processes.
+func (m *maker) useRemoteSigner() {
+	home := m.output(homes.Signer)
+	var ids struct{ Invitation, SignerID, ConsensusKey string }
+	must(json.Unmarshal([]byte(m.tally("signer", "invite", "--home", home, "--json")), &ids))
+	m.write("moved.json", m.tally("signer", "send", "--home", m.home(), "--to", ids.Invitation))
+	must(json.Unmarshal([]byte(m.tally("signer", "receive", "--home", home, "--json", "moved.json")), &ids))
+	m.configure(map[string]string{
+		"signer.listen": strconv.Quote(local(signerPort)), "signer.key": strconv.Quote(ids.ConsensusKey), "signer.id": strconv.Quote(ids.SignerID),
+	})
+
+	signer := m.command("signer", "start", "--home", home, "--network", m.networkID(), "--node", m.nodeID+"@"+local(signerPort))
+	signer.Stderr = os.Stderr
+	must(signer.Start())
+	defer signer.Process.Kill()
+	m.start()
+	m.pay("with a remote signer")
+	m.settleDown()
+	m.stop(os.Interrupt)
+	must(signer.Process.Signal(os.Interrupt))
+	must(signer.Wait())
+}

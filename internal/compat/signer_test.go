@@ -1,0 +1,73 @@
+package compat
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"testing"
+
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+
+	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/internal/compat/released"
+	"github.com/tallystick/tallystick/node/genesis"
+	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/remotesigner"
+)
+
+// A release's signer directory keeps its last-sign state, and still signs for its node.
+func TestSignerResumes(t *testing.T) {
+	forEach(t, sinceSecond, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.SignerNode)
+		g, err := genesis.Read(nodehome.Dir(n.home).GenesisFile())
+		if err != nil {
+			t.Fatal(err)
+		}
+		signer, err := remotesigner.Open(remotesigner.Home(filepath.Join(n.dir, homes.Signer)), nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.serveSigner(signer, g.Doc.ChainID)
+
+		last := signer.Keeper.Last()
+		if last <= int64(n.was.Height) {
+			t.Errorf("the last signed height is %d, want more than %d", last, n.was.Height)
+		}
+		if signer.Keeper.SignVote(g.Doc.ChainID, &cmtproto.Vote{Type: cmtproto.PrecommitType, Height: last}) == nil {
+			t.Fatalf("the signer signed a conflicting vote at height %d", last)
+		}
+		n.start()
+		if height := n.pay(); signer.Keeper.Last() < int64(height) {
+			t.Errorf("the signer did not sign block %d", height)
+		}
+	})
+}
+
+// serveSigner runs the signer for the node until the test ends, and then closes it.
+func (n *opened) serveSigner(signer *remotesigner.Opened, chainID string) {
+	n.t.Helper()
+	key, err := nodehome.ReadNodeKey(nodehome.Dir(n.home))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	probe, err := net.Listen("tcp", anyPort)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	address := probe.Addr().String()
+	probe.Close()
+	n.settings.Signer.Listen = address
+
+	server := &remotesigner.Server{Keeper: signer.Keeper, Key: signer.Key.PrivKey, ChainID: chainID, Log: slog.New(slog.DiscardHandler)}
+	ctx, stop := context.WithCancel(context.Background()) // outlives the node, unlike t.Context
+	done := make(chan error, 1)
+	go func() { done <- server.Run(ctx, []remotesigner.Node{{ID: key.ID(), Address: address}}) }()
+	n.t.Cleanup(func() {
+		stop()
+		if err := errors.Join(<-done, signer.Close()); err != nil {
+			n.t.Errorf("stop the signer: %v", err)
+		}
+	})
+}
