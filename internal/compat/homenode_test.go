@@ -12,6 +12,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -161,14 +162,37 @@ func (n *opened) ask(which func(homes.Question) bool) {
 			continue
 		}
 		asked++
-		answer := n.answer(q)
-		if difference := covers(decode(n.t, answer), decode(n.t, q.Answer), ""); (difference != "") != (corrected[n.release.Name][q.Name()] != "") {
+		now, was := decode(n.t, n.answer(q)), decode(n.t, q.Answer)
+		if !isRPC(q) {
+			n.compareCursors(q.Path, now, was)
+		}
+		if difference := covers(now, was, ""); (difference != "") != (corrected[n.release.Name][q.Name()] != "") {
 			n.t.Errorf("%s: %s", q.Name(), difference)
 		}
 	}
 	if asked < 100 {
 		n.t.Errorf("only %d questions were asked", asked)
 	}
+}
+
+// compareCursors checks that a recorded REST cursor leads to the same items as the current
+// one, and then removes it from was. Cursors are opaque, so their encoding may change.
+func (n *opened) compareCursors(path string, now, was any) {
+	n.t.Helper()
+	current, _ := now.(map[string]any)
+	recorded, _ := was.(map[string]any)
+	if current["next"] == nil || recorded["next"] == nil || current["next"] == recorded["next"] {
+		return
+	}
+	route, query, _ := strings.Cut(path, "?")
+	nextItems := func(page map[string]any) any {
+		next := n.page(route + "?cursor=" + url.QueryEscape(page["next"].(string)) + "&" + query)
+		return decode(n.t, next).(map[string]any)["items"]
+	}
+	if difference := covers(nextItems(current), nextItems(recorded), "items"); difference != "" {
+		n.t.Errorf("%s: the recorded cursor leads to a different page: %s", path, difference)
+	}
+	delete(recorded, "next")
 }
 
 // answer is what the node says to a question now.
