@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"sync"
 	"time"
 
@@ -29,6 +30,22 @@ type memoryAllocator struct {
 func (a *memoryAllocator) Reserve(sender crypto.Address, next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	return a.account(sender, next).Reserve(next, skip, validUntil)
+}
+
+func (a *memoryAllocator) reserveDraft(sender crypto.Address, next ledger.Nonce, validUntil ledger.UnixTime) (ledger.Nonce, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	nonce, ok := a.account(sender, next).ReserveDraft(next, validUntil)
+	if !ok {
+		return 0, &Error{Name: NameTooManyDrafts, Message: fmt.Sprintf("account %s already has %d uncommitted drafts", sender, nonces.MaxDrafts),
+			Hint: "submit some of them first, or set BuildOptions.Nonce"}
+	}
+	return nonce, nil
+}
+
+// account returns the current reservations of an account. The caller holds mu.
+func (a *memoryAllocator) account(sender crypto.Address, next ledger.Nonce) nonces.Reservations {
 	now := ledger.UnixTime(time.Now().Unix())
 	if len(a.accounts) >= a.sweepSize {
 		a.sweep(now)
@@ -37,7 +54,7 @@ func (a *memoryAllocator) Reserve(sender crypto.Address, next, skip ledger.Nonce
 		a.accounts[sender] = nonces.Reservations{}
 	}
 	a.accounts[sender].Prune(next, now)
-	return a.accounts[sender].Reserve(next, skip, validUntil)
+	return a.accounts[sender]
 }
 
 func (a *memoryAllocator) Release(sender crypto.Address, nonce ledger.Nonce) {

@@ -35,10 +35,12 @@ func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Ope
 	}
 	if o.Nonce == nil {
 		next, err := c.NextNonce(ctx, sender)
+		if err == nil {
+			body.Nonce, err = c.nonces.reserveDraft(sender, next, body.ValidUntil)
+		}
 		if err != nil {
 			return ledger.Body{}, err
 		}
-		body.Nonce = c.nonces.Reserve(sender, next, 0, body.ValidUntil)
 	}
 	return body, nil
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +29,8 @@ const (
 	NameAddress     = "address"     // the address of a node is no URL that can be called
 	NamePruned      = "blockPruned" // no node keeps the block any more; a node says so, too
 	NameRecord      = "record"      // PayOptions.Record failed
+
+	NameTooManyDrafts = "tooManyDrafts" // Build has no nonce left to reserve
 )
 
 // nameForeign is the name of a JSON-RPC error that has none, such as a gateway's.
@@ -157,6 +160,10 @@ func asError(ctx context.Context, url string, err error) *Error {
 	if errors.As(err, &status) && status.StatusCode < 500 && status.StatusCode != 429 {
 		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url,
 			Hint: "check the address: it should be that of the node's JSON-RPC", cause: err}
+	}
+	if bytes.HasPrefix(bytes.TrimSpace(status.Body), []byte("<")) { // omit a gateway's HTML page
+		return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url,
+			Hint: "check that the node runs and that the address is right", cause: err}
 	}
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError

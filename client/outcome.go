@@ -40,6 +40,9 @@ const (
 	// bySignatures: only the same bytes. Pay's randomised signatures are all that
 	// distinguishes two identical payments from senders that share a key.
 	bySignatures
+	// byEnvelope: only the same Ethereum transaction. One that differs only in its gas
+	// fields can be a wallet's replacement or a separate payment.
+	byEnvelope
 )
 
 func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire.Outcome, error) {
@@ -47,13 +50,18 @@ func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire
 	var failure error
 	for _, at := range c.order() {
 		o, err := c.At(at).nodeOutcome(ctx, tx)
-		if err == nil && id == bySignatures && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash {
+		twin := err == nil && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash
+		switch {
+		case twin && id == bySignatures:
 			o, err = c.At(at).twinOutcome(ctx, tx, o)
+		case twin && id == byEnvelope && o.Outcome == wire.OutcomePaid:
+			o.Outcome, o.Reason = wire.OutcomeUnknown, wire.ReasonNonceSpent
+			o.Message = fmt.Sprintf("transaction %s made the same transfer under the same nonce, and may be this payment", o.Receipt.Hash)
 		}
 		switch {
 		case err != nil:
 			failure = err
-		case o.Outcome != wire.OutcomeUnknown:
+		case o.Outcome != wire.OutcomeUnknown || twin:
 			c.current.Store(int32(at))
 			return o, nil
 		case unknown == nil || o.Height > unknown.Height:
@@ -127,21 +135,4 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, o *wire.Outcome
 // its code would otherwise read as applied.
 func validReceipt(r *wire.Receipt) bool {
 	return (r.Status == "applied") == (ledger.Code(r.Code) == ledger.Applied)
-}
-
-// Simulate reports what a body would do if it were signed and alone in the next block.
-func (c *Client) Simulate(ctx context.Context, body ledger.Body) (*wire.Simulation, error) {
-	return answer[wire.Simulation](ctx, c, "ledger_simulate", body)
-}
-
-// Check simulates a body and returns the ledger's rejection, if any, as an *Error. For
-// a transfer the error names the leg and the address.
-func (c *Client) Check(ctx context.Context, body ledger.Body) error {
-	s, err := c.Simulate(ctx, body)
-	if err != nil || ledger.Code(s.Code) == ledger.Applied {
-		return err
-	}
-	e := Rejected(ledger.Code(s.Code))
-	e.Message, e.Leg, e.Address = s.Message, s.Leg, s.Address
-	return e
 }

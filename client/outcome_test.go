@@ -4,7 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math/big"
 	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	gethcrypto "github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -103,6 +108,10 @@ func TestATwinIsAnotherPaymentUnlessItSharesASignature(t *testing.T) {
 		if o, err := c.PaymentOutcome(t.Context(), signedBy(1, 2).Raw); err != nil || o.Outcome != want {
 			t.Errorf("%+v, %v; want %s", o, err, want)
 		}
+		n.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeNonceSpent) })
+		if _, err := c.ResumePayment(t.Context(), signedBy(1, 2).Raw); want != wire.OutcomePaid && wants(t, err, "nonceSpent").Outcome != want {
+			t.Errorf("%v; want %s", err, want)
+		}
 	}
 }
 
@@ -121,7 +130,7 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 	key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))
 	for _, reply := range []*fakeError{
 		rejection(ledger.CodeDuplicateNonce), rejection(ledger.CodeNonceTooLow), rejection(ledger.CodeNonceSpent),
-		rejection(ledger.CodeInsufficientBalance), {Code: -32603, Message: "upstream error"},
+		rejection(ledger.CodeInsufficientBalance), rejection(ledger.CodeUnauthorized), {Code: -32603, Message: "upstream error"},
 	} {
 		n := newFake(t, "net-a")
 		c := dial(t, n)
@@ -147,5 +156,41 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 		if e := wants(t, err, NameRecord); e.Outcome != wire.OutcomeFailed || n.count(sync_) != sent {
 			t.Errorf("a transaction that could not be recorded: %#v", e)
 		}
+	}
+}
+
+func TestEthereumTwinHasAnUnknownOutcome(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	key, _ := gethcrypto.ToECDSA(append(make([]byte, 31), 1))
+	withGas := func(gas uint64) []byte {
+		transfer := &types.LegacyTx{To: &common.Address{19: 9}, Value: big.NewInt(1), Gas: gas}
+		raw, _ := types.MustSignNewTx(key, types.NewEIP155Signer(big.NewInt(7077)), transfer).MarshalBinary()
+		return raw
+	}
+	winner := c.newSubmission(withGas(21_000), byBody).tx
+	n.returns("ledger_getOutcome", wire.OutcomeOf(winner.BodyHash, receiptOf(winner, ledger.Applied)))
+	n.fails(sync_, wire.CodeRejected, wire.ErrorData{Name: "nonceSpent", Code: 22, Hash: &winner.Hash, BodyHash: &winner.BodyHash})
+	_, err := c.SubmitAndWait(t.Context(), withGas(21_001))
+	if e := wants(t, err, "nonceSpent"); e.Outcome != wire.OutcomeUnknown || *e.Hash != winner.Hash {
+		t.Errorf("%#v", e)
+	}
+}
+
+func TestCheckFindsMissingAndSuperfluousSigners(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	twoOfThree := wire.Authority{Threshold: 2}
+	var signers []Signer
+	for i := range byte(3) {
+		twoOfThree.Keys = append(twoOfThree.Keys, ledger.Key{Address: crypto.Address{i}, Weight: 1})
+		signers = append(signers, NewExternalSigner(crypto.Address{i}, FormDER, nil))
+	}
+	n.returns("ledger_simulate", wire.Simulation{Authorisers: []wire.Authority{twoOfThree}})
+	body := signed(t, c).Body
+	wants(t, c.Check(t.Context(), body, signers[0]), ledger.CodeUnauthorized.String())
+	wants(t, c.Check(t.Context(), body, signers...), ledger.CodeSuperfluous.String())
+	if err := c.Check(t.Context(), body, signers[1:]...); err != nil {
+		t.Error(err)
 	}
 }

@@ -65,10 +65,13 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 	if e := c.checkBody(&p.body); e != nil {
 		return nil, notSent(e)
 	}
+	if len(signers) == 0 {
+		return nil, notSent(Rejected(ledger.CodeUnauthorized))
+	}
 	for {
 		receipt, e := p.attempt(ctx)
 		lostNonce := e != nil && e.Outcome == wire.OutcomeFailed && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
-		if !lostNonce {
+		if !lostNonce || e.Submitted == nil {
 			return paymentResult(receipt, e)
 		}
 		p.widenSkip()
@@ -126,11 +129,10 @@ func (p *payCall) attempt(ctx context.Context) (*wire.Receipt, *Error) {
 	receipt, e := s.wait(ctx)
 	switch {
 	case e == nil || e.Outcome == wire.OutcomeFailed:
-	case !s.delivered || !s.inDoubt && e.invalidAsSigned():
-		// The bytes are new, so no earlier submission can have reached a node.
+	case s.inDoubt:
+		e.raw = string(tx.Raw)
+	default: // the bytes are new, and no request reached a node
 		e.Outcome = wire.OutcomeFailed
-	default:
-		e.Pending, e.raw, e.Hint = true, string(tx.Raw), resendHint
 	}
 	return receipt, e
 }
@@ -159,7 +161,7 @@ func (p *payCall) prepare(ctx context.Context) *Error {
 				return failure
 			}
 		}
-		if !retry {
+		if expiry := p.body.ValidUntil; !retry || expiry != 0 && expiry < ledger.UnixTime(time.Now().Unix()) {
 			return failure
 		}
 		if !pause.wait(ctx) {
@@ -183,7 +185,7 @@ func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
 		return err
 	}
 	p.body.Nonce = p.options.Nonces.Reserve(p.body.Sender, next, rand.N(p.maxSkip+1), p.body.ValidUntil)
-	if err = node.Check(ctx, p.body); err != nil {
+	if err = node.Check(ctx, p.body, p.signers...); err != nil {
 		p.options.Nonces.Release(p.body.Sender, p.body.Nonce)
 	}
 	return err

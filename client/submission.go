@@ -33,8 +33,8 @@ type submission struct {
 	method   string // the call that waits for the receipt
 	argument any    // its first parameter
 
-	delivered bool // a request may have passed a node's access checks
 	inDoubt   bool // a node may have admitted the transaction
+	ambiguous bool // a committed transaction may be this payment, and no node can tell
 }
 
 func (c *Client) newSubmission(raw []byte, id identity) *submission {
@@ -42,6 +42,9 @@ func (c *Client) newSubmission(raw []byte, id identity) *submission {
 	s := &submission{client: c, hash: tx.Hash, identity: id, method: "ledger_sendRawTransactionSync", argument: wire.Bytes(raw)}
 	if code == ledger.Applied && (tx.Envelope == ledger.EnvelopeNative || tx.RecoverSigners() == ledger.Applied) {
 		s.tx = tx
+	}
+	if tx.Envelope != ledger.EnvelopeNative {
+		s.identity = byEnvelope
 	}
 	return s
 }
@@ -55,7 +58,7 @@ func (s *submission) wait(ctx context.Context) (*wire.Receipt, *Error) {
 		if receipt == nil {
 			receipt, failure = s.resolve(ctx, failure)
 		}
-		if receipt != nil || failure.Outcome == wire.OutcomeFailed || !retry && ctx.Err() == nil {
+		if receipt != nil || failure.Outcome == wire.OutcomeFailed || s.ambiguous || !retry && ctx.Err() == nil {
 			return receipt, failure
 		}
 		if !pause.wait(ctx) {
@@ -122,12 +125,12 @@ func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) 
 	return receipt, nil
 }
 
-// note records what a failed attempt implies about where the bytes may be.
+// note records what a failed attempt implies about where the bytes may be. Pay treats
+// "not in doubt" as a failure, so for Pay every request that reached a node is in doubt.
 func (s *submission) note(ctx context.Context, err error) *Error {
 	e := asError(ctx, "", err)
 	if !e.unsent && e.Name != NameNetwork && !e.accessDenied() {
-		s.delivered = true
-		s.inDoubt = s.inDoubt || !e.overloaded() && !e.invalidAsSigned()
+		s.inDoubt = s.inDoubt || s.identity == bySignatures || !e.overloaded() && !e.invalidAsSigned()
 	}
 	return e
 }
@@ -144,6 +147,9 @@ func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Err
 		return o.Receipt, nil
 	case err == nil && o.Outcome == wire.OutcomeFailed:
 		return nil, s.report(failureOf(o, e.Node), wire.OutcomeFailed)
+	case err == nil && o.Reason == wire.ReasonNonceSpent:
+		s.ambiguous, s.inDoubt = true, true
+		e = failureOf(o, e.Node)
 	case s.provesFailure(e):
 		return nil, s.report(e, wire.OutcomeFailed)
 	}
@@ -188,6 +194,9 @@ func (s *submission) report(e *Error, outcome string) *Error {
 	}
 	if out.Pending { // replaces the hints of older nodes, which advise signing again
 		out.Hint = resendHint
+	}
+	if s.ambiguous {
+		out.Hint = "check whether another sender claims that transaction before you pay again"
 	}
 	return &out
 }

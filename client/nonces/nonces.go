@@ -25,39 +25,48 @@ func (r Reservations) Prune(next ledger.Nonce, now ledger.UnixTime) {
 	})
 }
 
+// MaxDrafts is how much of an account's nonce window drafts can reserve. The rest stays
+// free, so that abandoned drafts never block one-step payments.
+const MaxDrafts = 1000
+
 // Reserve reserves a nonce until validUntil. It takes the first free nonce of the
-// window that starts at next, searching from next+skip and wrapping around.
-//
-// If the window is full, its transactions have probably been abandoned, so Reserve
-// reuses a nonce whose transaction expires earlier. The two transactions then conflict,
-// but they differ, so they cannot be mistaken for each other. If there is no such
-// nonce either, it returns one above the window.
+// window that starts at next, searching from next+skip and wrapping around. If there
+// is none to take or reuse, it returns one above the window.
 func (r Reservations) Reserve(next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {
-	nonce := r.choose(next, skip, validUntil)
-	r[nonce] = validUntil
-	return nonce
+	for ; ; next += ledger.WindowAbove {
+		if nonce, ok := r.reserve(next, skip, ledger.WindowAbove, validUntil); ok {
+			return nonce
+		}
+	}
 }
 
-func (r Reservations) choose(next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {
+// ReserveDraft is Reserve for the first MaxDrafts nonces of the window. It returns
+// false if there is none to take or reuse.
+func (r Reservations) ReserveDraft(next ledger.Nonce, validUntil ledger.UnixTime) (ledger.Nonce, bool) {
+	return r.reserve(next, 0, MaxDrafts, validUntil)
+}
+
+// reserve reserves one of count nonces. If none is free, their transactions have
+// probably been abandoned, so it reuses a nonce whose transaction expires earlier. The
+// two transactions then conflict, but cannot be mistaken for each other.
+func (r Reservations) reserve(next, skip, count ledger.Nonce, validUntil ledger.UnixTime) (ledger.Nonce, bool) {
 	oldest := next
-	for i := range ledger.Nonce(ledger.WindowAbove) {
-		nonce := next + (skip+i)%ledger.WindowAbove
+	for i := range count {
+		nonce := next + (skip+i)%count
 		until, reserved := r[nonce]
 		if !reserved {
-			return nonce
+			r[nonce] = validUntil
+			return nonce, true
 		}
 		if expiry(until) < expiry(r[oldest]) {
 			oldest = nonce
 		}
 	}
-	if expiry(r[oldest]) < expiry(validUntil) {
-		return oldest
+	if expiry(r[oldest]) >= expiry(validUntil) {
+		return 0, false
 	}
-	for nonce := next + ledger.WindowAbove; ; nonce++ {
-		if _, reserved := r[nonce]; !reserved {
-			return nonce
-		}
-	}
+	r[oldest] = validUntil
+	return oldest, true
 }
 
 // expiry orders validUntil values: a transaction that never expires is last.

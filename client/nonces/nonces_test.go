@@ -29,3 +29,15 @@ func TestPruneKeepsUsableAndRecentlySpentNonces(t *testing.T) {
 		t.Errorf("%v, want %v", r, want)
 	}
 }
+
+func TestAbandonedDraftsLeaveNoncesForPayments(t *testing.T) {
+	r := Reservations{}
+	for i := range 2 * MaxDrafts {
+		if _, ok := r.ReserveDraft(0, 0); ok != (i < MaxDrafts) {
+			t.Fatalf("draft %d: reserved: %t", i, ok)
+		}
+	}
+	if nonce := r.Reserve(0, 0, 50); nonce >= ledger.WindowAbove {
+		t.Errorf("a payment got the unusable nonce %d", nonce)
+	}
+}
