@@ -85,7 +85,7 @@ func asFailure(err error) *failure {
 // print writes the failure for a person, or for a program.
 func (f *failure) print(w io.Writer, asJSON bool) {
 	message := joinClauses(strings.TrimSpace(f.err.Error()), f.payment.summary())
-	hint := joinClauses(f.hint, f.payment.advice())
+	hint := joinClauses(f.hint, f.advice())
 	if !asJSON {
 		fmt.Fprintln(w, visible("tally: "+joinClauses(message, hint)))
 		return

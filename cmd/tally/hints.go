@@ -25,7 +25,7 @@ var commandHints = map[string]string{
 	"keyMissing":                             "ask the node's operator for a key, and give it with --api-key-file or $TALLY_API_KEY",
 	ledger.CodeMalformed.String():            "make the transaction with `tally tx build`",
 	ledger.CodeWrongNetwork.String():         "`tally status` shows which network this node is of",
-	ledger.CodeNonceSpent.String():           "check with `tally tx get` whether the transaction that spent the nonce was an earlier attempt at this payment",
+	ledger.CodeNonceSpent.String():           "`tally tx get` shows the transaction that spent the nonce",
 	ledger.CodeDuplicateNonce.String():       "either transaction may be committed",
 	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
 	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",
@@ -89,7 +89,7 @@ func commandHint(e *client.Error) string {
 	if e.Outcome == wire.OutcomeUnknown && (e.Name == client.NameTimeout || e.Temporary()) {
 		return "`tally tx pending` lists pending transactions" // the usual hints suggest repeating the command
 	}
-	if hint, ok := commandHints[e.Name]; ok || e.Pending { // paymentReport.advice covers pending transactions
+	if hint, ok := commandHints[e.Name]; ok || e.Pending { // failure.advice covers pending transactions
 		return hint
 	}
 	return e.Hint

@@ -20,13 +20,8 @@ import (
 	"github.com/tallystick/tallystick/node/nodehome"
 )
 
-const (
-	// maxDrafts is how much of an account's nonce window drafts can reserve. The rest
-	// stays free, so that abandoned drafts never block one-step payments.
-	maxDrafts = 1000
-	// nonceLockTimeout bounds the wait for other commands that use a nonce file.
-	nonceLockTimeout = 10 * time.Second
-)
+// nonceLockTimeout bounds the wait for other commands that use a nonce file.
+const nonceLockTimeout = 10 * time.Second
 
 // nonceFile is the path of the nonce reservations for one account on one network. All
 // commands of a user share it, so that drafts and payments get distinct nonces.
@@ -95,11 +90,11 @@ func (f nonceFile) reserveDraft(c *cobra.Command, next ledger.Nonce, validUntil 
 	nonce, err := f.reserve(next, 0, validUntil)
 	if err != nil { // for example, in a container without a writable home directory
 		warn(c, "cannot reserve a nonce (%v); this draft has a random one, so check that no other draft has the same", err)
-		return next + rand.N[ledger.Nonce](maxDrafts), nil
+		return next + rand.N[ledger.Nonce](nonces.MaxDrafts), nil
 	}
-	if nonce >= next+maxDrafts {
+	if nonce >= next+nonces.MaxDrafts {
 		f.release(nonce)
-		return 0, fails(exitFailed, fmt.Errorf("this account already has %d unsent drafts", maxDrafts),
+		return 0, fails(exitFailed, fmt.Errorf("this account already has %d unsent drafts", nonces.MaxDrafts),
 			fmt.Sprintf("send some of them first, or delete %s if they are abandoned", f))
 	}
 	return nonce, nil

@@ -39,13 +39,14 @@ func (p paymentReport) summary() string {
 }
 
 // advice returns the next step after an unknown outcome, and otherwise "".
-func (p paymentReport) advice() string {
+func (f *failure) advice() string {
+	p := f.payment
 	switch {
 	case p.Outcome != wire.OutcomeUnknown:
 		return ""
 	case p.File != "":
 		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", shellWord(p.File))
-	case p.Hash != nil:
+	case p.Hash != nil && f.code == exitPending:
 		return fmt.Sprintf("do not pay again: `tally tx get --wait %s` waits for the receipt", p.Hash)
 	}
 	return ""

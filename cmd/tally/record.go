@@ -30,25 +30,24 @@ type recordWriter struct {
 	locks []*flock.Flock
 }
 
-// checkNewRecord rejects a path that is already in use.
-func checkNewRecord(path string) error {
-	if path == "-" {
+// checkUnused rejects a path at which another command has written a record. The outcome
+// is then unknown, because this command is probably a retry of that one.
+func (w *recordWriter) checkUnused() error {
+	if w.path == "" || len(w.locks) > 0 {
+		return nil
+	}
+	if w.path == "-" {
 		return fails(exitUsage, errors.New("--record needs a file, not standard output"), "")
 	}
-	_, err := os.Lstat(path)
+	_, err := os.Lstat(w.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return fails(exitConfig, fmt.Errorf("--record: %w", err), "")
 	}
-	return recordExists(path)
-}
-
-// recordExists reports an unknown outcome, because the command is probably a retry.
-func recordExists(path string) error {
-	return &failure{code: exitPending, name: "recordExists", payment: paymentReport{Outcome: wire.OutcomeUnknown, File: path},
-		err: fmt.Errorf("%s already exists, so this payment may have been made by an earlier command", path)}
+	return &failure{code: exitPending, name: "recordExists", payment: paymentReport{Outcome: wire.OutcomeUnknown, File: w.path},
+		err: fmt.Errorf("%s already exists, so another command may have made this payment", w.path)}
 }
 
 // write stores an attempt. The first call never replaces an existing file.

@@ -42,7 +42,7 @@ func TestNonceFileProblemsNeverBlockPayments(t *testing.T) {
 	var warnings strings.Builder
 	c.SetErr(&warnings)
 	if err := file.update(func(r nonces.Reservations) {
-		for range maxDrafts {
+		for range nonces.MaxDrafts {
 			r.Reserve(0, 0, 0)
 		}
 	}); err != nil {
@@ -51,7 +51,7 @@ func TestNonceFileProblemsNeverBlockPayments(t *testing.T) {
 	if nonce, err := file.reserveDraft(c, 0, 0); err == nil {
 		t.Errorf("a draft above the limit got nonce %d", nonce)
 	}
-	if nonce := newPaymentNonces(file, 0, 0).shown; nonce != maxDrafts {
+	if nonce := newPaymentNonces(file, 0, 0).shown; nonce != nonces.MaxDrafts {
 		t.Errorf("a payment after abandoned drafts got nonce %d", nonce)
 	}
 	if err := os.WriteFile(string(file), []byte("null"), 0o600); err != nil {
@@ -62,5 +62,17 @@ func TestNonceFileProblemsNeverBlockPayments(t *testing.T) {
 	}
 	if nonce := newPaymentNonces(file, 7, 0).shown; nonce != 7 {
 		t.Errorf("a payment with a corrupt file got nonce %d", nonce)
+	}
+}
+
+func TestAFailureIsUnknownIfAConcurrentCommandHasTheRecord(t *testing.T) {
+	f := sendFlags{record: filepath.Join(t.TempDir(), "record.json")}
+	err := f.send(&cobra.Command{}, nil, func(o *offer) ledger.Operation {
+		o.fail(os.WriteFile(f.record, nil, 0o600))
+		o.fail(fails(exitRefused, errors.New("the other command has spent the balance"), ""))
+		return nil
+	})
+	if asFailure(err).code != exitPending {
+		t.Error(err)
 	}
 }

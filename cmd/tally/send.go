@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -49,12 +49,17 @@ func (f *sendFlags) add(c *cobra.Command) {
 
 // send makes a transaction, shows it in words and has it confirmed, signs it,
 // sends it and waits.
-func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offer) ledger.Operation) error {
-	if f.record != "" {
-		if err := checkNewRecord(f.record); err != nil {
-			return err
-		}
+func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offer) ledger.Operation) (err error) {
+	record := &recordWriter{path: f.record}
+	defer record.close()
+	if err := record.checkUnused(); err != nil {
+		return err
 	}
+	defer func() {
+		if err != nil { // a concurrent command with the same record may have made the payment
+			err = cmp.Or(record.checkUnused(), err)
+		}
+	}()
 	o := &offer{flags: f, c: c, arguments: arguments}
 	defer func() {
 		if o.node != nil {
@@ -75,11 +80,11 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offe
 	case c.Flags().Changed("nonce"):
 		return hintedFor(op.Kind(), f.sendWithNonce(o, body))
 	}
-	return hintedFor(op.Kind(), f.pay(o, body))
+	return hintedFor(op.Kind(), f.pay(o, body, record))
 }
 
 // pay makes a one-step payment, which moves to another nonce if its first is taken.
-func (f *sendFlags) pay(o *offer, body ledger.Body) error {
+func (f *sendFlags) pay(o *offer, body ledger.Body, record *recordWriter) error {
 	network := o.node.Network()
 	allocator := newPaymentNonces(nonceFileOf(network, body.Sender), body.Nonce, body.ValidUntil)
 	defer allocator.close()
@@ -88,8 +93,6 @@ func (f *sendFlags) pay(o *offer, body ledger.Body) error {
 	if err != nil {
 		return err
 	}
-	record := &recordWriter{path: f.record}
-	defer record.close()
 	var latest *ledger.Tx
 	options := client.PayOptions{Nonces: allocator, Record: func(tx *ledger.Tx) error {
 		if latest = tx; f.record == "" {
@@ -99,9 +102,6 @@ func (f *sendFlags) pay(o *offer, body ledger.Body) error {
 	}}
 	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
 		receipt, err := confirmed.pay(ctx, node, options, signers...)
-		if errors.Is(err, fs.ErrExist) { // a concurrent command created the record first
-			return recordExists(f.record)
-		}
 		if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed {
 			if err := record.discard(); err != nil {
 				warn(o.c, "the record of the failed payment must be deleted, not sent: %v", err)
@@ -129,6 +129,11 @@ func (f *sendFlags) sendWithNonce(o *offer, body ledger.Body) error {
 	nonceFileOf(o.node.Network(), body.Sender).claim(&body)
 	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
 		receipt, err := node.SubmitAndWait(ctx, tx.Raw)
+		if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed && e.LedgerCode == ledger.CodeNonceSpent {
+			// A repeated command has a later expiry, so its first run looks like another payment.
+			return &failure{code: exitRefused, name: e.Name, err: errors.New(e.Message), payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: e.Submitted},
+				hint: fmt.Sprintf("an earlier run of this command may have made the payment: check `tally tx get %s` before you use another nonce", e.Hash)}
+		}
 		return reportOutcome(o.c, describerOf(ctx, node), receipt, err, func() string { return saveUnresolved("", node.Network(), tx) })
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // buildFlags are what tx build makes a transaction from.
@@ -106,6 +108,9 @@ func writeDraft(ctx context.Context, c *cobra.Command, node *client.Client, name
 	if err := mayReplace(name); err != nil {
 		return err
 	}
+	if _, err := os.Stat(name); err == nil {
+		warn(c, "%s is replaced by a draft with a new nonce; copies of the old draft can still be signed and paid", name)
+	}
 	if body.Nonce, err = nonceFileOf(node.Network(), body.Sender).reserveDraft(c, body.Nonce, body.ValidUntil); err != nil {
 		return err
 	}
@@ -178,27 +183,40 @@ func newTxSend() *cobra.Command {
 	f := nodeFlags{}
 	f.add(c)
 	return running(c, func(c *cobra.Command, arguments []string) error {
-		t, _, err := readTx(c, arguments[0])
+		t, network, err := readTx(c, arguments[0])
 		if err == nil {
 			err = t.checkSettled(c, arguments[0])
 		}
 		if err != nil {
 			return err
 		}
-		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-			if err := t.ofNetwork(arguments[0], node.Network()); err != nil {
-				return err
+		ctx, node, done, err := f.connect(c.Context())
+		if err != nil { // an earlier command may have sent the file
+			unsent := asFailure(fromClient(err))
+			unsent.payment = paymentReport{Outcome: wire.OutcomeUnknown, File: arguments[0]}
+			if raw, err := t.raw(network); err == nil {
+				hash := crypto.Keccak256(raw)
+				unsent.payment.Hash = &hash
 			}
-			raw, err := t.raw(node.Network())
-			if err != nil {
-				return err
-			}
-			submit := node.SubmitAndWait
-			if t.Format == recordFormat {
-				submit = node.ResumePayment
-			}
-			receipt, err := submit(ctx, raw)
-			return reportOutcome(c, describerOf(ctx, node), receipt, err, func() string { return arguments[0] })
-		})
+			return unsent
+		}
+		defer done()
+		return t.send(ctx, c, node, arguments[0])
 	})
+}
+
+func (t *txFile) send(ctx context.Context, c *cobra.Command, node *client.Client, name string) error {
+	if err := t.ofNetwork(name, node.Network()); err != nil {
+		return err
+	}
+	raw, err := t.raw(node.Network())
+	if err != nil {
+		return err
+	}
+	submit := node.SubmitAndWait
+	if t.Format == recordFormat {
+		submit = node.ResumePayment
+	}
+	receipt, err := submit(ctx, raw)
+	return reportOutcome(c, describerOf(ctx, node), receipt, err, func() string { return name })
 }

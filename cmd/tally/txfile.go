@@ -76,7 +76,7 @@ func readTx(c *cobra.Command, name string) (*txFile, *ledger.Network, error) {
 	}
 	t, network, err := parseTx(data)
 	if err != nil {
-		return nil, nil, fails(exitConfig, fmt.Errorf("transaction file %s: %w", name, err), "make one with `tally tx build`")
+		return nil, nil, fails(exitConfig, fmt.Errorf("transaction file %s: %w", name, err), "if this file was ever sent, it may have been paid: check `tally account history` before you build another")
 	}
 	return t, network, nil
 }
