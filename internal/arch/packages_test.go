@@ -136,8 +136,8 @@ var ledgerMay = map[string]string{
 	"github.com/ethereum/go-ethereum/common": "values of the types beside",
 	"github.com/ethereum/go-ethereum/core/types":     "Ethereum's envelopes",
 	"github.com/ethereum/go-ethereum/common/hexutil": "hexadecimal in JSON",
-	module + "/config/jsonfile": "strict decoding on top of encoding/json",
-	module + "/crypto": "addresses and signatures",
+	module + "/config/jsonfile":                      "strict decoding on top of encoding/json",
+	module + "/crypto":                               "addresses and signatures",
 }
 
 // ledgerMayNot names the reason for what is most tempting.

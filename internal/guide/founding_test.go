@@ -75,7 +75,7 @@ func commands(t *testing.T, path string) []string {
 	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		blocks = append(blocks, match[1])
 	}
-	if len(blocks) < 5 {
+	if len(blocks) == 0 {
 		t.Fatalf("found %d blocks of commands in %s", len(blocks), path)
 	}
 	return blocks

@@ -55,7 +55,7 @@ func TestIntents(t *testing.T) {
 		t.Fatal(err)
 	}
 	var kills atomic.Int64
-	intents := planIntents(random, Rounds(t, 60, 300, 10_000), asset.Asset, n.newMachines(&kills, server.URL+"/a", server.URL+"/b"))
+	intents := planIntents(random, Rounds(t, 60, 300, 10_000), asset.Asset, n.newMachines(direct, &kills, server.URL+"/a", server.URL+"/b"))
 	n.runIntents(intents)
 
 	// A failure must be permanent: deliver every transaction that was ever sent once more.
@@ -103,7 +103,7 @@ func newIntentNetwork(t *testing.T) *Network {
 	return n
 }
 
-func (n *Network) newMachines(kills *atomic.Int64, urls ...string) (machines []*machine) {
+func (n *Network) newMachines(direct *client.Client, kills *atomic.Int64, urls ...string) (machines []*machine) {
 	keys := n.t.TempDir()
 	for i := range intentAccounts {
 		if _, err := keystore.Store(keys, key(i), passphrase, true); err != nil {
@@ -116,9 +116,35 @@ func (n *Network) newMachines(kills *atomic.Int64, urls ...string) (machines []*
 			n.t.Fatal(err)
 		}
 		n.t.Cleanup(c.Close)
-		machines = append(machines, &machine{Build(n.t), n.t.TempDir(), keys, strings.Join(urls, ","), c, kills})
+		machines = append(machines, &machine{Build(n.t), n.t.TempDir(), keys, strings.Join(urls, ","), c, kills,
+			func(raw []byte) { n.checkUnpayable(direct, raw) }})
 	}
 	return machines
+}
+
+// checkUnpayable verifies a reported failure at once, before expiry can make it true: the
+// ledger must reject the transaction for a reason that no deposit or new key can remove.
+func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
+	tx, _ := ledger.Decode(n.Ledger, raw)
+	var known uint64 // the sender's proof may come from a node that is ahead of the full one
+	for _, i := range n.All() {
+		if s, err := n.RPC(i).Status(n.t.Context()); err == nil {
+			known = max(known, s.Height)
+		}
+	}
+	for ; n.t.Context().Err() == nil; time.Sleep(lookAgain) {
+		s, err := full.Simulate(n.t.Context(), tx.Body)
+		if err != nil {
+			continue
+		}
+		switch code := ledger.Code(s.Code); {
+		case code == ledger.CodeNonceSpent || code == ledger.CodeNonceTooLow || code == ledger.CodeExpired:
+			return
+		case s.Height > known+4: // admission can be a few blocks ahead of a node's status
+			n.t.Errorf("%s was reported as failed, but can still be paid (%s)", tx.Hash, code)
+			return
+		}
+	}
 }
 
 // planIntents makes groups of eight identical payments, spread over machines and senders.

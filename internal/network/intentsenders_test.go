@@ -30,6 +30,7 @@ type intent struct {
 	random   *rand.Rand
 	send     func(*intent, context.Context) (*wire.Receipt, error)
 
+	signed  []byte        // the latest transaction of a Go sender
 	receipt *wire.Receipt // what the sender was finally told
 }
 
@@ -38,6 +39,7 @@ type machine struct {
 	program, home, keys, rpc string
 	client                   *client.Client
 	kills                    *atomic.Int64
+	checkFailure             func(raw []byte)
 }
 
 // lifetime returns a context that, one time in four, ends early to kill a sender.
@@ -58,6 +60,9 @@ func (in *intent) call(ctx context.Context, f func(context.Context) (*wire.Recei
 		return nil, false
 	}
 	if e, failed := errors.AsType[*client.Error](err); failed {
+		if e.Outcome == wire.OutcomeFailed && e.Submitted != nil {
+			in.machine.checkFailure(in.signed)
+		}
 		return nil, e.Outcome == wire.OutcomeFailed
 	}
 	if ledger.Code(r.Code) != ledger.Applied {
@@ -80,12 +85,12 @@ func untilFinal(ctx context.Context, step func() (*wire.Receipt, bool)) (*wire.R
 func (in *intent) transfer() ledger.Operation { return &ledger.Transfer{Legs: []ledger.Leg{in.leg}} }
 
 func (in *intent) payInGo(ctx context.Context) (*wire.Receipt, error) {
-	var recorded []byte
-	options := client.PayOptions{ValidFor: in.validFor, Record: func(tx *ledger.Tx) error { recorded = tx.Raw; return nil }}
+	in.signed = nil
+	options := client.PayOptions{ValidFor: in.validFor, Record: func(tx *ledger.Tx) error { in.signed = tx.Raw; return nil }}
 	return untilFinal(ctx, func() (*wire.Receipt, bool) {
 		return in.call(ctx, func(ctx context.Context) (*wire.Receipt, error) {
-			if recorded != nil {
-				return in.machine.client.ResumePayment(ctx, recorded)
+			if in.signed != nil {
+				return in.machine.client.ResumePayment(ctx, in.signed)
 			}
 			return in.machine.client.Pay(ctx, in.leg.From, in.transfer(), options, client.NewLocalSigner(key(in.account)))
 		})
@@ -102,6 +107,7 @@ func (in *intent) draftInGo(ctx context.Context) (*wire.Receipt, error) {
 	if err != nil {
 		return nil, err
 	}
+	in.signed = tx.Raw
 	return untilFinal(ctx, func() (*wire.Receipt, bool) {
 		return in.call(ctx, func(ctx context.Context) (*wire.Receipt, error) { return c.SubmitAndWait(ctx, tx.Raw) })
 	})
