@@ -83,7 +83,8 @@ func TestEveryFieldIsNeeded(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = read(bad)
-			if err == nil || (!strings.Contains(err.Error(), `"`+name+`"`) && !strings.Contains(err.Error(), "exactly one operation")) {
+			if err == nil || (!strings.Contains(err.Error(), `"`+name+`"`) && !strings.Contains(err.Error(), name+": the value is null") &&
+				!strings.Contains(err.Error(), "exactly one operation")) {
 				t.Errorf("%s\n  without %s: %v", bad, name, err)
 			}
 		})

@@ -47,7 +47,7 @@ func (o *offer) address(text string) crypto.Address {
 	return address
 }
 
-// optional is address, or zero where text is empty.
+// optional is like address, but returns zero if text is empty.
 func (o *offer) optional(text string) crypto.Address {
 	if text == "" {
 		return crypto.Address{}
