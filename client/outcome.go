@@ -50,13 +50,9 @@ func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire
 	var failure error
 	for _, at := range c.order() {
 		o, err := c.At(at).nodeOutcome(ctx, tx)
-		twin := err == nil && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash
-		switch {
-		case twin && id == bySignatures:
-			o, err = c.At(at).twinOutcome(ctx, tx, o)
-		case twin && id == byEnvelope && o.Outcome == wire.OutcomePaid:
-			o.Outcome, o.Reason = wire.OutcomeUnknown, wire.ReasonNonceSpent
-			o.Message = fmt.Sprintf("transaction %s made the same transfer under the same nonce, and may be this payment", o.Receipt.Hash)
+		twin := err == nil && tx.Raw != nil && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash
+		if twin {
+			o, err = c.At(at).twinOutcome(ctx, tx, id, o)
 		}
 		switch {
 		case err != nil:
@@ -109,10 +105,9 @@ func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outco
 	return wire.OutcomeOf(tx.BodyHash, spender), nil
 }
 
-// twinOutcome decides the outcome of tx after its body was committed with other
-// signatures. The twin is another sender's payment only if it has none of tx's
-// signatures: anyone who saw tx could have recombined them.
-func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, o *wire.Outcome) (*wire.Outcome, error) {
+// twinOutcome decides the outcome of tx after its body was committed under another
+// hash. It fetches that transaction first, so that a garbled hash is not taken for one.
+func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o *wire.Outcome) (*wire.Outcome, error) {
 	found, err := required[wire.Transaction](ctx, c, "transaction "+o.Receipt.Hash.String(), "ledger_getTransaction", o.Receipt.Hash)
 	if err != nil {
 		return nil, err
@@ -121,9 +116,13 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, o *wire.Outcome
 	if code != ledger.Applied || twin.Hash != o.Receipt.Hash {
 		return nil, badAnswer(c.nodes[0].url, errors.New("the transaction does not match its hash"))
 	}
+	if id == byBody {
+		return o, nil
+	}
+	// Anyone who saw tx could have combined its signatures with another sender's.
 	shared := slices.ContainsFunc(twin.Signatures, func(s ledger.Signature) bool { return slices.Contains(tx.Signatures, s) })
-	if shared && o.Outcome == wire.OutcomePaid {
-		o.Outcome, o.Message = wire.OutcomeUnknown, fmt.Sprintf("transaction %s paid the same body with some of the same signatures, and may be this payment", twin.Hash)
+	if (shared || id == byEnvelope) && o.Outcome == wire.OutcomePaid {
+		o.Outcome, o.Message = wire.OutcomeUnknown, fmt.Sprintf("transaction %s made an identical payment under the same nonce, and may be this payment", twin.Hash)
 	} else {
 		o.Outcome, o.Message = wire.OutcomeFailed, fmt.Sprintf("nonce %d was spent by another sender's identical transaction, %s", tx.Nonce, twin.Hash)
 	}

@@ -59,9 +59,14 @@ func TestRepliesThatProveNothingLeaveTheOutcomeUnknown(t *testing.T) {
 				t.Fatalf("%#v", err)
 			}
 			// The second node, of an older release, has the body under other signatures.
-			paid := receiptOf(tx, ledger.Applied)
-			paid.Hash = crypto.Hash{2}
-			b.returns("ledger_getReceiptByNonce", paid)
+			key, _ := crypto.GenerateKey()
+			paid, _ := ledger.Sign(c.network, tx.Body, ledger.SchemeBodyHash, key)
+			b.returns("ledger_getReceiptByNonce", receiptOf(paid, ledger.Applied))
+			b.returns("ledger_getTransaction", nil)
+			if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err == nil {
+				t.Errorf("accepted the hash of no transaction: %+v", r)
+			}
+			b.returns("ledger_getTransaction", wire.Transaction{Tx: paid.Body, Raw: paid.Raw})
 			if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != paid.Hash {
 				t.Errorf("receipt %+v, %v", r, err)
 			}
@@ -170,6 +175,7 @@ func TestEthereumTwinHasAnUnknownOutcome(t *testing.T) {
 	}
 	winner := c.newSubmission(withGas(21_000), byBody).tx
 	n.returns("ledger_getOutcome", wire.OutcomeOf(winner.BodyHash, receiptOf(winner, ledger.Applied)))
+	n.returns("ledger_getTransaction", wire.Transaction{Tx: winner.Body, Raw: winner.Raw})
 	n.fails(sync_, wire.CodeRejected, wire.ErrorData{Name: "nonceSpent", Code: 22, Hash: &winner.Hash, BodyHash: &winner.BodyHash})
 	_, err := c.SubmitAndWait(t.Context(), withGas(21_001))
 	if e := wants(t, err, "nonceSpent"); e.Outcome != wire.OutcomeUnknown || *e.Hash != winner.Hash {
