@@ -88,6 +88,7 @@ func runs(t *testing.T, wanted int, arguments ...string) string {
 // stand, and go on without it, all by commands.
 func TestDevnetSkipsUpgrade(t *testing.T) {
 	t.Setenv("TALLY_PASSPHRASE", "x")
+	t.Setenv("HOME", t.TempDir())
 	dir, member, payer, words := filepath.Join(t.TempDir(), "devnet"), t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "words")
 	if err := os.WriteFile(words, []byte(layout.Mnemonic), 0o600); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // faultyGateway is a load balancer that sends each request to a random node, and
@@ -37,6 +40,7 @@ const (
 	corruptReply
 	emptyResult
 	repeatResult
+	staleRejection // the reply of a retry on a node that does not know that it is lagging
 	faultKinds
 )
 
@@ -113,6 +117,10 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		reply[g.intN(len(reply))] ^= 1 << g.intN(7)
 	case emptyResult:
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":{}}`, call.ID)
+	case staleRejection:
+		code := []ledger.Code{ledger.CodeInsufficientBalance, ledger.CodeDuplicateNonce, ledger.CodeNonceTooHigh}[g.intN(3)]
+		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":%d,"message":"rejected","data":{"name":"%s","code":%d}}}`,
+			call.ID, wire.CodeRejected, code, code)
 	case repeatResult:
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
 	}

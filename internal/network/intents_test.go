@@ -151,12 +151,12 @@ func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []*machine) (intents []*intent) {
 	for id := range count {
 		group, at := id/8, random.IntN(len(machines))
-		in := &intent{id: id, account: group % intentAccounts, machine: machines[at], validFor: 8 * time.Second,
+		in := &intent{id: id, account: group % intentAccounts, machine: machines[at], validFor: 8 * time.Second, tries: 3,
 			random: rand.New(rand.NewPCG(random.Uint64(), 0)), send: (*intent).payInGo}
 		in.leg = ledger.Leg{From: address(in.account), To: ledgertest.Address("payee"), Asset: asset,
 			Amount: ledger.NewAmount(100), Reference: fmt.Sprint("group ", group)}
 		if in.account == intentAccounts-1 {
-			in.leg.Amount = ledger.NewAmount(funds / uint64(count/6))
+			in.leg.Amount, in.tries = ledger.NewAmount(funds/uint64(count/6)), 1
 		}
 		// Identical drafts are separate payments only if they share nonce reservations.
 		switch kind := random.IntN(30); {
@@ -196,7 +196,7 @@ func (n *Network) runIntents(intents []*intent) {
 			ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 			defer cancel()
 			var err error
-			for try := 0; try < 3 && in.receipt == nil && err == nil; try++ { // a failure permits a new payment
+			for try := 0; try < in.tries && in.receipt == nil && err == nil; try++ { // a failure permits a new payment
 				in.receipt, err = in.send(in, ctx)
 				in.validFor *= 2
 			}

@@ -26,6 +26,7 @@ type intent struct {
 	account  int
 	leg      ledger.Leg
 	validFor time.Duration
+	tries    int // how often it may fail before the sender gives up
 	machine  *machine
 	random   *rand.Rand
 	send     func(*intent, context.Context) (*wire.Receipt, error)
