@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/tomlfile"
 )
 
@@ -31,7 +32,7 @@ func AddPeers(path string, peers []string) error {
 	if now, err := peersIn([]byte(changed)); err != nil || !slices.Equal(now, all) || len(changed) > MaxFileBytes {
 		return fmt.Errorf("config file %s: p2p.peers is written in a way that cannot be changed here: set it to %s", path, tomlList(all))
 	}
-	if err := replaceFile(path, []byte(changed)); err != nil {
+	if err := atomicfile.Write(path, 0o644, atomicfile.Bytes([]byte(changed))); err != nil {
 		return fmt.Errorf("write config file %s: %w", path, err)
 	}
 	return nil

@@ -3,11 +3,11 @@ package config
 import (
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 const fileHead = `# Tallystick's configuration.
@@ -41,49 +41,10 @@ func Write(path string, c Config) error {
 	if len(data) > MaxFileBytes {
 		return fmt.Errorf("write config file %s: %d bytes, more than the %d that are read again", path, len(data), MaxFileBytes)
 	}
-	if err := replaceFile(path, data); err != nil {
+	if err := atomicfile.Write(path, 0o644, atomicfile.Bytes(data)); err != nil {
 		return fmt.Errorf("write config file %s: %w", path, err)
 	}
 	return nil
-}
-
-// replaceFile writes a synced file beside path and renames it into place.
-func replaceFile(path string, data []byte) (err error) {
-	file, err := os.CreateTemp(filepath.Dir(path), ".config-*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			os.Remove(file.Name())
-		}
-	}()
-	_, err = file.Write(data)
-	if err == nil {
-		err = file.Chmod(0o644)
-	}
-	if err == nil {
-		err = file.Sync()
-	}
-	if closeErr := file.Close(); err == nil {
-		err = closeErr
-	}
-	if err != nil {
-		return err
-	}
-	if err = os.Rename(file.Name(), path); err != nil {
-		return err
-	}
-	return syncDirectory(filepath.Dir(path))
-}
-
-func syncDirectory(path string) error {
-	directory, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer directory.Close()
-	return directory.Sync()
 }
 
 // render writes a valid c as commented TOML.

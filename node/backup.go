@@ -17,6 +17,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/backup"
@@ -118,7 +119,7 @@ func RestoreBackup(ctx context.Context, dir, home string, log *slog.Logger, prog
 		if err := b.Extract(ctx, string(made), inData, progress); err != nil {
 			return nil, err
 		}
-		return &Joined{Height: b.Height, Hash: b.Hash}, nodehome.WriteFile(filepath.Join(j.home.JoinDir(), readyName), 0o600, nil)
+		return &Joined{Height: b.Height, Hash: b.Hash}, atomicfile.WriteFile(filepath.Join(j.home.JoinDir(), readyName), 0o600, nil)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	cosmosdb "github.com/cosmos/cosmos-db"
 	"github.com/gofrs/flock"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/index"
@@ -143,7 +144,7 @@ func (n *Node) serveCheckpoints(ctx context.Context) {
 			continue
 		}
 		n.log.Warn("no backup can be made", "err", err)
-		if err := nodehome.WriteFile(filepath.Join(dir, checkpointFailed), 0o600, []byte(err.Error())); err != nil {
+		if err := atomicfile.WriteFile(filepath.Join(dir, checkpointFailed), 0o600, []byte(err.Error())); err != nil {
 			n.log.Warn("nobody is told of it", "err", err)
 		}
 	}

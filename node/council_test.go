@@ -9,10 +9,10 @@ import (
 
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/devnet/layout"
-	"github.com/tallystick/tallystick/node/nodehome"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
@@ -193,7 +193,7 @@ func (n *testnet) stranger() (i int) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	if err := nodehome.WriteFile(n.files.Home(i).GenesisFile(), 0o644, document); err != nil {
+	if err := atomicfile.WriteFile(n.files.Home(i).GenesisFile(), 0o644, document); err != nil {
 		n.t.Fatal(err)
 	}
 	n.nodes = append(n.nodes, nil)

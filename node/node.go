@@ -30,6 +30,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/explorer"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
@@ -331,7 +332,7 @@ func (n *Node) checkChain() error {
 		return n.foreignGenesis(n.chain.GenesisDoc())
 	}
 	if _, err := os.Stat(n.home.GenesisHashFile()); errors.Is(err, fs.ErrNotExist) {
-		if err := nodehome.WriteFile(n.home.GenesisHashFile(), 0o644, fmt.Appendf(nil, "%x\n", n.genesis.Hash)); err != nil {
+		if err := atomicfile.WriteFile(n.home.GenesisHashFile(), 0o644, fmt.Appendf(nil, "%x\n", n.genesis.Hash)); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/explorer/remote"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -39,7 +40,7 @@ func (n *testnet) forgetful() {
 		}
 		document = regexp.MustCompile(`"max_age_num_blocks": "\d+"`).ReplaceAll(document, []byte(`"max_age_num_blocks": "30"`))
 		document = regexp.MustCompile(`"max_age_duration": "\d+"`).ReplaceAll(document, []byte(`"max_age_duration": "2000000000"`))
-		if err := nodehome.WriteFile(file, 0o644, document); err != nil {
+		if err := atomicfile.WriteFile(file, 0o644, document); err != nil {
 			n.t.Fatal(err)
 		}
 	}

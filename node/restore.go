@@ -12,6 +12,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/chainproof"
 	"github.com/tallystick/tallystick/node/genesis"
@@ -98,7 +99,7 @@ func restore(home nodehome.Dir, s *provenSnapshot, o config.State) error {
 	if err := os.Rename(s.Dir, filepath.Join(made.SnapshotsDir(), snapshot.DirectoryName(s.Height))); err != nil {
 		return err
 	}
-	return nodehome.WriteFile(filepath.Join(home.JoinDir(), readyName), 0o600, nil)
+	return atomicfile.WriteFile(filepath.Join(home.JoinDir(), readyName), 0o600, nil)
 }
 
 // restoreLedger makes the committed state. Nobody knows how much a snapshot holds before it is read:
@@ -209,7 +210,7 @@ func (n *Node) remakeLedger(base int64) error {
 	if err := restoreLedger(made, s, n.config.State); err != nil {
 		return n.chainDamaged(err)
 	}
-	if err := nodehome.WriteFile(filepath.Join(n.home.JoinDir(), readyName), 0o600, nil); err != nil {
+	if err := atomicfile.WriteFile(filepath.Join(n.home.JoinDir(), readyName), 0o600, nil); err != nil {
 		return err
 	}
 	return finishRestore(n.home)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/nonces"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/nodehome"
@@ -57,7 +58,7 @@ func (f nonceFile) update(change func(nonces.Reservations)) error {
 	if data, err = json.Marshal(reserved); err != nil {
 		return err
 	}
-	return replaceFile(path, data)
+	return atomicfile.WriteFile(path, 0o600, data)
 }
 
 // reserve reserves a nonce as nonces.Reservations does. After an error the nonce is

@@ -11,6 +11,7 @@ import (
 	"github.com/gofrs/flock"
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -56,7 +57,7 @@ func (w *recordWriter) write(t *txFile) error {
 	if err != nil {
 		return err
 	}
-	return installFile(w.path, data, func(temporary, path string) error {
+	return atomicfile.Install(w.path, 0o600, atomicfile.Bytes(data), func(temporary, path string) error {
 		lock, install := flock.New(temporary), os.Rename
 		if len(w.locks) == 0 {
 			install = os.Link
@@ -68,7 +69,7 @@ func (w *recordWriter) write(t *txFile) error {
 			return errors.Join(err, lock.Close())
 		}
 		w.locks = append(w.locks, lock)
-		return syncParent(path)
+		return nil
 	})
 }
 
@@ -80,7 +81,7 @@ func (w *recordWriter) discard() error {
 	if err := os.Remove(w.path); err != nil {
 		return err
 	}
-	return syncParent(w.path)
+	return atomicfile.SyncDir(filepath.Dir(w.path))
 }
 
 func (w *recordWriter) close() {
@@ -126,7 +127,7 @@ func newSignedFile(format string, network *ledger.Network, tx *ledger.Tx) *txFil
 func saveUnresolved(format string, network *ledger.Network, tx *ledger.Tx) string {
 	path := filepath.Join(nodehome.OfUser("payments"), tx.Hash.String()+".json")
 	data, err := newSignedFile(format, network, tx).marshal()
-	if err != nil || os.MkdirAll(filepath.Dir(path), 0o700) != nil || replaceFile(path, data) != nil {
+	if err != nil || os.MkdirAll(filepath.Dir(path), 0o700) != nil || atomicfile.WriteFile(path, 0o600, data) != nil {
 		return ""
 	}
 	return path

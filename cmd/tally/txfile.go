@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -171,7 +172,7 @@ func (t *txFile) write(c *cobra.Command, name string) error {
 		_, err := c.OutOrStdout().Write(data)
 		return err
 	}
-	return fails(exitFailed, replaceFile(name, data), "")
+	return fails(exitFailed, atomicfile.WriteFile(name, 0o600, data), "")
 }
 
 // mayReplace keeps a new transaction from taking the place of what somebody has

@@ -2,14 +2,13 @@ package keystore
 
 import (
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -45,7 +44,7 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 		return "", fmt.Errorf("make key directory: %w", err)
 	}
 	path := filepath.Join(dir, FileName(key.Address(), time.Now()))
-	if err := writeAtomic(path, data); err != nil {
+	if err := atomicfile.Write(path, 0o600, atomicfile.Bytes(data)); err != nil {
 		return "", fmt.Errorf("write key file of %s: %w", key.Address(), err)
 	}
 	return path, nil
@@ -78,46 +77,4 @@ func read(path string) ([]byte, error) {
 		return nil, fmt.Errorf("read key file: %w", err)
 	}
 	return data, nil
-}
-
-// writeAtomic writes a file that appears under path only when all of it is on
-// disk. A temporary file of the same directory takes the bytes first:
-// os.CreateTemp gives it mode 0600, and a leading dot hides it from wallets.
-func writeAtomic(path string, data []byte) error {
-	dir := filepath.Dir(path)
-	file, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	if err := fill(file, data); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	if err := os.Rename(file.Name(), path); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return syncDirectory(dir)
-}
-
-// fill writes data to file, syncs and closes it.
-func fill(file *os.File, data []byte) error {
-	if _, err := file.Write(data); err != nil {
-		return errors.Join(err, file.Close())
-	}
-	if err := file.Sync(); err != nil {
-		return errors.Join(err, file.Close())
-	}
-	return file.Close()
-}
-
-// syncDirectory makes a rename in dir survive a loss of power. Windows knows
-// no such call and needs none.
-func syncDirectory(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	handle, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(handle.Sync(), handle.Close())
 }

@@ -110,16 +110,8 @@ func TestStoreLeavesNothingBehind(t *testing.T) {
 	if path, err := Store(blocked, testKey(t), passphrase, true); err == nil || path != "" {
 		t.Errorf("stored in a file as %q", path)
 	}
-	// The rename fails, because a directory that is not empty has the name.
-	taken := filepath.Join(dir, "taken")
-	if err := os.MkdirAll(filepath.Join(taken, "inner"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := writeAtomic(taken, []byte("data")); err == nil {
-		t.Error("wrote over a directory")
-	}
 	entries, err := os.ReadDir(dir)
-	if err != nil || len(entries) != 2 {
+	if err != nil || len(entries) != 1 {
 		t.Errorf("the directory holds %v, %v", entries, err)
 	}
 }

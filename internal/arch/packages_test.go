@@ -18,7 +18,7 @@ const everyPackage = "*"
 
 // packages is the table of who may import whom.
 var packages = []pkg{
-	{"crypto", []string{"config/jsonfile", "config/textfile"},
+	{"crypto", []string{"config/atomicfile", "config/jsonfile", "config/textfile"},
 		"keys and signatures must be usable, and reviewable, without the rest"},
 	{"crypto/smt", nil,
 		"the tree is pure, and must be usable by who checks proofs and has nothing else"},
@@ -52,12 +52,14 @@ var packages = []pkg{
 		"the chain of its tests is made by the ledger's rules and by nothing of a node"},
 	{"client", []string{"config/jsonfile", "ledger", "crypto", "rpc/wire"},
 		"a program that sends transactions must not carry a node"},
-	{"config", []string{"config/tomlfile", "config/textfile"},
+	{"config", []string{"config/atomicfile", "config/tomlfile", "config/textfile"},
 		"settings are plain values, readable without starting anything"},
 	{"config/tomlfile", []string{"config/textfile"},
 		"whoever reads a file of an operator's must not carry the settings"},
 	{"config/jsonfile", []string{"config/textfile"},
 		"all JSON input shares one decoder, which must stay deterministic because the ledger uses it"},
+	{"config/atomicfile", nil,
+		"every package that replaces a file uses the same durable write, including key storage"},
 	{"config/textfile", nil,
 		"text is read in one way wherever people bring it, by who has no use for settings too"},
 	{"node", []string{everyPackage},
@@ -66,7 +68,7 @@ var packages = []pkg{
 		"it loads libraries of others into its process, which no node does"},
 	{"cmd/tally-signer", []string{"cmd", "node/pkcs11"},
 		"tally is a static program, so that hardware modules have one of their own"},
-	{"cmd", []string{"config/jsonfile", "node", "client", "config", "config/textfile", "crypto", "ledger", "rpc/wire", "rpc/apikey", "explorer"},
+	{"cmd", []string{"config/atomicfile", "config/jsonfile", "node", "client", "config", "config/textfile", "crypto", "ledger", "rpc/wire", "rpc/apikey", "explorer"},
 		"commands are thin: what they do is done by the packages below"},
 	{"internal", []string{everyPackage},
 		"checks of the whole may look at the whole"},

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/node/snapshot"
 )
 
@@ -116,7 +116,7 @@ func forgetEarly(t *testing.T, file string) {
 	}
 	document = regexp.MustCompile(`"max_age_num_blocks": "\d+"`).ReplaceAll(document, []byte(`"max_age_num_blocks": "30"`))
 	document = regexp.MustCompile(`"max_age_duration": "\d+"`).ReplaceAll(document, []byte(`"max_age_duration": "2000000000"`))
-	if err := nodehome.WriteFile(file, 0o644, document); err != nil {
+	if err := atomicfile.WriteFile(file, 0o644, document); err != nil {
 		t.Fatal(err)
 	}
 }

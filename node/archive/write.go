@@ -15,10 +15,10 @@ import (
 	"github.com/cometbft/cometbft/libs/protoio"
 	"github.com/gofrs/flock"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/chainproof"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Writer extends an archive with the blocks of a node. One goroutine uses it.
@@ -95,7 +95,7 @@ func (w *Writer) open() (*Archive, error) {
 		a = &Archive{Manifest{Format: Format, Network: w.Network, Genesis: sha256.Sum256(w.Genesis), Ranges: []Range{}}, w.Dir}
 		there, err := os.ReadFile(a.GenesisFile())
 		if errors.Is(err, fs.ErrNotExist) {
-			return a, nodehome.WriteFile(a.GenesisFile(), 0o640, w.Genesis)
+			return a, atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis)
 		}
 		if err == nil && !bytes.Equal(there, w.Genesis) {
 			err = fmt.Errorf("%s is another one than the node's: use another directory for the archive", a.GenesisFile())
@@ -159,13 +159,7 @@ func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Hei
 func (w *Writer) name(a *Archive) error {
 	text, err := a.text()
 	if err == nil {
-		err = nodehome.SyncDir(w.Dir)
-	}
-	if err == nil {
-		err = nodehome.WriteFile(filepath.Join(w.Dir, manifestName), 0o640, text)
-	}
-	if err == nil {
-		err = nodehome.SyncDir(w.Dir)
+		err = atomicfile.WriteFile(filepath.Join(w.Dir, manifestName), 0o640, text)
 	}
 	return err
 }
@@ -173,7 +167,7 @@ func (w *Writer) name(a *Archive) error {
 // write writes the file of a range, and completes r.
 func (w *Writer) write(a *Archive, r *Range) error {
 	hash, bytes := sha256.New(), size(0)
-	err := nodehome.Write(a.File(*r), 0o640, func(file io.Writer) error {
+	err := atomicfile.Write(a.File(*r), 0o640, func(file io.Writer) error {
 		packed := gzip.NewWriter(file)
 		if err := w.blocks(protoio.NewDelimitedWriter(io.MultiWriter(packed, hash, &bytes)), r); err != nil {
 			return err

@@ -104,14 +104,14 @@ func TestInterrupted(t *testing.T) {
 		t.Fatalf("copied %d, %v", copied, err)
 	}
 	has(t, dir, before)
-	if err := os.MkdirAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012.new", "x"), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012", "x"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := Write(t.Context(), dir, from, about, quietly); err == nil {
 		t.Fatal("a file was written where none can be")
 	}
 	has(t, dir, before)
-	if err := os.RemoveAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012.new")); err != nil {
+	if err := os.RemoveAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012")); err != nil {
 		t.Fatal(err)
 	}
 	_, again, err := Write(t.Context(), dir, from, about, quietly)

@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Way is how a file leaves a backup.
@@ -72,7 +72,7 @@ func transfer(ctx context.Context, from, to string) (hash crypto.Hash, err error
 	if to == "" {
 		_, err = io.Copy(io.Discard, reader)
 	} else if err = os.MkdirAll(filepath.Dir(to), 0o700); err == nil {
-		err = nodehome.Write(to, 0o600, func(file io.Writer) error {
+		err = atomicfile.Write(to, 0o600, func(file io.Writer) error {
 			_, err := io.Copy(file, reader)
 			return err
 		})

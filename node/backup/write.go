@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Progress is told how much of all bytes is done.
@@ -53,7 +53,7 @@ func Write(ctx context.Context, dir, from string, about Manifest, progress Progr
 	}
 	text, err := json.MarshalIndent(about, "", " ")
 	if err == nil {
-		err = errors.Join(nodehome.WriteFile(filepath.Join(dir, manifestName), 0o600, append(text, '\n')), nodehome.SyncDir(dir))
+		err = atomicfile.WriteFile(filepath.Join(dir, manifestName), 0o600, append(text, '\n'))
 	}
 	if err != nil {
 		return nil, copied, err

@@ -13,7 +13,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 // Chain is what of a node's stores a proof is made from.
@@ -136,7 +136,7 @@ func (l Links) write(file string, signed *types.LightBlock) error {
 	if err := os.MkdirAll(string(l), 0o700); err != nil {
 		return err
 	}
-	return nodehome.WriteFile(file, 0o600, data)
+	return atomicfile.WriteFile(file, 0o600, data)
 }
 
 func (l Links) file(height int64) string {

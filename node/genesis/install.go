@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/node/nodehome"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/card"
 )
@@ -78,7 +79,7 @@ func Install(home nodehome.Dir, path string, joins bool) (*Installed, error) {
 	if err := config.AddPeers(home.ConfigFile(), done.Peers); err != nil {
 		return nil, err
 	}
-	return done, nodehome.WriteFile(home.GenesisFile(), 0o644, g.text)
+	return done, atomicfile.WriteFile(home.GenesisFile(), 0o644, g.text)
 }
 
 // Joinable reads the genesis document at path, and refuses it where home has another.
@@ -102,7 +103,7 @@ func Join(home nodehome.Dir, path string) error {
 			return err
 		}
 	}
-	return nodehome.WriteFile(home.GenesisFile(), 0o644, g.text)
+	return atomicfile.WriteFile(home.GenesisFile(), 0o644, g.text)
 }
 
 // AddPeers puts the nodes of those whose cards the files have, each a card or a genesis

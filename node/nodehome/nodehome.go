@@ -8,12 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"os/user"
 	"path/filepath"
-	"runtime"
 
 	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/crypto/ed25519"
@@ -22,6 +20,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -374,50 +373,5 @@ func WriteJSON(path string, mode fs.FileMode, v any) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return WriteFile(path, mode, append(data, '\n'))
-}
-
-// WriteFile puts data at path in one step: after a crash there is the old file
-// or the new one.
-func WriteFile(path string, mode fs.FileMode, data []byte) error {
-	err := Write(path, mode, func(to io.Writer) error {
-		_, err := to.Write(data)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
-}
-
-// Write is WriteFile for what content writes, whose errors come back as they are.
-func Write(path string, mode fs.FileMode, content func(to io.Writer) error) error {
-	temporary := path + ".new"
-	file, err := os.OpenFile(temporary, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, mode)
-	if err != nil {
-		return err
-	}
-	if err = content(file); err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(temporary, path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(temporary)) // a full disk has the room again
-	}
-	return nil
-}
-
-// SyncDir makes what was renamed in dir survive a loss of power. Windows knows no such
-// call and needs none.
-func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	handle, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(handle.Sync(), handle.Close())
+	return atomicfile.WriteFile(path, mode, append(data, '\n'))
 }

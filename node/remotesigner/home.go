@@ -17,6 +17,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -161,17 +162,16 @@ func (h Home) install(key crypto.Signer, m *Module, last privval.FilePVLastSignS
 		one := privval.NewFilePV(ed25519.PrivKey(private), "", "").Key
 		data, err := cometjson.MarshalIndent(one, "", "  ")
 		if err == nil {
-			err = nodehome.WriteFile(h.dir().ValidatorKeyFile(), 0o600, data)
+			err = atomicfile.WriteFile(h.dir().ValidatorKeyFile(), 0o600, data)
 		}
 		if err != nil {
 			return Identity{}, err
 		}
 	}
-	if err := nodehome.SyncDir(h.dir().KeysDir()); err != nil {
+	if err := atomicfile.SyncDir(h.dir().KeysDir()); err != nil {
 		return Identity{}, err
 	}
-	err := nodehome.WriteJSON(h.file(), 0o600, settings{fmt.Sprintf("0x%x", []byte(public)), m})
-	if err := errors.Join(err, nodehome.SyncDir(string(h))); err != nil {
+	if err := nodehome.WriteJSON(h.file(), 0o600, settings{fmt.Sprintf("0x%x", []byte(public)), m}); err != nil {
 		return Identity{}, err
 	}
 	return h.identity(public)

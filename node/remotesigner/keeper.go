@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/node/signer"
 )
 
@@ -163,8 +162,5 @@ func writeRecord(file string, last privval.FilePVLastSignState) error {
 	if err != nil {
 		return err
 	}
-	if err := nodehome.WriteFile(file, 0o600, data); err != nil {
-		return err
-	}
-	return nodehome.SyncDir(filepath.Dir(file))
+	return atomicfile.WriteFile(file, 0o600, data)
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cometbft/cometbft/privval"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -75,8 +76,8 @@ func Invite(h Home) (invitation string, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		if private, err = ecdh.X25519().GenerateKey(rand.Reader); err == nil {
 			// Without it nobody opens the key, which the old machine will have given up.
-			err = errors.Join(nodehome.WriteFile(h.invitationFile(), 0o600, []byte(hex.EncodeToString(private.Bytes()))),
-				nodehome.SyncDir(h.dir().KeysDir()), nodehome.SyncDir(string(h)))
+			err = errors.Join(atomicfile.WriteFile(h.invitationFile(), 0o600, []byte(hex.EncodeToString(private.Bytes()))),
+				atomicfile.SyncDir(string(h)))
 		}
 	}
 	if err != nil {
@@ -146,7 +147,7 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 	if errors.Is(err, fs.ErrNotExist) {
 		if sealed, err = seal(home, to, log); err == nil {
 			// Here the key leaves: once the file is on disk, nothing in this home signs.
-			err = errors.Join(nodehome.WriteJSON(home.MovedKeyFile(), 0o600, sealed), nodehome.SyncDir(home.KeysDir()))
+			err = nodehome.WriteJSON(home.MovedKeyFile(), 0o600, sealed)
 		}
 	}
 	if err != nil {
@@ -158,7 +159,7 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 	if err := os.Remove(home.ValidatorKeyFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	return sealed, nodehome.SyncDir(home.KeysDir())
+	return sealed, atomicfile.SyncDir(home.KeysDir())
 }
 
 func readMoved(home nodehome.Dir) (*SealedKey, error) {
@@ -308,7 +309,7 @@ func (h Home) receive(sealed *SealedKey, m *Module, modules Modules) (Identity, 
 	if err != nil {
 		return identity, err
 	}
-	return identity, errors.Join(os.Remove(h.invitationFile()), nodehome.SyncDir(h.dir().KeysDir()))
+	return identity, errors.Join(os.Remove(h.invitationFile()), atomicfile.SyncDir(h.dir().KeysDir()))
 }
 
 func unseal(private *ecdh.PrivateKey, sealed []byte) (*carried, error) {

@@ -138,14 +138,14 @@ func TestSignsOnce(t *testing.T) {
 // What is not on disk is not said, and nothing after it.
 func TestNothingWithoutItsRecord(t *testing.T) {
 	k, file := newKeeper(t)
-	if err := os.Mkdir(file+".new", 0o700); err != nil { // where the next record is written first
+	if err := errors.Join(os.RemoveAll(file), os.Mkdir(file, 0o700)); err != nil { // a file cannot replace a directory
 		t.Fatal(err)
 	}
 	v := vote(cmtproto.PrevoteType, 1, 0, 1, 10)
 	if err := k.SignVote(chainID, v); err == nil || v.Signature != nil {
 		t.Fatalf("it signs without a record: %v", err)
 	}
-	if err := os.Remove(file + ".new"); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
 	if err := k.SignVote(chainID, v); err == nil || v.Signature != nil || k.Failed() == nil {

@@ -7,8 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/cometbft/cometbft/libs/tempfile"
-
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
@@ -60,7 +59,7 @@ func readHold(file string) (*VoteHold, error) {
 func (h *VoteHold) write(file string) error {
 	data, err := json.MarshalIndent(h, "", "  ")
 	if err == nil {
-		err = tempfile.WriteFileAtomic(file, append(data, '\n'), 0o600)
+		err = atomicfile.Write(file, 0o600, atomicfile.Bytes(append(data, '\n')))
 	}
 	if err != nil {
 		return fmt.Errorf("write why the validator holds its votes back, %s: %w", file, err)

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/chainproof"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 const (
@@ -158,7 +158,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		case p := <-k.pinned:
 			if err := k.take(ctx, p); err != nil && ctx.Err() == nil {
 				k.Log.Error("a snapshot could not be taken: the next one is tried as usual", "height", p.Height(), "err", err)
-				_ = nodehome.WriteFile(filepath.Join(k.Dir, failed), 0o600, []byte(err.Error())) // for who asked; the log has it
+				_ = atomicfile.WriteFile(filepath.Join(k.Dir, failed), 0o600, []byte(err.Error())) // for who asked; the log has it
 			}
 			k.mu.Lock()
 			k.busy = false

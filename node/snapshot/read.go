@@ -12,9 +12,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Snapshot is one that is on disk.
@@ -49,7 +49,7 @@ func Begin(dir string, text []byte) (*Snapshot, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := nodehome.WriteFile(filepath.Join(dir, manifestName), 0o600, text); err != nil {
+	if err := atomicfile.WriteFile(filepath.Join(dir, manifestName), 0o600, text); err != nil {
 		return nil, err
 	}
 	return Open(dir)
@@ -91,7 +91,7 @@ func (s *Snapshot) Add(i int, packed []byte) error {
 	if _, err := s.Unpack(i, packed); err != nil {
 		return err
 	}
-	return nodehome.WriteFile(filepath.Join(s.Dir, s.chunkName(i)), 0o600, packed)
+	return atomicfile.WriteFile(filepath.Join(s.Dir, s.chunkName(i)), 0o600, packed)
 }
 
 // Proof is the stream that leads from the genesis to the snapshot.

@@ -14,8 +14,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Writer writes a snapshot into a directory, which is one once Close has returned nil.
@@ -69,7 +69,7 @@ func (w *Writer) Close() error {
 	if err != nil {
 		return err
 	}
-	return nodehome.WriteFile(filepath.Join(w.dir, manifestName), 0o600, text)
+	return atomicfile.WriteFile(filepath.Join(w.dir, manifestName), 0o600, text)
 }
 
 // stream cuts what write writes into chunks.
@@ -102,7 +102,7 @@ func (w *Writer) chunk(path string, chunk []byte) error {
 	if err := w.zip.Close(); err != nil {
 		return err
 	}
-	return nodehome.WriteFile(path, 0o600, w.packed.Bytes())
+	return atomicfile.WriteFile(path, 0o600, w.packed.Bytes())
 }
 
 // cutter cuts a stream into chunks.

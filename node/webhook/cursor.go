@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -51,21 +49,8 @@ func (f cursorFile) write(c wire.Cursor) error {
 	if err != nil {
 		return err
 	}
-	err = nodehome.WriteFile(f.path, 0o600, append(text, '\n'))
-	if err == nil {
-		err = syncDir(filepath.Dir(f.path))
-	}
-	if err != nil {
+	if err := atomicfile.WriteFile(f.path, 0o600, append(text, '\n')); err != nil {
 		return fmt.Errorf("webhook cursor: %w", err)
 	}
 	return nil
-}
-
-// syncDir puts on the disk which files a directory has.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -91,7 +92,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
 	// That the directory is there must outlive a crash as what is in it does.
-	if err := syncDir(filepath.Dir(o.Dir)); err != nil {
+	if err := atomicfile.SyncDir(filepath.Dir(o.Dir)); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
 	for _, h := range hooks {

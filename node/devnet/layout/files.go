@@ -19,6 +19,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
@@ -119,10 +120,10 @@ func (f *Files) acquire() error {
 		return err
 	}
 	for _, e := range entries {
-		name := strings.TrimSuffix(e.Name(), ".new")
+		name := strings.TrimSuffix(e.Name(), ".new") // a temporary file of 0.1.0 or 0.2.0
 		_, notNumber := strconv.Atoi(strings.TrimPrefix(name, nodePrefix))
 		isNode := strings.HasPrefix(name, nodePrefix) && notNumber == nil
-		if name != RecordFile && name != lockFile && !isNode {
+		if name != RecordFile && name != lockFile && !isNode && !atomicfile.IsTemporary(name) {
 			return fmt.Errorf("there is %s in it, which is no part of a devnet: choose another directory with --dir", e.Name())
 		}
 	}
@@ -253,7 +254,7 @@ func (f *Files) create(l Network) error {
 		return err
 	}
 	for i := range l.Validators {
-		if err := nodehome.WriteFile(f.Home(i).GenesisFile(), 0o644, document); err != nil {
+		if err := atomicfile.WriteFile(f.Home(i).GenesisFile(), 0o644, document); err != nil {
 			return err
 		}
 	}
@@ -269,7 +270,7 @@ func (f *Files) CreateMember(i int, address, networkID string) (*card.Card, erro
 	}
 	organisation := nodehome.Organisation{Name: "Devnet " + strconv.Itoa(i+1), Admin: admin.Address()}
 	identity, err := nodehome.InitMember(home, config.Default(), organisation, func(dir string) error {
-		return nodehome.WriteFile(filepath.Join(dir, AdminFile), 0o600, []byte(hex.EncodeToString(admin.Bytes())+"\n"))
+		return atomicfile.WriteFile(filepath.Join(dir, AdminFile), 0o600, []byte(hex.EncodeToString(admin.Bytes())+"\n"))
 	})
 	if err != nil {
 		return nil, err
