@@ -31,6 +31,7 @@ import (
 //	config.toml                     the configuration (package config)
 //	genesis.json                    the network's genesis document, the same on every node
 //	member.json                     whose node it is, where that is known (Organisation)
+//	chain-started                   the network of which the node has had blocks (package node/fork)
 //	keys/node_key.json              who the node is to its peers
 //	keys/priv_validator_key.json    its vote in consensus: whoever has it votes in its name.
 //	                                Not there where a signer has it (package node/remotesigner)
@@ -38,6 +39,7 @@ import (
 //	data/priv_validator_state.json  what it last signed, so that it never signs twice
 //	data/genesis.sha256             the hash of the genesis document that the chain began with
 //	data/priv_validator_hold.json   why it casts no votes, while that is so (package node/signer)
+//	data/conflicts/                 evidence of conflicting histories (package node/fork)
 //	data/cs.wal/                    CometBFT's log of consensus messages
 //	data/{blockstore,state,evidence}.db   CometBFT's databases
 //	data/ledger/                    committed state (package ledger/store)
@@ -91,6 +93,13 @@ func (h Dir) ValidatorHoldFile() string {
 // GenesisHashFile has the hash of the genesis document that the chain began with, so that
 // another one in its place can be told from it.
 func (h Dir) GenesisHashFile() string { return filepath.Join(h.DataDir(), "genesis.sha256") }
+
+// StartedFile records that the node has had blocks of a network. It is outside DataDir so
+// that it survives the loss of that directory, and outside KeysDir, which may be read-only.
+func (h Dir) StartedFile() string { return filepath.Join(string(h), "chain-started") }
+
+// ConflictsDir holds evidence of validly signed conflicting histories.
+func (h Dir) ConflictsDir() string { return filepath.Join(h.DataDir(), "conflicts") }
 
 // ConsensusLogFile is the head of CometBFT's write-ahead log.
 func (h Dir) ConsensusLogFile() string { return filepath.Join(h.DataDir(), "cs.wal", "wal") }

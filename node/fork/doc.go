@@ -1,0 +1,3 @@
+// Package fork keeps a node from starting a second history of its network, and from
+// mixing its history with a different one.
+package fork
