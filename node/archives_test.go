@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -139,6 +140,13 @@ func TestRebuild(t *testing.T) {
 		if block, err := net.nodes[0].backend.Block(joined.Height); joined.Height != from.Last() || err != nil || block.Hash != joined.Hash {
 			t.Errorf("rebuilt up to block %d, %s; want %d, %v, %v", joined.Height, joined.Hash, from.Last(), block, err)
 		}
+	}
+
+	forked := *early
+	forked.Ranges = slices.Clone(early.Ranges)
+	forked.Ranges[0].Block[0]++
+	if _, err := net.rebuild(lost, &forked); err == nil || !strings.Contains(err.Error(), "different histories") {
+		t.Errorf("a shorter archive of a different history: %v", err)
 	}
 
 	node := net.start(lost)

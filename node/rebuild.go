@@ -1,9 +1,11 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/mempool"
 	sm "github.com/cometbft/cometbft/state"
@@ -14,10 +16,10 @@ import (
 	"github.com/tallystick/tallystick/node/archive"
 )
 
-// Rebuild runs the blocks of archives that the node in home has not yet, as if peers had sent
-// them: each is verified, saved and executed. Interrupted, it goes on where it was. It returns the
-// last block that the node has then, and tells progress each height. What is made of the blocks,
-// the node makes at its next start.
+// Rebuild appends the archives' later blocks to the node in home, which may be empty or already
+// have blocks. Each block is verified, saved and executed as if a peer had sent it. Archives of a
+// different history are refused. Rebuild resumes after an interruption, reports each height to
+// progress, and returns the node's last block. The node indexes the blocks at its next start.
 func Rebuild(ctx context.Context, c config.Config, home string, archives []*archive.Archive, o Options, progress func(now, last ledger.Height)) (*Joined, error) {
 	n, err := unopened(c, home, o)
 	if err != nil {
@@ -56,14 +58,17 @@ func (r *rebuilding) check() error {
 	return nil
 }
 
-// run runs the ranges that follow what the node has.
+// run executes the ranges above the node's last block.
 func (r *rebuilding) run(ctx context.Context) (err error) {
-	defer func() { // CometBFT panics where it cannot write
+	defer func() { // CometBFT panics if it cannot write
 		if p := recover(); p != nil {
 			err = r.chainDamaged(fmt.Errorf("%v", p))
 		}
 	}()
 	if r.state, err = r.env.StateStore.Load(); err != nil {
+		return err
+	}
+	if err := r.checkHistory(); err != nil {
 		return err
 	}
 	r.executor = sm.NewBlockExecutor(r.env.StateStore, newCometLogger(r.log, &r.quiet, nil), r.chain.ProxyApp().Consensus(),
@@ -77,7 +82,30 @@ func (r *rebuilding) run(ctx context.Context) (err error) {
 			return fmt.Errorf("archive %s: %w", a.Dir, err)
 		}
 	}
+	return r.checkHistory() // several archives may contradict each other
+}
+
+// checkHistory compares each archive with the node at the highest range end that both have.
+// Blocks above the node's last block are compared by take.
+func (r *rebuilding) checkHistory() error {
+	for _, a := range r.archives {
+		for _, blocks := range slices.Backward(a.Ranges) {
+			meta := r.env.BlockStore.LoadBlockMeta(int64(blocks.Last))
+			if meta == nil {
+				continue
+			}
+			if !bytes.Equal(meta.BlockID.Hash, blocks.Block[:]) {
+				return fmt.Errorf("archive %s: %w", a.Dir, differentHistory(meta.Header.Height))
+			}
+			break
+		}
+	}
 	return nil
+}
+
+func differentHistory(height int64) error {
+	return fmt.Errorf("its block %d differs from the node's, so they belong to different histories: compare both with another member's "+
+		"(`tally block show %[1]d`); if the archive is right, restore it into a node without blocks", height)
 }
 
 func (r *rebuilding) next() ledger.Height { return ledger.Height(r.state.LastBlockHeight) + 1 }
@@ -92,10 +120,13 @@ func (r *rebuilding) find(height ledger.Height) (*archive.Archive, archive.Range
 	return a, blocks, err
 }
 
-// take runs a block, as CometBFT does with those of peers.
+// take verifies and executes a block, as CometBFT does during block sync.
 func (r *rebuilding) take(ctx context.Context, b *archive.Block) error {
 	if ctx.Err() != nil || b.Height <= r.state.LastBlockHeight {
 		return ctx.Err()
+	}
+	if !b.LastBlockID.Equals(r.state.LastBlockID) {
+		return differentHistory(r.state.LastBlockHeight)
 	}
 	if err := checkFreeSpace(r.home.DataDir()); err != nil {
 		return err

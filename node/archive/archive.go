@@ -75,8 +75,11 @@ type Archive struct {
 // ErrNone: there is no archive in a directory.
 var ErrNone = errors.New("there is no archive")
 
-// Open reads the manifest of the archive in dir.
-func Open(dir string) (*Archive, error) {
+// Open opens the archive in dir.
+func Open(dir string) (*Archive, error) { return OpenManifest(dir) }
+
+// OpenManifest reads only the manifest of the archive in dir, which may be outdated.
+func OpenManifest(dir string) (*Archive, error) {
 	path := filepath.Join(dir, manifestName)
 	if info, err := os.Stat(path); err == nil && info.Size() > maxManifestBytes {
 		return nil, fmt.Errorf("%s has %d bytes, more than a manifest can have: copy it again", path, info.Size())
@@ -107,7 +110,7 @@ func parseManifest(text []byte) (*Manifest, error) {
 		return nil, errors.New("it is not the manifest of an archive")
 	}
 	for i, r := range m.Ranges {
-		if r.First < 1 || r.Last < r.First || r.Last-r.First >= RangeBlocks || r.Bytes < 1 {
+		if !r.validHeights() || r.Bytes < 1 {
 			return nil, fmt.Errorf("it names a range that cannot be: blocks %d to %d in %d bytes", r.First, r.Last, r.Bytes)
 		}
 		if i > 0 && r.First != m.Ranges[i-1].Last+1 {
@@ -145,5 +148,5 @@ func (a *Archive) GenesisFile() string { return filepath.Join(a.Dir, genesisName
 
 // File is that of a range.
 func (a *Archive) File(r Range) string {
-	return filepath.Join(a.Dir, fmt.Sprintf("blocks-%012d-%012d.gz", r.First, r.Last))
+	return filepath.Join(a.Dir, r.fileName())
 }
