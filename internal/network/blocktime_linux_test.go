@@ -13,7 +13,7 @@ import (
 func TestBlockTimeAfterHalt(t *testing.T) {
 	t.Parallel()
 	stop, start := func(n *Network) { n.Kill(0) }, func(n *Network) { n.Start(0) }
-	for _, c := range []struct {
+	cases := []struct {
 		name         string
 		validators   int
 		halt, resume func(*Network)
@@ -21,11 +21,12 @@ func TestBlockTimeAfterHalt(t *testing.T) {
 		{"restart", 1, stop, start},
 		{"pause", 1, func(n *Network) { n.Pause(0) }, func(n *Network) { n.Resume(0) }},
 		{"lost quorum", 2, stop, start},
-	} {
+	}
+	if !InCampaign() {
+		cases = cases[:1] // package app tests the policy without waiting
+	}
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			if c.name != "restart" && !InCampaign() {
-				t.Skip("runs only in scripts/campaign; package app tests the policy without waiting")
-			}
 			t.Parallel()
 			n := New(t, c.validators, Options{})
 			n.StartAll()

@@ -169,6 +169,9 @@ func (n *Network) Height() uint64 {
 // in consensus, and have the next block too.
 func (n *Network) WaitCaughtUp(validators ...int) {
 	n.t.Helper()
+	for _, i := range validators {
+		n.WaitHeight(i, 0) // Height ignores a validator that does not answer yet
+	}
 	top := n.Height()
 	for _, i := range validators {
 		n.waitStatus(i, top+1, fmt.Sprintf("%s has caught up with height %d and goes on", n.validators[i].name(), top), func(s wire.Status) error {
