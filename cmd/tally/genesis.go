@@ -72,6 +72,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 		return fails(exitConfig, err, "")
 	}
 	if f.output == "-" {
+		warnOfFoundingPowers(c, cards)
 		_, err := c.OutOrStdout().Write(document)
 		return err
 	}

@@ -54,6 +54,9 @@ func newProposalCreate() *cobra.Command {
 						return upgrades.checkNotice(u, height, every, settled)
 					})
 				}
+				if err == nil {
+					err = warnOfPowers(ctx, c, node, list)
+				}
 				return &ledger.Propose{Actions: list, VotingPeriod: period.seconds(), Delay: delay.seconds()}, err
 			})
 		})
@@ -79,6 +82,7 @@ func newProposalVote() *cobra.Command {
 		}
 		if p := o.proposal(id); p != nil && choice == ledger.ChoiceYes {
 			o.fail(warnOfUpgrades(o.ctx, o.c, o.node, p.Actions, nil))
+			o.fail(warnOfPowers(o.ctx, o.c, o.node, p.Actions))
 		}
 		return &ledger.CastVote{Proposal: uint64(id), Choice: choice}
 	})
@@ -116,7 +120,11 @@ func newProposalShow() *cobra.Command {
 		if err != nil {
 			return nil, "", err
 		}
-		return p, proposalText(describerOf(ctx, node), p), nil
+		warning := ""
+		if _, pending := dueWords[p.Status]; pending {
+			warning, err = powerWarning(ctx, node, p.Actions)
+		}
+		return p, proposalText(describerOf(ctx, node), p) + warning, err
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/mediantime"
 )
 
 // Report is what a genesis document means, for people and programs.
@@ -124,6 +125,9 @@ func (g *Document) report() *Report {
 	}
 	r.Validators, r.StoppedBy = len(powers), stoppedBy(powers)
 	r.warn()
+	if warning := mediantime.Warning(powers); warning != "" {
+		r.Warnings = append(r.Warnings, warning+". "+mediantime.Advice)
+	}
 	if g.resaved {
 		r.Warnings = append(r.Warnings, "an editor has saved the file again, with a byte-order mark, in UTF-16 or with other line ends: the hash is that of its text, and `sha256sum` prints another")
 	}

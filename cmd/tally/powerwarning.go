@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/mediantime"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// warnOfFoundingPowers warns on standard error if the founders' voting powers are
+// exposed to the median-time advisory.
+func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
+	var powers []uint64
+	for _, founder := range cards {
+		powers = append(powers, founder.Power)
+	}
+	if warning := mediantime.Warning(powers); warning != "" && !asJSON(c) {
+		fmt.Fprintf(c.ErrOrStderr(), "Warning: %s. %s.\n", warning, mediantime.Advice)
+	}
+}
+
+// warnOfPowers prints the powerWarning for the actions on standard error.
+func warnOfPowers(ctx context.Context, c *cobra.Command, node *client.Client, actions ledger.ActionList) error {
+	if asJSON(c) {
+		return nil
+	}
+	warning, err := powerWarning(ctx, node, actions)
+	fmt.Fprint(c.ErrOrStderr(), warning)
+	return err
+}
+
+// powerWarning returns a line of text if the actions would lead to or through voting
+// powers that are exposed to the median-time advisory, and "" otherwise.
+func powerWarning(ctx context.Context, node *client.Client, actions ledger.ActionList) (string, error) {
+	members, err := node.AllMembers(ctx)
+	if err != nil {
+		return "", err
+	}
+	return exposureText(ledger.PreviewPowers(memberRecords(members), actions)), nil
+}
+
+// exposureText describes the most serious exposure in a sequence of power sets. The
+// last set is permanent, and each of the others lasts for one block.
+func exposureText(sets [][]uint64) string {
+	for i, powers := range slices.Backward(sets) {
+		warning := mediantime.Warning(powers)
+		if warning == "" {
+			continue
+		}
+		if i == len(sets)-1 {
+			return fmt.Sprintf("warning     after this proposal, %s. %s\n", warning, mediantime.Advice)
+		}
+		return fmt.Sprintf("warning     at step %d of %d of this change, %s. Keep powers even, and change less than a third of the total in one proposal\n",
+			i+1, len(sets), warning)
+	}
+	return ""
+}
+
+// memberRecords converts the API's members to the ledger's records. It ignores roles
+// that this release does not know, because only the validator role affects power.
+func memberRecords(members []wire.Member) map[crypto.Address]ledger.Member {
+	records := map[crypto.Address]ledger.Member{}
+	for _, m := range members {
+		record := ledger.Member{Name: m.Name, Power: m.Power, Target: m.Target, Nodes: m.NodeIDs}
+		for _, status := range []ledger.MemberStatus{ledger.MemberActive, ledger.MemberSuspended, ledger.MemberRemoved} {
+			if status.String() == m.Status {
+				record.Status = status
+			}
+		}
+		for _, name := range m.Roles {
+			if role, err := ledger.ParseRoles([]string{name}); err == nil {
+				record.Roles |= role
+			}
+		}
+		if m.ConsensusKey != nil {
+			record.Key = *m.ConsensusKey
+		}
+		records[m.Member] = record
+	}
+	return records
+}
