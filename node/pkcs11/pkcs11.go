@@ -79,7 +79,7 @@ func (Modules) Create(m remotesigner.Module) (crypto.Signer, error) {
 	})
 }
 
-// open connects to a module and gets a key of it, or names the module that is the trouble.
+// open logs in to an HSM and calls get to select a key.
 func open(m remotesigner.Module, get func(*key) error) (crypto.Signer, error) {
 	k, err := within(answerWithin, func() (*key, error) {
 		k, err := connect(m)
@@ -92,19 +92,21 @@ func open(m remotesigner.Module, get func(*key) error) (crypto.Signer, error) {
 		}
 		return k, err
 	})
-	if err == nil {
-		return k, nil
+	if err != nil {
+		return nil, openError(m, err)
 	}
+	return k, nil
+}
+
+// openError names the HSM, and marks the failures after which a restart is safe.
+func openError(m remotesigner.Module, err error) error {
 	if _, is := errors.AsType[pkcs11.Error](err); is && !errors.Is(err, errLogin) {
 		err = fmt.Errorf("%w: %w", remotesigner.ErrModuleAway, err)
 	}
-	return nil, fmt.Errorf("hardware module %s, token %q, key %q: %w", m.Library, m.Token, m.Label, err)
+	return fmt.Errorf("hardware module %s, token %q, key %q: %w", m.Library, m.Token, m.Label, err)
 }
 
-// errLogin says that the module does not take the PIN. Who tries again locks it.
-var errLogin = errors.New("log in")
-
-// connect logs into a token.
+// connect logs in to a token.
 func connect(m remotesigner.Module) (*key, error) {
 	pin, err := os.ReadFile(m.PINFile)
 	if err != nil {
@@ -129,10 +131,7 @@ func connect(m remotesigner.Module) (*key, error) {
 	if k.session, err = k.context.OpenSession(slot, pkcs11.CKF_SERIAL_SESSION|pkcs11.CKF_RW_SESSION); err != nil {
 		return k, err
 	}
-	if err := k.context.Login(k.session, pkcs11.CKU_USER, string(bytes.TrimSpace(line))); err != nil {
-		return k, fmt.Errorf("%w with the PIN in %s: %w", errLogin, m.PINFile, err)
-	}
-	return k, nil
+	return k, loginError(k.context.Login(k.session, pkcs11.CKU_USER, string(bytes.TrimSpace(line))), m.PINFile)
 }
 
 // slot is that with the token of a label.
