@@ -56,7 +56,7 @@ var settings = []setting{
 		func(c *Config) *string { return &c.Signer.Listen }, optional(goodListen)),
 	text("signer.key", "", "The validator's public key, as the signer shows it. No signer is taken that has another.",
 		"0x and 64 hexadecimal digits", func(c *Config) *string { return &c.Signer.Key }, optional(publicKey.MatchString)),
-	text("signer.id", "", "The signer's ID, as it shows it: no other one is taken. Empty: the first that names the key.",
+	text("signer.id", "", "The only signer ID to accept. Empty (required for Horcrux): any signer that presents the key.",
 		"40 lower-case hexadecimal digits", func(c *Config) *string { return &c.Signer.ID }, optional(programID.MatchString)),
 
 	text("rpc.listen", "127.0.0.1:8545", "Where wallets connect: host:port. Beyond loopback, use TLS and keys (below), or a proxy.", listenForm,

@@ -48,7 +48,7 @@ func newInit() *cobra.Command {
 	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "", "the `file` whose first line is the passphrase of the admin key; also $"+passphraseVariable+"; otherwise it is asked for")
 	c.Flags().StringVar(&f.signer.Listen, "signer-listen", "", "the `host:port` where the signer connects that has the consensus key")
 	c.Flags().StringVar(&f.signer.Key, "signer-key", "", "the signer's consensus `key`")
-	c.Flags().StringVar(&f.signer.ID, "signer-id", "", "the signer's `ID`: no other one is taken")
+	c.Flags().StringVar(&f.signer.ID, "signer-id", "", "the only signer `ID` to accept; omit it for Horcrux, whose ID changes at every start")
 	f.light = lightFlag(c)
 	return running(c, func(c *cobra.Command, _ []string) error { return f.make(c, nodehome.Dir(*home)) })
 }

@@ -217,11 +217,12 @@ func (c *Client) refuse(one *connection, why error) {
 	}
 }
 
-// check is why a connection cannot sign for this node, or nil.
+// check returns the reason why a connection cannot sign for this node, or nil.
 func (c *Client) check(one *connection) error {
 	who := one.signer()
 	if c.Signer != "" && one.other != c.Signer {
-		return fmt.Errorf("%w: %s is not the one that signer.id names, %s", errStranger, who, c.Signer)
+		return fmt.Errorf("%w: %s is not the one that signer.id names, %s; if your signer's ID changes at every start, as Horcrux's does, "+
+			"leave signer.id empty and restrict signer.listen with a firewall", errStranger, who, c.Signer)
 	}
 	if c.answers() {
 		return errSecond(one)

@@ -61,8 +61,8 @@ type Modules interface {
 // ErrKeyExists says that a module has a key of that label.
 var ErrKeyExists = errors.New("there is a key of that label, which may have signed something")
 
-// ErrModuleAway says that a module, or its token, does not answer: at another start it may.
-var ErrModuleAway = errors.New("the module is away")
+// ErrModuleAway means that the HSM or its token is unavailable. A restart may succeed.
+var ErrModuleAway = errors.New("the HSM is unavailable")
 
 // settings is the content of signer.json.
 type settings struct {
@@ -193,8 +193,8 @@ type Opened struct {
 	Close  func() error
 }
 
-// Open opens a signer's home. signedUpTo is what it has signed up to where the record is lost,
-// by what people know; 0 for none.
+// Open locks and opens a signer's home. signedUpTo replaces a lost last-sign state with the
+// greatest height that the key may have signed; it is 0 otherwise.
 func Open(h Home, modules Modules, signedUpTo int64) (*Opened, error) {
 	s, err := h.settings()
 	if err != nil {
@@ -207,12 +207,21 @@ func Open(h Home, modules Modules, signedUpTo int64) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.removeTemporary()
 	o, err := h.open(s, modules, signedUpTo)
 	if err != nil {
 		return nil, errors.Join(err, unlock())
 	}
 	o.Close = unlock
 	return o, nil
+}
+
+// removeTemporary deletes the files left by a signer that was killed during a write. The
+// caller must hold the home's lock.
+func (h Home) removeTemporary() {
+	for _, dir := range []string{string(h), h.dir().DataDir(), h.dir().KeysDir()} {
+		_ = atomicfile.RemoveTemporary(dir) // a leftover file is no reason to stop signing
+	}
 }
 
 func (h Home) settings() (s settings, err error) {

@@ -244,7 +244,7 @@ func TestWrongSigners(t *testing.T) {
 		"another key":     {other, key, chainID, "has the consensus key 0x"},
 		"another chain":   {k, key, "elsewhere", `signs for the network "elsewhere", and the node is of "test"`},
 		"no chain":        {k, key, "", "without --network"},
-		"another program": {k, ed25519.GenPrivKey(), chainID, "signer.id names"},
+		"another program": {k, ed25519.GenPrivKey(), chainID, "as Horcrux's does, leave signer.id empty"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
