@@ -129,10 +129,12 @@ func writeNumbered(c *cobra.Command, name string, network *ledger.Network, body 
 func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, error) {
 	var body ledger.Body
 	transfer := &ledger.Transfer{}
-	for _, text := range f.legs {
+	for i, text := range f.legs {
 		leg, err := parseLeg(ctx, node, text)
 		if err != nil {
-			return body, err
+			invalid := asFailure(fromClient(err))
+			invalid.err, invalid.payment.Leg = fmt.Errorf("legs[%d]: %w", i, invalid.err), &i
+			return body, invalid
 		}
 		transfer.Legs = append(transfer.Legs, leg)
 	}

@@ -101,6 +101,10 @@ func parseTx(data []byte) (*txFile, *ledger.Network, error) {
 	if t.Format != "" && t.Format != recordFormat {
 		return nil, nil, fmt.Errorf("this release does not support the format %q", t.Format)
 	}
+	if t.Format == recordFormat && len(t.Signatures) == 0 {
+		// Without its signatures, the record's own payment would look like another sender's.
+		return nil, nil, errors.New("the payment record has no signatures")
+	}
 	network, err := t.network()
 	if err != nil {
 		return nil, nil, err
