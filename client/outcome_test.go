@@ -136,6 +136,7 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 	for _, reply := range []*fakeError{
 		rejection(ledger.CodeDuplicateNonce), rejection(ledger.CodeNonceTooLow), rejection(ledger.CodeNonceSpent),
 		rejection(ledger.CodeInsufficientBalance), rejection(ledger.CodeUnauthorized), {Code: -32603, Message: "upstream error"},
+		denial("keyMissing"), denial("keyUnknown"), denial("scopeMissing"),
 	} {
 		n := newFake(t, "net-a")
 		c := dial(t, n)
@@ -161,6 +162,20 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 		if e := wants(t, err, NameRecord); e.Outcome != wire.OutcomeFailed || n.count(sync_) != sent {
 			t.Errorf("a transaction that could not be recorded: %#v", e)
 		}
+	}
+}
+
+func denial(name string) *fakeError {
+	return &fakeError{Code: wire.CodeInvalidInput, Message: name, Data: wire.ErrorData{Name: name}}
+}
+
+func TestTransactionTooLargeForOneNodeMayBePendingElsewhere(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	n.on(sync_, func([]json.RawMessage) (any, *fakeError) { return nil, rejection(ledger.CodeTooLarge) })
+	_, err := c.SubmitAndWait(t.Context(), signed(t, c).Raw)
+	if e := wants(t, err, "tooLarge"); !e.Pending {
+		t.Errorf("%#v", e)
 	}
 }
 

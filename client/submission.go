@@ -126,12 +126,16 @@ func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) 
 }
 
 // note records what a failed attempt implies about where the bytes may be. Pay treats
-// "not in doubt" as a failure, so for Pay every request that reached a node is in doubt.
+// "not in doubt" as a failure, so for Pay every request that reached a node is in doubt:
+// even a rejected API key can be a gateway's second attempt, after a first that succeeded.
 func (s *submission) note(ctx context.Context, err error) *Error {
 	e := asError(ctx, "", err)
-	if !e.unsent && e.Name != NameNetwork && !e.accessDenied() {
-		s.inDoubt = s.inDoubt || s.identity == bySignatures || !e.overloaded() && !e.invalidAsSigned()
+	if e.unsent || e.Name == NameNetwork {
+		return e
 	}
+	// A transaction that decodes is too large only for this node's mempool.
+	invalid := e.invalidAsSigned() && (s.tx == nil || e.LedgerCode != ledger.CodeTooLarge)
+	s.inDoubt = s.inDoubt || s.identity == bySignatures || !e.accessDenied() && !e.overloaded() && !invalid
 	return e
 }
 

@@ -25,7 +25,7 @@ var commandHints = map[string]string{
 	"keyMissing":                             "ask the node's operator for a key, and give it with --api-key-file or $TALLY_API_KEY",
 	ledger.CodeMalformed.String():            "make the transaction with `tally tx build`",
 	ledger.CodeWrongNetwork.String():         "`tally status` shows which network this node is of",
-	ledger.CodeNonceSpent.String():           "`tally tx get` shows the transaction that spent the nonce",
+	ledger.CodeNonceSpent.String():           "check the transaction that spent the nonce with `tally tx get`: if it is another draft of this payment, do not pay again",
 	ledger.CodeDuplicateNonce.String():       "either transaction may be committed",
 	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
 	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",

@@ -41,6 +41,7 @@ const (
 	emptyResult
 	repeatResult
 	staleRejection // the reply of a retry on a node that does not know that it is lagging
+	keyRejection   // the reply of a retry on a node that lacks the API key
 	faultKinds
 )
 
@@ -121,6 +122,9 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		code := []ledger.Code{ledger.CodeInsufficientBalance, ledger.CodeDuplicateNonce, ledger.CodeNonceTooHigh}[g.intN(3)]
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":%d,"message":"rejected","data":{"name":"%s","code":%d}}}`,
 			call.ID, wire.CodeRejected, code, code)
+	case keyRejection:
+		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":%d,"message":"unknown key","data":{"name":"keyUnknown"}}}`,
+			call.ID, wire.CodeInvalidInput)
 	case repeatResult:
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
 	}
