@@ -45,14 +45,15 @@ test("encodeNative produces the ledger's bytes and hash for every operation", ()
   for (const { name, tx, data } of cases) {
     const [raw, hash] = ["raw", "hash"].map((key) => bodies[`${name}: ${key}, signed by typed data`]);
     const signatures = decodeRlp(dataSlice(raw, 1)).at(-1).map(([, signature]) => signature);
-    assert.deepEqual(encodeNative(tx, data, signatures.reverse()), { raw, hash, tx }, name);
+    assert.deepEqual(encodeNative(tx, data, signatures.reverse(), network), { raw, hash, tx, bodyHash: bodies[`${name}: bodyHash`] }, name);
   }
 });
 
 test("decodeEthereum produces the ledger's native equivalent", () => {
   const ethereum = golden("ethereum");
   for (const name of casesWith(ethereum, ": body")) {
-    const { tx } = decodeEthereum(ethereum[`${name}: raw`], { asset: settlement, decimals: 18 });
+    const { tx, bodyHash } = decodeEthereum(ethereum[`${name}: raw`], { asset: settlement, decimals: 18 }, network);
+    assert.equal(bodyHash, ethereum[`${name}: bodyHash`], name);
     assert.deepEqual(tx, JSON.parse(ethereum[`${name}: body`]), name);
   }
 });

@@ -52,8 +52,12 @@ const signNative = (to, { from = wallet.address, lifetime = 3600 } = {}) => asyn
   const { typedData } = await call(node, "ledger_typedData", tx);
   tx.validUntil = status.blockTime + lifetime; // set late, because ledger_typedData rejects expired transactions
   typedData.message.validUntil = String(tx.validUntil);
-  return encodeNative(tx, typedData, [await wallet.signTypedData(typedData.domain, structTypes(typedData), typedData.message)]);
+  return encodeNative(tx, typedData, [await wallet.signTypedData(typedData.domain, structTypes(typedData), typedData.message)], status);
 };
+
+// signEthereum signs a transfer of one coin.
+const signEthereum = (to) => async (nonce, status) =>
+  decodeEthereum(await wallet.signTransaction({ to, nonce, value: 10n ** 18n, chainId: status.chainId, gasLimit: uniqueGasLimit() }), coin, status);
 
 // collidingGateway holds the first transaction until a second arrives, so both have the same nonce.
 function collidingGateway(t) {
@@ -95,8 +99,7 @@ test("two concurrent runs of ethers-native make two payments", async (t) => {
 
 test("two identical concurrent Ethereum transfers make two payments", async (t) => {
   const [to, gateway] = [newAddress(), await collidingGateway(t)];
-  const sign = async (nonce, status) =>
-    decodeEthereum(await wallet.signTransaction({ to, nonce, value: 10n ** 18n, chainId: status.chainId, gasLimit: uniqueGasLimit() }), coin);
+  const sign = signEthereum(to);
   const results = await Promise.all([payHere([gateway], randomUUID(), sign), payHere([gateway], randomUUID(), sign)]);
   assert.deepEqual(results.map((r) => r.outcome), ["paid", "paid"]);
   assert.equal(await balance(to, coin), 2 * 10 ** coin.decimals);
@@ -108,6 +111,31 @@ test("concurrent calls with one payment ID make one payment, whatever the gatewa
   const results = await Promise.all(replies.map(async (reply) => payHere([await startGateway(t, node, { [send]: forwardThen(reply) })], id, signNative(to))));
   for (const { outcome, hash } of results) assert.deepEqual([outcome, hash], ["paid", results[0].hash]);
   assert.equal(await balance(to, usd), 1);
+});
+
+test("the outcome of an earlier payment is not taken for a new one's", async (t) => {
+  const to = newAddress();
+  const earlier = await payHere([node], randomUUID(), signNative(to));
+  const { tx } = await call(node, "ledger_getTransaction", earlier.hash);
+  const result = await call(node, "ledger_getOutcome", tx);
+  const gateway = await startGateway(t, node, { [send]: disconnect, ledger_getOutcome: () => JSON.stringify({ jsonrpc: "2.0", id: 1, result }) });
+  const { outcome } = await again(() => pay({ nodes: [gateway], journalDirectory, timeoutMs: 0 }, randomUUID(), wallet.address, signNative(to)));
+  assert.equal(outcome, "unknown");
+});
+
+test("a damaged hash in an outcome does not cause a second payment", async (t) => {
+  const to = newAddress();
+  let damaged = false;
+  const gateway = await startGateway(t, node, {
+    [send]: forwardThen(internalError),
+    ledger_getOutcome: forwardThen((text) => {
+      const reply = JSON.parse(text);
+      if (reply.result?.receipt && !damaged) [reply.result.receipt.hash, damaged] = [`0x${"1".repeat(64)}`, true];
+      return JSON.stringify(reply);
+    }),
+  });
+  assert.equal((await payHere([gateway], randomUUID(), signEthereum(to))).outcome, "paid");
+  assert.equal(await balance(to, coin), 10 ** coin.decimals);
 });
 
 test("a rejection at admission is unknown, and an expired transaction has failed", async () => {

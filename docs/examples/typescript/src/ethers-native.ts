@@ -26,5 +26,5 @@ report(await pay(options, `${paymentId}/rent`, wallet.address, async (nonce, sta
   const { typedData } = await read<{ typedData: TypedData }>(nodes, "ledger_typedData", tx);
   check(tx, typedData, status);
   const signature = await wallet.signTypedData(typedData.domain, structTypes(typedData), typedData.message);
-  return encodeNative(tx, typedData, [signature]);
+  return encodeNative(tx, typedData, [signature], status);
 }));

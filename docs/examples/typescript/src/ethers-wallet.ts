@@ -19,7 +19,7 @@ function send(name: string, request: TransactionRequest) {
   return pay(options, `${paymentId}/${name}`, wallet.address, async (nonce, status) => {
     const coin = await read<Asset>(nodes, "ledger_getAsset", status.settlementAsset);
     const tx = await wallet.populateTransaction({ ...request, nonce }); // includes an estimate
-    return decodeEthereum(await wallet.signTransaction({ ...tx, gasLimit: uniqueGasLimit() }), coin);
+    return decodeEthereum(await wallet.signTransaction({ ...tx, gasLimit: uniqueGasLimit() }), coin, status);
   });
 }
 

@@ -5,7 +5,7 @@ export type Hex = `0x${string}`;
 export interface Network { networkId: string; chainId: number }
 export interface Status extends Network { height: number; blockTime: number; settlementAsset: Hex }
 export interface Asset { asset: Hex; symbol: string; decimals: number }
-export interface Receipt { hash: Hex; status: "applied" | "refused"; code: number; message: string; height: number }
+export interface Receipt { hash: Hex; bodyHash: Hex; status: "applied" | "refused"; code: number; message: string; height: number }
 
 // An unsigned transaction has exactly one operation under its name, such as transfer or
 // createHold. Amounts are decimal strings in the asset's smallest unit.

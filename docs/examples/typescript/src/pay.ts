@@ -2,6 +2,7 @@
 // ask ledger_getOutcome after any error, and sign under a new nonce only after "failed".
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { keccak256 } from "ethers";
 import { Journal } from "./journal.js";
 import { type Receipt, type Status, call, read } from "./ledger.js";
 import { type Signed, nativePrefix } from "./transaction.js";
@@ -46,7 +47,7 @@ export async function pay(options: Options, id: string, sender: string, sign: Si
 // settle sends a stored transaction to each node in turn until its outcome is known, every node
 // rejects it, or the timeout passes. It never throws.
 export async function settle({ nodes, timeoutMs }: Options, attempt: Signed): Promise<Outcome> {
-  const { raw, hash, tx } = attempt;
+  const { raw, hash } = attempt;
   const deadline = Date.now() + timeoutMs;
   let message = "no node returned a receipt";
   for (;;) {
@@ -60,8 +61,7 @@ export async function settle({ nodes, timeoutMs }: Options, attempt: Signed): Pr
         message = error.message;
         if (isRejection(error)) rejections++;
       }
-      const answer = await call<Answer>(node, "ledger_getOutcome", tx).catch(() => undefined);
-      const result = answer && definite(attempt, answer);
+      const result = await finalOutcome(node, attempt).catch(() => undefined);
       if (result) return result;
     }
     if (rejections === nodes.length || Date.now() >= deadline) return { outcome: "unknown", hash, message };
@@ -73,15 +73,25 @@ export async function settle({ nodes, timeoutMs }: Options, attempt: Signed): Pr
 // waiting for, because the next block resolves them.
 const isRejection = (error: any) => error.code === -32003 && !["duplicateNonce", "nonceSpent"].includes(error.data?.name);
 
-interface Answer { outcome: string; reason: string; message: string; receipt: Receipt | null }
+interface Answer { outcome: string; reason: string; message: string; bodyHash: string; receipt: Receipt | null }
 
-// definite interprets an answer of ledger_getOutcome. It returns undefined if the outcome is unknown.
-function definite({ raw, hash }: Signed, { outcome, reason, message, receipt }: Answer): Outcome | undefined {
-  if (outcome === "failed") return { outcome, hash, reason, message };
-  if (outcome !== "paid" || !receipt?.hash) return undefined;
-  // Equal Ethereum payments share a body hash, so only the transaction hash identifies this one.
-  if (!raw.startsWith(nativePrefix) && receipt.hash !== hash) {
-    return { outcome: "failed", hash, reason: "nonceSpent", message: `transaction ${receipt.hash} spent the nonce` };
+// finalOutcome asks ledger_getOutcome. It returns undefined if the outcome is unknown, or if the
+// answer is inconsistent or about another transaction, as it can be behind a faulty gateway.
+async function finalOutcome(node: string, { raw, hash, tx, bodyHash }: Signed): Promise<Outcome | undefined> {
+  const { outcome, reason, message, receipt, ...answer } = await call<Answer>(node, "ledger_getOutcome", tx);
+  if (answer.bodyHash !== bodyHash) return undefined;
+  if (!receipt) return outcome === "failed" && ["expired", "nonceSkipped"].includes(reason) ? { outcome, hash, reason, message } : undefined;
+
+  const sameBody = receipt.bodyHash === bodyHash;
+  if (receipt.hash !== hash) {
+    // A damaged hash must not be mistaken for another transaction.
+    const other = await call<{ raw: string }>(node, "ledger_getTransaction", receipt.hash);
+    if (keccak256(other.raw) !== receipt.hash || sameBody === (reason === "nonceSpent")) return undefined;
+    // Equal Ethereum payments share a body hash, so only the transaction hash identifies this one.
+    if (!sameBody || !raw.startsWith(nativePrefix)) {
+      return { outcome: "failed", hash, reason: "nonceSpent", message: `transaction ${receipt.hash} spent the nonce` };
+    }
   }
-  return { outcome, hash: receipt.hash, receipt };
+  if (outcome === "paid" && receipt.status === "applied") return { outcome, hash: receipt.hash, receipt };
+  return outcome === "failed" && receipt.status === "refused" ? { outcome, hash, reason: "refused", message } : undefined;
 }

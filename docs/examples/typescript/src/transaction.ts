@@ -6,8 +6,8 @@ import {
 } from "ethers";
 import type { Asset, Network, TypedData, Unsigned } from "./ledger.js";
 
-// Signed is a transaction's bytes, their hash, and the body that ledger_getOutcome takes.
-export interface Signed { raw: string; hash: string; tx: Unsigned }
+// Signed is a transaction's bytes and their hash, and the body that ledger_getOutcome takes and its hash.
+export interface Signed { raw: string; hash: string; tx: Unsigned; bodyHash: string }
 
 type Rlp = string | Rlp[];
 
@@ -47,7 +47,7 @@ export function structTypes(data: TypedData): TypedData["types"] {
 }
 
 // encodeNative combines a transaction with signatures of its checked typed data, in any order.
-export function encodeNative(tx: Unsigned, data: TypedData, signatures: string[]): Signed {
+export function encodeNative(tx: Unsigned, data: TypedData, signatures: string[], network: Network): Signed {
   const [sender, nonce, validUntil, memo, ...fields] = toRlp(data, data.primaryType, data.message) as [Rlp, Rlp, Rlp, Rlp, ...Rlp[]];
   const kind = kinds.indexOf(data.primaryType) + 1;
   if (kind === 0) throw new Error(`unknown operation ${data.primaryType}`);
@@ -58,19 +58,23 @@ export function encodeNative(tx: Unsigned, data: TypedData, signatures: string[]
     return [uint(0), concat([r, s, Uint8Array.of(yParity)])];
   });
   const raw = concat([nativePrefix, encodeRlp([...body, sorted])]);
-  return { raw, hash: keccak256(raw), tx };
+  return { raw, hash: keccak256(raw), tx, bodyHash: hashBody(body, network) };
 }
 
 // decodeEthereum derives the native equivalent of a signed coin or ERC-20 transfer.
 // coin is the settlement asset.
-export function decodeEthereum(raw: string, coin: Asset): Signed {
+export function decodeEthereum(raw: string, coin: Asset, network: Network): Signed {
   const { from, to, nonce, value, data } = Transaction.from(raw);
   if (!from || !to) throw new Error("not a signed transfer");
   const leg = data === "0x"
     ? { from, to, asset: coin.asset, amount: String(value / 10n ** BigInt(18 - coin.decimals)) }
     : { from, to: getAddress(dataSlice(data, 16, 36)), asset: to, amount: String(BigInt(dataSlice(data, 36))) };
-  return { raw, hash: keccak256(raw), tx: { sender: from, nonce, transfer: { legs: [leg] } } };
+  const legs = [[leg.from, leg.to, leg.asset, uint(leg.amount), "0x"]];
+  const body = [uint(network.chainId), from, uint(nonce), uint(0), uint(kinds.indexOf("Transfer") + 1), legs, "0x"];
+  return { raw, hash: keccak256(raw), tx: { sender: from, nonce, transfer: { legs: [leg] } }, bodyHash: hashBody(body, network) };
 }
+
+const hashBody = (body: Rlp, { networkId }: Network) => keccak256(concat([nativePrefix, id(networkId), encodeRlp(body)]));
 
 const uint = (value: number | bigint | string) => hexlify(toBeArray(value));
 

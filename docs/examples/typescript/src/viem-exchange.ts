@@ -34,5 +34,5 @@ report(await pay(options, `${paymentId}/deal`, seller.address, async (nonce, sta
     check(tx, typedData, status);
     return party.signTypedData({ ...typedData, types: structTypes(typedData) });
   }));
-  return encodeNative(tx, typedData, signatures);
+  return encodeNative(tx, typedData, signatures, status);
 }));

@@ -21,9 +21,9 @@ const tokenTransfer = (amount: string) => ({ abi: erc20Abi, functionName: "trans
 
 // send replaces wallet.sendTransaction, which does not return the hash if the request fails.
 function send(name: string, request: { to: Hex; value?: bigint; data?: Hex }) {
-  return pay(options, `${paymentId}/${name}`, account.address, async (nonce) => {
+  return pay(options, `${paymentId}/${name}`, account.address, async (nonce, status) => {
     const tx = await wallet.prepareTransactionRequest({ ...request, nonce }); // includes an estimate
-    return decodeEthereum(await wallet.signTransaction({ ...tx, gas: uniqueGasLimit() }), coin);
+    return decodeEthereum(await wallet.signTransaction({ ...tx, gas: uniqueGasLimit() }), coin, status);
   });
 }
 
