@@ -74,6 +74,9 @@ func open(dir string, o Options) (*Store, error) {
 	if err := s.load(); err != nil {
 		return nil, errors.Join(err, s.db.Close(), lock.Unlock())
 	}
+	if db, ok := s.db.(*pebbledb.DB); ok && o.Failed != nil {
+		db.OnFailure(o.Failed)
+	}
 	return s, nil
 }
 

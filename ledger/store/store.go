@@ -57,6 +57,9 @@ type Options struct {
 	ProvablePeriod  time.Duration
 	// Now tells the time, for ProvablePeriod alone. nil is time.Now.
 	Now func() time.Time
+	// Failed, if not nil, is called once with a *pebbledb.FailedError when the database finds
+	// corruption or fails in the background. It must not block or use the store.
+	Failed func(error)
 
 	openDB func(dir string) (dbm.DB, error) // nil is pebble; tests inject failures
 }

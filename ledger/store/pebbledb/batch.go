@@ -6,13 +6,16 @@ import (
 )
 
 // NewBatch starts a set of writes that happen together or not at all.
-func (d *DB) NewBatch() dbm.Batch { return &batch{d.pebble.NewBatch()} }
+func (d *DB) NewBatch() dbm.Batch { return &batch{d.pebble.NewBatch(), d} }
 
 // NewBatchWithSize is NewBatch for writes of about size bytes.
-func (d *DB) NewBatchWithSize(size int) dbm.Batch { return &batch{d.pebble.NewBatchWithSize(size)} }
+func (d *DB) NewBatchWithSize(size int) dbm.Batch { return &batch{d.pebble.NewBatchWithSize(size), d} }
 
 // batch is a set of writes; pebble is nil once it is written or closed.
-type batch struct{ pebble *pebble.Batch }
+type batch struct {
+	pebble *pebble.Batch
+	db     *DB
+}
 
 func (b *batch) Set(key, value []byte) error {
 	if err := check(key, value); err != nil {
@@ -42,10 +45,14 @@ func (b *batch) commit(o *pebble.WriteOptions) error {
 	if b.pebble == nil {
 		return errBatchClosed
 	}
-	if err := b.pebble.Commit(o); err != nil {
-		return err
-	}
-	return b.Close()
+	writes := b.pebble
+	b.pebble = nil // a stalled commit outlives this call, so Close must not recycle the batch
+	return b.db.write(func() error {
+		if err := writes.Commit(o); err != nil {
+			return err
+		}
+		return writes.Close()
+	})
 }
 
 // Close ends the batch; again is harmless.

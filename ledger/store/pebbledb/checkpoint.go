@@ -12,7 +12,7 @@ import (
 // now. The files that hold the data never change, so they are linked and not copied where
 // both are on one disk, and writes go on meanwhile.
 func (d *DB) Checkpoint(dir string) error {
-	if err := d.pebble.Flush(); err != nil { // else the next checkpoint would have it in a file of another name
+	if err := d.write(d.pebble.Flush); err != nil { // otherwise the next checkpoint would hold the same data under another name
 		return err
 	}
 	return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())

@@ -14,6 +14,16 @@ func (f files) ReuseForWrite(old, name string) (vfs.File, error) {
 	return growing(f.FS.ReuseForWrite(old, name))
 }
 
+// GetDiskUsage implements vfs.FS. Pebble only uses the result to pace compactions, so a file
+// system that cannot report it must not cause a background error.
+func (f files) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	usage, err := f.FS.GetDiskUsage(path)
+	if err != nil {
+		return usage, vfs.ErrUnsupported
+	}
+	return usage, nil
+}
+
 func growing(f vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err

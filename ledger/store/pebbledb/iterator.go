@@ -24,12 +24,13 @@ func (d *DB) iterator(start, end []byte, first, next func(*pebble.Iterator) bool
 	if err != nil {
 		return nil, err
 	}
-	return &iterator{pebble: it, start: start, end: end, next: next, valid: first(it)}, nil
+	return &iterator{pebble: it, failure: d.failure, start: start, end: end, next: next, valid: first(it)}, nil
 }
 
 // iterator stands at a key while valid; pebble keeps it within its bounds.
 type iterator struct {
 	pebble     *pebble.Iterator
+	failure    *failure
 	start, end []byte
 	next       func(*pebble.Iterator) bool
 	valid      bool
@@ -75,12 +76,12 @@ func (i *iterator) Value() []byte {
 
 func (i *iterator) Error() error {
 	if i.err != nil {
-		return i.err
+		return i.failure.checkRead(i.err)
 	}
-	return i.pebble.Error()
+	return i.failure.checkRead(i.pebble.Error())
 }
 
-func (i *iterator) Close() error { return i.pebble.Close() }
+func (i *iterator) Close() error { return i.failure.checkRead(i.pebble.Close()) }
 
 // mustBeValid panics as cosmos-db's interface says that iterators do.
 func (i *iterator) mustBeValid() {

@@ -9,9 +9,10 @@ import (
 func OpenInMemory(bufferBytes int64) (*DB, error) {
 	o := options(bufferBytes)
 	o.FS = vfs.NewMem()
+	failure := watchForFailure("in memory", o)
 	p, err := pebble.Open("", o)
 	if err != nil {
 		return nil, err
 	}
-	return &DB{pebble: p}, nil
+	return &DB{pebble: p, failure: failure}, nil
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble"
 	"github.com/cockroachdb/pebble/vfs"
@@ -36,13 +37,12 @@ const (
 
 func options(bufferBytes int64) *pebble.Options {
 	o := &pebble.Options{
-		FS:                       files{vfs.Default},
-		Logger:                   fatalLogger{},
-		MemTableSize:             uint64(bufferBytes),
-		L0CompactionThreshold:    l0Threshold,
-		LBaseMaxBytes:            lBaseBuffers * bufferBytes,
-		Levels:                   []pebble.LevelOptions{{TargetFileSize: tableSize}},
-		MaxConcurrentCompactions: func() int { return compactions },
+		FS:                    files{vfs.Default},
+		Logger:                fatalLogger{},
+		MemTableSize:          uint64(bufferBytes),
+		L0CompactionThreshold: l0Threshold,
+		LBaseMaxBytes:         lBaseBuffers * bufferBytes,
+		Levels:                []pebble.LevelOptions{{TargetFileSize: tableSize}},
 	}
 	return o.EnsureDefaults()
 }
@@ -60,10 +60,13 @@ var (
 	errBatchClosed = errors.New("batch has been written or closed")
 )
 
-// DB is a pebble database. It must not be used after Close.
+// DB is a pebble database. It must not be used after Close. After a background error or a read
+// that finds corruption, all writes return a *FailedError, including those already waiting.
 type DB struct {
 	pebble  *pebble.DB
 	dropped bool
+	failure *failure
+	writes  sync.WaitGroup // writes that pebble has not finished
 }
 
 var _ dbm.DB = (*DB)(nil)
@@ -98,15 +101,16 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	failure := watchForFailure(dir, o)
 	p, err := pebble.Open(dir, o)
 	if err != nil {
-		return nil, err
+		return nil, failure.checkRead(err)
 	}
 	dropped, err := unknown(p, before)
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	return &DB{p, dropped}, nil
+	return &DB{pebble: p, dropped: dropped, failure: failure}, nil
 }
 
 // Dropped reports whether Open found tables of which the database knew nothing, and removed
@@ -131,9 +135,6 @@ func unknown(p *pebble.DB, files []fs.DirEntry) (bool, error) {
 	}), nil
 }
 
-// Close writes what is in memory to the disk and closes the database.
-func (d *DB) Close() error { return d.pebble.Close() }
-
 // Get returns a copy of the value at key, or nil if there is none.
 func (d *DB) Get(key []byte) ([]byte, error) {
 	if len(key) == 0 {
@@ -144,7 +145,7 @@ func (d *DB) Get(key []byte) ([]byte, error) {
 	case errors.Is(err, pebble.ErrNotFound):
 		return nil, nil
 	case err != nil:
-		return nil, err
+		return nil, d.failure.checkRead(err)
 	}
 	return clone(value), closer.Close()
 }
@@ -163,10 +164,12 @@ func (d *DB) Set(key, value []byte) error { return d.set(key, value, pebble.NoSy
 func (d *DB) SetSync(key, value []byte) error { return d.set(key, value, pebble.Sync) }
 
 func (d *DB) set(key, value []byte, o *pebble.WriteOptions) error {
-	if err := check(key, value); err != nil {
+	b := &batch{d.pebble.NewBatch(), d}
+	defer b.Close()
+	if err := b.Set(key, value); err != nil {
 		return err
 	}
-	return d.pebble.Set(key, value, o)
+	return b.commit(o)
 }
 
 // Delete removes the value at key, if there is one. A crash may undo it.
@@ -176,10 +179,12 @@ func (d *DB) Delete(key []byte) error { return d.delete(key, pebble.NoSync) }
 func (d *DB) DeleteSync(key []byte) error { return d.delete(key, pebble.Sync) }
 
 func (d *DB) delete(key []byte, o *pebble.WriteOptions) error {
-	if len(key) == 0 {
-		return errKeyEmpty
+	b := &batch{d.pebble.NewBatch(), d}
+	defer b.Close()
+	if err := b.Delete(key); err != nil {
+		return err
 	}
-	return d.pebble.Delete(key, o)
+	return b.commit(o)
 }
 
 // Print and Stats do nothing: cosmos-db's interface wants them, and nobody calls them.

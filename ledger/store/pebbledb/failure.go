@@ -1,0 +1,187 @@
+package pebbledb
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble"
+)
+
+// closeWithin is how long Close waits for a failed database. Pebble cannot close while a
+// write is stalled.
+const closeWithin = time.Second
+
+// FailedError reports that a database no longer accepts writes, because a flush or compaction
+// failed or a read found corruption.
+type FailedError struct {
+	Dir     string // the database's directory
+	File    string // the path of the affected table; empty if pebble does not name one
+	Corrupt bool   // the stored data is damaged; otherwise the cause is external, such as a full disk
+	Err     error  // pebble's error
+}
+
+// Error implements error.
+func (e *FailedError) Error() string {
+	switch {
+	case e.Corrupt && e.File != "":
+		return fmt.Sprintf("database file %s is corrupt: %v", e.File, e.Err)
+	case e.Corrupt:
+		return fmt.Sprintf("database %s is corrupt: %v", e.Dir, e.Err)
+	}
+	return fmt.Sprintf("database %s failed: %v", e.Dir, e.Err)
+}
+
+// Unwrap returns pebble's error.
+func (e *FailedError) Unwrap() error { return e.Err }
+
+// tableNumber matches the number by which pebble's errors refer to a table.
+var tableNumber = regexp.MustCompile(`\btable (\d{6,})\b`)
+
+// failure records the first error after which a database must not be written.
+//
+// Pebble retries a failed flush or compaction indefinitely and, once enough tables have piled
+// up, blocks every write without returning an error. So writes wait for either pebble or
+// the failure.
+type failure struct {
+	dir      string
+	happened chan struct{} // closed after err is set and notify has returned
+	reported atomic.Bool   // a caller has received err
+
+	mu     sync.Mutex
+	err    error       // guarded by mu
+	notify func(error) // guarded by mu; may be nil
+}
+
+// watchForFailure makes o report background errors of the database in dir.
+func watchForFailure(dir string, o *pebble.Options) *failure {
+	f := &failure{dir: dir, happened: make(chan struct{})}
+	o.AddEventListener(pebble.EventListener{BackgroundError: func(err error) {
+		if !errors.Is(err, pebble.ErrCancelledCompaction) {
+			f.set(err)
+		}
+	}})
+	o.MaxConcurrentCompactions = func() int {
+		if f.failed() {
+			return -1 // stops the retries; pebble divides by this number, so it must not be 0
+		}
+		return compactions
+	}
+	return f
+}
+
+// describe adds the database and the file to an error of pebble.
+func describe(dir string, err error) *FailedError {
+	e := &FailedError{Dir: dir, Corrupt: pebble.IsCorruptionError(err), Err: err}
+	if match := tableNumber.FindStringSubmatch(err.Error()); match != nil {
+		e.File = filepath.Join(dir, match[1]+".sst")
+	}
+	return e
+}
+
+func (f *failure) set(err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.err != nil {
+		return
+	}
+	f.err = describe(f.dir, err)
+	if f.notify != nil {
+		f.reported.Store(true)
+		f.notify(f.err)
+	}
+	close(f.happened)
+}
+
+func (f *failure) failed() bool {
+	select {
+	case <-f.happened:
+		return true
+	default:
+		return false
+	}
+}
+
+// report returns the error of a database that has failed.
+func (f *failure) report() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.reported.Store(true)
+	return f.err
+}
+
+// checkRead returns the error of a read, and fails the database if that error is corruption.
+func (f *failure) checkRead(err error) error {
+	if err == nil || !pebble.IsCorruptionError(err) {
+		return err
+	}
+	f.set(err)
+	f.reported.Store(true)
+	return describe(f.dir, err)
+}
+
+// OnFailure arranges for notify to be called once with a *FailedError when the database fails,
+// before any write returns that error, or immediately if it has already failed. notify must not
+// block or use the database.
+func (d *DB) OnFailure(notify func(error)) {
+	f := d.failure
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.notify = notify
+	if f.err != nil {
+		f.reported.Store(true)
+		notify(f.err)
+	}
+}
+
+// write runs an operation that pebble can stall. If the database fails first, write returns the
+// failure and leaves the operation running, so its outcome is unknown.
+func (d *DB) write(operation func() error) error {
+	if d.failure.failed() {
+		return d.failure.report()
+	}
+	done := make(chan error, 1)
+	d.writes.Add(1)
+	go func() {
+		defer d.writes.Done()
+		defer func() {
+			if r := recover(); r != nil { // pebble panics if it cannot create a log file
+				d.failure.set(fmt.Errorf("%v", r))
+			}
+		}()
+		done <- operation()
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-d.failure.happened:
+		return d.failure.report()
+	}
+}
+
+// Close writes buffered data to disk and closes the database. It returns a failure that no caller
+// has received yet. A failed database with a stalled write stays open until the process exits.
+func (d *DB) Close() error {
+	closed := make(chan error, 1)
+	go func() {
+		d.writes.Wait()
+		closed <- d.pebble.Close()
+	}()
+	var err error
+	select {
+	case err = <-closed:
+	case <-d.failure.happened:
+		select {
+		case err = <-closed:
+		case <-time.After(closeWithin):
+		}
+	}
+	if d.failure.failed() && !d.failure.reported.Load() {
+		return errors.Join(d.failure.report(), err)
+	}
+	return err
+}
