@@ -51,8 +51,8 @@ type Options struct {
 	// BufferBytes is what the database collects in memory before it writes a file; 0 is
 	// the usual.
 	BufferBytes int64
-	// Failed is told, from any goroutine, why a read failed: the disk, or what
-	// it holds, is damaged. nil: nobody is.
+	// Failed, if not nil, is called from any goroutine when a read fails or the database
+	// fails in the background. It must not block or use the index.
 	Failed func(error)
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,23 +18,16 @@ import (
 // databaseName is that of the database in the index's directory.
 const databaseName = "index"
 
-// damagedDir is where a damaged database goes before it is removed, so that half a
-// removal is never taken for a database.
-func damagedDir(dir string) string { return filepath.Join(dir, "damaged") }
-
-// uncheckedFile is there from before the database is opened until nothing can be missing in it.
-func uncheckedFile(dir string) string { return filepath.Join(dir, "unchecked") }
-
-// openDatabase reports too whether keys can be missing.
+// openDatabase opens the database, and reports whether keys may be missing from it.
 func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, doubtful bool, err error) {
-	if err := os.RemoveAll(damagedDir(dir)); err != nil {
-		return nil, false, fmt.Errorf("remove what was damaged: %w", err)
+	if err := removeDiscarded(dir); err != nil {
+		return nil, false, fmt.Errorf("remove the previous database: %w", err)
 	}
-	_, err = os.Stat(uncheckedFile(dir))
-	if doubtful = err == nil; !doubtful {
-		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(uncheckedFile(dir), nil, 0o600)); err != nil {
-			return nil, false, err
-		}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, false, err
+	}
+	if doubtful, err = markUnchecked(dir); err != nil {
+		return nil, false, err
 	}
 	if db, err = pebbledb.Open(databaseName, dir, bufferBytes); err != nil {
 		return nil, false, fmt.Errorf("open database: %w; if its files are damaged, delete the directory and the index is rebuilt from the blocks", err)
@@ -48,8 +40,7 @@ type damageError struct{ what string }
 
 func (e *damageError) Error() string { return e.what }
 
-// open opens the database and takes up what it holds. After an error it is
-// closed again.
+// open opens the database and loads its cursor. It closes the database if it fails.
 func (x *Index) open(dir string, o Options) error {
 	db, doubtful, err := openDatabase(dir, o.BufferBytes)
 	if err != nil {
@@ -59,10 +50,13 @@ func (x *Index) open(dir string, o Options) error {
 	x.counts, x.unspent = keyCounts{}, 0
 	x.base.Store(0)
 	if err = x.begin(o, doubtful); err == nil {
-		err = os.Remove(uncheckedFile(dir))
+		err = markChecked(dir)
 	}
 	if err != nil {
 		return errors.Join(err, db.Close())
+	}
+	if o.Failed != nil { // not earlier: damage found while opening is repaired by rebuilding
+		db.OnFailure(o.Failed)
 	}
 	return nil
 }
@@ -222,8 +216,8 @@ func (x *Index) rebuild(dir string, o Options, why error) error {
 		x.log.Info("the receipt index was written by an earlier version; it is rebuilt from the blocks, and the node answers for each block once it is in it",
 			"directory", dir, "format", older.format, "newFormat", formatVersion)
 	}
-	if err := os.Rename(filepath.Join(dir, databaseName+dbm.DBFileSuffix), damagedDir(dir)); err != nil {
-		return fmt.Errorf("put the old database aside: %w", err)
+	if err := discardDatabase(dir); err != nil {
+		return err
 	}
 	return x.open(dir, o)
 }

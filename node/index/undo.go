@@ -3,7 +3,6 @@ package index
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	dbm "github.com/cosmos/cosmos-db"
@@ -24,9 +23,12 @@ func (x *Index) Checkpoint(dir string) error {
 	return nil
 }
 
-// Doubt has whoever opens the index in dir next look whether keys are missing, as they can be where
-// its database has dropped tables.
-func Doubt(dir string) error { return os.WriteFile(uncheckedFile(dir), nil, 0o600) }
+// Doubt makes the next Open of the index in dir check for missing keys. Call it if the database
+// has dropped tables.
+func Doubt(dir string) error {
+	_, err := markUnchecked(dir)
+	return err
+}
 
 // Undo takes back b, which is the block at Height, so that it can be indexed again with other
 // results. Run must not be running.
