@@ -189,12 +189,30 @@ func (b *batch) Write() error { return b.database.write(b.Batch.Write) }
 
 func (b *batch) WriteSync() error { return b.database.write(b.Batch.WriteSync) }
 
+// databaseFailed stops the node, and adds recovery advice if a database is corrupt.
+func (n *Node) databaseFailed(err error) {
+	failed, ok := errors.AsType[*pebbledb.FailedError](err)
+	if !ok || !failed.Corrupt {
+		n.fail(err)
+		return
+	}
+	advice := n.joinAgain() + ", or `tally restore` restores a backup"
+	switch dir := filepath.Dir(failed.Dir); {
+	case dir == n.home.LedgerDir(), dir == n.home.IndexDir():
+		advice = "move " + dir + " aside and start the node, which rebuilds it from the blocks"
+	case filepath.Base(failed.Dir) == "evidence.db":
+		advice = "move " + failed.Dir + " aside and start the node, which creates a new one"
+	}
+	n.fail(fmt.Errorf("%w; check the disk, then %s", err, advice))
+}
+
 // databases opens CometBFT's databases under dir and closes all of them, which
 // CometBFT itself does not when it fails to start.
 type databases struct {
 	dir         string
 	bufferBytes int64
 	readOnly    bool
+	failed      func(error) // called when a database fails; may be nil
 	open        []*database
 }
 
@@ -210,6 +228,9 @@ func (d *databases) provide(context *cometconfig.DBContext) (cometdb.DB, error) 
 	db, err := open(context.ID, d.dir, d.bufferBytes)
 	if err != nil {
 		return nil, err
+	}
+	if d.failed != nil {
+		db.db.(*pebbledb.DB).OnFailure(d.failed)
 	}
 	d.open = append(d.open, db)
 	return db, nil

@@ -106,6 +106,26 @@ func tryWriting(dir string) error {
 	return errors.Join(err, file.Sync(), file.Close(), os.Remove(file.Name()))
 }
 
+// removeJoinLeftovers removes what an unfinished join or restore has staged. It keeps all other
+// files, and does not follow a link.
+func removeJoinLeftovers(home nodehome.Dir) error {
+	dir := home.JoinDir()
+	info, err := os.Lstat(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || !info.IsDir() {
+		return err
+	}
+	for _, staged := range under(dir, []string{"made", "fetched", "imported"}) {
+		if err := os.RemoveAll(staged); err != nil {
+			return err
+		}
+	}
+	_ = os.Remove(dir) // fails if the directory holds other files or is a mount point
+	return nil
+}
+
 // checkFreeSpace refuses a disk that has no more free than the reserve. The error is one of this
 // machine's files: who fetches a snapshot must not blame its peers for it.
 func checkFreeSpace(dir string) error {

@@ -19,6 +19,8 @@
 // its operator must hear of it, so the process exits. Stop takes everything
 // down in the reverse order. Run is all four.
 //
+// Health checks and metrics read from a monitor (monitor.go), so that they answer while a commit is stuck.
+//
 // Nobody is discovered: the node dials the peers of its configuration for as long
 // as it runs (redial.go), and lets in the nodes of active members (peerfilter.go).
 //

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/tallystick/tallystick/node/retention"
 )
 
 const (
@@ -17,6 +19,8 @@ const (
 	// indexSlack is how many blocks the receipt index may be behind while
 	// blocks come fast.
 	indexSlack = 2
+
+	notStarted = "not started yet"
 )
 
 // Health is the body of /healthz and /readyz.
@@ -71,19 +75,26 @@ func (n *Node) unhealthy() []string {
 	return nil
 }
 
-// unready lists the reasons not to send this node any clients.
+// unready lists the reasons not to send this node any clients. It answers even if a commit is stuck.
 func (n *Node) unready() []string {
 	reasons := n.unhealthy()
 	if n.quiet.Load() {
 		reasons = append(reasons, "stopping")
 	}
+	if why := n.commitStuck(); why != "" {
+		reasons = append(reasons, why)
+	}
+	return append(reasons, n.monitor.condition.Get().unready...)
+}
+
+// notServing lists the reasons for unready that can only be found by waiting for a lock or the disk.
+func (n *Node) notServing(now syncStatus, votesHeld string) (reasons []string) {
 	if err := n.app.Outdated(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
 	if !n.chain.IsRunning() {
-		return append(reasons, "not started yet")
+		return append(reasons, notStarted)
 	}
-	now := n.syncStatus()
 	if now.state == behind {
 		reasons = append(reasons, now.reason)
 	}
@@ -93,11 +104,13 @@ func (n *Node) unready() []string {
 	if want := len(n.configuredPeers()); want > 0 && n.chain.Switch().Peers().Size() == 0 {
 		reasons = append(reasons, fmt.Sprintf("none of the %d configured peers is connected", want))
 	}
-	if n.store.Height() == 0 {
+	if n.store.Height() == 0 && !retention.IsGap(now.reason) {
 		reasons = append(reasons, "this node has no block yet")
 	}
-	if why := n.votesHeld(); why != "" && now.state == stalled {
+	if why := n.keyRotated(); why != "" {
 		reasons = append(reasons, why)
+	} else if votesHeld != "" && now.state == stalled {
+		reasons = append(reasons, votesHeld)
 	}
 	return reasons
 }

@@ -40,6 +40,7 @@ import (
 	"github.com/tallystick/tallystick/node/index"
 	"github.com/tallystick/tallystick/node/keepalive"
 	"github.com/tallystick/tallystick/node/remotesigner"
+	"github.com/tallystick/tallystick/node/retention"
 	"github.com/tallystick/tallystick/node/signer"
 	"github.com/tallystick/tallystick/node/snapshot"
 	"github.com/tallystick/tallystick/node/webhook"
@@ -104,6 +105,7 @@ type Node struct {
 	certificate certificate // of JSON-RPC; none is plain HTTP
 	reload      reloading
 
+	monitor    monitor
 	clocks     *nodeGauge                  // ClockMetric
 	away       *nodeGauge                  // AwayMetric
 	status     cachedSyncStatus            // of how the node stands to its network
@@ -169,10 +171,10 @@ func unopened(c config.Config, home string, o Options) (*Node, error) {
 	}, nil
 }
 
-// build makes the node's parts, from the bottom up.
+// build creates the node's components, from the bottom up.
 func (n *Node) build() error {
 	for _, step := range []func() error{n.prepare, n.openLedger, n.openChain, n.openIndex, n.openSnapshots, n.openRPC, n.openWebhooks} {
-		if err := step(); err != nil {
+		if err := n.failureOr(step()); err != nil {
 			return err
 		}
 	}
@@ -220,7 +222,7 @@ func (n *Node) prepare() error {
 	return finishRestore(n.home)
 }
 
-// openStore opens the committed state, and what is left of an attempt to join goes.
+// openStore opens the committed state, and rebuilds it from a snapshot if necessary.
 func (n *Node) openStore() error {
 	open := func() (err error) {
 		n.store, err = store.Open(n.home.LedgerDir(), store.Options{
@@ -228,6 +230,7 @@ func (n *Node) openStore() error {
 			BufferBytes:     n.config.State.BufferBytes,
 			ProvableHeights: n.config.State.ProvableHeights,
 			ProvablePeriod:  n.config.State.ProvablePeriod,
+			Failed:          n.databaseFailed,
 		})
 		return err
 	}
@@ -235,7 +238,7 @@ func (n *Node) openStore() error {
 		return err
 	}
 	if n.store.Height() > 0 {
-		return os.RemoveAll(n.home.JoinDir())
+		return removeJoinLeftovers(n.home)
 	}
 	base, _, err := keptBlocks(n.home, n.config.State)
 	if err != nil || base <= 1 {
@@ -263,7 +266,7 @@ func (n *Node) openChain() (err error) {
 		}
 	}()
 	n.filter = newPeerFilter(n.app.ClientCreator(), n.config.P2P.Peers, n.app.Nodes, n.mayBeBehind, n.log)
-	n.databases = &databases{dir: n.home.DataDir(), bufferBytes: n.config.State.BufferBytes}
+	n.databases = &databases{dir: n.home.DataDir(), bufferBytes: n.config.State.BufferBytes, failed: n.databaseFailed}
 	document := func() (*types.GenesisDoc, error) { return n.genesis.Doc, nil }
 	n.headers = headers.New(func() headers.Blocks { return n.env.BlockStore })
 	n.chain, err = cometnode.NewNode(n.comet, n.signer, n.key,
@@ -293,6 +296,7 @@ func (n *Node) openChain() (err error) {
 	if err := n.guardVotes(); err != nil {
 		return err
 	}
+	retention.Install(n.chain.Switch())
 	n.signal = newMempoolSignal(n.env.Mempool)
 	n.app.SetSignal(n.signal)
 	return nil
@@ -358,7 +362,7 @@ func (n *Node) foreignGenesis(began *types.GenesisDoc) error {
 func (n *Node) openIndex() error {
 	o := index.Options{
 		Network: n.app.Network(), Genesis: n.genesis.Events, Logger: n.log.With("module", "index"),
-		BufferBytes: n.config.State.BufferBytes, Failed: n.fail,
+		BufferBytes: n.config.State.BufferBytes, Failed: n.databaseFailed,
 	}
 	if n.env.BlockStore.Base() > 1 {
 		o.Start = n.startIndex
@@ -369,6 +373,7 @@ func (n *Node) openIndex() error {
 	}
 	n.index, n.again = x, &rerun{Node: n, dir: filepath.Join(n.home.IndexDir(), "rerun")}
 	n.follower.Store(x)
+	n.openMonitor()
 	n.registerMetrics()
 	return nil
 }

@@ -120,6 +120,7 @@ func TestPrune(t *testing.T) {
 		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshotHeights())
 	}
 	net.ready(2)
+	net.cannotCatchUp(3)
 	if _, err := net.join(3); err != nil {
 		t.Fatal(err)
 	}

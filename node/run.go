@@ -40,7 +40,7 @@ func Run(ctx context.Context, c config.Config, home string, o Options) error {
 	}
 	deadline, cancel := awake.WithTimeout(context.WithoutCancel(ctx), StopWithin)
 	defer cancel()
-	return errors.Join(err, n.Stop(deadline))
+	return errors.Join(n.Stop(deadline), err) // the last line of output is the cause
 }
 
 // newBefore is New, unless ctx ends first: then New and the stop after it have
@@ -89,6 +89,7 @@ func (n *Node) Start(ctx context.Context) error {
 	for _, run := range []func(context.Context){
 		n.snapshots.Run, n.removeOldBlocks, n.removeSavedResults, n.extendArchive, n.removeOldLogs, n.takeArchiveOrders, n.serveCheckpoints,
 		n.watchClocks, n.watchPeers, n.watchSyncStatus, n.watchDisk, n.signal.run, n.watchVotes, n.reloadWhenAsked, n.pushVotes,
+		n.watchSigning,
 	} {
 		n.routine.Go(func() { run(background) })
 	}
@@ -109,12 +110,10 @@ func (n *Node) Start(ctx context.Context) error {
 	if err := n.markHeight(); err != nil {
 		return err
 	}
-	if err := n.chain.Start(); err != nil {
-		if errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("p2p.listen = %s: %w: stop what uses that address, or set another", n.config.P2P.Listen, err)
-		}
-		return fmt.Errorf("start CometBFT (p2p.listen = %s): %w", n.config.P2P.Listen, err)
+	if err := n.failureOr(n.startChain()); err != nil {
+		return err
 	}
+	n.routine.Go(func() { n.watchCommits(background) })
 	go n.watchConsensus()
 	go n.watchApplication()
 	n.routine.Go(func() { n.fetchHeaders(background) })
@@ -123,6 +122,24 @@ func (n *Node) Start(ctx context.Context) error {
 	go redial(background, n.chain.Switch(), where, n.key.ID(), n.config.P2P.Peers, n.log)
 	n.log.Info("node started", "nodeId", n.ID(), "networkId", n.Network().ID, "chainId", n.Network().ChainID,
 		"height", n.store.Height(), "rpc", n.RPCAddress(), "metrics", n.MetricsAddress(), "p2p", n.config.P2P.Listen)
+	return nil
+}
+
+// startChain starts CometBFT, which first replays its write-ahead log.
+func (n *Node) startChain() (err error) {
+	defer func() { // CometBFT panics if a database fails during the replay
+		if r := recover(); r != nil {
+			if err = n.failureOr(nil); err == nil {
+				panic(r)
+			}
+		}
+	}()
+	switch err := n.chain.Start(); {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("p2p.listen = %s: %w: stop what uses that address, or set another", n.config.P2P.Listen, err)
+	case err != nil:
+		return fmt.Errorf("start CometBFT (p2p.listen = %s): %w", n.config.P2P.Listen, err)
+	}
 	return nil
 }
 
@@ -191,6 +208,17 @@ func (n *Node) fail(err error) {
 		n.log.Error("the node must stop", "err", err)
 		close(n.failed)
 	})
+}
+
+// failureOr returns the node's failure if it has one, and otherwise err. The failure is the
+// cause of later errors, and includes advice.
+func (n *Node) failureOr(err error) error {
+	select {
+	case <-n.failed:
+		return n.failure
+	default:
+		return err
+	}
 }
 
 // Wait returns when the node must not go on, with the reason, or when it has

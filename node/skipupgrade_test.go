@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -48,6 +49,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 	for i := range n.nodes {
 		n.reach(i, height-1)
 		n.saysHalted(i, nonce)
+		n.exports(i, fmt.Sprintf("tallystick_node_unsupported_upgrade_height %d\n", height))
 	}
 
 	restart := func(i int) {
@@ -57,6 +59,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 	}
 	restart(0)
 	restart(1)
+	n.exports(1, "tallystick_node_unsupported_upgrade_height 0\n")
 	n.until("those that were told are connected", func() bool { return n.nodes[0].chain.Switch().Peers().Size() == 3 })
 	if top := n.nodes[0].Height(); top != height-1 {
 		t.Errorf("two of four have gone on to height %d", top)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/retention"
 )
 
 // syncStatus is how a node stands to its network. All that a node says of this, to
@@ -39,6 +40,7 @@ type syncView struct {
 	total     uint64         // the power of all validators
 	own       uint64         // that of this node's member
 	others    []memberHeight // of members with connected nodes, each once
+	gap       *retention.Gap // not nil if peers report that they have pruned the next block
 }
 
 // memberHeight is the newest block of a member's node, as that says.
@@ -67,13 +69,25 @@ type syncObserver struct {
 	woken  time.Time     // since when it has not heard enough of the others: it fetched blocks, or stood still; zero once it has
 }
 
-// status tells whether the network may have newer blocks.
+// status reports whether the network may have newer blocks, and why this node lacks them.
 //
-// A node's word for its height proves nothing. But among nodes with more than a third of
-// the power one at least is honest: what they all say they have is there. And a block
-// takes more than two thirds, so where nodes with a third of the power, this one among
-// them, have nothing newer, nobody has.
+// A peer's claim to have pruned blocks is unverified, so it only explains why a node is behind.
+// It never makes a node behind that is otherwise known to be current. A node that has at most
+// the first block has no such knowledge.
 func (o *syncObserver) status(v *syncView) syncStatus {
+	s := o.compare(v)
+	if v.gap != nil && (s.state == behind || v.height <= 1) {
+		return syncStatus{behind, v.gap.String()}
+	}
+	return s
+}
+
+// compare compares this node's height with the heights that its peers report.
+//
+// One peer's report proves nothing. But nodes with more than a third of the power include an
+// honest one, so a block that they all report exists. And a block needs more than two thirds,
+// so if nodes with a third of the power, including this one, have nothing newer, no node has.
+func (o *syncObserver) compare(v *syncView) syncStatus {
 	if v.syncing { // which ends before the others have said what they have
 		o.woken = v.now
 	}
@@ -83,11 +97,12 @@ func (o *syncObserver) status(v *syncView) syncStatus {
 	case v.syncing && v.alone:
 		return syncStatus{behind, "no other node is connected yet, so nobody knows whether there are newer blocks"}
 	case v.syncing && v.quiet > fetchedWithin:
-		return syncStatus{behind, fmt.Sprintf("block %d is to be fetched, and has not come for %s: the nodes that are connected may not keep it any more; "+
-			"then connect one that does (p2p.peers), or move data/ away except priv_validator_*.json and run `tally join`",
+		return syncStatus{behind, fmt.Sprintf("block %d is to be fetched, and has not come for %s: check the connections with `tally peers`",
 			v.height+1, v.quiet.Round(time.Second))}
 	case v.syncing:
 		return syncStatus{behind, "the blocks that the network has made without this node are being fetched"}
+	case v.height <= 1 && v.proven() > v.height+lag:
+		return syncStatus{behind, fmt.Sprintf("others have block %d, and this node only block %d", v.proven(), v.height)}
 	case v.height <= 1 && v.quiet <= v.fresh:
 		return syncStatus{} // the network begins, and its first block has the time of the genesis
 	case v.height == 0:

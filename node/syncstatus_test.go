@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/retention"
 )
 
 // seen is a view of a node with one of four equal votes, whose newest block is number
@@ -46,33 +47,43 @@ func TestSyncStatus(t *testing.T) {
 	wrongClock.quiet = time.Second
 	wrongClocks := seen(-time.Hour, 100, 100, 100)
 	wrongClocks.tolerance = time.Minute
+	pruned := func(v *syncView, height ledger.Height) *syncView {
+		v.height, v.gap = height, &retention.Gap{Needed: height + 1, Earliest: 500}
+		return v
+	}
+	newcomer := seen(time.Second, 900, 900, 900)
+	newcomer.height = 0
 	for name, c := range map[string]struct {
 		syncView *syncView
 		want     syncState
 		says     string
 	}{
-		"all is well":                     {seen(time.Second, 100, 101, 99), current, ""},
-		"idle between two heartbeats":     {seen(20*time.Second, 100, 100, 100), current, ""},
-		"blocks are fetched":              {syncing, behind, "fetched"},
-		"nobody has the next block":       {lost, behind, "block 101 is to be fetched, and has not come for 2m0s"},
-		"nobody is there":                 {started, behind, "no other node"},
-		"the first block is to come":      {beginning, current, ""},
-		"the first block is there":        {begun, current, ""},
-		"the first block does not come":   {neverBegun, stalled, "first block"},
-		"the genesis time is to come":     {waiting, behind, "begins at 2027-01-15T09:00:00Z"},
-		"a block every hour":              {idling, current, ""},
-		"cut off, with a block an hour":   {cutOff, behind, "too few"},
-		"cut off a moment ago":            {seen(10 * time.Second), current, ""},
-		"cut off for an hour":             {seen(time.Hour), behind, "too few"},
-		"started beside one other of ten": {&syncView{now: seen(0).now, height: 100, fresh: time.Second, total: 10, own: 1, others: []memberHeight{{1, 100}}}, behind, "too few"},
-		"half of the network is away":     {seen(time.Hour, 100), stalled, "no block for 1h0m0s"},
-		"the only validator":              {alone, stalled, "no block"},
-		"no validator, and one is there":  {observing, behind, "too few"},
-		"one says that it has more":       {seen(time.Hour, 900, 100), stalled, "no block"},
-		"one says so, and blocks are new": {seen(time.Second, 900, 100, 100), current, ""},
-		"two have more, and it is old":    {seen(time.Hour, 900, 900), behind, "others have block 900"},
-		"this clock is an hour behind":    {wrongClock, current, ""},
-		"all clocks were an hour ahead":   {wrongClocks, stalled, "from 2027-01-15T08:59:00Z on"},
+		"new, and the others are far ahead": {newcomer, behind, "others have block 900"},
+		"new, and its peer is pruned":       {pruned(seen(time.Second, 900), 0), behind, "no peer retains block 1 "},
+		"restored, and peers are pruned":    {pruned(seen(time.Hour, 900, 900), 100), behind, "no peer retains block 101 "},
+		"one falsely claims to be pruned":   {pruned(seen(time.Second, 900, 100, 100), 100), current, ""},
+		"all is well":                       {seen(time.Second, 100, 101, 99), current, ""},
+		"idle between two heartbeats":       {seen(20*time.Second, 100, 100, 100), current, ""},
+		"blocks are fetched":                {syncing, behind, "fetched"},
+		"nobody has the next block":         {lost, behind, "block 101 is to be fetched, and has not come for 2m0s"},
+		"nobody is there":                   {started, behind, "no other node"},
+		"the first block is to come":        {beginning, current, ""},
+		"the first block is there":          {begun, current, ""},
+		"the first block does not come":     {neverBegun, stalled, "first block"},
+		"the genesis time is to come":       {waiting, behind, "begins at 2027-01-15T09:00:00Z"},
+		"a block every hour":                {idling, current, ""},
+		"cut off, with a block an hour":     {cutOff, behind, "too few"},
+		"cut off a moment ago":              {seen(10 * time.Second), current, ""},
+		"cut off for an hour":               {seen(time.Hour), behind, "too few"},
+		"started beside one other of ten":   {&syncView{now: seen(0).now, height: 100, fresh: time.Second, total: 10, own: 1, others: []memberHeight{{1, 100}}}, behind, "too few"},
+		"half of the network is away":       {seen(time.Hour, 100), stalled, "no block for 1h0m0s"},
+		"the only validator":                {alone, stalled, "no block"},
+		"no validator, and one is there":    {observing, behind, "too few"},
+		"one says that it has more":         {seen(time.Hour, 900, 100), stalled, "no block"},
+		"one says so, and blocks are new":   {seen(time.Second, 900, 100, 100), current, ""},
+		"two have more, and it is old":      {seen(time.Hour, 900, 900), behind, "others have block 900"},
+		"this clock is an hour behind":      {wrongClock, current, ""},
+		"all clocks were an hour ahead":     {wrongClocks, stalled, "from 2027-01-15T08:59:00Z on"},
 	} {
 		got := new(syncObserver).status(c.syncView)
 		if got.state != c.want || !strings.Contains(got.reason, c.says) || (got.reason == "") != (got.state == current) {

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/keepalive"
+	"github.com/tallystick/tallystick/node/retention"
 )
 
 const (
@@ -62,6 +63,7 @@ func (n *Node) syncView() (*syncView, error) {
 		tolerance: n.comet.Consensus.BlockTimeTolerance,
 		fresh:     quietHeartbeats*n.config.Consensus.HeartbeatInterval + quietSlack,
 	}
+	v.gap = retention.FindGap(v.height+1, n.retainedByPeers(v.now))
 	if v.syncing {
 		v.alone = n.chain.Switch().Peers().Size() == 0
 		return v, nil
@@ -113,6 +115,17 @@ func (v *syncView) count(voters []app.Voter, own []byte, heights map[ledger.Node
 			v.others = append(v.others, memberHeight{m.Power, highest})
 		}
 	}
+}
+
+// retainedByPeers returns the block ranges that connected peers have reported.
+func (n *Node) retainedByPeers(now time.Time) (ranges []retention.Range) {
+	for _, p := range n.peers() {
+		if r, known := retention.RangeOf(p); known {
+			height, _ := heightOf(p, now) // reported more often than the range
+			ranges = append(ranges, retention.Range{Base: r.Base, Height: max(r.Height, height)})
+		}
+	}
+	return ranges
 }
 
 // peers are the nodes that this one is connected with, in no order.

@@ -9,56 +9,78 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/node/backend"
+	"github.com/tallystick/tallystick/node/retention"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/types"
 )
 
-// watchSyncStatus logs how the node stands to its network when that changes, and whose votes
-// are missing while blocks have stopped, until ctx ends.
+// refreshRangesEvery is how often a node that is not current asks which blocks its peers retain.
+const refreshRangesEvery = 10 * time.Second
+
+// watchSyncStatus logs changes of the sync status, and whose votes are missing while the chain is
+// halted, until ctx ends.
 func (n *Node) watchSyncStatus(ctx context.Context) {
-	told, toldMissing, before := syncState(-1), "", ""
+	type report struct {
+		state   syncState
+		missing string
+		gap     bool
+	}
+	logged, missingBefore, refreshed := report{state: -1}, "", time.Now()
 	for pause(ctx, time.Second) {
-		now, missing := n.syncStatus(), ""
+		status := n.syncStatus()
+		now := report{state: status.state, gap: retention.IsGap(status.reason)}
 		if now.state == stalled {
-			missing = n.missing()
+			now.missing = n.missing()
 		}
-		settled := missing == before // votes come one after another when a round begins
-		before = missing
-		if !settled || now.state == told && missing == toldMissing {
+		if now.state != current && time.Since(refreshed) >= refreshRangesEvery {
+			retention.Refresh(n.peers())
+			refreshed = time.Now()
+		}
+		settled := now.missing == missingBefore // votes arrive one by one when a round begins
+		missingBefore = now.missing
+		if !settled || now == logged {
 			continue
 		}
-		told, toldMissing = now.state, missing
-		n.status.missing.Store(&missing)
-		n.tell(now, missing)
+		logged = now
+		n.status.missing.Store(&now.missing)
+		n.tell(status, now.missing)
 	}
 }
 
+// tell logs a new sync status.
 func (n *Node) tell(now syncStatus, missing string) {
 	height := n.store.Height()
-	switch now.state {
-	case current:
+	switch {
+	case now.state == current:
 		n.log.Info("this node has the network's newest block", "height", height)
-	case stalled:
+	case now.state == stalled:
 		n.log.Warn("blocks have stopped", "reason", now.reason, "height", height, "missing", missing)
-	case behind:
+	case retention.IsGap(now.reason):
+		n.log.Error("this node cannot catch up", "reason", now.reason, "height", height)
+	default:
 		level := slog.LevelWarn
-		if n.syncing() { // as after each start
+		if n.syncing() { // normal after each start
 			level = slog.LevelInfo
 		}
-		n.log.Log(context.Background(), level, "this node may be behind the network: what it answers may be old, and it takes no transactions",
+		n.log.Log(context.Background(), level, "this node may be behind the network: its answers may be stale, and it rejects transactions",
 			"reason", now.reason, "height", height)
 	}
 }
 
-// explain is all that there is to say to people of how the node stands; empty when all is well.
+// explain describes the node's problems for `tally status`, or returns "" if it has none.
 func (n *Node) explain() string {
+	if why := n.commitStuck(); why != "" {
+		return why // the other checks may be blocked too
+	}
 	now := n.syncStatus()
 	reasons := []string{now.reason}
 	if missing := n.status.missing.Load(); now.state == stalled && missing != nil && *missing != "" {
 		reasons = append(reasons, "votes are missing of "+*missing)
 	}
-	if held := n.votesHeld(); held != "" {
+	if why := n.keyRotated(); why != "" {
+		reasons = append(reasons, why)
+	} else if held := n.votesHeld(); held != "" {
 		reasons = append(reasons, held)
 	}
 	return strings.TrimPrefix(strings.Join(reasons, "; "), "; ")

@@ -1,0 +1,181 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/nodehome"
+)
+
+// exports waits until node i's metrics contain text.
+func (n *testnet) exports(i int, text string) {
+	n.t.Helper()
+	n.until("the metrics contain "+text, func() bool {
+		_, body := get(n.t, "http://"+n.nodes[i].MetricsAddress()+"/metrics")
+		return strings.Contains(body, text)
+	})
+}
+
+// reports waits until node i's /readyz and status both contain all the words.
+func (n *testnet) reports(i int, words ...string) {
+	n.t.Helper()
+	n.until(fmt.Sprintf("readiness and status contain %q", words), func() bool {
+		ready := strings.Join(healthOf(n.t, n.nodes[i], "/readyz").Reasons, "; ")
+		status, err := n.nodes[i].Backend().Status(n.t.Context())
+		return err == nil && !slices.ContainsFunc(words, func(w string) bool {
+			return !strings.Contains(ready, w) || !strings.Contains(status.Reason, w)
+		})
+	})
+}
+
+// messageSpy is a log handler that notes whether a message was logged.
+type messageSpy struct {
+	slog.Handler
+	message string
+	seen    *atomic.Bool
+}
+
+func (s messageSpy) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+
+func (s messageSpy) WithAttrs([]slog.Attr) slog.Handler { return s }
+
+func (s messageSpy) Handle(_ context.Context, r slog.Record) error {
+	if r.Message == s.message {
+		s.seen.Store(true)
+	}
+	return nil
+}
+
+// cannotCatchUp starts node i, which has no blocks while all its peers are pruned, checks its
+// diagnosis and stops it.
+func (n *testnet) cannotCatchUp(i int) {
+	n.t.Helper()
+	log, logged := n.log, new(atomic.Bool)
+	n.log = slog.New(messageSpy{log.Handler(), "this node cannot catch up", logged})
+	n.start(i)
+	n.log = log
+	n.reports(i, "no peer retains block 1 ", "`tally join`", "`tally archive restore`")
+	n.until("the node logs that it cannot catch up", logged.Load)
+	n.stop(i)
+}
+
+func TestStuckCommitShowsInReadinessAndMetrics(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	logged := new(atomic.Bool)
+	log := slog.New(messageSpy{net.log.Handler(), "this node is not committing blocks", logged})
+	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	net.nodes[0], n.monitor.stuckAfter = n, time.Second
+	if err := n.Start(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	net.isReady(0)
+	blocks := n.databases.named(blockDatabase)
+	blocks.mu.Lock() // all reads and writes now hang, as on a disk that has stopped responding
+	release := sync.OnceFunc(blocks.mu.Unlock)
+	defer release()
+	net.until("readiness reports the stuck commit", func() bool {
+		return strings.Contains(strings.Join(healthOf(t, n, "/readyz").Reasons, ""), CommitStuck)
+	})
+	net.until("the node logs the stuck commit", logged.Load)
+	_, body := get(t, "http://"+n.MetricsAddress()+"/metrics")
+	if !strings.Contains(body, "tallystick_node_ready 0\n") || strings.Contains(body, "tallystick_node_commit_blocked_seconds 0\n") {
+		t.Errorf("the metrics do not show the stuck commit:\n%s", body)
+	}
+	release()
+	net.isReady(0)
+}
+
+func TestCorruptDatabaseStopsTheNode(t *testing.T) {
+	t.Parallel()
+	for database, advice := range map[string]string{
+		"blockstore":   "`tally join`",
+		"ledger/state": "ledger aside",
+		"index/index":  "index aside",
+	} {
+		t.Run(database, func(t *testing.T) {
+			t.Parallel()
+			net := newTestnet(t, 1)
+			net.o.Configure = func(i int, c *config.Config) {
+				devnettest.Quick(i, c)
+				c.State.BufferBytes = 1 << 20
+			}
+			net.startAll()
+			net.stop()
+			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database))
+			ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
+			defer cancel()
+			err := Run(ctx, net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+			if err == nil || !strings.Contains(err.Error(), table+" is corrupt") || !strings.Contains(err.Error(), advice) {
+				t.Errorf("got %v, want the file %s and the advice %q", err, table, advice)
+			}
+		})
+	}
+}
+
+// corruptUnreadTable adds a corrupt table, with keys that the node never reads, to the database at
+// path. It adds enough overlapping tables for a compaction to start, and returns the corrupt one.
+func corruptUnreadTable(t *testing.T, path string) (table string) {
+	t.Helper()
+	for i := range 12 {
+		db, err := pebbledb.OpenAtRest(filepath.Base(path), filepath.Dir(path)) // turns the previous write into a table
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(db.SetSync([]byte("\xff\xffunread"), []byte("value")), db.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if tables, _ := filepath.Glob(path + ".db/*.sst"); i == 1 {
+			table = slices.Max(tables)
+		}
+	}
+	data, err := os.ReadFile(table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data[4] ^= 1
+	if err := os.WriteFile(table, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
+
+func TestJoinLeftoversAreRemovedWithoutOtherFiles(t *testing.T) {
+	t.Parallel()
+	for _, linked := range []bool{false, true} {
+		home := nodehome.Dir(t.TempDir())
+		dir := home.JoinDir()
+		if linked {
+			dir = t.TempDir()
+			if err := errors.Join(os.MkdirAll(home.DataDir(), 0o700), os.Symlink(dir, home.JoinDir())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		staged, notes := filepath.Join(dir, "fetched"), filepath.Join(home.JoinDir(), "notes.txt")
+		if err := errors.Join(os.MkdirAll(staged, 0o700), os.WriteFile(notes, nil, 0o600), removeJoinLeftovers(home)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(notes); err != nil {
+			t.Errorf("linked=%v: %v", linked, err)
+		}
+		if _, err := os.Stat(staged); (err == nil) != linked {
+			t.Errorf("linked=%v: the staged directory: %v", linked, err)
+		}
+	}
+}
