@@ -130,6 +130,17 @@ func byLastLabel(metrics, prefix string) map[string]float64 {
 	return out
 }
 
+// sample returns the value of a metric without labels, or 0 if it is missing.
+func sample(metrics, name string) float64 {
+	for line := range strings.Lines(metrics) {
+		if text, is := strings.CutPrefix(line, name+" "); is {
+			value, _ := strconv.ParseFloat(strings.TrimSpace(text), 64)
+			return value
+		}
+	}
+	return 0
+}
+
 // askRPC asks as every client does.
 func (e *evidence) askRPC(ctx context.Context, o client.Options, url string) error {
 	c, err := client.DialWith(ctx, o, url)
@@ -142,7 +153,8 @@ func (e *evidence) askRPC(ctx context.Context, o client.Options, url string) err
 		return err
 	}
 	e.status = status
-	if status.Height == 0 { // there is no state to ask for yet
+	// Before block 1 there is no state, and a stuck commit can block the other calls.
+	if status.Height == 0 || strings.HasPrefix(status.Reason, node.CommitStuck) {
 		return nil
 	}
 	params, err := c.Params(ctx)

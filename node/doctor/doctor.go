@@ -84,6 +84,8 @@ type evidence struct {
 	spare    uint64 // bytes that the node can still write; see diskKnown
 	disk     bool   // spare is known
 	stores   []damage
+	stored   storedChain // only meaningful if the node is stopped
+	archive  archiveState
 	answers
 }
 
@@ -95,15 +97,19 @@ var checks = []struct {
 	{"configuration", configuration},
 	{"genesis", genesisDocument},
 	{"keys", keys},
+	{"keys", rotatedKey},
 	{"permissions", permissions},
 	{"disk", diskSpace},
 	{"ports", ports},
 	{"stores", damagedStores},
+	{"history", conflictingHistories},
+	{"archive", configuredArchive},
 	{"answers", unanswered},
 	{"chain", halted},
 	{"votes", heldVotes},
 	{"members", missingValidators},
 	{"members", missingPeers},
+	{"powers", exposedPowers},
 	{"clocks", clocks},
 	{"versions", versions},
 	{"webhooks", stuckWebhooks},
@@ -121,6 +127,7 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	if err := e.lookAtData(); err != nil {
 		return nil, err
 	}
+	e.readArchive()
 	if e.running && e.invalid == nil {
 		e.ask(ctx, o)
 	}
@@ -144,10 +151,10 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	return r, nil
 }
 
-// lookAtData finds out whether the node runs, and looks at its databases where it does not.
+// lookAtData finds out whether the node is running, and reads its databases if it is not.
 func (e *evidence) lookAtData() error {
 	if _, err := os.Stat(filepath.Join(e.home.LedgerDir(), "lock")); errors.Is(err, fs.ErrNotExist) {
-		e.empty = true
+		e.empty, e.stored = true, readStoredChain(e.home)
 		return nil
 	}
 	running, err := node.Runs(e.home)
@@ -158,6 +165,7 @@ func (e *evidence) lookAtData() error {
 	if e.stores, err = lookAtStores(e.home); err != nil && !errors.Is(err, store.ErrLocked) {
 		return err
 	}
+	e.stored = readStoredChain(e.home)
 	e.running, err = node.Runs(e.home) // it may have been started meanwhile
 	return err
 }

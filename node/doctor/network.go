@@ -11,14 +11,17 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/retention"
 	"github.com/tallystick/tallystick/node/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
-	setClock = "set the clock, best by NTP"
-	stands   = "the network makes no blocks: nothing is paid, and what is sent waits"
+	setClock  = "set the clock, best by NTP"
+	notVoting = "this validator is not voting; the chain halts if a third or more of the voting power is missing"
+	stands    = "the network makes no blocks: nothing is paid, and what is sent waits"
 )
 
 // unanswered finds servers of a running node that do not answer.
@@ -40,30 +43,44 @@ func unanswered(e *evidence) (out []Finding) {
 	return out
 }
 
-// halted finds a chain that stands still, and whose votes it lacks; and a node that stands before
-// an upgrade.
+// halted finds the reason why a running node is not committing blocks or not voting.
 func halted(e *evidence) []Finding {
+	const stale = "the node's answers are stale, it rejects transactions, and a validator does not vote"
 	switch s := e.status; {
 	case s == nil:
 		return nil
 	case s.Halted != "":
-		return []Finding{{Severity: Failure, Problem: "the node runs no further block: " + s.Halted, Cost: "what it answers is old, and it takes no transactions",
+		return []Finding{{Severity: Failure, Problem: "the node runs no further block: " + s.Halted, Cost: stale,
 			Remedy: "install the release that this names, and start it on the same directory"}}
+	case strings.HasPrefix(s.Reason, node.CommitStuck):
+		problem, remedy, _ := strings.Cut(s.Reason, "; ")
+		return []Finding{{Severity: Failure, Problem: problem, Cost: "the node commits no blocks, and a validator does not vote", Remedy: remedy}}
+	case retention.IsGap(s.Reason):
+		problem, _, _ := strings.Cut(s.Reason, "; ")
+		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
 	case s.CatchingUp:
-		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + s.Reason, Cost: "what it answers may be old, and it takes no transactions; a validator's votes are missing",
-			Remedy: "wait while the height in `tally status` grows; if it does not, see that the node reaches its peers (`tally peers`)"}}
+		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + s.Reason, Cost: stale,
+			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
 	case s.Reason == "":
 		return nil
 	case !e.stalled():
-		if e.held() != "" {
-			return nil // heldVotes tells of it
+		if e.held() != "" || e.rotatedKeyProblem() != "" {
+			return nil // reported by heldVotes or rotatedKey
 		}
-		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: "the network has a vote less, and stands still where it needs that",
-			Remedy: "start the validator's signer, and see its log"}}
+		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: notVoting, Remedy: "start the validator's signer, and see its log"}}
 	default:
 		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: stands,
-			Remedy: "call the operators of the validators that it names: it goes on by itself once validators with more than two thirds of the voting power vote. One that was restored may hold its votes back, as `tally doctor` says there: see `tally resume-votes --help`"}}
+			Remedy: "call the operators of the validators that it names: the chain resumes when more than two thirds of the voting power votes. " +
+				"A restored validator may have paused voting: " + e.resumeAdvice()}}
 	}
+}
+
+// resumeAdvice says how to restart a chain that has halted because voting is paused.
+func (e *evidence) resumeAdvice() string {
+	if e.archiveAhead() || e.archive.err != nil {
+		return "resolve the archive finding first"
+	}
+	return "see `tally resume-votes --help`"
 }
 
 // stalled reports whether the network makes no blocks.
@@ -82,11 +99,14 @@ func (e *evidence) held() string {
 	return hold.Reason
 }
 
-// heldVotes finds a validator that casts no votes, or with another key than its member announced.
+// heldVotes finds a validator that has paused voting, or whose key its member never announced.
 func heldVotes(e *evidence) (out []Finding) {
+	if e.rotatedKeyProblem() != "" {
+		return nil // the pause cannot end, and does not matter, until the key is replaced
+	}
 	if reason := e.held(); reason != "" {
-		out = append(out, Finding{Severity: Warning, Problem: "this validator holds its votes back: " + reason, Cost: "the network has a vote less, and stands still where it needs that",
-			Remedy: "make sure that no other machine runs with its key, and wait: it votes again after four more blocks; where the chain stands still, see `tally resume-votes --help`"})
+		out = append(out, Finding{Severity: Warning, Problem: "this validator holds its votes back: " + reason, Cost: notVoting,
+			Remedy: "make sure that no other machine runs with its key, and wait: it votes again after four more blocks; if the chain is halted, " + e.resumeAdvice()})
 	}
 	owner, err := nodehome.ReadOrganisation(e.home)
 	if err != nil || e.status == nil {
@@ -119,6 +139,9 @@ func missingValidators(e *evidence) (out []Finding) {
 		v := &e.validators.Items[i]
 		if slices.Equal(v.ConsensusAddress, e.status.ValidatorAddress) || v.Member != nil && *v.Member == owner.Admin || !e.missing(v) {
 			continue
+		}
+		if m := e.memberOf(e.status.NodeID); m != nil && e.validator(m) == v && e.rotatedKeyProblem() != "" {
+			continue // reported by rotatedKey
 		}
 		name := fmt.Sprintf("0x%x", []byte(v.ConsensusAddress))
 		if v.Member != nil {
@@ -316,6 +339,9 @@ func readiness(e *evidence) (out []Finding) {
 	for _, reason := range e.ready.Reasons {
 		if s := e.status; s != nil && (s.Halted != "" && strings.Contains(s.Halted, reason) || s.Reason != "" && strings.Contains(s.Reason, reason)) {
 			continue
+		}
+		if e.status != nil && strings.HasPrefix(reason, node.CommitStuck) && strings.HasPrefix(e.status.Reason, node.CommitStuck) {
+			continue // the same reason with a different duration
 		}
 		out = append(out, Finding{Severity: Failure, Problem: "the node is not ready: " + reason, Cost: "clients must not be sent to it", Remedy: "if that does not pass by itself, see the node's log"})
 	}

@@ -13,7 +13,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/mediantime"
 	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/retention"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -31,7 +33,20 @@ func TestAnswers(t *testing.T) {
 		words string
 		cause func(e *evidence)
 	}{
-		"all is well":  {"", "", func(*evidence) {}},
+		"all is well": {"", "", func(*evidence) {}},
+		"its peers are pruned": {"chain", "`tally archive restore`", func(e *evidence) {
+			e.status.CatchingUp, e.status.Reason = true, (&retention.Gap{Needed: 10, Earliest: 500}).String()
+			e.ready = &node.Health{Reasons: []string{e.status.Reason}}
+		}},
+		"a commit is stuck": {"chain", "check the disk", func(e *evidence) {
+			e.status.Reason = node.CommitStuck + ": no progress for 31s; check the disk"
+			e.ready = &node.Health{Reasons: []string{node.CommitStuck + ": no progress for 30s; check the disk"}}
+		}},
+		"the archive has later blocks":    {"archive", "up to 20, but this node only up to 9", func(e *evidence) { e.archive.last = 20 }},
+		"the index is behind the archive": {"", "", func(e *evidence) { e.archive.last, e.metrics = 20, "tallystick_app_height 21\n" }},
+		"the powers are exposed": {"powers", mediantime.Advisory, func(e *evidence) {
+			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
+		}},
 		"it is behind": {"chain", "others have block 9", func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "others have block 9" }},
 		"its signer is away": {"chain", "start the validator's signer", func(e *evidence) {
 			e.status.Reason, e.status.BlockTime = "its signer is away", uint64(e.now.Unix())

@@ -3,16 +3,14 @@ package doctor
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble"
-	"github.com/cockroachdb/pebble/vfs"
-
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/nodehome"
 )
 
@@ -76,44 +74,21 @@ func (db database) read(home nodehome.Dir) error {
 	return readDatabase(dir)
 }
 
-// readDatabase opens a database for reading only, and reads it for a while.
-func readDatabase(dir string) (err error) {
-	defer func() {
-		if r := recover(); r != nil { // pebble panics at some damage
-			err = fmt.Errorf("damaged: %v", r)
-		}
-	}()
-	db, err := pebble.Open(dir, &pebble.Options{FS: unlocked{vfs.Default}, ReadOnly: true, ErrorIfNotExists: true, Logger: panics{}})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	i, err := db.NewIter(nil)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, i.Close()) }()
-	until := time.Now().Add(readFor)
-	for valid := i.First(); valid && time.Now().Before(until); valid = i.Next() {
-		if _, err := i.ValueAndErr(); err != nil {
+// readDatabase reads a database from its first key, for at most readFor.
+func readDatabase(dir string) error {
+	name := strings.TrimSuffix(filepath.Base(dir), ".db")
+	return pebbledb.Inspect(name, filepath.Dir(dir), func(db *pebbledb.DB) error {
+		it, err := db.Iterator(nil, nil)
+		if err != nil {
 			return err
 		}
-	}
-	return i.Error()
+		defer it.Close()
+		for until := time.Now().Add(readFor); it.Valid() && time.Now().Before(until); it.Next() {
+			it.Value()
+		}
+		return it.Error()
+	})
 }
-
-// unlocked is the disk without pebble's locks, whose files it writes even for reading, and which
-// would keep a node from starting.
-type unlocked struct{ vfs.FS }
-
-func (unlocked) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
-
-// panics is a log that ends what pebble cannot go on with, and not the process.
-type panics struct{}
-
-func (panics) Infof(string, ...any) {}
-
-func (panics) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 
 // damagedStores finds databases that cannot be read.
 func damagedStores(e *evidence) (out []Finding) {
