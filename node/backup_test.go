@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/node/signer"
 )
 
-func quietly(int64, int64) {}
+func quietly(string) {}
 
 // A backup of a validator that runs, and one of it stopped, bring it back after its home is lost.
 func TestBackup(t *testing.T) {
@@ -71,18 +71,18 @@ func TestBackup(t *testing.T) {
 			t.Errorf("block %d is not the one of the network: %v", checked.Height, err)
 		}
 		if net.nodes[lost] != nil {
-			if _, err := RestoreBackup(t.Context(), dir, string(home), net.log, quietly); !errors.Is(err, store.ErrLocked) {
+			if _, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly); !errors.Is(err, store.ErrLocked) {
 				t.Errorf("over a node that runs: %v", err)
 			}
 			net.stop(lost)
 		}
-		if _, err := RestoreBackup(t.Context(), dir, string(home), net.log, quietly); !errors.Is(err, ErrHasChain) {
+		if _, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly); !errors.Is(err, ErrHasChain) {
 			t.Errorf("over a node that has a chain: %v", err)
 		}
 		without := net.commit(0, nonce) // the others go on
 		nonce++
 		net.loseHome(lost)
-		restored, err := RestoreBackup(t.Context(), dir, string(home), net.log, quietly)
+		restored, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly)
 		if err != nil || restored.Height != b.Height || restored.Hash != b.Hash {
 			t.Fatalf("restored %v of %v: %v", restored, b.Height, err)
 		}

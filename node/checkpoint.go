@@ -19,76 +19,95 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/backup"
 	"github.com/tallystick/tallystick/node/index"
 	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/snapshot"
 )
 
-// A checkpoint is what a backup is copied from: a home with what the node had at one moment, whose
-// large files are links to the node's own. It takes moments, and the node goes on. In
-// nodehome.CheckpointDir are
+// A checkpoint is the source of a backup: a copy of a home at one moment, whose large files are
+// hard links to the node's. The node creates it quickly and without pausing. nodehome.CheckpointDir
+// contains:
 //
-//	lock     held by the process that makes a backup; what is there without it is left over
-//	wanted   asks the node that runs for a checkpoint
-//	failed   why there is none
-//	made     the checkpoint
+//	lock     held by the backup process; if it is free, the other entries are leftovers
+//	wanted   asks the running node for a checkpoint; the node removes it when it starts work
+//	failed   the reason why the node could not create one
+//	begun    the checkpoint, while the node creates it
+//	made     the finished checkpoint
 //
-// So the node needs no right to write where the backup goes, and the backup none of the network's.
+// The node therefore needs no access to the backup directory, and the backup needs no network
+// access. Release 0.2.0 uses the same files.
 const (
 	checkpointLock   = "lock"
 	checkpointWanted = "wanted"
 	checkpointFailed = "failed"
+	checkpointBegun  = "begun"
 	checkpointMade   = "made"
-	checkpointBegun  = "begun" // becomes made
-	// checkpointLook is how often the node looks whether one is wanted, or left over.
-	checkpointLook = time.Second
-	// checkpointWithin is how long the node may take to hear of it.
-	checkpointWithin = time.Minute
+	// checkpointPoll is how often the node checks for requests and leftovers.
+	checkpointPoll = time.Second
 )
 
-// texts are the files that are copied whole besides the databases. Keys are not among them, nor
-// what was signed last: both belong to one machine.
-var texts = []string{
+// checkpointTimeouts limit the wait for a running node to accept a request, and to complete it.
+type checkpointTimeouts struct{ accept, complete time.Duration }
+
+var checkpointLimits = checkpointTimeouts{accept: 30 * time.Second, complete: 10 * time.Minute}
+
+// plainFiles are backed up in addition to the databases. The keys and the last-sign state are
+// omitted, because they must exist on one machine only.
+var plainFiles = []string{
 	"config.toml", "genesis.json", "member.json", "data/genesis.sha256", "data/peers.json", "data/links/*", "data/webhooks/*.json",
 }
 
-// lockCheckpoint keeps other backups of a node away until release is called, which removes what
-// was made for this one.
+// databaseFiles are the files of a stopped node's databases.
+var databaseFiles = []string{
+	"data/blockstore.db/*", "data/state.db/*", "data/evidence.db/*", "data/ledger/*.db/*", "data/index/*.db/*", "data/index/unchecked",
+}
+
+// lockCheckpoint excludes other backups of the node in home. release removes the checkpoint and
+// unlocks.
 func lockCheckpoint(ctx context.Context, home nodehome.Dir) (release func() error, err error) {
 	dir := home.CheckpointDir()
+	if err := errors.Join(refuseLink(dir), refuseLink(filepath.Join(dir, checkpointLock))); err != nil {
+		return nil, err
+	}
 	if err := errors.Join(os.MkdirAll(dir, 0o700), giveTo(dir, home.DataDir())); err != nil {
 		return nil, err
 	}
 	lock := flock.New(filepath.Join(dir, checkpointLock))
-	ctx, cancel := context.WithTimeout(ctx, 2*checkpointLook) // the node may be clearing up
+	ctx, cancel := context.WithTimeout(ctx, 2*checkpointPoll) // the node may be removing leftovers
 	defer cancel()
-	if locked, err := lock.TryLockContext(ctx, checkpointLook/10); errors.Is(err, context.DeadlineExceeded) {
-		return nil, fmt.Errorf("another backup of the node in %s is being made: wait for its end", home)
+	if locked, err := lock.TryLockContext(ctx, checkpointPoll/10); errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("another backup of the node in %s is running: wait for it to finish", home)
 	} else if !locked {
 		return nil, fmt.Errorf("lock %s: %w", dir, err)
 	}
-	release = func() error { return errors.Join(clearCheckpoint(dir), lock.Unlock()) }
-	return release, errors.Join(giveTo(lock.Path(), home.DataDir()), clearCheckpoint(dir))
+	if err := errors.Join(giveTo(lock.Path(), home.DataDir()), clearCheckpoint(dir)); err != nil {
+		return nil, errors.Join(err, lock.Unlock())
+	}
+	return func() error { return errors.Join(clearCheckpoint(dir), lock.Unlock()) }, nil
 }
 
+// clearCheckpoint removes a checkpoint and its request. The caller holds the lock.
 func clearCheckpoint(dir string) (err error) {
+	if err := refuseLink(dir); err != nil {
+		return err
+	}
 	for _, name := range []string{checkpointWanted, checkpointFailed, checkpointBegun, checkpointMade} {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
 }
 
-// getCheckpoint has the node in home make a checkpoint, or makes it where none runs.
-func getCheckpoint(ctx context.Context, home nodehome.Dir) (made nodehome.Dir, err error) {
+// getCheckpoint asks the node in home for a checkpoint, or creates one if the node is stopped.
+func getCheckpoint(ctx context.Context, home nodehome.Dir, limits checkpointTimeouts, progress backup.Progress) (nodehome.Dir, error) {
 	dir := home.CheckpointDir()
-	made = nodehome.Dir(filepath.Join(dir, checkpointMade))
-	wanted := filepath.Join(dir, checkpointWanted)
+	made, wanted := nodehome.Dir(filepath.Join(dir, checkpointMade)), filepath.Join(dir, checkpointWanted)
 	for asked := (time.Time{}); ; {
 		if _, err := os.Stat(string(made)); err == nil {
 			return made, nil
 		}
 		if why, err := os.ReadFile(filepath.Join(dir, checkpointFailed)); err == nil {
-			return "", fmt.Errorf("the node can make no copy: %s", why)
+			return "", fmt.Errorf("the node could not create a checkpoint: %s", why)
 		}
 		unlock, err := store.Lock(home.LedgerDir())
 		if err == nil {
@@ -97,63 +116,83 @@ func getCheckpoint(ctx context.Context, home nodehome.Dir) (made nodehome.Dir, e
 		if !errors.Is(err, store.ErrLocked) {
 			return "", err
 		}
-		_, waits := os.Stat(wanted)
-		switch {
-		case asked.IsZero():
+		if asked.IsZero() {
 			asked = time.Now()
 			if err := os.WriteFile(wanted, nil, 0o600); err != nil {
 				return "", err
 			}
-		case waits == nil && time.Since(asked) > checkpointWithin:
-			return "", fmt.Errorf("the node in %s does not answer: it is still starting, or of an earlier release; try again later, or stop it first", home)
 		}
-		if !pause(ctx, checkpointLook/2) {
+		_, err = os.Stat(wanted)
+		if err := limits.check(home, err != nil, time.Since(asked), progress); err != nil {
+			return "", err
+		}
+		if !pause(ctx, checkpointPoll/2) {
 			return "", ctx.Err()
 		}
 	}
 }
 
-// serveCheckpoints makes the checkpoints that are wanted, until ctx ends. One that an ended backup
-// has left it removes: its links keep files on the disk that the node has done with.
-func (n *Node) serveCheckpoints(ctx context.Context) {
-	dir := n.home.CheckpointDir()
-	if err := os.MkdirAll(dir, 0o700); err != nil { // whoever makes backups may be another user
-		n.log.Warn("no backups can be made", "err", err)
+// check reports what the backup is waiting for, or fails if it has waited too long.
+func (l checkpointTimeouts) check(home nodehome.Dir, accepted bool, waited time.Duration, progress backup.Progress) error {
+	switch {
+	case !accepted && waited > l.accept:
+		return fmt.Errorf("the node in %s did not respond within %s: if it is still starting, try again later; "+
+			"if it runs release 0.1.0, which cannot be backed up while running, stop it first", home, l.accept)
+	case !accepted:
+		progress(fmt.Sprintf("Waiting up to %s for the running node to respond. A 0.1.0 node must be stopped first.", l.accept))
+	case waited > l.complete:
+		return fmt.Errorf("the node in %s did not finish its checkpoint within %s: check its log and its disk", home, l.complete)
+	default:
+		progress(fmt.Sprintf("Waiting up to %s for the node to finish its checkpoint.", l.complete))
 	}
-	for pause(ctx, checkpointLook) {
+	return nil
+}
+
+// serveCheckpoints exports the time of the last backup and creates requested checkpoints until ctx
+// ends. It removes the checkpoint of a killed backup, whose links would keep obsolete files on disk.
+func (n *Node) serveCheckpoints(ctx context.Context) {
+	n.registry.MustRegister(lastBackup(n.home))
+	dir := n.home.CheckpointDir()
+	if err := os.MkdirAll(dir, 0o700); err != nil { // the backup may run as another user
+		n.log.Warn("cannot create the checkpoint directory; backups will fail", "err", err)
+	}
+	for pause(ctx, checkpointPoll) {
 		entries, err := os.ReadDir(dir)
-		if err != nil || len(entries) < 2 { // the lock stays
+		if err != nil || len(entries) < 2 { // the lock file is permanent
 			continue
 		}
 		lock := flock.New(filepath.Join(dir, checkpointLock))
 		if free, err := lock.TryLock(); err == nil && free {
 			if err := errors.Join(clearCheckpoint(dir), lock.Unlock()); err != nil {
-				n.log.Warn("what a backup has left cannot be removed", "dir", dir, "err", err)
+				n.log.Warn("cannot remove the checkpoint of an interrupted backup", "dir", dir, "err", err)
 			}
-			continue
-		}
-		if os.Remove(filepath.Join(dir, checkpointWanted)) != nil {
-			continue
-		}
-		began, begun := time.Now(), filepath.Join(dir, checkpointBegun)
-		if err = n.checkpoint(nodehome.Dir(begun)); err == nil {
-			err = os.Rename(begun, filepath.Join(dir, checkpointMade))
-		}
-		if err == nil {
-			n.log.Info("a backup is being made", "height", n.store.Height(), "took", time.Since(began).Round(time.Millisecond))
-			continue
-		}
-		n.log.Warn("no backup can be made", "err", err)
-		if err := atomicfile.WriteFile(filepath.Join(dir, checkpointFailed), 0o600, []byte(err.Error())); err != nil {
-			n.log.Warn("nobody is told of it", "err", err)
+		} else if os.Remove(filepath.Join(dir, checkpointWanted)) == nil {
+			n.answerCheckpointRequest(dir)
 		}
 	}
 }
 
-// checkpoint copies the stores one after the other while blocks go on: first those that are made
-// of others, and the blocks last, so that none is ahead of its source.
+// answerCheckpointRequest creates a checkpoint in dir, or reports there why it failed.
+func (n *Node) answerCheckpointRequest(dir string) {
+	began, begun := time.Now(), filepath.Join(dir, checkpointBegun)
+	err := n.checkpoint(nodehome.Dir(begun))
+	if err == nil {
+		err = os.Rename(begun, filepath.Join(dir, checkpointMade))
+	}
+	if err == nil {
+		n.log.Info("created a checkpoint for a backup", "height", n.store.Height(), "took", time.Since(began).Round(time.Millisecond))
+		return
+	}
+	n.log.Warn("cannot create a checkpoint for a backup", "err", err)
+	if err := atomicfile.WriteFile(filepath.Join(dir, checkpointFailed), 0o600, []byte(err.Error())); err != nil {
+		n.log.Warn("cannot report the failure to the backup command", "err", err)
+	}
+}
+
+// checkpoint copies the stores one at a time while consensus continues. Derived stores come first
+// and the blocks last, so that no store is ahead of its source.
 func (n *Node) checkpoint(to nodehome.Dir) error {
-	if err := errors.Join(n.checkSnapshotDisk(), copyFiles(n.home, to, texts...), os.MkdirAll(to.IndexDir(), 0o700)); err != nil {
+	if err := errors.Join(n.checkSnapshotDisk(), copyFiles(n.home, to, plainFiles...), os.MkdirAll(to.IndexDir(), 0o700)); err != nil {
 		return err
 	}
 	if err := n.index.Checkpoint(to.IndexDir()); err != nil {
@@ -177,10 +216,10 @@ func (d *database) checkpoint(dir string) error {
 	})
 }
 
-// checkpointAtRest makes a checkpoint of a home in which no node runs, and changes nothing there:
-// whoever makes backups may be another user than the node's.
+// checkpointAtRest creates a checkpoint of a stopped node. It does not open the node's databases,
+// because the backup may run as another user.
 func checkpointAtRest(home, to nodehome.Dir) error {
-	return copyFiles(home, to, slices.Concat(texts, []string{"data/index/unchecked", "data/*.db/*", "data/*/*.db/*"})...)
+	return copyFiles(home, to, slices.Concat(plainFiles, databaseFiles)...)
 }
 
 // copyFiles puts the files of a home that match patterns into a checkpoint.
@@ -199,18 +238,18 @@ func copyFiles(from, to nodehome.Dir, patterns ...string) error {
 	return nil
 }
 
-// copyFile copies a file with its time, so that the next backup finds it unchanged. A file that
-// never changes is linked, where the disk can.
+// copyFile copies a file with its modification time, so that the next backup finds it unchanged.
+// It links immutable files if possible, and skips anything that is not a finished regular file.
 func copyFile(from, to string) error {
-	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+	info, err := os.Stat(from)
+	if atomicfile.IsTemporary(filepath.Base(from)) || err == nil && !info.Mode().IsRegular() {
+		return nil
+	}
+	if err := errors.Join(err, os.MkdirAll(filepath.Dir(to), 0o700)); err != nil {
 		return err
 	}
 	if kind := filepath.Ext(from); (kind == ".sst" || kind == ".gz") && os.Link(from, to) == nil {
 		return nil
-	}
-	info, err := os.Stat(from)
-	if err != nil {
-		return err
 	}
 	data, err := os.ReadFile(from)
 	if err != nil {
@@ -219,8 +258,8 @@ func copyFile(from, to string) error {
 	return errors.Join(os.WriteFile(to, data, 0o600), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// copyBase adds the snapshot with which the blocks of a node begin that has not all. What is damaged
-// there can be made anew from no other.
+// copyBase adds the snapshot at which a pruned node's blocks start. A lost ledger or index can only
+// be rebuilt from that snapshot.
 func copyBase(from, to nodehome.Dir, base int64) error {
 	all, err := snapshot.List(from.SnapshotsDir())
 	for _, s := range all {
@@ -252,10 +291,9 @@ func openAtRest(dir string) (*pebbledb.DB, error) {
 	return pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))
 }
 
-// settle makes a checkpoint one that a node can begin with, and returns its last block and where its
-// blocks begin. CometBFT takes one block above its state and no more: those that came while the
-// checkpoint was made go. The databases' logs, which can be long, become files that are as long as
-// their content.
+// settle makes a checkpoint ready for a node to start from, and returns its last block and the height
+// of its first. CometBFT accepts at most one block above its state, so later blocks are dropped.
+// Opening each database also converts its write-ahead log, which can be large, into a compact table.
 func settle(made nodehome.Dir) (last *Joined, base int64, err error) {
 	dirs, err := databaseDirs(made)
 	if err != nil {
@@ -298,4 +336,4 @@ func settle(made nodehome.Dir) (last *Joined, base int64, err error) {
 	return last, blocks.Base(), err
 }
 
-var errNoBlocks = errors.New("this node has no block yet: there is nothing to back up but its keys")
+var errNoBlocks = errors.New("this node has no blocks, so there is nothing to back up: if it has lost its data, recover it with `tally restore` or `tally join`")

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,23 +11,12 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/chainproof"
 	"github.com/tallystick/tallystick/node/genesis"
 	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/snapshot"
 )
-
-// A node's data is made from a snapshot in a directory of its own (nodehome.JoinDir), and
-// moved into its place when it is whole. readyName is the file there that says so: whoever
-// finds it finishes the moving, and nobody starts on half of it.
-const readyName = "ready"
-
-// madeData is where the data is made.
-func madeData(home nodehome.Dir) nodehome.Dir {
-	return nodehome.Dir(filepath.Join(home.JoinDir(), "made"))
-}
 
 // provenSnapshot is one that belongs to the network's chain.
 type provenSnapshot struct {
@@ -80,26 +68,26 @@ func VerifySnapshot(document string, s *snapshot.Snapshot, scratch string) (*Joi
 	return proven.joined(), s.Verify(scratch)
 }
 
-// restore makes a node's data from a snapshot, and leaves the moving to finishRestore.
+// restore stages a node's data from a snapshot, for finishRestore.
 func restore(home nodehome.Dir, s *provenSnapshot, o config.State) error {
-	made := madeData(home)
-	if err := errors.Join(os.RemoveAll(string(made)), os.MkdirAll(made.SnapshotsDir(), 0o700)); err != nil {
+	made, err := resetStaging(home)
+	if err != nil {
+		return err
+	}
+	// The empty index replaces one that starts at genesis and would need the skipped blocks.
+	if err := errors.Join(os.MkdirAll(made.SnapshotsDir(), 0o700), os.MkdirAll(made.IndexDir(), 0o700)); err != nil {
 		return err
 	}
 	for _, step := range []func(nodehome.Dir, *provenSnapshot, config.State) error{restoreLedger, restoreChain} {
 		if err := step(made, s, o); err != nil {
-			return errors.Join(err, os.RemoveAll(string(made))) // another snapshot may need the room
+			return errors.Join(err, os.RemoveAll(string(made))) // another snapshot may need the disk space
 		}
 	}
-	// The index begins with the snapshot, and others may want it too. One that has seen the genesis
-	// alone would want the blocks that are left out.
-	if err := os.RemoveAll(home.IndexDir()); err != nil {
-		return err
-	}
+	// The node keeps the snapshot, to start its index from and to serve to peers.
 	if err := os.Rename(s.Dir, filepath.Join(made.SnapshotsDir(), snapshot.DirectoryName(s.Height))); err != nil {
 		return err
 	}
-	return atomicfile.WriteFile(filepath.Join(home.JoinDir(), readyName), 0o600, nil)
+	return markReady(home)
 }
 
 // restoreLedger makes the committed state. Nobody knows how much a snapshot holds before it is read:
@@ -138,55 +126,8 @@ func restoreChain(made nodehome.Dir, s *provenSnapshot, o config.State) error {
 	return errors.Join(err, chainproof.Links(made.LinksDir()).KeepAll(s.proof), dbs.Close())
 }
 
-// finishRestore moves data that was made whole into its place. After an interruption it goes
-// on where it was.
-func finishRestore(home nodehome.Dir) error {
-	if _, err := os.Stat(filepath.Join(home.JoinDir(), readyName)); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(home.LedgerDir(), 0o700); err != nil {
-		return err
-	}
-	unlock, err := store.Lock(home.LedgerDir())
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(moveRestored(home), unlock()); err != nil {
-		return fmt.Errorf("put the restored data into its place: %w", err)
-	}
-	return os.RemoveAll(home.JoinDir())
-}
-
-// moveRestored moves the ledger last, whose lock keeps others out until then.
-func moveRestored(home nodehome.Dir) error {
-	made := madeData(home)
-	entries, err := os.ReadDir(made.DataDir())
-	if errors.Is(err, fs.ErrNotExist) { // all is in its place, and the removal of the rest was interrupted
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	last := func(e fs.DirEntry) int {
-		if e.Name() == filepath.Base(made.LedgerDir()) {
-			return 1
-		}
-		return 0
-	}
-	slices.SortStableFunc(entries, func(a, b fs.DirEntry) int { return last(a) - last(b) })
-	for _, e := range entries {
-		place := filepath.Join(home.DataDir(), e.Name())
-		if err := errors.Join(os.RemoveAll(place), os.Rename(filepath.Join(made.DataDir(), e.Name()), place)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// remakeLedger makes the committed state from the newest snapshot where that is lost, and the
-// first blocks are no longer kept. CometBFT runs the others again. It closes the empty store.
+// remakeLedger rebuilds the lost committed state of a pruned node from its newest snapshot.
+// CometBFT then replays the later blocks. It closes the empty store.
 func (n *Node) remakeLedger(base int64) error {
 	all, err := snapshot.List(n.home.SnapshotsDir())
 	if err != nil {
@@ -197,20 +138,24 @@ func (n *Node) remakeLedger(base int64) error {
 	if newest == nil {
 		return n.chainDamaged(fmt.Errorf("the committed state is lost, the oldest block that is kept is %d, and there is no snapshot", base))
 	}
-	n.log.Warn("the committed state is lost; it is made anew from the newest snapshot and the blocks since", "snapshot", newest.Height)
+	n.log.Warn("the committed state is lost; rebuilding it from the newest snapshot and the later blocks", "snapshot", newest.Height)
 	s, err := prove(n.genesis, newest)
 	if err != nil {
-		return n.chainDamaged(fmt.Errorf("the committed state is lost, and the snapshot in %s is no good: %w", newest.Dir, err))
+		return n.chainDamaged(fmt.Errorf("the committed state is lost, and the snapshot in %s is invalid: %w", newest.Dir, err))
 	}
-	made, empty := madeData(n.home), n.store
+	empty := n.store
 	n.store = nil
-	if err := errors.Join(empty.Close(), os.RemoveAll(string(made)), os.MkdirAll(made.DataDir(), 0o700)); err != nil {
+	if err := empty.Close(); err != nil {
+		return err
+	}
+	made, err := resetStaging(n.home)
+	if err != nil {
 		return err
 	}
 	if err := restoreLedger(made, s, n.config.State); err != nil {
 		return n.chainDamaged(err)
 	}
-	if err := atomicfile.WriteFile(filepath.Join(n.home.JoinDir(), readyName), 0o600, nil); err != nil {
+	if err := markReady(n.home); err != nil {
 		return err
 	}
 	return finishRestore(n.home)

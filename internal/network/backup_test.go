@@ -55,7 +55,7 @@ func TestBackup(t *testing.T) {
 		load.WaitReceipts(50)
 		n.backUp(lost, dir)
 		n.killBackup(lost, dir)
-		n.tallyWith(nil, 0, "The backup is whole", "restore", "--check", dir)
+		n.tallyWith(nil, 0, "The backup is intact", "restore", "--check", dir)
 	}
 	n.Kill(lost)
 	n.backUp(lost, dir)

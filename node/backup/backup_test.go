@@ -3,20 +3,25 @@ package backup
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/crypto"
 )
 
 var about = Manifest{Network: "test-1", NetworkHash: crypto.Hash{1}, NodeID: "aa", Height: 7, Hash: crypto.Hash{2}, Time: time.Unix(1_800_000_000, 5).UTC()}
 
-func quietly(int64, int64) {}
+func quietly(string) {}
 
-func everything(string) Way { return Copy }
+func everything(string) Method { return Copy }
 
 // home makes a directory of files, each modified at its own time.
 func home(t *testing.T, files map[string]string) string {
@@ -32,167 +37,296 @@ func home(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// has checks that a backup gives back some files and no others.
-func has(t *testing.T, dir string, files map[string]string) {
+func must(t *testing.T, errs ...error) {
 	t.Helper()
-	b, err := Open(dir)
-	if err != nil {
+	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func write(ctx context.Context, dir, source string, verdict error, progress Progress) (copied int64, err error) {
+	w, err := NewWriter(dir)
+	if err != nil {
+		return 0, err
+	}
+	_, copied, err = w.Write(ctx, source, about, func() error { return verdict }, progress)
+	return copied, errors.Join(err, w.Close())
+}
+
+func backUp(t *testing.T, dir string, files map[string]string) (copied int64) {
+	t.Helper()
+	copied, err := write(t.Context(), dir, home(t, files), nil, quietly)
+	must(t, err)
+	return copied
+}
+
+// contents returns the regular files under dir.
+func contents(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || !e.Type().IsRegular() {
+			return err
+		}
+		text, err := os.ReadFile(within(dir, name))
+		files[name] = string(text)
+		return err
+	}))
+	return files
+}
+
+func extract(t *testing.T, open func(string) (*Backup, error), dir string) (map[string]string, error) {
+	b, err := open(dir)
+	if err != nil {
+		return nil, err
 	}
 	to := t.TempDir()
-	if err := b.Extract(t.Context(), to, everything, quietly); err != nil {
-		t.Fatal(err)
-	}
-	back, err := list(to)
-	if err != nil || len(back) != len(files) {
-		t.Errorf("it gives back %v, %v", back, err)
-	}
-	for name, text := range files {
-		if got, err := os.ReadFile(filepath.Join(to, name)); string(got) != text {
-			t.Errorf("%s is %q, %v", name, got, err)
-		}
+	err = b.Extract(t.Context(), to, everything, quietly)
+	return contents(t, to), err
+}
+
+// restores checks that a generation contains exactly the given files.
+func restores(t *testing.T, open func(string) (*Backup, error), dir string, want map[string]string) {
+	t.Helper()
+	if got, err := extract(t, open, dir); err != nil || !maps.Equal(got, want) {
+		t.Errorf("restored %v, want %v: %v", got, want, err)
 	}
 }
 
-// The second backup copies what is new, and drops what is gone.
-func TestOnlyWhatIsNew(t *testing.T) {
-	first := map[string]string{"genesis.json": "{}", "data/a.db/1.sst": "one", "data/a.db/2.sst": "second"}
-	second := map[string]string{"genesis.json": "{}", "data/a.db/2.sst": "second", "data/a.db/3.sst": "a third", "data/a.db/LOG": ""}
+var (
+	first  = map[string]string{"genesis.json": "{}", "data/a.db/1.sst": "one", "data/old/x": "x"}
+	second = map[string]string{"genesis.json": "{}", "data/a.db/2.sst": "second"}
+	third  = map[string]string{"genesis.json": "{}", "data/a.db/2.sst": "second", "data/a.db/3.sst": "a third"}
+)
+
+const storedFirst, storedSecond = "files/data/a.db/1.sst@1700000000000000003", "files/data/a.db/2.sst@1700000000000000006"
+
+func TestKeepsTwoGenerationsAndCopiesOnlyNewFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "backup")
-	for _, c := range []struct {
+	var previous map[string]string
+	for i, c := range []struct {
 		files  map[string]string
 		copied int64
-	}{{first, 11}, {first, 0}, {second, 7}} {
-		_, copied, err := Write(t.Context(), dir, home(t, c.files), about, quietly)
-		if err != nil || copied != c.copied {
-			t.Errorf("copied %d, want %d: %v", copied, c.copied, err)
+		stored int
+	}{{first, 6, 3}, {first, 0, 3}, {second, 6, 4}, {third, 7, 3}} {
+		if copied := backUp(t, dir, c.files); copied != c.copied {
+			t.Errorf("backup %d copied %d bytes, want %d", i, copied, c.copied)
 		}
-		has(t, dir, c.files)
-	}
-	if kept, err := list(filepath.Join(dir, filesName)); err != nil || len(kept) != len(second) {
-		t.Errorf("it keeps %v, %v", kept, err)
+		if stored := contents(t, filepath.Join(dir, filesName)); len(stored) != c.stored {
+			t.Errorf("backup %d left %v", i, stored)
+		}
+		restores(t, Open, dir, c.files)
+		if previous != nil {
+			restores(t, OpenPrevious, dir, previous)
+		}
+		previous = c.files
 	}
 	b, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	restored := t.TempDir()
-	if err := b.Extract(t.Context(), restored, everything, quietly); err != nil {
-		t.Fatal(err)
-	}
-	if _, copied, err := Write(t.Context(), dir, restored, about, quietly); err != nil || copied != 0 {
-		t.Errorf("after it was given back %d bytes are new, %v", copied, err)
+	must(t, b.Extract(t.Context(), restored, everything, quietly))
+	if copied, err := write(t.Context(), dir, restored, nil, quietly); err != nil || copied != 0 {
+		t.Errorf("a backup of the restored files copied %d bytes: %v", copied, err)
 	}
 }
 
-// Whatever interrupts a backup, the one before is whole, and the next one goes on.
-func TestInterrupted(t *testing.T) {
-	before := map[string]string{"data/1.sst": "one"}
-	after := map[string]string{"data/1.sst": "one", "data/2.sst": "second", "data/3.sst": "a third", "data/4.sst": "and a fourth"}
+// rsync may read the manifest on one side of a backup and the stored files on the other.
+func TestOverlappingCopyHasACompleteGeneration(t *testing.T) {
 	dir := t.TempDir()
-	if _, _, err := Write(t.Context(), dir, home(t, before), about, quietly); err != nil {
-		t.Fatal(err)
-	}
-	from := home(t, after)
-	ctx, cancel := context.WithCancel(t.Context())
-	_, copied, err := Write(ctx, dir, from, about, func(done, all int64) {
-		if 2*done > all {
-			cancel()
+	backUp(t, dir, first)
+	before := contents(t, dir)
+	backUp(t, dir, second)
+	after := contents(t, dir)
+	before[manifestName], after[manifestName] = after[manifestName], before[manifestName]
+	restores(t, OpenPrevious, home(t, before), first)
+	restores(t, Open, home(t, after), first)
+}
+
+func TestInterruptedBackupResumes(t *testing.T) {
+	for _, existing := range []map[string]string{nil, first} {
+		dir := t.TempDir()
+		if existing != nil {
+			backUp(t, dir, existing)
 		}
-	})
-	if !errors.Is(err, context.Canceled) || copied == 0 {
-		t.Fatalf("copied %d, %v", copied, err)
-	}
-	has(t, dir, before)
-	if err := os.MkdirAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012", "x"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := Write(t.Context(), dir, from, about, quietly); err == nil {
-		t.Fatal("a file was written where none can be")
-	}
-	has(t, dir, before)
-	if err := os.RemoveAll(filepath.Join(dir, filesName, "data", "4.sst@1700000000000000012")); err != nil {
-		t.Fatal(err)
-	}
-	_, again, err := Write(t.Context(), dir, from, about, quietly)
-	if err != nil || again != 12 {
-		t.Errorf("then it copied %d, %v", again, err)
-	}
-	has(t, dir, after)
-}
-
-// An archive, which has a manifest too, is not taken for a backup.
-func TestArchiveIsNoBackup(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, manifestName), []byte(`{"format":1,"network":"x","ranges":[]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(dir); !errors.Is(err, ErrNone) {
-		t.Errorf("an archive is opened as a backup: %v", err)
-	}
-}
-
-// What is no backup, or another's, or damaged, is refused and left as it is.
-func TestRefuses(t *testing.T) {
-	files := map[string]string{"data/1.sst": "one"}
-	from := home(t, files)
-	dir := t.TempDir()
-	if _, err := Open(dir); !errors.Is(err, ErrNone) {
-		t.Errorf("an empty directory: %v", err)
-	}
-	if _, _, err := Write(t.Context(), from, from, about, quietly); err == nil || !strings.Contains(err.Error(), "not empty") {
-		t.Errorf("a directory with other things: %v", err)
-	}
-	if _, _, err := Write(t.Context(), dir, from, about, quietly); err != nil {
-		t.Fatal(err)
-	}
-	other := about
-	other.NodeID = "bb"
-	if _, _, err := Write(t.Context(), dir, from, other, quietly); err == nil || !strings.Contains(err.Error(), "a directory of its own") {
-		t.Errorf("another node's: %v", err)
-	}
-	has(t, dir, files)
-	b, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, b.Files[0].copyName()), []byte("two"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, way := range []Way{Copy, Link} {
-		err := b.Extract(t.Context(), t.TempDir(), func(string) Way { return way }, quietly)
-		if err == nil || !strings.Contains(err.Error(), "damaged") {
-			t.Errorf("a damaged copy, %d: %v", way, err)
-		}
-	}
-	manifest := filepath.Join(dir, manifestName)
-	for text, want := range map[string]string{
-		"{": "no backup's manifest", `{"format":2}`: "newer tally", `{"format":1,"files":[{"path":"../x"}]}`: "outside",
-	} {
-		if err := os.WriteFile(manifest, []byte(text), 0o600); err != nil {
+		ctx, cancel := context.WithCancel(t.Context())
+		_, err := write(ctx, dir, home(t, third), nil, func(status string) {
+			if strings.HasPrefix(status, "Copying") {
+				cancel()
+			}
+		})
+		cancel()
+		if !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
-		if _, err := Open(dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", text, err)
+		if existing != nil {
+			restores(t, Open, dir, existing)
+		}
+		if copied := backUp(t, dir, third); copied > 9 {
+			t.Errorf("the second attempt copied %d bytes", copied)
+		}
+		restores(t, Open, dir, third)
+	}
+}
+
+// The rejected source has different content under the same path, size and modification time.
+func TestFailedVerificationKeepsBothGenerations(t *testing.T) {
+	dir, corrupt := t.TempDir(), errors.New("corrupt")
+	backUp(t, dir, first)
+	backUp(t, dir, second)
+	if _, err := write(t.Context(), dir, home(t, map[string]string{"data/a.db/2.sst": "sXcond"}), corrupt, quietly); !errors.Is(err, corrupt) {
+		t.Fatal(err)
+	}
+	restores(t, Open, dir, second)
+	restores(t, OpenPrevious, dir, first)
+	backUp(t, dir, second)
+	if stored := contents(t, filepath.Join(dir, filesName)); len(stored) != len(second) {
+		t.Errorf("the next backup left %v", stored)
+	}
+}
+
+func TestDamagedFileIsDetectedAndRepaired(t *testing.T) {
+	for name, damage := range map[string]func(string) error{
+		"changed": func(file string) error { return os.WriteFile(file, []byte("sXcond"), 0o600) },
+		"missing": os.Remove,
+	} {
+		dir := t.TempDir()
+		backUp(t, dir, second)
+		must(t, damage(within(dir, storedSecond)))
+		if got, err := extract(t, Open, dir); !errors.Is(err, ErrDamaged) || got["data/a.db/2.sst"] != "" {
+			t.Errorf("%s: extracted %v: %v", name, got, err)
+		}
+		b, err := Open(dir)
+		must(t, err)
+		if err := b.Extract(t.Context(), t.TempDir(), func(string) Method { return Link }, quietly); !errors.Is(err, ErrDamaged) {
+			t.Errorf("%s, linked: %v", name, err)
+		}
+		backUp(t, dir, third)
+		restores(t, Open, dir, third)
+		restores(t, OpenPrevious, dir, second)
+	}
+}
+
+func TestForeignFilesSurvive(t *testing.T) {
+	dir := home(t, map[string]string{"lost+found/#12": "orphan"})
+	backUp(t, dir, first)
+	foreign := map[string]string{"files/lease.txt": "a", "files/data/old/mail@1": "b", "check/notes": "c", storedSecond: "d"}
+	for name, text := range foreign {
+		must(t, os.MkdirAll(filepath.Dir(within(dir, name)), 0o700), os.WriteFile(within(dir, name), []byte(text), 0o600))
+	}
+	for range 3 {
+		backUp(t, dir, second)
+	}
+	restores(t, Open, dir, second)
+	left := contents(t, dir)
+	for name, text := range foreign {
+		if left[name] != text {
+			t.Errorf("%s is now %q", name, left[name])
+		}
+	}
+	if _, kept := left[storedFirst]; kept {
+		t.Error("an obsolete file was kept")
+	}
+}
+
+func TestLinksAreNotFollowed(t *testing.T) {
+	dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "moved")
+	backUp(t, dir, first)
+	linked := within(dir, "files/data/old")
+	must(t, os.Rename(linked, elsewhere), os.Symlink(elsewhere, linked))
+	if _, err := write(t.Context(), dir, home(t, first), nil, quietly); err == nil || !strings.Contains(err.Error(), "is a link") {
+		t.Errorf("writing through a link: %v", err)
+	}
+	backUp(t, dir, second)
+	backUp(t, dir, second)
+	if left := contents(t, elsewhere); len(left) != 1 {
+		t.Errorf("the link's target now has %v", left)
+	}
+}
+
+func TestUnknownDirectoryIsRefusedAndUnchanged(t *testing.T) {
+	for _, c := range []struct {
+		files map[string]string
+		want  string
+	}{
+		{map[string]string{"files/contracts/lease.txt": "text"}, "not empty"},
+		{map[string]string{storedFirst: "one", journalName: `{"first":false}`}, "not empty"},     // the manifest was lost
+		{map[string]string{manifestName: `{"format":1,"network":"x","ranges":[]}`}, "not empty"}, // an archive
+		{map[string]string{manifestName: "{"}, "not a valid backup manifest"},
+		{map[string]string{manifestName: `{"format":2}`}, "newer tally"},
+		{map[string]string{manifestName: `{"format":1,"files":[{"path":"../x"}]}`}, "outside"},
+		{map[string]string{manifestName: `{"format":1,"files":[{"path":"x"}],"previous":{"files":[{"path":"../x"}]}}`}, "outside"},
+		{map[string]string{journalName: `{"first":true,"files":["files/../../x@1"]}`}, "not a stored file"},
+	} {
+		dir := home(t, c.files)
+		if _, err := NewWriter(dir); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v: got %v, want %q", c.files, err, c.want)
+		}
+		if left := contents(t, dir); !maps.Equal(left, c.files) {
+			t.Errorf("%v became %v", c.files, left)
 		}
 	}
 }
 
-// The manifest and the names of the copies are as the package says.
+func TestSecondWriterIsRefused(t *testing.T) {
+	dir := t.TempDir()
+	w, err := NewWriter(dir)
+	must(t, err)
+	if _, err := NewWriter(dir); err == nil || !strings.Contains(err.Error(), "another backup") {
+		t.Errorf("a concurrent writer: %v", err)
+	}
+	must(t, w.Close())
+	backUp(t, dir, first)
+}
+
+func TestDirectoriesAreSyncedBeforeTheManifest(t *testing.T) {
+	dir, original := t.TempDir(), syncDir
+	t.Cleanup(func() { syncDir = original })
+	var synced []string
+	syncDir = func(name string) error {
+		if _, err := Open(dir); errors.Is(err, ErrNone) {
+			synced = append(synced, name)
+		}
+		return original(name)
+	}
+	backUp(t, dir, second)
+	for _, name := range []string{".", "files", "files/data", "files/data/a.db"} {
+		if !slices.Contains(synced, within(dir, name)) {
+			t.Errorf("%s was not synced", name)
+		}
+	}
+}
+
+func TestScratchRemovesOnlyAbandonedScratch(t *testing.T) {
+	abandoned := scratchPrefix + strings.Repeat("A", 26)
+	b := &Backup{Dir: home(t, map[string]string{abandoned + "/" + lockName: "", abandoned + "/home/x": "x", "check/notes": "mine"})}
+	busy, removeBusy, err := b.Scratch()
+	must(t, err, os.WriteFile(filepath.Join(busy, "work"), nil, 0o600))
+	_, remove, err := b.Scratch()
+	must(t, err, remove(), os.Remove(filepath.Join(busy, "work")), removeBusy())
+	if left := contents(t, b.Dir); !maps.Equal(left, map[string]string{"check/notes": "mine"}) {
+		t.Errorf("left %v", left)
+	}
+}
+
+func TestLastSuccessMetric(t *testing.T) {
+	file, registry := LastSuccess(filepath.Join(t.TempDir(), "last-backup")), prometheus.NewRegistry()
+	registry.MustRegister(file)
+	if got, err := registry.Gather(); err != nil || len(got) != 0 {
+		t.Errorf("before a backup: %v, %v", got, err)
+	}
+	must(t, file.Record(about.Time))
+	if got, err := registry.Gather(); err != nil || len(got) != 1 || got[0].Metric[0].Gauge.GetValue() != 1_800_000_000 {
+		t.Errorf("after a backup: %v, %v", got, err)
+	}
+}
+
 func TestFormat(t *testing.T) {
 	dir := t.TempDir()
-	if _, _, err := Write(t.Context(), dir, home(t, map[string]string{"data/1.sst": "one"}), about, quietly); err != nil {
-		t.Fatal(err)
-	}
-	got, err := os.ReadFile(filepath.Join(dir, manifestName))
-	if err != nil {
-		t.Fatal(err)
-	}
-	want, err := os.ReadFile("testdata/format1.golden")
-	if err != nil || string(got) != string(want) {
-		t.Errorf("%v; got\n%s", err, got)
-	}
-	if _, err := os.Stat(filepath.Join(dir, "files/data/1.sst@1700000000000000003")); err != nil {
-		t.Error(err)
+	backUp(t, dir, map[string]string{"data/1.sst": "one"})
+	golden, err := os.ReadFile("testdata/format1.golden")
+	must(t, err)
+	want := map[string]string{manifestName: string(golden), lockName: "", "files/data/1.sst@1700000000000000003": "one"}
+	if got := contents(t, dir); !maps.Equal(got, want) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -1,19 +1,30 @@
-// Package backup keeps a copy of a node's files in a directory, and each time adds only what is
-// new there.
+// Package backup keeps two generations of a node's files in a directory, and copies only the
+// files that changed. It does not interpret them; package backupcheck does.
 //
 // # Format
 //
-// The directory has manifest.json and, under files/, the copies. A file of the node is the same
-// one as before if its path, length and time of modification are: databases give no new content
-// to a file that they have finished. So a copy is called after these, and is never changed:
+//	manifest.json        the current generation, and in its "previous" field the one before
+//	files/PATH@MODIFIED  the stored files of both generations
+//	.tally-lock          locked while a backup is being written
+//	.tally-journal.json  the stored files that an unfinished backup may have left behind
+//	.tally-check-*       scratch directories for verification
+//
+// A stored file is named after its path in the node's home and its modification time in Unix
+// nanoseconds, for example
 //
 //	files/data/ledger/state.db/000012.sst@1767222000123456789
 //
-// is that path, modified so many nanoseconds after 1970. The manifest has the SHA-256 of each,
-// and is replaced last, in one step. Until then the backup is the one before, whatever happens;
-// after it, what the new one does not need is removed.
+// The manifest lists the SHA-256 of each file. A name in the manifest never gets other content.
 //
-// The package knows nothing of what the files mean.
+// Replacing manifest.json is the commit point. Until then both existing generations are intact,
+// and afterwards only the files of the older one are deleted. A copy of the directory that
+// overlaps one backup therefore contains at least one complete generation, in whichever order
+// it reads the files.
+//
+// A file is deleted only if a manifest or the journal names it. Symbolic links are never
+// followed when writing or deleting.
+//
+// Release 0.2.0 ignores the "base" and "previous" fields, and can restore the current generation.
 package backup
 
 import (
@@ -30,51 +41,56 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Format is the number of the format that is written.
+// Format is the format version that this package reads and writes.
 const Format = 1
 
 const (
 	manifestName = "manifest.json"
 	filesName    = "files"
+	lockName     = ".tally-lock"
+	journalName  = ".tally-journal.json"
 )
 
-// Manifest says what a backup holds.
+// Manifest describes one generation.
 type Manifest struct {
 	Format      int           `json:"format"`
 	Network     string        `json:"network"`
 	NetworkHash crypto.Hash   `json:"networkHash"`
-	NodeID      string        `json:"nodeId"` // whose backup it is
-	Height      ledger.Height `json:"height"` // of the last block
-	Hash        crypto.Hash   `json:"hash"`   // of that block
-	Time        time.Time     `json:"time"`   // when it was made
+	NodeID      string        `json:"nodeId"`
+	Base        ledger.Height `json:"base,omitempty"` // of the first block; 0 if written by 0.2.0
+	Height      ledger.Height `json:"height"`         // of the last block
+	Hash        crypto.Hash   `json:"hash"`           // of the last block
+	Time        time.Time     `json:"time"`           // of the backup
 	Files       []File        `json:"files"`
+	Previous    *Manifest     `json:"previous,omitempty"`
 }
 
 // File is one of a node's files.
 type File struct {
-	Path     string      `json:"path"` // within the node's directory, with slashes
+	Path     string      `json:"path"` // relative to the node's home, with slashes
 	Bytes    int64       `json:"bytes"`
 	Modified time.Time   `json:"modified"`
 	SHA256   crypto.Hash `json:"sha256"`
 }
 
-// copyName is the path of the file's copy within the backup.
-func (f *File) copyName() string {
+// storedName is the path of the stored file, relative to the backup directory.
+func (f *File) storedName() string {
 	return path.Join(filesName, fmt.Sprintf("%s@%d", f.Path, f.Modified.UnixNano()))
 }
 
-// Backup is one that is whole.
+// Backup is one generation in a backup directory.
 type Backup struct {
 	*Manifest
 	Dir string
 }
 
-// ErrNone: a directory has no backup, or none that was ever finished.
+// ErrNone means that a directory contains no completed backup.
 var ErrNone = errors.New("there is no finished backup")
 
-// Open reads the manifest of the backup in dir.
+// Open reads the manifest in dir and returns the current generation.
 func Open(dir string) (*Backup, error) {
-	text, err := os.ReadFile(filepath.Join(dir, manifestName))
+	file := filepath.Join(dir, manifestName)
+	text, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrNone)
 	}
@@ -83,26 +99,54 @@ func Open(dir string) (*Backup, error) {
 	}
 	m := new(Manifest)
 	if err := jsonfile.Unmarshal(text, m); err != nil {
-		return nil, fmt.Errorf("%s is no backup's manifest: %w", filepath.Join(dir, manifestName), err)
+		return nil, fmt.Errorf("%s is not a valid backup manifest: %w", file, err)
 	}
-	if m.Format != Format {
-		return nil, fmt.Errorf("the backup in %s has format %d, and this program knows format %d: use a newer tally", dir, m.Format, Format)
+	if m.Format > Format {
+		return nil, fmt.Errorf("the backup in %s has format %d, and this release supports format %d: use a newer tally", dir, m.Format, Format)
 	}
-	if len(m.Files) == 0 { // an archive has a manifest.json too
+	if m.Format < 1 || len(m.Files) == 0 { // an archive has a manifest.json too
 		return nil, fmt.Errorf("%s: %w", dir, ErrNone)
 	}
-	for _, f := range m.Files {
-		if !filepath.IsLocal(filepath.FromSlash(f.Path)) {
-			return nil, fmt.Errorf("the backup in %s names a file outside of it, %q", dir, f.Path)
+	for generation := m; generation != nil; generation = generation.Previous {
+		for _, f := range generation.Files {
+			if !filepath.IsLocal(filepath.FromSlash(f.Path)) || path.Clean(f.Path) != f.Path {
+				return nil, fmt.Errorf("%s names a file outside the backup, %q", file, f.Path)
+			}
 		}
 	}
 	return &Backup{m, dir}, nil
 }
 
-// Bytes is what the files have together.
-func (m *Manifest) Bytes() (all int64) {
-	for _, f := range m.Files {
-		all += f.Bytes
+// OpenPrevious returns the generation that the current one in dir replaced.
+func OpenPrevious(dir string) (*Backup, error) {
+	b, err := Open(dir)
+	if err != nil {
+		return nil, err
 	}
-	return all
+	if b.Previous == nil {
+		return nil, fmt.Errorf("the backup in %s has no previous generation", dir)
+	}
+	return &Backup{b.Previous, dir}, nil
 }
+
+// Bytes is the total size of the generation's files.
+func (m *Manifest) Bytes() (total int64) {
+	for _, f := range m.Files {
+		total += f.Bytes
+	}
+	return total
+}
+
+// storedFiles maps the stored names of m and its previous generation to their hashes. m may be nil.
+func (m *Manifest) storedFiles() map[string]crypto.Hash {
+	hashes := map[string]crypto.Hash{}
+	for generation := m; generation != nil; generation = generation.Previous {
+		for _, f := range generation.Files {
+			hashes[f.storedName()] = f.SHA256
+		}
+	}
+	return hashes
+}
+
+// within joins a directory and a relative path with slashes.
+func within(dir, name string) string { return filepath.Join(dir, filepath.FromSlash(name)) }

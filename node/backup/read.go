@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -13,74 +14,105 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Way is how a file leaves a backup.
-type Way int
+// Progress reports what a long operation is doing, as a sentence for the operator. It may be
+// called very often.
+type Progress func(status string)
 
-// The ways: not at all; as a copy, with the time of the original, so that the next backup of it
-// copies nothing; or as a link where the disk has them, for who never writes into the file.
+// bytes reports progress through a set of files.
+func (p Progress) bytes(verb string, done, total int64) {
+	p(fmt.Sprintf("%s files: %.1f of %.1f MB.", verb, float64(done)/1e6, float64(total)/1e6))
+}
+
+// Method says how Extract treats a file.
+type Method int
+
 const (
-	Leave Way = iota
+	// Skip ignores the file.
+	Skip Method = iota
+	// Copy copies the file with its modification time, so that the next backup finds it unchanged.
 	Copy
+	// Link creates a hard link if possible, and otherwise copies. The caller must not modify the file.
 	Link
 )
 
-// Extract puts files of the backup under to, each in the way that its path has. It takes none that
-// is not as the manifest says.
-func (b *Backup) Extract(ctx context.Context, to string, way func(path string) Way, progress Progress) error {
-	done, all := int64(0), b.Bytes()
+// ErrDamaged means that a file is missing or does not match its checksum.
+var ErrDamaged = errors.New("damaged")
+
+// Extract writes the generation's files under to, each by the method for its path. It returns
+// ErrDamaged if a file does not match the manifest, and never installs a copy of such a file.
+func (b *Backup) Extract(ctx context.Context, to string, method func(path string) Method, progress Progress) error {
+	done, total := int64(0), b.Bytes()
 	for _, f := range b.Files {
-		if err := b.extract(ctx, &f, way(f.Path), filepath.Join(to, filepath.FromSlash(f.Path))); err != nil {
+		if err := b.extract(ctx, &f, method(f.Path), within(to, f.Path)); err != nil {
 			return err
 		}
 		done += f.Bytes
-		progress(done, all)
+		progress.bytes("Extracting", done, total)
 	}
 	return nil
 }
 
-func (b *Backup) extract(ctx context.Context, f *File, way Way, to string) error {
-	if way == Leave {
+func (b *Backup) extract(ctx context.Context, f *File, method Method, to string) error {
+	if method == Skip {
 		return nil
 	}
-	from := filepath.Join(b.Dir, filepath.FromSlash(f.copyName()))
-	if way == Link && errors.Join(os.MkdirAll(filepath.Dir(to), 0o700), os.Link(from, to)) == nil {
-		to = "" // and is read all the same
-	}
-	hash, err := transfer(ctx, from, to)
-	if err != nil {
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return err
 	}
-	if hash != f.SHA256 {
-		return fmt.Errorf("%s is damaged: use another backup; the next `tally backup` copies the file anew once it is removed", from)
+	from := within(b.Dir, f.storedName())
+	if method == Link && os.Link(from, to) == nil {
+		return f.read(ctx, from, io.Discard)
 	}
-	if to == "" {
-		return nil
+	if err := f.copy(ctx, from, to); err != nil {
+		return err
 	}
 	return os.Chtimes(to, f.Modified, f.Modified)
 }
 
-// transfer returns the SHA-256 of a file, and copies it if to names a place. The copy is there
-// once it is whole and on the disk, and not before.
-func transfer(ctx context.Context, from, to string) (hash crypto.Hash, err error) {
-	source, err := os.Open(from)
+// StoredFile verifies the stored file for a path in the node's home and returns its location.
+func (b *Backup) StoredFile(ctx context.Context, path string) (string, error) {
+	for _, f := range b.Files {
+		if f.Path == path {
+			stored := within(b.Dir, f.storedName())
+			return stored, f.read(ctx, stored, io.Discard)
+		}
+	}
+	return "", fmt.Errorf("the backup in %s has no %s: %w", b.Dir, path, fs.ErrNotExist)
+}
+
+// copy durably copies a file, unless its content differs from f.
+func (f *File) copy(ctx context.Context, from, to string) error {
+	return atomicfile.Write(to, 0o600, func(w io.Writer) error { return f.read(ctx, from, w) })
+}
+
+// read writes a file's content to w, and returns ErrDamaged if the content differs from f.
+func (f *File) read(ctx context.Context, from string, w io.Writer) error {
+	hash, size, err := hashFile(ctx, from, w)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the backup is %w: %s is missing", ErrDamaged, from)
+	case err == nil && (hash != f.SHA256 || size != f.Bytes):
+		return fmt.Errorf("%s is %w: it does not match its checksum", from, ErrDamaged)
+	}
+	return err
+}
+
+// hashFile writes a regular file's content to w, and returns its SHA-256 and size.
+func hashFile(ctx context.Context, path string, w io.Writer) (hash crypto.Hash, size int64, err error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
+		return hash, 0, fmt.Errorf("the backup is %w: %s is not a regular file", ErrDamaged, path)
+	}
+	source, err := os.Open(path)
 	if err != nil {
-		return hash, err
+		return hash, 0, err
 	}
 	defer source.Close()
 	sum := sha256.New()
-	reader := io.TeeReader(&interruptible{ctx, source}, sum)
-	if to == "" {
-		_, err = io.Copy(io.Discard, reader)
-	} else if err = os.MkdirAll(filepath.Dir(to), 0o700); err == nil {
-		err = atomicfile.Write(to, 0o600, func(file io.Writer) error {
-			_, err := io.Copy(file, reader)
-			return err
-		})
-	}
-	return crypto.Hash(sum.Sum(nil)), err
+	size, err = io.Copy(io.MultiWriter(sum, w), &interruptible{ctx, source})
+	return crypto.Hash(sum.Sum(nil)), size, err
 }
 
-// interruptible reads until a context ends.
+// interruptible is a reader that fails once its context is cancelled.
 type interruptible struct {
 	ctx context.Context
 	io.Reader

@@ -5,118 +5,219 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
-	"strings"
+	"time"
+
+	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Progress is told how much of all bytes is done.
-type Progress func(done, all int64)
+// Writer has exclusive write access to a backup directory.
+type Writer struct {
+	// Current is the current generation, or nil if the directory has none.
+	Current *Manifest
 
-// Write makes the backup in dir one of all files under from, which nobody may change meanwhile,
-// and returns how many bytes it had to copy. about has the rest of the manifest. Interrupted, it
-// goes on where it was when it is called again, and the backup before stays.
-func Write(ctx context.Context, dir, from string, about Manifest, progress Progress) (b *Backup, copied int64, err error) {
-	known, err := copies(dir, &about)
+	dir  string
+	lock *flock.Flock
+}
+
+// NewWriter locks dir, and creates it if it is missing. It refuses a directory that is neither
+// empty nor a backup with a readable manifest. The caller must call Close.
+func NewWriter(dir string) (*Writer, error) {
+	if _, err := inspect(dir); err != nil { // before leaving a lock file in someone else's directory
+		return nil, err
+	}
+	if err := createDir(dir); err != nil {
+		return nil, err
+	}
+	w := &Writer{dir: dir, lock: flock.New(filepath.Join(dir, lockName))}
+	if info, err := os.Lstat(w.lock.Path()); err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%s is not a regular file: move it away", w.lock.Path())
+	}
+	locked, err := w.lock.TryLock()
+	if err != nil {
+		return nil, fmt.Errorf("lock the backup directory: %w", err)
+	}
+	if !locked {
+		return nil, fmt.Errorf("another backup is writing to %s: wait for it to finish", dir)
+	}
+	if w.Current, err = inspect(dir); err != nil {
+		return nil, errors.Join(err, w.Close())
+	}
+	return w, nil
+}
+
+// Close unlocks the directory.
+func (w *Writer) Close() error { return w.lock.Unlock() }
+
+// inspect returns the current generation in dir, or nil if a first backup can be written there.
+func inspect(dir string) (*Manifest, error) {
+	const advice = "back up to a new, empty directory"
+	b, err := Open(dir)
+	if err == nil {
+		return b.Manifest, nil
+	}
+	if !errors.Is(err, ErrNone) {
+		return nil, fmt.Errorf("%w; an unreadable backup is never overwritten: fix the cause, or %s", err, advice)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	unfinished, err := readJournal(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		name := e.Name()
+		ours := name == lockName || name == journalName || atomicfile.IsTemporary(name) || name == filesName && unfinished.First
+		if !ours && name != "lost+found" {
+			return nil, fmt.Errorf("%s is not empty and has no backup manifest (it contains %q): %s", dir, name, advice)
+		}
+	}
+	return nil, nil
+}
+
+// Write stores all files under source as the new current generation, and returns the number of
+// bytes that it copied. next supplies the other manifest fields. The existing current generation
+// becomes the previous one.
+//
+// Write compares every stored file that it reuses with the source, and repairs those that differ.
+// It then calls verify, which may modify source, and commits only if verify succeeds. After an
+// interruption, the next call reuses the files that were already copied.
+func (w *Writer) Write(ctx context.Context, source string, next Manifest, verify func() error, progress Progress) (b *Backup, copied int64, err error) {
+	next.Format, next.Previous = Format, nil
+	if next.Files, err = list(source); err != nil {
+		return nil, 0, err
+	}
+	missing, err := w.plan(ctx, source, &next, progress)
 	if err != nil {
 		return nil, 0, err
 	}
-	about.Format = Format
-	if about.Files, err = list(from); err != nil {
+	if err := w.begin(&next); err != nil {
 		return nil, 0, err
 	}
-	done, all := int64(0), about.Bytes()
-	for i := range about.Files {
-		f := &about.Files[i]
-		name := f.copyName()
-		to := filepath.Join(dir, filepath.FromSlash(name))
-		info, missing := os.Stat(to)
-		there := missing == nil && info.Size() == f.Bytes
-		switch hash, listed := known[name]; {
-		case there && listed:
-			f.SHA256 = hash
-		case there: // an interrupted backup left it, whole
-			f.SHA256, err = transfer(ctx, to, "")
-		default:
-			f.SHA256, err = transfer(ctx, filepath.Join(from, filepath.FromSlash(f.Path)), to)
-			copied += f.Bytes
-		}
-		if err != nil {
+	total := (&Manifest{Files: missing}).Bytes()
+	for _, f := range missing {
+		to := within(w.dir, f.storedName())
+		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 			return nil, copied, err
 		}
-		done += f.Bytes
-		progress(done, all)
+		if err := f.copy(ctx, within(source, f.Path), to); err != nil {
+			return nil, copied, err
+		}
+		copied += f.Bytes
+		progress.bytes("Copying", copied, total)
 	}
-	text, err := json.MarshalIndent(about, "", " ")
-	if err == nil {
-		err = atomicfile.WriteFile(filepath.Join(dir, manifestName), 0o600, append(text, '\n'))
-	}
-	if err != nil {
+	if err := verify(); err != nil {
 		return nil, copied, err
 	}
-	return &Backup{&about, dir}, copied, removeOthers(dir, &about)
+	if err := w.commit(&next); err != nil {
+		return nil, copied, err
+	}
+	if err := w.finish(); err != nil {
+		return nil, copied, fmt.Errorf("the backup is complete, but its obsolete files could not be removed: %w", err)
+	}
+	return &Backup{&next, w.dir}, copied, nil
 }
 
-// copies are the copies in dir with their hashes. It refuses a directory that is used for
-// something else.
-func copies(dir string, about *Manifest) (map[string]crypto.Hash, error) {
-	last, err := Open(dir)
-	known := map[string]crypto.Hash{}
-	switch {
-	case errors.Is(err, ErrNone):
-		entries, err := os.ReadDir(dir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+// plan hashes and names the files of next, and returns those that must be copied.
+func (w *Writer) plan(ctx context.Context, source string, next *Manifest, progress Progress) (missing []File, err error) {
+	listed := w.Current.storedFiles()
+	done, total := int64(0), next.Bytes()
+	for i := range next.Files {
+		f := &next.Files[i]
+		if f.SHA256, f.Bytes, err = hashFile(ctx, within(source, f.Path), io.Discard); err != nil {
 			return nil, err
 		}
-		for _, e := range entries {
-			if name := e.Name(); name != filesName && !strings.HasPrefix(name, manifestName) {
-				return nil, fmt.Errorf("%s is no backup, and not empty: it has %q; name an empty directory, or one that does not exist", dir, name)
-			}
+		if err := checkDirs(w.dir, path.Dir(f.storedName())); err != nil {
+			return nil, err
 		}
-		return known, os.MkdirAll(dir, 0o700)
-	case err != nil:
-		return nil, err
-	case last.NetworkHash != about.NetworkHash || last.NodeID != about.NodeID:
-		return nil, fmt.Errorf("%s has the backup of node %s of the network %q, and this is node %s of %q: give each node a directory of its own",
-			dir, last.NodeID, last.Network, about.NodeID, about.Network)
+		stored, err := w.assignName(ctx, f, listed)
+		if err != nil {
+			return nil, err
+		}
+		if !stored {
+			missing = append(missing, *f)
+		}
+		done += f.Bytes
+		progress.bytes("Comparing", done, total)
 	}
-	for _, f := range last.Files {
-		known[f.copyName()] = f.SHA256
-	}
-	return known, nil
+	return missing, nil
 }
 
-// list finds the files under a directory.
+// assignName chooses the stored name of f, and reports whether an intact copy already has that
+// name. If the name belongs to other content, it advances f.Modified until the name is free.
+func (w *Writer) assignName(ctx context.Context, f *File, listed map[string]crypto.Hash) (stored bool, err error) {
+	for ; ctx.Err() == nil; f.Modified = f.Modified.Add(time.Nanosecond) {
+		hash, ours := listed[f.storedName()]
+		if ours && hash != f.SHA256 {
+			continue
+		}
+		file := within(w.dir, f.storedName())
+		info, err := os.Lstat(file)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			return false, nil
+		case err != nil:
+			return false, err
+		case !info.Mode().IsRegular():
+			continue
+		case f.read(ctx, file, io.Discard) == nil:
+			return true, nil
+		case ours: // damaged; the copy repairs it for the older generations too
+			return false, nil
+		}
+	}
+	return false, ctx.Err()
+}
+
+// commit makes next the current generation.
+func (w *Writer) commit(next *Manifest) error {
+	// Each file's own directory was synced when the file was written, but not that directory's
+	// entry in its parent. The directory may also be left from a backup that was killed.
+	for _, dir := range parentDirs(next.storedFiles()) {
+		if err := syncDir(within(w.dir, dir)); err != nil {
+			return err
+		}
+	}
+	if w.Current != nil {
+		previous := *w.Current
+		previous.Previous = nil
+		next.Previous = &previous
+	}
+	if err := writeJSON(filepath.Join(w.dir, manifestName), next); err != nil {
+		return err
+	}
+	w.Current = next
+	return nil
+}
+
+func writeJSON(file string, v any) error {
+	text, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(file, 0o600, append(text, '\n'))
+}
+
+// list returns the files under dir, without their hashes.
 func list(dir string) (files []File, err error) {
-	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
 			return err
 		}
 		info, err := e.Info()
-		if err != nil {
-			return err
+		if err == nil {
+			files = append(files, File{Path: name, Bytes: info.Size(), Modified: info.ModTime().UTC()})
 		}
-		within, err := filepath.Rel(dir, path)
-		files = append(files, File{Path: filepath.ToSlash(within), Bytes: info.Size(), Modified: info.ModTime().UTC()})
 		return err
 	})
 	return files, err
-}
-
-// removeOthers removes the copies that a manifest does not name.
-func removeOthers(dir string, m *Manifest) error {
-	named := map[string]bool{}
-	for _, f := range m.Files {
-		named[filepath.Join(dir, filepath.FromSlash(f.copyName()))] = true
-	}
-	return filepath.WalkDir(filepath.Join(dir, filesName), func(path string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() || named[path] {
-			return err
-		}
-		return os.Remove(path)
-	})
 }

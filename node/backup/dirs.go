@@ -1,0 +1,62 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/crypto"
+)
+
+// syncDir is a variable so that tests can observe the order of syncs.
+var syncDir = atomicfile.SyncDir
+
+// createDir durably creates dir and any missing parents.
+func createDir(dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
+		return err
+	}
+	if err := createDir(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncDir(filepath.Dir(dir))
+}
+
+// checkDirs fails if an existing element of the relative path dir is not a real directory.
+func checkDirs(root, dir string) error {
+	for element := range strings.SplitSeq(dir, "/") {
+		root = filepath.Join(root, element)
+		info, err := os.Lstat(root)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if !info.IsDir() {
+			return fmt.Errorf("%s is a link or a file, but the backup needs a directory there: replace it, or back up to a new directory", root)
+		}
+	}
+	return nil
+}
+
+// parentDirs returns "." and every directory above the given files, parents first.
+func parentDirs(files map[string]crypto.Hash) []string {
+	dirs := map[string]bool{".": true}
+	for name := range files {
+		for dir := path.Dir(name); !dirs[dir]; dir = path.Dir(dir) {
+			dirs[dir] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(dirs))
+}

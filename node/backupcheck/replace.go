@@ -1,0 +1,146 @@
+package backupcheck
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/archive"
+	"github.com/tallystick/tallystick/node/backup"
+)
+
+// newDirectory is the remedy that is safe for every refusal.
+const newDirectory = "keep this backup and back up to a new directory"
+
+// Source is the data that is about to be backed up.
+type Source struct {
+	Chain       Chain
+	HasSnapshot bool        // the data includes a snapshot
+	Keep        config.Keep // the node's storage.keep
+	Archive     string      // the directory of its storage.archive; empty if it has none
+}
+
+// SameNode refuses an existing backup, which may be nil, of another network or node than next.
+func SameNode(existing, next *backup.Manifest) error {
+	if existing == nil || existing.NetworkHash == next.NetworkHash && existing.NodeID == next.NodeID {
+		return nil
+	}
+	return fmt.Errorf("the existing backup is of node %s in network %q, but this is node %s in network %q: use a separate directory for each node",
+		existing.NodeID, existing.Network, next.NodeID, next.Network)
+}
+
+// MayReplace returns nil only if s continues the history of the existing backup, which may be nil,
+// and has all of its blocks except those that the node is configured to prune. The error says what
+// the operator can do.
+func (s Source) MayReplace(existing *backup.Manifest) error {
+	if existing == nil {
+		return nil
+	}
+	if top := s.Chain.Height(); top < int64(existing.Height) {
+		return fmt.Errorf("the node is at block %d, behind the existing backup at block %d: if the node is catching up, try again later; "+
+			"if it has lost data, stop it and recover it with `tally restore`", top, existing.Height)
+	}
+	switch hash := s.hashAt(int64(existing.Height)); {
+	case hash == nil:
+		return fmt.Errorf("the node's blocks start at %d and the existing backup ends at block %d, so their histories cannot be compared: %s",
+			s.Chain.Base(), existing.Height, newDirectory)
+	case !bytes.Equal(hash, existing.Hash[:]):
+		return fmt.Errorf("the node has diverged from the existing backup: block %d is 0x%x on the node and %s in the backup; "+
+			"compare it with another member's, and if the node is right, %s", existing.Height, hash, existing.Hash, newDirectory)
+	}
+	if err := s.checkRetention(firstBlock(existing)); err != nil {
+		return err
+	}
+	if s.Chain.Base() > 1 && !s.HasSnapshot && snapshotHeight(existing) > 0 {
+		return fmt.Errorf("the node has lost its snapshots, and the existing backup has one: run `tally snapshot create` first, or %s", newDirectory)
+	}
+	return nil
+}
+
+// hashAt returns the hash of a block, or nil if the source has neither its header nor its child's.
+func (s Source) hashAt(height int64) []byte {
+	if meta := s.Chain.LoadBlockMeta(height); meta != nil {
+		return meta.BlockID.Hash
+	}
+	if child := s.Chain.LoadBlockMeta(height + 1); child != nil {
+		return child.Header.LastBlockID.Hash
+	}
+	return nil
+}
+
+// checkRetention refuses a source that lacks blocks from first on, unless pruning explains it.
+func (s Source) checkRetention(first ledger.Height) error {
+	base := ledger.Height(s.Chain.Base())
+	if base <= first {
+		return nil
+	}
+	lacks := fmt.Sprintf("the node lacks blocks %d to %d, which the existing backup has", first, base-1)
+	if !s.prunable(int64(base) - 1) {
+		return fmt.Errorf("%s, and storage.keep does not allow pruning them (this is expected after `tally join`): %s", lacks, newDirectory)
+	}
+	if s.Archive == "" {
+		return nil
+	}
+	if first > 1 { // the archive of a node that joined may start after the snapshot's block
+		first++
+	}
+	if err := checkArchived(s.Archive, first, base-1); err != nil {
+		return fmt.Errorf("%s, and they are not confirmed to be in its archive: %w; mount or repair the archive, or %s", lacks, err, newDirectory)
+	}
+	return nil
+}
+
+// prunable reports whether a block below the source's first block is outside the retention window.
+func (s Source) prunable(height int64) bool {
+	top := s.Chain.Height()
+	if s.Keep.Blocks > 0 {
+		return height <= top-int64(s.Keep.Blocks)
+	}
+	// The pruner keeps one block from before the window, so the first block's time decides.
+	first, last := s.Chain.LoadBlockMeta(height+1), s.Chain.LoadBlockMeta(top)
+	return s.Keep.Period > 0 && first != nil && last != nil && last.Header.Time.Sub(first.Header.Time) >= s.Keep.Period
+}
+
+// checkArchived checks that intact files of the archive in dir contain the blocks first to last.
+func checkArchived(dir string, first, last ledger.Height) error {
+	a, err := archive.Open(dir)
+	if err != nil {
+		return err
+	}
+	for height := first; height <= last; {
+		found, blocks, err := archive.Find([]*archive.Archive{a}, height)
+		if err != nil {
+			return err
+		}
+		if found == nil {
+			return fmt.Errorf("%s lacks block %d", dir, height)
+		}
+		height = blocks.Last + 1
+	}
+	return nil
+}
+
+// firstBlock returns the height of a backup's first block. Release 0.2.0 did not record it, but
+// included the snapshot at that height if it was not block 1.
+func firstBlock(m *backup.Manifest) ledger.Height {
+	if m.Base > 0 {
+		return m.Base
+	}
+	return max(1, snapshotHeight(m))
+}
+
+// snapshotHeight returns the height of the snapshot in a backup, or 0 if there is none.
+func snapshotHeight(m *backup.Manifest) ledger.Height {
+	for _, f := range m.Files {
+		if rest, found := strings.CutPrefix(f.Path, "data/snapshots/"); found {
+			name, _, _ := strings.Cut(rest, "/")
+			if height, err := strconv.ParseUint(name, 10, 63); err == nil {
+				return ledger.Height(height)
+			}
+		}
+	}
+	return 0
+}

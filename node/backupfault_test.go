@@ -1,0 +1,207 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/backup"
+	"github.com/tallystick/tallystick/node/nodehome"
+)
+
+// backupFixture is a stopped sole validator with a backup, and an archive that has later blocks.
+type backupFixture struct {
+	home    nodehome.Dir
+	backup  *backup.Backup
+	archive string
+	options RestoreOptions
+}
+
+func noErrors(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func errorContains(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
+func copyOfDir(t *testing.T, dir string) string {
+	t.Helper()
+	to := t.TempDir()
+	noErrors(t, os.CopyFS(to, os.DirFS(dir)))
+	return to
+}
+
+func TestBackupFaults(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	f := &backupFixture{home: nodehome.Dir(net.files.Home(0)), archive: t.TempDir(), options: RestoreOptions{Node: Options{Logger: net.log}}}
+	net.startAll()
+	var err error
+	for nonce := range ledger.Nonce(8) {
+		if net.commit(0, nonce); nonce == 3 {
+			f.backup, _, err = Backup(t.Context(), string(f.home), t.TempDir(), quietly)
+			noErrors(t, err)
+		}
+	}
+	families, err := net.nodes[0].registry.Gather()
+	if err != nil || !strings.Contains(fmt.Sprint(families), "tallystick_backup_last_success_timestamp_seconds") {
+		t.Errorf("the time of the backup is not exported: %v", err)
+	}
+	net.stop(0)
+	noErrors(t, Archive(t.Context(), config.Default(), f.home, f.archive))
+	t.Run("corrupt source", f.corruptSource)
+	t.Run("source behind", f.sourceBehind)
+	t.Run("later blocks in the archive", f.laterBlocks)
+	t.Run("unresponsive node", f.unresponsiveNode)
+}
+
+// flipBit corrupts the first data block of every table of a database.
+func flipBit(home nodehome.Dir, database string) error {
+	tables, err := filepath.Glob(filepath.Join(home.DataDir(), database, "*.sst"))
+	for _, table := range tables {
+		data, readErr := os.ReadFile(table)
+		if readErr != nil {
+			return readErr
+		}
+		data[20] ^= 1
+		err = errors.Join(err, os.WriteFile(table, data, 0o600))
+	}
+	return err
+}
+
+func deleteBlockRecord(key string) func(nodehome.Dir) error {
+	return func(home nodehome.Dir) error {
+		db, err := openDatabase(blockDatabase, home.DataDir(), 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(db.DeleteSync([]byte(key)), db.Close())
+	}
+}
+
+// A corrupt node is not backed up, and a backup of it whose file checksums match fails the check.
+func (f *backupFixture) corruptSource(t *testing.T) {
+	for want, damage := range map[string]func(nodehome.Dir) error{
+		"blockstore.db":              func(home nodehome.Dir) error { return flipBit(home, "blockstore.db") },
+		"data/index":                 func(home nodehome.Dir) error { return flipBit(home, "index/*.db") },
+		"block 1: it is missing":     deleteBlockRecord("P:1:0"),
+		"block 1: its stored commit": deleteBlockRecord("C:1"),
+	} {
+		source := nodehome.Dir(t.TempDir())
+		noErrors(t, f.backup.Extract(t.Context(), string(source), func(string) backup.Method { return backup.Copy }, quietly), damage(source))
+		unverified := t.TempDir()
+		w, err := backup.NewWriter(unverified)
+		noErrors(t, err)
+		_, _, err = w.Write(t.Context(), string(source), *f.backup.Manifest, func() error { return nil }, quietly)
+		noErrors(t, err, w.Close())
+		_, err = CheckBackup(t.Context(), unverified, quietly)
+		errorContains(t, err, want)
+
+		noErrors(t, os.CopyFS(source.KeysDir(), os.DirFS(f.home.KeysDir())))
+		dir := copyOfDir(t, f.backup.Dir)
+		_, _, err = Backup(t.Context(), string(source), dir, quietly)
+		errorContains(t, err, "failed verification")
+		_, err = CheckBackup(t.Context(), dir, quietly)
+		noErrors(t, err)
+	}
+}
+
+// lostHome returns a copy of the node's home without data/.
+func (f *backupFixture) lostHome(t *testing.T) nodehome.Dir {
+	home := nodehome.Dir(copyOfDir(t, string(f.home)))
+	noErrors(t, os.RemoveAll(home.DataDir()))
+	return home
+}
+
+func (f *backupFixture) sourceBehind(t *testing.T) {
+	dir, home := copyOfDir(t, f.backup.Dir), f.lostHome(t)
+	_, _, err := Backup(t.Context(), string(f.home), dir, quietly)
+	noErrors(t, err)
+	_, err = CheckPreviousBackup(t.Context(), dir, quietly)
+	noErrors(t, err)
+	previous := f.options
+	previous.Previous = true
+	restored, err := RestoreBackup(t.Context(), dir, string(home), previous, quietly)
+	if err != nil || restored.Height != f.backup.Height {
+		t.Fatalf("restored %v, want block %d: %v", restored, f.backup.Height, err)
+	}
+	_, _, err = Backup(t.Context(), string(home), dir, quietly)
+	errorContains(t, err, "behind the existing backup")
+}
+
+func (f *backupFixture) laterBlocks(t *testing.T) {
+	mount := filepath.Join(t.TempDir(), "archive")
+	restore := func(o RestoreOptions) (*Joined, error) {
+		home := f.lostHome(t)
+		noErrors(t, os.WriteFile(home.ConfigFile(), fmt.Appendf(nil, "[storage]\narchive = %q\n", mount), 0o600))
+		restored, err := RestoreBackup(t.Context(), f.backup.Dir, string(home), o, quietly)
+		if _, err := os.Stat(home.ValidatorStateFile()); err == nil {
+			t.Error("the restore wrote a last-sign state")
+		}
+		return restored, err
+	}
+	if _, err := restore(f.options); !errors.Is(err, ErrArchiveUnusable) {
+		t.Errorf("with the archive unmounted: %v", err)
+	}
+	ignore := f.options
+	ignore.IgnoreArchive = true
+	if restored, err := restore(ignore); err != nil || restored.Height != f.backup.Height {
+		t.Errorf("ignoring the archive: %v, %v", restored, err)
+	}
+	noErrors(t, os.CopyFS(mount, os.DirFS(f.archive)))
+	if restored, err := restore(f.options); err != nil || restored.Height <= f.backup.Height {
+		t.Errorf("restored %v from a backup of block %d: %v", restored, f.backup.Height, err)
+	}
+}
+
+// A 0.1.0 node holds the store's lock but never answers.
+func (f *backupFixture) unresponsiveNode(t *testing.T) {
+	unlock, err := store.Lock(f.home.LedgerDir())
+	noErrors(t, err)
+	_, err = getCheckpoint(t.Context(), f.home, checkpointTimeouts{}, quietly)
+	errorContains(t, err, "0.1.0")
+	noErrors(t, unlock())
+	var status string
+	noErrors(t, checkpointLimits.check(f.home, false, time.Second, func(s string) { status = s }))
+	if !strings.Contains(status, "Waiting up to") {
+		t.Errorf("the wait is reported as %q", status)
+	}
+	errorContains(t, checkpointLimits.check(f.home, true, time.Hour, quietly), "did not finish")
+}
+
+func TestFinishRestoreMovesExistingFilesAside(t *testing.T) {
+	t.Parallel()
+	home := nodehome.Dir(t.TempDir())
+	made, err := resetStaging(home)
+	noErrors(t, err, os.Mkdir(made.SnapshotsDir(), 0o700), os.Mkdir(made.LedgerDir(), 0o700), os.Mkdir(home.SnapshotsDir(), 0o700))
+	noErrors(t, os.WriteFile(filepath.Join(home.SnapshotsDir(), "export.tar"), nil, 0o600), markReady(home), finishRestore(home))
+	if kept, err := filepath.Glob(filepath.Join(ReplacedDir(home), "*/*/*")); err != nil || len(kept) != 1 || filepath.Base(kept[0]) != "export.tar" {
+		t.Errorf("moved aside %v: %v", kept, err)
+	}
+}
+
+func TestRestoreRemovesOnlyAZeroSignState(t *testing.T) {
+	t.Parallel()
+	home := nodehome.Dir(t.TempDir())
+	noErrors(t, os.Mkdir(home.DataDir(), 0o700))
+	for text, keep := range map[string]bool{`{"height":"0"}`: false, `{"height":"7"}`: true, "\ufeff" + `{"height":"7"}`: true, `{"height":"7`: true} {
+		noErrors(t, os.WriteFile(home.ValidatorStateFile(), []byte(text), 0o600), removeZeroSignState(home))
+		if _, err := os.Stat(home.ValidatorStateFile()); (err == nil) != keep {
+			t.Errorf("%q: kept is %t", text, err == nil)
+		}
+	}
+}
