@@ -135,6 +135,8 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 			return fails(exitUsage, err, "use the program that made it, or give another --db")
 		case errors.Is(err, store.ErrBusy):
 			return explorerError(err)
+		case errors.Is(err, store.ErrSharedSession):
+			return fails(exitConfig, err, "")
 		}
 		return fails(exitFailed, err, "check the path or URL after --db")
 	}
@@ -193,7 +195,7 @@ func (s explorerService) connect(ctx context.Context, db *store.Store, f *nodeFl
 func explorerError(err error) error {
 	switch {
 	case errors.Is(err, store.ErrBusy):
-		return fails(exitFailed, err, "stop the other tally explorer, or give another --db")
+		return fails(exitFailed, err, "stop the other tally explorer, or give another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds")
 	case errors.Is(err, index.ErrOtherNetwork):
 		return fails(exitFailed, err, "give another --db, or a node of its network after --rpc")
 	case errors.Is(err, explorer.ErrPruned):

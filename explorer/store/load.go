@@ -11,14 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// writing are the settings of the PostgreSQL connection that writes.
-//
-// A commit does not wait for the disk: the cursor moves in the transaction that its
-// blocks are in, so that a power loss takes the last transactions whole, and they are
-// indexed again. What the writer reads it finds along an index; a plan made before
-// there are statistics would rather read the whole table.
-var writing = map[string]string{"synchronous_commit": "off", "enable_seqscan": "off", "jit": "off"}
-
 // ordered are the tables whose rows come in no order, with how many of their first
 // columns, bytes and whole numbers, they are kept by. Many rows go in faster in that
 // order: a page of the index is found, and written, once for all of its rows.

@@ -16,18 +16,13 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
-	"time"
 
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 
@@ -36,9 +31,6 @@ import (
 
 // readers are how many connections read at once; the rest wait.
 const readers = 8
-
-// connectWithin bounds a connection to PostgreSQL in the making.
-const connectWithin = 10 * time.Second
 
 // ErrNewer: a later program has made the tables.
 var ErrNewer = errors.New("the database was made by a later version of this program")
@@ -61,15 +53,14 @@ type Store struct {
 	advanced chan struct{} // closed at the next height; owned by mu
 }
 
-// Open opens, or creates, the database at where: a file's path, or the URL of a
-// PostgreSQL database (postgres://…). Tables of an earlier version are brought
-// forward, or refused with ErrBusy while another program writes them; those of a later one
-// are refused with ErrNewer.
+// Open opens or creates the database at where, which is a file path or a PostgreSQL URL
+// (postgres://…), and migrates an older schema. Errors: ErrBusy if a migration is needed while
+// another process writes, ErrNewer, ErrSharedSession.
 func Open(ctx context.Context, where string) (*Store, error) {
 	s := &Store{advanced: make(chan struct{})}
 	var err error
 	if strings.HasPrefix(where, "postgres://") || strings.HasPrefix(where, "postgresql://") {
-		err = s.openPostgres(where)
+		err = s.openPostgres(ctx, where)
 	} else {
 		err = s.openSQLite(where)
 	}
@@ -111,41 +102,10 @@ func (s *Store) openSQLite(path string) error {
 	}
 	s.read.SetMaxOpenConns(readers)
 	s.read.SetMaxIdleConns(readers)
-	// An index is made by sorting a whole table: in files, for which the image has no other place.
+	// An index is made by sorting a whole table: in files beside the database, because /tmp may be small.
 	files := strings.ReplaceAll(filepath.Dir(file), "'", "''")
 	s.steps, err = sql.Open("sqlite", dsn("temp_store(FILE)", "temp_store_directory('"+files+"')"))
 	return err
-}
-
-func (s *Store) openPostgres(where string) error {
-	s.d, s.name = &postgres, "at the given URL"
-	config, err := pgx.ParseConfig(where)
-	if err != nil {
-		return err // pgx takes the password out
-	}
-	if config.ConnectTimeout == 0 {
-		config.ConnectTimeout = connectWithin
-	}
-	config.DialFunc = dialer.DialContext
-	s.name = fmt.Sprintf("%s on %s", config.Database, config.Host)
-	writer := config.Copy()
-	for name, value := range writing {
-		writer.RuntimeParams[name] = value
-	}
-	s.write = stdlib.OpenDB(*writer)
-	s.write.SetMaxOpenConns(1)
-	s.steps = stdlib.OpenDB(*writer)
-	reading := config.Copy()
-	if reading.RuntimeParams["statement_timeout"] == "" {
-		reading.RuntimeParams["statement_timeout"] = "10000"
-	}
-	// A plan for each question: what is common and what is rare in an index differ.
-	reading.RuntimeParams["plan_cache_mode"] = "force_custom_plan"
-	reading.RuntimeParams["jit"] = "off"
-	s.read = stdlib.OpenDB(*reading)
-	s.read.SetMaxOpenConns(readers)
-	s.read.SetMaxIdleConns(readers)
-	return nil
 }
 
 // Close closes the database.
@@ -233,23 +193,4 @@ func (s *Store) migrate(ctx context.Context) (err error) {
 		return fmt.Errorf("bring the tables from version %d to %d: %w", version, len(steps), err)
 	}
 	return nil
-}
-
-// silence is for how long PostgreSQL's machine may be silent before it is taken for gone.
-// A connection on which nothing is under way is asked in between; for what was sent and
-// not received, the system would wait a quarter of an hour.
-const silence = 30 * time.Second
-
-var dialer = net.Dialer{
-	KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: silence / 2, Interval: silence / 6, Count: 3},
-	Control: func(network, _ string, c syscall.RawConn) error {
-		if network == "unix" { // the machine is this one
-			return nil
-		}
-		var failed error
-		if err := c.Control(func(fd uintptr) { failed = limitSilence(int(fd), silence) }); err != nil {
-			return err
-		}
-		return failed
-	},
 }
