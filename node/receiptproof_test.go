@@ -210,6 +210,10 @@ func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.
 	if _, err := src.ReceiptProof(t.Context(), tx.Hash); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned block: %v", err)
 	}
+	// The index has forgotten the hash too.
+	if _, err := explorer.Prove(t.Context(), src, explorer.Prover.FullReceiptProof, crypto.Hash{1}, ledger.Height(p.Header.Height)); !errors.Is(err, explorer.ErrPruned) {
+		t.Errorf("of a pruned transaction: %v", err)
+	}
 }
 
 // pruned is a block store that keeps only what is to come.

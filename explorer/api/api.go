@@ -27,6 +27,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
@@ -40,7 +41,7 @@ const DocumentPath = Prefix + "/openapi.json"
 type Options struct {
 	Queries *query.Reader
 	// Proofs proves receipts; without it none is provable.
-	Proofs Prover
+	Proofs explorer.Prover
 	// Events answers Prefix + "/events", which the document describes.
 	Events http.Handler
 	// Version is the program's, for the document.
@@ -58,7 +59,7 @@ type API struct {
 // server has the operations.
 type server struct {
 	q      *query.Reader
-	proofs Prover
+	proofs explorer.Prover
 	log    *slog.Logger
 }
 

@@ -241,13 +241,6 @@ func (s *server) receipt(ctx context.Context, in *HashParam) (*answer[wire.Recei
 	return &answer[wire.Receipt]{CacheControl: settled(t.Code), Body: receipt}, err
 }
 
-// Prover proves receipts, as explorer.Source does. It is asked each time: the index
-// keeps no proofs.
-type Prover interface {
-	ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error)
-	FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error)
-}
-
 // proofRetry is after how many seconds the next block should be there.
 const proofRetry = "2"
 
@@ -263,38 +256,39 @@ func (s *server) proof(a huma.API) {
 }
 
 func (s *server) receiptProof(ctx context.Context, in *HashParam) (*answer[wire.ReceiptProof], error) {
-	return proved(ctx, s, in, Prover.ReceiptProof)
+	return proved(ctx, s, in, explorer.Prover.ReceiptProof)
 }
 
 func (s *server) fullReceiptProof(ctx context.Context, in *HashParam) (*answer[wire.FullReceiptProof], error) {
-	return proved(ctx, s, in, Prover.FullReceiptProof)
+	return proved(ctx, s, in, explorer.Prover.FullReceiptProof)
 }
 
-func proved[T any](ctx context.Context, s *server, in *HashParam, prove func(Prover, context.Context, crypto.Hash) (*T, error)) (*answer[T], error) {
+func proved[T any](ctx context.Context, s *server, in *HashParam, prove func(explorer.Prover, context.Context, crypto.Hash) (*T, error)) (*answer[T], error) {
 	h, err := hashOf("hash", in.Hash)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.q.Transaction(ctx, h); err != nil {
+	t, err := s.q.Transaction(ctx, h)
+	if err != nil {
 		return nil, err
 	}
 	var p *T
 	if err = explorer.ErrNoProof; s.proofs != nil {
-		p, err = prove(s.proofs, ctx, h)
+		p, err = explorer.Prove(ctx, s.proofs, prove, h, ledger.Height(t.Height))
 	}
 	switch {
 	case errors.Is(err, explorer.ErrNoProof):
 		early := huma.Error409Conflict("the receipt cannot be proved before the next block, whose header commits to it: ask again in a moment; an idle network makes a block at its heartbeat")
 		return nil, huma.ErrorWithHeaders(early, http.Header{"Retry-After": {proofRetry}})
 	case errors.Is(err, explorer.ErrPruned):
-		return nil, huma.Error410Gone("the node behind this explorer no longer keeps the block: ask an explorer or a node that keeps all blocks")
+		return nil, huma.Error410Gone("the node behind this explorer no longer keeps the block: ask a node with full history, or run `tally receipt proof --archive`")
 	case err != nil && ctx.Err() != nil:
 		return nil, err
 	case err != nil:
 		s.log.Error("explorer: the node does not prove a receipt", "hash", h, "err", err)
 		return nil, huma.NewError(http.StatusBadGateway, "the node behind this explorer does not answer; this has been logged")
 	case p == nil:
-		return nil, huma.Error404NotFound("the transaction is committed, but the node behind this explorer cannot prove it: the node may be behind the index, or may have pruned the block")
+		return nil, huma.Error404NotFound("the transaction is committed, but the node behind this explorer has not reached its block: try again later")
 	}
 	return &answer[T]{CacheControl: revalidate, Body: *p}, nil
 }

@@ -19,7 +19,10 @@ import (
 type prover struct {
 	err     error
 	without bool // it does not have the transaction
+	pruned  bool // it has pruned the transaction's block
 }
+
+func (p *prover) Pruned(context.Context, ledger.Height) (bool, error) { return p.pruned, nil }
 
 func (p *prover) ReceiptProof(_ context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
 	if p.err != nil || p.without {
@@ -87,5 +90,16 @@ func TestFullReceiptProof(t *testing.T) {
 	w := h.get(h.fill(Prefix+"/transactions/{hash}/full-proof", h.good()))
 	if _, err := proof.ReadFull(w.Body.Bytes()); err != nil || w.Code != http.StatusOK {
 		t.Fatalf("%d %s: %v", w.Code, w.Body, err)
+	}
+}
+
+// A node answers for a pruned transaction as it does for an unknown one.
+func TestProofOfPrunedTransactionIsGone(t *testing.T) {
+	h, _ := newHarness(t)
+	*h.node = prover{without: true, pruned: true}
+	for _, route := range []string{"proof", "full-proof"} {
+		if w := h.get(h.fill(Prefix+"/transactions/{hash}/"+route, h.good())); w.Code != http.StatusGone {
+			t.Errorf("%s: %d %s", route, w.Code, w.Body)
+		}
 	}
 }

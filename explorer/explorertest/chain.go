@@ -289,3 +289,6 @@ func (s source) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, 
 func (s source) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullReceiptProof, error) {
 	return nil, explorer.ErrNoProof
 }
+
+// Pruned implements explorer.Source. This chain retains every block.
+func (s source) Pruned(context.Context, ledger.Height) (bool, error) { return false, nil }

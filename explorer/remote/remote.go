@@ -169,6 +169,16 @@ func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.
 	return p, proofError(err)
 }
 
+// Pruned implements explorer.Source. It is true only if every node has pruned the block, and
+// fails if a node that might have the block is unreachable.
+func (s *Source) Pruned(ctx context.Context, height ledger.Height) (bool, error) {
+	_, err := s.nodes.ContentsOfAny(ctx, height)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
+		return true, nil
+	}
+	return false, err
+}
+
 func proofError(err error) error {
 	if refused, ok := errors.AsType[*client.Error](err); ok {
 		switch refused.Name {

@@ -123,7 +123,11 @@ func TestExplorerAsksEveryNode(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			b, err := sourceOf(t, nil, c.urls...).Block(t.Context(), c.height)
+			source := sourceOf(t, nil, c.urls...)
+			if pruned, err := source.Pruned(t.Context(), c.height); pruned != c.pruned || (err != nil) != (c.want != "" && !c.pruned) {
+				t.Errorf("Pruned: %t, %v", pruned, err)
+			}
+			b, err := source.Block(t.Context(), c.height)
 			if (b != nil) != c.found || errors.Is(err, explorer.ErrPruned) != c.pruned {
 				t.Fatalf("block %v, %v", b, err)
 			}

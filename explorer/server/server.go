@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
+	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/live"
@@ -31,7 +32,7 @@ import (
 type Options struct {
 	Queries *query.Reader
 	// Proofs proves receipts; without it none is provable.
-	Proofs api.Prover
+	Proofs explorer.Prover
 	Limits Limits
 	// TrustedProxies tells the networks whose X-Forwarded-For says who asks; nil is
 	// none. It may tell others later, and is called from many goroutines.

@@ -164,3 +164,5 @@ func TestPanicIsAnswered(t *testing.T) {
 func (faulty) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullReceiptProof, error) {
 	panic("nor of this")
 }
+
+func (faulty) Pruned(context.Context, ledger.Height) (bool, error) { panic("nor of this") }

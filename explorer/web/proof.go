@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // maxProofCodes is how many QR codes a page has. A longer proof is kept as a file.
@@ -30,7 +31,7 @@ type proofData struct {
 	Codes     []template.HTML // none where there would be too many
 }
 
-// proof is a receipt for paper: what happened, the proof of it, and how to check that.
+// proof renders a printable receipt with its proof and instructions for verifying it.
 func (s *site) proof(r *http.Request) (*view, error) {
 	v, err := s.consistent(s.transaction)(r)
 	if err != nil {
@@ -40,12 +41,12 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	if s.proofs == nil {
 		return nil, &refusal{http.StatusConflict, "This explorer has no node that proves receipts."}
 	}
-	p, err := s.proofs.FullReceiptProof(r.Context(), t.Hash)
+	p, err := explorer.Prove(r.Context(), s.proofs, explorer.Prover.FullReceiptProof, t.Hash, ledger.Height(t.Height))
 	switch {
 	case errors.Is(err, explorer.ErrNoProof) || err == nil && p == nil:
 		return nil, &refusal{http.StatusConflict, "The receipt can be proved with the next block. Try again in a moment."}
 	case errors.Is(err, explorer.ErrPruned):
-		return nil, &refusal{http.StatusGone, "The node behind this explorer no longer keeps the block. Ask one that keeps all blocks."}
+		return nil, &refusal{http.StatusGone, "The node behind this explorer no longer keeps the block. Ask a node with full history, or make the proof from an archive."}
 	case err != nil:
 		return nil, err
 	}

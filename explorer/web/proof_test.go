@@ -40,14 +40,17 @@ func TestProofLink(t *testing.T) {
 type prover struct {
 	err     error
 	genesis string
+	pruned  bool
 }
+
+func (p *prover) Pruned(context.Context, ledger.Height) (bool, error) { return p.pruned, nil }
 
 func (p *prover) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, error) {
 	return nil, p.err
 }
 
 func (p *prover) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullReceiptProof, error) {
-	if p.err != nil {
+	if p.err != nil || p.pruned {
 		return nil, p.err
 	}
 	return &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: p.genesis}, nil
@@ -82,6 +85,8 @@ func TestProofPage(t *testing.T) {
 	proofs.err = explorer.ErrNoProof
 	check(http.StatusConflict, "with the next block")
 	proofs.err = explorer.ErrPruned
+	check(http.StatusGone, "no longer keeps")
+	*proofs = prover{pruned: true}
 	check(http.StatusGone, "no longer keeps")
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 )
@@ -36,7 +37,7 @@ const Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 type Options struct {
 	Queries *query.Reader
 	// Proofs proves receipts; without it none is provable.
-	Proofs api.Prover
+	Proofs explorer.Prover
 	// OpenAPI is what the reference page shows.
 	OpenAPI *huma.OpenAPI
 	Log     *slog.Logger
@@ -50,7 +51,7 @@ type site struct {
 	pages    pageSet
 	files    *files
 	openAPI  *huma.OpenAPI
-	proofs   api.Prover
+	proofs   explorer.Prover
 	log      *slog.Logger
 }
 

@@ -94,6 +94,11 @@ func (s *explorerSource) FullReceiptProof(ctx context.Context, hash crypto.Hash)
 	return proveInTurn(ctx, s, hash, s.backend.FullReceiptProof)
 }
 
+// Pruned implements explorer.Source.
+func (s *explorerSource) Pruned(_ context.Context, height ledger.Height) (bool, error) {
+	return s.backend.pruned(height), nil
+}
+
 func proveInTurn[T any](ctx context.Context, s *explorerSource, hash crypto.Hash, prove func(crypto.Hash) (*T, error)) (*T, error) {
 	select {
 	case s.proving <- struct{}{}:

@@ -23,22 +23,25 @@ func (b *Backend) ReceiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 	if err != nil || !committed {
 		return nil, err
 	}
-	// The index lets a block go before the blocks do.
-	gone := func() bool { return at.Height <= b.Index.Base() || int64(at.Height) < b.Blocks.Base() }
 	switch {
 	case at.Height >= b.Height():
 		return nil, &native.NotYetProvableError{Height: uint64(at.Height)}
-	case gone():
+	case b.pruned(at.Height):
 		return nil, native.ErrBlockPruned
 	}
 	proof, err := b.proveReceipt(at.Height, int(at.Index))
-	if err != nil && gone() { // meanwhile
+	if err != nil && b.pruned(at.Height) { // pruned while it was being read
 		return nil, native.ErrBlockPruned
 	}
 	if err != nil {
 		return nil, b.damage(fmt.Errorf("prove receipt %s: %w", hash, err))
 	}
 	return proof, nil
+}
+
+// pruned reports whether the block at height or its receipts are no longer retained.
+func (b *Backend) pruned(height ledger.Height) bool {
+	return height <= b.Index.Base() || int64(height) < b.Blocks.Base()
 }
 
 func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof, error) {
