@@ -1,7 +1,8 @@
 # Tallystick as one static binary in an otherwise empty image.
 # docs/DEPLOYMENT.md#docker says how to run it.
 
-FROM golang:1.26.8-bookworm AS build
+# scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
+FROM golang:1.26.12-bookworm AS build
 ENV GOTOOLCHAIN=local
 WORKDIR /src
 
@@ -15,11 +16,13 @@ ARG VERSION=unknown
 RUN CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags netgo,osusergo \
     -ldflags "-s -w -X main.version=${VERSION} -linkmode external -extldflags -static" \
     -o /out/tally ./cmd/tally
-RUN mkdir /out/data
+RUN mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY LICENSE NOTICE /
 COPY --from=build /out/tally /tally
+# Any user can write to /tmp. COPY preserves that mode only for a subdirectory of its source.
+COPY --from=build /out/root/ /
 # For webhooks' receivers and databases that are reached over TLS.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 # The node's directory belongs to a user that can do nothing else.

@@ -22,7 +22,7 @@ x-member: &member
   environment: {TALLY_RPC_LISTEN: "0.0.0.0:8545"}
 
 services:
-  bank-a: {<<: *member, volumes: ["./bank-a:/data"], ports: ["127.0.0.1:8545:8545"]}
-  bank-b: {<<: *member, volumes: ["./bank-b:/data"], ports: ["127.0.0.1:8546:8545"]}
-  bank-c: {<<: *member, volumes: ["./bank-c:/data"], ports: ["127.0.0.1:8547:8545"]}
-  bank-d: {<<: *member, volumes: ["./bank-d:/data"], ports: ["127.0.0.1:8548:8545"]}
+  bank-a: {<<: *member, volumes: ["./bank-a:/data", "/tmp"], ports: ["127.0.0.1:8545:8545"]}
+  bank-b: {<<: *member, volumes: ["./bank-b:/data", "/tmp"], ports: ["127.0.0.1:8546:8545"]}
+  bank-c: {<<: *member, volumes: ["./bank-c:/data", "/tmp"], ports: ["127.0.0.1:8547:8545"]}
+  bank-d: {<<: *member, volumes: ["./bank-d:/data", "/tmp"], ports: ["127.0.0.1:8548:8545"]}

@@ -21,3 +21,12 @@ disk: 100Gi
 storageClass: ""
 resources:
   requests: {cpu: "2", memory: 4Gi}
+
+# These two cannot change after installation. If they are empty, an existing StatefulSet keeps its
+# values. Set both if you render the chart without cluster access (helm template, Argo CD).
+#
+# Defaults to Parallel. Under OrderedReady, an upgrade never replaces a pod that is not ready.
+podManagementPolicy: ""
+# Defaults to ReadWriteOncePod, or to ReadWriteOnce before Kubernetes 1.32, which ignores fsGroup
+# for ReadWriteOncePod and so leaves the volume unwritable.
+accessMode: ""

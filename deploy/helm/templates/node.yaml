@@ -1,13 +1,22 @@
 {{- /*
-One consensus key runs in one pod:
-  - everything is named after the key, in one namespace whatever that of the release is. So Helm refuses a
-    second release with the key, and what others apply of `helm template` changes the first.
-  - there is one replica, and no value for it. A StatefulSet starts no pod before the last one has ended.
-  - the volume, with the record of what was signed, is mounted by one pod alone, and outlives the release.
-Never delete a pod by force: Kubernetes then no longer knows whether it runs.
+Each consensus key runs in one pod:
+  - All objects are named after the key and use a fixed namespace. Helm therefore refuses a second
+    release with the same key, and applying `helm template` output again updates the first.
+  - There is always one replica. Under either podManagementPolicy, a StatefulSet replaces a pod
+    only after it has terminated.
+  - The volume contains the last-sign state and outlives the release. With ReadWriteOnce, it is
+    attached to one host, where the lock on the data directory keeps a second process out.
+Never force-delete the pod: Kubernetes would no longer know whether it is running.
 */ -}}
 {{- $name := printf "tally-%s" ((.Values.validatorKey | fromJson).address | required "validatorKey is no priv_validator_key.json" | lower) }}
 {{- $labels := dict "app.kubernetes.io/name" "tallystick" "app.kubernetes.io/instance" $name | toJson }}
+{{- /* Kubernetes forbids changes to these two fields, so an existing StatefulSet keeps its values. */}}
+{{- $policy := "Parallel" }}
+{{- $accessMode := ternary "ReadWriteOncePod" "ReadWriteOnce" (semverCompare ">=1.32.0-0" .Capabilities.KubeVersion.Version) }}
+{{- with lookup "apps/v1" "StatefulSet" "tallystick" $name }}
+{{- $policy = .spec.podManagementPolicy }}
+{{- $accessMode = first (first .spec.volumeClaimTemplates).spec.accessModes }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
@@ -40,11 +49,13 @@ kind: StatefulSet
 metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
 spec:
   replicas: 1
+  podManagementPolicy: {{ .Values.podManagementPolicy | default $policy }}
   serviceName: {{ $name }}
   selector: {matchLabels: {{ $labels }}}
   template:
     metadata:
-      labels: {{ $labels }}
+      # TallystickDown selects the job label. It is not part of the selector, which cannot change.
+      labels: {{ merge (dict "job" "tallystick") (fromJson $labels) | toJson }}
       annotations:
         files: {{ list .Values.config .Values.genesis .Values.nodeKey | join "\n" | sha256sum }} # restarts when they change
         prometheus.io/scrape: "true"
@@ -70,6 +81,7 @@ spec:
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
             - {name: files, mountPath: /data/config.toml, subPath: config.toml, readOnly: true}
             - {name: files, mountPath: /data/genesis.json, subPath: genesis.json, readOnly: true}
             - {name: files, mountPath: /data/keys/priv_validator_key.json, subPath: priv_validator_key.json, readOnly: true}
@@ -78,6 +90,7 @@ spec:
             - {name: secrets, mountPath: /data/secrets, readOnly: true}
             {{- end }}
       volumes:
+        - {name: tmp, emptyDir: {}}
         - {name: files, secret: {secretName: {{ $name }}, defaultMode: 0440}}
         {{- if .Values.secrets }}
         - {name: secrets, secret: {secretName: {{ .Values.secrets }}, defaultMode: 0440}}
@@ -85,7 +98,7 @@ spec:
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
-        accessModes: [ReadWriteOncePod]
+        accessModes: [{{ .Values.accessMode | default $accessMode }}]
         {{- with .Values.storageClass }}
         storageClassName: {{ . }}
         {{- end }}
