@@ -120,10 +120,11 @@ func (f *Files) acquire() error {
 		return err
 	}
 	for _, e := range entries {
-		name := strings.TrimSuffix(e.Name(), ".new") // a temporary file of 0.1.0 or 0.2.0
+		name := e.Name()
 		_, notNumber := strconv.Atoi(strings.TrimPrefix(name, nodePrefix))
 		isNode := strings.HasPrefix(name, nodePrefix) && notNumber == nil
-		if name != RecordFile && name != lockFile && !isNode && !atomicfile.IsTemporary(name) {
+		isRecord := strings.TrimSuffix(name, ".new") == RecordFile // 0.1.0 and 0.2.0 used that suffix for temporary files
+		if !isRecord && name != lockFile && !isNode && !atomicfile.IsTemporary(name) {
 			return fmt.Errorf("there is %s in it, which is no part of a devnet: choose another directory with --dir", e.Name())
 		}
 	}
@@ -185,7 +186,7 @@ func (f *Files) read() (*recordContent, error) {
 	path := filepath.Join(f.Dir, RecordFile)
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, f.checkNodes()
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
@@ -204,21 +205,6 @@ func (f *Files) read() (*recordContent, error) {
 		return nil, fmt.Errorf("%s is damaged: remove the directory to start over", path)
 	}
 	return &record, nil
-}
-
-// checkNodes refuses a directory that has nodes and is no devnet, unless they are left of
-// one: what is made in it takes the place of their keys.
-func (f *Files) checkNodes() error {
-	entries, err := os.ReadDir(f.Dir)
-	for _, e := range entries {
-		home := nodehome.Dir(filepath.Join(f.Dir, e.Name()))
-		_, noKey := os.Stat(home.ValidatorKeyFile())
-		_, noAdmin := os.Stat(filepath.Join(home.KeysDir(), AdminFile))
-		if noKey == nil && noAdmin != nil {
-			return fmt.Errorf("there is the node %s in it, which no devnet has made: choose another directory with --dir", e.Name())
-		}
-	}
-	return err
 }
 
 // Home is a validator's directory.
@@ -280,26 +266,6 @@ func (f *Files) CreateMember(i int, address, networkID string) (*card.Card, erro
 		Name: organisation.Name, Address: address, Roles: []string{"validator", "issuer", "registrar"},
 		Power: card.DefaultPower, NetworkID: networkID, Time: ledger.UnixTime(time.Now().Unix()),
 	}, admin)
-}
-
-// clear removes a devnet: what it is first, so that a half removed one is new.
-func (f *Files) clear() error {
-	if err := os.Remove(filepath.Join(f.Dir, RecordFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	entries, err := os.ReadDir(f.Dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if e.Name() == lockFile {
-			continue
-		}
-		if err := os.RemoveAll(filepath.Join(f.Dir, e.Name())); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (f *Files) readIdentities(validators int) error {

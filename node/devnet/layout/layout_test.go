@@ -1,6 +1,7 @@
 package layout_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -105,5 +106,27 @@ func TestReset(t *testing.T) {
 	files.Unlock()
 	if g, err := genesis.Check(files.Home(3).GenesisFile()); err != nil || g.NetworkID == "old" {
 		t.Errorf("%v, %v", g, err)
+	}
+}
+
+// A directory that only has the name of a devnet's node is never removed.
+func TestResetKeepsOtherFiles(t *testing.T) {
+	t.Parallel()
+	for file, record := range map[string]string{
+		"node0/config.toml": "", "node1": "", "node7/notes.txt": `{"format":2,"networkId":"old","validators":2}`,
+	} {
+		o := layout.Network{Dir: t.TempDir(), Reset: true, BasePort: layout.DefaultBasePort}
+		path := filepath.Join(o.Dir, file)
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
+		if record != "" {
+			err = errors.Join(err, os.WriteFile(filepath.Join(o.Dir, layout.RecordFile), []byte(record), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, refused := layout.Open(&o)
+		if _, err := os.Stat(path); err != nil || refused == nil {
+			t.Errorf("%s: %v; the devnet said %v", file, err, refused)
+		}
 	}
 }
