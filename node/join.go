@@ -88,12 +88,12 @@ func JoinFrom(c config.Config, home, file string, log *slog.Logger, progress fun
 		}
 		defer from.Close()
 		dir := filepath.Join(j.home.JoinDir(), "imported")
-		if err := os.RemoveAll(dir); err != nil {
+		if err := snapshot.Remove(dir); err != nil {
 			return nil, err
 		}
 		defer func() {
 			if err != nil {
-				err = errors.Join(err, os.RemoveAll(dir))
+				err = errors.Join(err, snapshot.Remove(dir))
 			}
 		}()
 		s, err := snapshot.Extract(from, dir)
@@ -136,7 +136,7 @@ func (j *joining) fetch(ctx context.Context) (*Joined, error) {
 				j.progress("Restoring the state.")
 				return restore(j.home, proven, j.config.State)
 			},
-			Progress: j.fetched(), CheckSpace: func() error { return checkFreeSpace(j.home.DataDir()) },
+			Progress: j.fetched(), Disconnected: j.disconnected(), CheckSpace: func() error { return checkFreeSpace(j.home.DataDir()) },
 		})
 	})
 	if err != nil {
@@ -168,6 +168,28 @@ func (j *joining) fetched() func(s *snapshot.Snapshot, here int) {
 			text += fmt.Sprintf(", some %s left", left.Round(time.Second))
 		}
 		j.progress(text + ".")
+	}
+}
+
+const (
+	// joinWithin is how long Join waits for a peer.
+	joinWithin = 10 * time.Minute
+	// joinReportEvery is how often it says so.
+	joinReportEvery = 10 * time.Second
+)
+
+// disconnected reports a wait for peers, and ends it after joinWithin.
+func (j *joining) disconnected() func(silence time.Duration) error {
+	var told time.Time
+	return func(silence time.Duration) error {
+		if silence >= joinWithin {
+			return fmt.Errorf("no peer has answered for %s: check p2p.peers and that a member lists this node's ID, then run the command again to resume", joinWithin)
+		}
+		if silence >= joinReportEvery && time.Since(told) >= joinReportEvery {
+			told = time.Now()
+			j.progress(fmt.Sprintf("Waiting for a peer to accept the connection, for another %s at most.", (joinWithin - silence).Round(time.Second)))
+		}
+		return nil
 	}
 }
 

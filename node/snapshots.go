@@ -13,6 +13,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/chainproof"
@@ -35,7 +36,7 @@ func (n *Node) openSnapshots() (err error) {
 	return err
 }
 
-// remakeLinks takes what proofs need of removed blocks from the newest snapshot, where it is lost.
+// remakeLinks rebuilds lost validator set links from the newest snapshot.
 func (n *Node) remakeLinks() error {
 	all := n.snapshots.All()
 	if _, err := os.Stat(n.home.LinksDir()); !errors.Is(err, fs.ErrNotExist) || len(all) == 0 {
@@ -47,14 +48,14 @@ func (n *Node) remakeLinks() error {
 		n.log.Warn("a snapshot is no good", "directory", newest.Dir, "err", err)
 		return nil // then the blocks must do
 	}
-	made := n.home.LinksDir() + ".new" // half of them would be none
+	made := n.home.LinksDir() + ".new" // renamed once it is complete
 	if err := errors.Join(os.RemoveAll(made), os.MkdirAll(made, 0o700)); err != nil {
 		return err
 	}
 	if err := chainproof.Links(made).KeepAll(s.proof); err != nil {
 		return err
 	}
-	return os.Rename(made, n.home.LinksDir())
+	return atomicfile.Rename(made, n.home.LinksDir())
 }
 
 func (n *Node) checkSnapshotDisk() error {

@@ -21,7 +21,8 @@ func newJoin() *cobra.Command {
 		Long: "Fetch a snapshot of the ledger from the node's peers, prove it from the genesis document, and run\n" +
 			"the node in --home from there, until Ctrl-C. Later, `tally start` is enough. It is for a new node\n" +
 			"and for one whose data/ was lost. Where --home has no node, one is made. Interrupted, it goes on\n" +
-			"where it was. If no peer has a snapshot, the node runs all blocks since the genesis instead.",
+			"where it was. If no peer has a snapshot, the node runs all blocks since the genesis instead.\n" +
+			"It fails if no peer answers for ten minutes.",
 		Example: "  tally join --home /srv/tally --genesis genesis.json --peers 8c1f…@node.bank-a.example:26656\n" +
 			"  tally join --home /srv/tally",
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"time"
@@ -67,46 +68,55 @@ func newSnapshotCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create", Short: "Have a node that runs take a snapshot now", Example: "  tally snapshot create --home /srv/tally",
 		Long: "Have the node that runs in --home take a snapshot now. It is ready some blocks later, since the\n" +
-			"next blocks have the votes that prove it: on an idle network that is after two heartbeats.",
+			"next blocks have the votes that prove it: on an idle network that is after two heartbeats. On a halted\n" +
+			"chain, the command fails after --timeout.",
 	}
 	home := homeFlag(c)
+	var timeout time.Duration
+	durationVar(c, &timeout, "timeout", time.Minute, "how long to wait without progress; by default, at least three heartbeat intervals")
 	return running(c, func(c *cobra.Command, _ []string) error {
-		before, err := snapshotsOf(*home)
+		settings, err := loadConfig(*home)
 		if err != nil {
 			return err
 		}
-		dir := nodehome.Dir(*home)
-		if runs, err := node.Runs(dir); err != nil {
-			return inHome(err, *home, "")
-		} else if !runs {
-			return fails(exitConfig, fmt.Errorf("no node runs in %s", *home), "start it with `tally start`: the next blocks prove the snapshot")
+		if !c.Flags().Changed("timeout") {
+			timeout = max(timeout, 3*settings.Consensus.HeartbeatInterval)
 		}
-		if err := snapshot.Ask(dir.SnapshotsDir()); err != nil {
-			return inHome(err, *home, "run the command as the node's user")
+		s, err := requestSnapshot(c, *home, timeout)
+		if err != nil {
+			return err
 		}
-		newest := ledger.Height(0)
-		if len(before) > 0 {
-			newest = before[len(before)-1].Height
-		}
-		for {
-			all, err := snapshot.List(dir.SnapshotsDir())
-			if err != nil {
-				return err
-			}
-			if n := len(all); n > 0 && all[n-1].Height > newest {
-				s := all[n-1]
-				return show(c, lineOf(s), fmt.Sprintf("The snapshot of height %d is in %s\n", s.Height, s.Dir))
-			}
-			if err := snapshot.Failed(dir.SnapshotsDir()); err != nil {
-				return fails(exitFailed, fmt.Errorf("the node could not take a snapshot: %w", err), "")
-			}
-			select {
-			case <-c.Context().Done():
-				return c.Context().Err()
-			case <-time.After(100 * time.Millisecond):
-			}
-		}
+		return show(c, lineOf(s), fmt.Sprintf("The snapshot of height %d is in %s\n", s.Height, s.Dir))
 	})
+}
+
+// requestSnapshot has the node that runs in home take a snapshot, and waits for it.
+func requestSnapshot(c *cobra.Command, home string, timeout time.Duration) (*snapshot.Snapshot, error) {
+	r := snapshot.Request{
+		Dir: nodehome.Dir(home).SnapshotsDir(), Timeout: timeout, Report: func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) },
+		Running: func() error {
+			if runs, err := node.Runs(nodehome.Dir(home)); err != nil {
+				return inHome(err, home, "")
+			} else if !runs {
+				return fails(exitConfig, fmt.Errorf("no node runs in %s", home), "start it with `tally start`: the next blocks prove the snapshot")
+			}
+			return nil
+		},
+	}
+	before, err := snapshot.List(r.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(before) > 0 {
+		r.Above = before[len(before)-1].Height
+	}
+	if err := r.Running(); err != nil {
+		return nil, err
+	}
+	if err := snapshot.Ask(r.Dir); err != nil {
+		return nil, inHome(err, home, "run the command as the node's user")
+	}
+	return r.Await(c.Context())
 }
 
 func newSnapshotExport() *cobra.Command {
@@ -125,12 +135,10 @@ func newSnapshotExport() *cobra.Command {
 			return fails(exitNotFound, errors.New("the node has no snapshot yet"), "`tally snapshot create` has it take one")
 		}
 		newest, path := all[len(all)-1], arguments[0]
-		file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-		if err != nil {
+		if err := newest.ExportFile(path); errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 			return fails(exitConfig, err, "")
-		}
-		if err := errors.Join(newest.Export(file), file.Sync(), file.Close()); err != nil {
-			return errors.Join(err, os.Remove(path))
+		} else if err != nil {
+			return err
 		}
 		return show(c, lineOf(newest), fmt.Sprintf("%s has the ledger at height %d.\n\nOn the other machine:\n\n  tally snapshot import --home HOME %s\n", path, newest.Height, shellWord(path)))
 	})

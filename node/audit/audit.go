@@ -129,6 +129,7 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	if locked, err := lock.TryLock(); err != nil || !locked {
 		return nil, errors.Join(fmt.Errorf("%s is in use: another audit of the same is running", a.Dir), err)
 	}
+	defer lock.Close() // held until the directory is removed
 	if err = a.open(); err == nil {
 		err = a.run(ctx)
 	}
@@ -136,7 +137,7 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	if err != nil && !unsound {
 		err = errors.Join(err, a.save())
 	}
-	if err := errors.Join(a.close(), lock.Unlock()); err != nil {
+	if err := a.close(); err != nil {
 		return nil, err
 	}
 	if unsound {
@@ -146,7 +147,7 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 		}
 	}
 	if err == nil || unsound {
-		err = errors.Join(err, a.forget(), os.RemoveAll(a.Dir))
+		err = errors.Join(err, a.removeDir(lock.Path()))
 	}
 	return a.report, err
 }

@@ -10,6 +10,7 @@ import (
 	cmtstate "github.com/cometbft/cometbft/proto/tendermint/state"
 	sm "github.com/cometbft/cometbft/state"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/nodehome"
@@ -54,7 +55,10 @@ func (a *auditor) save() error {
 	if err := errors.Join(os.RemoveAll(begun), os.RemoveAll(made)); err != nil {
 		return err
 	}
-	if err := errors.Join(a.store.Checkpoint(begun), os.Rename(begun, made)); err != nil {
+	if err := a.store.Checkpoint(begun); err != nil {
+		return err
+	}
+	if err := atomicfile.Rename(begun, made); err != nil {
 		return err
 	}
 	p := progress{a.Name, a.Genesis.Hash, a.began(), a.chain.state.Bytes(), a.punished, a.report, a.before}
@@ -93,7 +97,7 @@ func (a *auditor) resume() (bool, error) {
 	if _, err := os.Stat(a.copyDir(a.whole)); missing(err) {
 		return true, nil
 	}
-	return true, errors.Join(os.RemoveAll(a.ledgerDir()), os.Rename(a.copyDir(a.whole), a.ledgerDir()))
+	return true, errors.Join(os.RemoveAll(a.ledgerDir()), atomicfile.Rename(a.copyDir(a.whole), a.ledgerDir()))
 }
 
 // forget removes what is saved, and first what says that it is whole.
@@ -103,4 +107,16 @@ func (a *auditor) forget() error {
 		err = errors.Join(os.RemoveAll(a.savedDir()), os.RemoveAll(a.ledgerDir()))
 	}
 	return err
+}
+
+// removeDir removes the locked work directory of a finished audit, unless it has other files or is
+// a link.
+func (a *auditor) removeDir(lock string) error {
+	if err := errors.Join(a.forget(), atomicfile.RemoveTemporary(a.Dir), os.Remove(lock)); err != nil {
+		return err
+	}
+	if info, err := os.Lstat(a.Dir); err == nil && info.IsDir() {
+		_ = os.Remove(a.Dir) // fails unless it is empty
+	}
+	return nil
 }

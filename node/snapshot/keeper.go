@@ -9,7 +9,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"time"
 
@@ -74,12 +73,13 @@ type Keeper struct {
 	all    []*Snapshot     // ascending; mu
 }
 
-// NewKeeper opens what is in the directory. Half a snapshot is removed.
+// NewKeeper lists the snapshots in the directory, and removes what a killed node left incomplete.
 func NewKeeper(o Options) (*Keeper, error) {
 	k := &Keeper{Options: o, pinned: make(chan *store.Pinned, 1), last: o.Store.Time()}
-	if err := os.RemoveAll(filepath.Join(o.Dir, partial)); err != nil {
+	if err := Remove(filepath.Join(o.Dir, partial)); err != nil {
 		return nil, err
 	}
+	_ = atomicfile.RemoveTemporary(o.Dir) // the directory may not exist yet
 	var err error
 	k.all, err = List(o.Dir)
 	return k, err
@@ -147,8 +147,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			if k.Store.Height() < leastHeight {
-				continue
+			if all := k.All(); k.Store.Height() < leastHeight || len(all) > 0 && all[len(all)-1].Height == k.Store.Height() {
+				continue // a request stays until there is a new block
 			}
 			if err := os.Remove(filepath.Join(k.Dir, wanted)); err == nil {
 				k.mu.Lock()
@@ -179,12 +179,15 @@ func (k *Keeper) end() {
 	}
 }
 
-// Ask asks the node that keeps its snapshots in dir for one of now.
+// Ask requests a snapshot of the current state from the node that keeps its snapshots in dir.
 func Ask(dir string) error {
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.RemoveAll(filepath.Join(dir, failed))); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, wanted), []byte(strconv.Itoa(os.Getpid())), 0o600)
+	if err := os.Remove(filepath.Join(dir, failed)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return atomicfile.WriteFile(filepath.Join(dir, wanted), 0o600, nil)
 }
 
 // Failed is why a snapshot was not taken since Ask, or nil.
@@ -196,16 +199,18 @@ func Failed(dir string) error {
 	return errors.New(string(why))
 }
 
-// take makes the snapshot of what is pinned, which it closes.
+// take writes the snapshot of the pinned state, closes p, and removes obsolete snapshots.
 func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 	began := time.Now()
 	dir := filepath.Join(k.Dir, partial)
-	if err := k.write(ctx, dir, p); err != nil {
-		return errors.Join(err, os.RemoveAll(dir))
-	}
 	final := filepath.Join(k.Dir, DirectoryName(p.Height()))
-	if err := os.Rename(dir, final); err != nil {
-		return err
+	err := k.write(ctx, dir, p) // syncs each file and dir
+	if err == nil {
+		// The snapshot must be durable before older snapshots and blocks are removed.
+		err = errors.Join(atomicfile.Rename(dir, final), atomicfile.SyncDir(filepath.Dir(k.Dir)))
+	}
+	if err != nil {
+		return errors.Join(err, Remove(dir))
 	}
 	s, err := Open(final)
 	if err != nil {
@@ -217,7 +222,7 @@ func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 	k.all, old = k.useful(append(k.all[:len(k.all):len(k.all)], s))
 	k.mu.Unlock()
 	for _, s := range old {
-		err = errors.Join(err, os.RemoveAll(s.Dir))
+		err = errors.Join(err, Remove(s.Dir))
 	}
 	return err
 }

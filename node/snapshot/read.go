@@ -46,7 +46,10 @@ func Begin(dir string, text []byte) (*Snapshot, error) {
 	if _, err := ParseManifest(text); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := makeDir(dir); err != nil {
+		return nil, err
+	}
+	if err := atomicfile.RemoveTemporary(dir); err != nil { // of an interrupted download
 		return nil, err
 	}
 	if err := atomicfile.WriteFile(filepath.Join(dir, manifestName), 0o600, text); err != nil {

@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -30,11 +32,22 @@ type Writer struct {
 	zip    *gzip.Writer
 }
 
-// NewWriter makes dir, which must not exist, for the snapshot that about describes.
+// NewWriter creates dir for the snapshot that about describes.
 func NewWriter(dir string, about Manifest, pause func(took time.Duration) error) (*Writer, error) {
 	about.Format = Format
 	zip, err := gzip.NewWriterLevel(nil, gzip.BestSpeed)
-	return &Writer{dir: dir, manifest: about, pause: pause, zip: zip}, errors.Join(err, os.MkdirAll(dir, 0o700))
+	return &Writer{dir: dir, manifest: about, pause: pause, zip: zip}, errors.Join(err, makeDir(dir))
+}
+
+// makeDir durably creates a snapshot's directory. It refuses a link, which could lead to other files.
+func makeDir(dir string) error {
+	if info, err := os.Lstat(dir); err == nil && !info.IsDir() {
+		return &fs.PathError{Op: "create snapshot", Path: dir, Err: syscall.ENOTDIR}
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(filepath.Dir(dir))
 }
 
 // State writes the keys and values that rows yields, ascending.

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"syscall"
 	"time"
@@ -59,7 +60,10 @@ type Options struct {
 	// CheckSpace is why nothing more may be written to the disk, or nil. Nobody can prove how
 	// long a state is before it is here.
 	CheckSpace func() error
-	Log        *slog.Logger
+	// Disconnected, if set, is called while no peer is connected, with the time since any peer last
+	// sent a message. An error ends Fetch.
+	Disconnected func(silence time.Duration) error
+	Log          *slog.Logger
 
 	offersWithin, chunkWithin time.Duration // 0: the usual; tests have peers that answer at once
 }
@@ -120,6 +124,7 @@ type fetcher struct {
 	// busy with a proof, nobody is late.
 	clock  time.Duration
 	looked time.Time
+	heard  time.Duration // by clock: when a peer last sent a message
 
 	chosen  *offer
 	since   time.Duration // by clock: since when there are peers, and none has the chosen one or any
@@ -140,6 +145,9 @@ func (f *fetcher) hear(e event) error {
 	known := f.peers[e.peer.ID()]
 	if e.message != nil && f.faults[e.peer.ID()] >= maxFaults {
 		return nil
+	}
+	if e.message != nil {
+		f.heard = f.clock
 	}
 	switch message := e.message.(type) {
 	case nil:
@@ -243,7 +251,10 @@ func (f *fetcher) proceed() (done bool, err error) {
 	f.looked = time.Now()
 	if len(f.peers) == 0 {
 		f.since, f.asked = f.clock, f.clock
-		return false, nil
+		if f.Disconnected != nil {
+			err = f.Disconnected(f.clock - f.heard)
+		}
+		return false, err
 	}
 	if f.chosen == nil || len(f.chosen.peers) == 0 {
 		return false, f.choose()
@@ -299,12 +310,15 @@ func (f *fetcher) askOffers() {
 	}
 }
 
-// begin chooses a snapshot, and removes what is here of others.
+// offerName matches the directory of a download, which is named after the manifest's hash.
+var offerName = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+// begin chooses a snapshot, and removes the partial downloads of others.
 func (f *fetcher) begin(best *offer) error {
 	entries, _ := os.ReadDir(f.Dir) // there may be none yet
 	for _, e := range entries {
-		if path := filepath.Join(f.Dir, e.Name()); path != best.Dir {
-			if err := os.RemoveAll(path); err != nil {
+		if path := filepath.Join(f.Dir, e.Name()); path != best.Dir && offerName.MatchString(e.Name()) {
+			if err := snapshot.Remove(path); err != nil {
 				return err
 			}
 		}
@@ -354,7 +368,7 @@ func (f *fetcher) refuse(why error) error {
 	}
 	f.chosen = nil
 	f.askOffers()
-	return os.RemoveAll(dir)
+	return snapshot.Remove(dir)
 }
 
 // ask asks peers for the first chunks that are missing and on their way from nobody.

@@ -335,3 +335,16 @@ func TestFetchGoesOn(t *testing.T) {
 		t.Errorf("left: %v, %v", entries, err)
 	}
 }
+
+func TestFetchWithoutPeersEnds(t *testing.T) {
+	giveUp := errors.New("no peer")
+	err := NewReactor().Fetch(t.Context(), Options{Dir: t.TempDir(), Disconnected: func(silence time.Duration) error {
+		if silence > 0 {
+			return giveUp
+		}
+		return nil
+	}})
+	if !errors.Is(err, giveUp) {
+		t.Error(err)
+	}
+}
