@@ -47,8 +47,8 @@ func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
 	return errors.Join(settings, keys, certificate, webhooks, checkArchive(c.Storage, home), checkSigner(c, home))
 }
 
-// checkArchive finds what would keep the node from extending its archive. One that is not
-// there is made when the node runs.
+// checkArchive finds what would keep the node from extending its archive. An archive that
+// the node has never written may be missing.
 func checkArchive(c config.Storage, home nodehome.Dir) error {
 	if c.Archive == "" {
 		return nil
@@ -57,8 +57,11 @@ func checkArchive(c config.Storage, home nodehome.Dir) error {
 	if err := apartFrom(home, dir); err != nil {
 		return fmt.Errorf("storage.archive: %w", err)
 	}
-	a, err := archive.Open(dir)
+	a, err := archive.OpenManifest(dir)
 	if errors.Is(err, archive.ErrNone) {
+		if exists, _ := archive.Exists(dir); !exists && archive.KnownIn(string(home)).MayContain(dir) {
+			return fmt.Errorf("storage.archive: %w", archive.Missing(dir))
+		}
 		return nil
 	}
 	if err == nil {

@@ -3,12 +3,17 @@ package node
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/archive"
+	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/prune"
 )
 
@@ -18,8 +23,15 @@ func (n *Node) keep() config.Keep {
 	return keep
 }
 
-// removeOldBlocks removes what need not be kept, until ctx ends.
+// removeOldBlocks prunes a node without an archive until ctx ends. See extendArchive otherwise.
 func (n *Node) removeOldBlocks(ctx context.Context) {
+	if n.config.Storage.Archive == "" {
+		n.prune(ctx, nil)
+	}
+}
+
+// prune removes the blocks that need not be kept and are in archived, if not nil, until ctx ends.
+func (n *Node) prune(ctx context.Context, archived prune.Archive) {
 	if n.keep() == (config.Keep{}) && n.env.BlockStore.Base() <= 1 {
 		return
 	}
@@ -27,51 +39,38 @@ func (n *Node) removeOldBlocks(ctx context.Context) {
 		Keep: n.keep(), Blocks: n.env.BlockStore, States: n.env.StateStore,
 		BlockDB: n.databases.named(blockDatabase), StateDB: n.databases.named(stateDatabase),
 		Index: n.index, Snapshots: n.snapshotHeights, Headers: n.headersBelow(), Readers: n.blockReaders,
-		Log: n.log.With("module", "prune"),
-	}
-	if n.config.Storage.Archive != "" {
-		o.Sealed = func() ledger.Height { return ledger.Height(n.sealed.Load()) }
+		Archive: archived, Log: n.log.With("module", "prune"),
 	}
 	prune.New(o).Run(ctx)
 }
 
-const (
-	// sealEvery is how often the node looks whether a range of blocks can go into its archive.
-	sealEvery = 5 * time.Second
-	// sealAgain is how long it waits after an error of the archive, which needs an operator.
-	sealAgain = 10 * time.Minute
-)
-
-// extendArchive writes finished ranges of blocks into the node's archive, until ctx ends.
+// extendArchive writes complete ranges of blocks to the configured archive, and prunes behind it,
+// until ctx ends.
 func (n *Node) extendArchive(ctx context.Context) {
 	if n.config.Storage.Archive == "" {
 		return
 	}
-	dir := config.In(string(n.home), n.config.Storage.Archive)
-	for {
-		wait := sealEvery
-		if err := n.sealUntil(ctx, dir); err != nil && ctx.Err() == nil {
-			n.log.Error("the archive is not extended, and blocks that it lacks are not removed", "dir", dir, "err", Advised(err, dir), "again", sealAgain)
-			wait = sealAgain
-		}
-		if !pause(ctx, wait) {
-			return
-		}
+	dir, log := config.In(string(n.home), n.config.Storage.Archive), n.log.With("module", "archive")
+	mayStart := mayStartArchive(n.home, dir, n.env.BlockStore.Height())
+	w, err := archiveWriter(ctx, n.home, n.chainStores(), dir, archiveRest)
+	if err != nil {
+		log.Error("nothing is archived or pruned until storage.archive is corrected and the node is restarted", "err", err)
+		n.registry.MustRegister(archive.FailedMetrics())
+		return
 	}
+	w.MayStart = mayStart
+	keeper := archive.NewKeeper(w, archive.KnownIn(string(n.home)), log)
+	n.registry.MustRegister(keeper)
+	n.routine.Go(func() { n.prune(ctx, keeper) })
+	keeper.Run(ctx, n.env.BlockStore.Height)
 }
 
-// sealUntil extends the archive until ctx ends or it fails.
-func (n *Node) sealUntil(ctx context.Context, dir string) error {
-	w, err := archiveWriter(ctx, n.home, n.chainStores(), dir, archiveRest)
-	for err == nil {
-		var sealed ledger.Height
-		sealed, err = w.Extend(ledger.Height(max(0, n.env.BlockStore.Height()-1)))
-		n.sealed.Store(uint64(sealed))
-		if err == nil && !pause(ctx, sealEvery) {
-			return nil
-		}
-	}
-	return err
+// mayStartArchive reports whether a node that starts at height may create its archive unprompted.
+// A node with blocks may have been restored or upgraded while the archive's volume was not mounted,
+// unless dir is yet to be created in the home itself.
+func mayStartArchive(home nodehome.Dir, dir string, height int64) bool {
+	_, err := os.Lstat(dir)
+	return height == 0 || errors.Is(err, fs.ErrNotExist) && filepath.Dir(filepath.Clean(dir)) == string(home)
 }
 
 func (n *Node) snapshotHeights() (heights []ledger.Height) {
@@ -123,16 +122,23 @@ func (n *Node) removeLogsFrom(began ledger.Height) error {
 	if n.store.Height() <= began {
 		return nil
 	}
-	return removeOld(n.home.ConsensusLogFile()+".*", n.lastBlock().Add(-logKept))
+	return removeOld(n.home.ConsensusLogFile(), n.lastBlock().Add(-logKept))
 }
 
-// removeOld removes the files of a pattern that were last written before a time.
-func removeOld(pattern string, before time.Time) error {
-	files, err := filepath.Glob(pattern)
-	for _, file := range files {
-		info, statErr := os.Stat(file)
+// rotatedLogSuffix is what CometBFT appends to the name of a rotated log file.
+var rotatedLogSuffix = regexp.MustCompile(`^\.[0-9]{3,}$`)
+
+// removeOld removes the rotated files of the log at head that were last written before a time.
+func removeOld(head string, before time.Time) error {
+	entries, err := os.ReadDir(filepath.Dir(head))
+	for _, entry := range entries {
+		suffix, ok := strings.CutPrefix(entry.Name(), filepath.Base(head))
+		if !ok || !rotatedLogSuffix.MatchString(suffix) || !entry.Type().IsRegular() {
+			continue
+		}
+		info, statErr := entry.Info()
 		if err = errors.Join(err, statErr); statErr == nil && info.ModTime().Before(before) {
-			err = errors.Join(err, os.Remove(file))
+			err = errors.Join(err, os.Remove(head+suffix))
 		}
 	}
 	return err

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -89,6 +91,9 @@ func TestPrune(t *testing.T) {
 	if err := a.Verify(net.nodes[0].genesis, func(archive.Range) error { return nil }); err != nil || int64(a.Last()) < net.nodes[0].env.BlockStore.Base() {
 		t.Errorf("the archive goes up to block %d, of which the node has those from %d: %v", a.Last(), net.nodes[0].env.BlockStore.Base(), err)
 	}
+	if n, err := testutil.GatherAndCount(net.nodes[0].registry, "tallystick_archive_height", "tallystick_archive_failing"); n != 2 || err != nil {
+		t.Errorf("%d archive metrics, %v", n, err)
+	}
 	// The explorer of the first has all blocks, and so has one apart from the nodes, over the archive.
 	sees := &faultnet{testnet: net}
 	sees.follows()
@@ -146,16 +151,16 @@ func TestPrune(t *testing.T) {
 // stays.
 func TestRemoveOldLogs(t *testing.T) {
 	log, now := filepath.Join(t.TempDir(), "wal"), time.Now()
-	for name, age := range map[string]time.Duration{"": time.Hour, ".000": time.Hour, ".001": time.Minute} {
+	for name, age := range map[string]time.Duration{"": time.Hour, ".000": time.Hour, ".001": time.Minute, ".bak": time.Hour} {
 		if err := errors.Join(os.WriteFile(log+name, nil, 0o600), os.Chtimes(log+name, now, now.Add(-age))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := removeOld(log+".*", now.Add(-logKept)); err != nil {
+	if err := removeOld(log, now.Add(-logKept)); err != nil {
 		t.Fatal(err)
 	}
 	left, err := filepath.Glob(log + "*")
-	if want := []string{log, log + ".001"}; err != nil || !slices.Equal(left, want) {
+	if want := []string{log, log + ".001", log + ".bak"}; err != nil || !slices.Equal(left, want) {
 		t.Errorf("%v are left, %v, and not %v", left, err, want)
 	}
 }

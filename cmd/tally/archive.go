@@ -44,8 +44,13 @@ func summaryOf(a *archive.Archive) (s archiveSummary, text string) {
 	}
 	last := a.Ranges[len(a.Ranges)-1]
 	s.Hash, s.Time = last.Block, last.Time
-	return s, fmt.Sprintf("  network  %s\n  genesis  %x\n  blocks   %d to %d, of %s\n  hash     %s\n",
+	text = fmt.Sprintf("  network  %s\n  genesis  %x\n  blocks   %d to %d, of %s\n  hash     %s\n",
 		s.Network, s.Genesis[:], s.First, s.Last, describe.UTC(uint64(s.Time)), s.Hash)
+	if a.Unlisted > 0 {
+		text += fmt.Sprintf("\nmanifest.json does not list the files from block %d on. They are included above, but tally 0.2.0 ignores\n"+
+			"them: copy manifest.json again whenever you copy new files.\n", a.Ranges[len(a.Ranges)-a.Unlisted].First)
+	}
+	return s, text
 }
 
 // notDirectory is the failure of a file that stands where copies are, or are to be; else nil.
@@ -69,14 +74,28 @@ func openArchive(dir string) (*archive.Archive, error) {
 	return a, fails(exitConfig, node.Advised(err, dir), "")
 }
 
+func openArchives(dirs []string) (archives []*archive.Archive, err error) {
+	archives = make([]*archive.Archive, len(dirs))
+	for i, dir := range dirs {
+		if archives[i], err = openArchive(dir); err != nil {
+			return nil, err
+		}
+	}
+	return archives, nil
+}
+
 func newArchiveCreate() *cobra.Command {
 	c := &cobra.Command{
-		Use: "create DIR", Short: "Write a node's blocks into an archive, or what it has not yet",
-		Long: "Write the blocks of the node in --home into the archive in DIR, which is made where there is none. One\n" +
-			"that is there is extended. A node that runs does it itself, as its own user, and goes on with its work.",
+		Use: "create DIR", Short: "Create, extend or repair an archive of a node's blocks",
+		Long: "Write the blocks of the node in --home to the archive in DIR. An existing archive is checked, repaired\n" +
+			"from the node's blocks if possible, and extended. A running node does the work itself, as its own user.\n" +
+			"If the node has archived to DIR before and it is empty now, the command fails: mount the volume.",
 		Example: "  tally archive create --home /srv/tally /mnt/archive",
 	}
 	home := homeFlag(c)
+	var o node.ArchiveOptions
+	c.Flags().BoolVar(&o.New, "new", false, "start a new archive if DIR has none, even if it had one before")
+	durationVar(c, &o.Timeout, "timeout", time.Minute, "how long to wait for a running node that makes no progress")
 	return running(c, func(c *cobra.Command, arguments []string) error {
 		settings, err := loadConfig(*home)
 		if err != nil {
@@ -88,17 +107,9 @@ func newArchiveCreate() *cobra.Command {
 		}
 		ctx, done := context.WithCancel(c.Context())
 		defer done()
-		go func() { // what the node seals meanwhile
-			for told := ledger.Height(0); ctx.Err() == nil; time.Sleep(time.Second) {
-				if a, err := archive.Open(dir); err == nil && a.Last() > told {
-					if told > 0 {
-						fmt.Fprintf(c.ErrOrStderr(), "Up to block %d.\n", a.Last())
-					}
-					told = a.Last()
-				}
-			}
-		}()
-		if err := node.Archive(ctx, settings, nodehome.Dir(*home), dir); err != nil {
+		go reportArchived(ctx, c, dir)
+		o.Notify = func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }
+		if err := node.ArchiveWith(ctx, settings, nodehome.Dir(*home), dir, o); err != nil {
 			return resumable(c, err)
 		}
 		done()
@@ -109,6 +120,18 @@ func newArchiveCreate() *cobra.Command {
 		s, text := summaryOf(a)
 		return show(c, s, fmt.Sprintf("The node's blocks are in the archive %s.\n\n%s\nCheck it, or a copy, anywhere:\n\n  tally archive verify %s\n", dir, text, shellWord(dir)))
 	})
+}
+
+// reportArchived prints how far the archive in dir has grown, until ctx ends.
+func reportArchived(ctx context.Context, c *cobra.Command, dir string) {
+	for told := ledger.Height(0); ctx.Err() == nil; time.Sleep(time.Second) {
+		if a, err := archive.OpenManifest(dir); err == nil && a.Last() > told {
+			if told > 0 {
+				fmt.Fprintf(c.ErrOrStderr(), "Up to block %d.\n", a.Last())
+			}
+			told = a.Last()
+		}
+	}
 }
 
 // resumable is the failure of a command that goes on where it was.
@@ -144,6 +167,9 @@ func newArchiveVerify() *cobra.Command {
 		if err := a.Verify(g, func(r archive.Range) error { tell(r.Last, a.Last()); return c.Context().Err() }); err != nil {
 			return fails(exitFailed, node.Advised(err, a.Dir), "")
 		}
+		if err := a.CheckMetadata(); err != nil {
+			return fails(exitFailed, node.Advised(err, a.Dir), "")
+		}
 		s, text := summaryOf(a)
 		text = "The archive is whole, and the network's validators have signed its blocks.\n\n" + text
 		if s.First > 1 {
@@ -167,7 +193,7 @@ func everySecond(c *cobra.Command, format string) func(now, last ledger.Height) 
 func newArchiveList() *cobra.Command {
 	c := &cobra.Command{
 		Use: "list DIR", Short: "List what an archive has",
-		Long: "List the ranges of blocks that the archive in DIR has, by its manifest.", Example: "  tally archive list /mnt/archive",
+		Long: "List the block ranges of the archive in DIR, without verifying them.", Example: "  tally archive list /mnt/archive",
 	}
 	return running(c, func(c *cobra.Command, arguments []string) error {
 		a, err := openArchive(arguments[0])
@@ -186,9 +212,9 @@ func newArchiveList() *cobra.Command {
 func newArchiveRestore() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore DIR...", Short: "Fill a node from archives",
-		Long: "Run the blocks of the archives that the node in --home has not yet, each verified as if a peer had\n" +
-			"sent it. The node must not run. It is for a new node with the genesis document in its home, and for one\n" +
-			"whose data/ was lost. Interrupted, it goes on where it was.",
+		Long: "Verify and execute the archived blocks that the stopped node in --home does not have yet. The node may be\n" +
+			"new, may have lost data/, or may have been restored from an older backup. An archive of a different history\n" +
+			"is refused. If interrupted, run the command again to resume.",
 		Example: "  tally archive restore --home /srv/tally /mnt/archive",
 		Args: func(c *cobra.Command, given []string) error {
 			return exactly("DIR")(c, given[:min(1, len(given))])
@@ -200,11 +226,9 @@ func newArchiveRestore() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		archives := make([]*archive.Archive, len(arguments))
-		for i, dir := range arguments {
-			if archives[i], err = openArchive(dir); err != nil {
-				return err
-			}
+		archives, err := openArchives(arguments)
+		if err != nil {
+			return err
 		}
 		if _, err := genesis.Check(nodehome.Dir(*home).GenesisFile()); err != nil {
 			return inHome(err, *home, fmt.Sprintf("compare the hash of the one in the archive with another member's, and put it there with `tally genesis install --home %s %s`",

@@ -1,5 +1,5 @@
-// Package archive keeps the blocks of a network in files that outlast its nodes. Whoever has
-// the files checks them alone, and a node is filled from them.
+// Package archive stores a network's blocks in files that outlast its nodes. The files can be
+// verified without a node, and a node can be restored from them.
 //
 // # Format
 //
@@ -17,7 +17,9 @@
 // of a file as it is before compression, which may differ. Validators have the priorities of a
 // new set.
 //
-// An archive only grows: a file that the manifest names is never written again.
+// The manifest is rewritten after each new block file, so a crash or an incremental copy can leave
+// it behind the files. Open therefore also uses the files that continue the manifest. A listed
+// block file is rewritten only to repair it, with the same blocks.
 package archive
 
 import (
@@ -66,17 +68,34 @@ type Range struct {
 	SHA256 crypto.Hash     `json:"sha256"` // of the file before compression
 }
 
-// Archive is one that is on disk.
+// Archive is an archive on disk.
 type Archive struct {
 	Manifest
 	Dir string
+	// Unlisted is how many of the last Ranges were found as files, and not in manifest.json.
+	Unlisted int
+	// NoManifest is set if manifest.json is missing. Later files may then be missing unnoticed.
+	NoManifest bool
 }
 
-// ErrNone: there is no archive in a directory.
+// ErrNone means that a directory contains no archive.
 var ErrNone = errors.New("there is no archive")
 
-// Open opens the archive in dir.
-func Open(dir string) (*Archive, error) { return OpenManifest(dir) }
+// Open opens the archive in dir, including the block files that continue an outdated or missing
+// manifest. It reads those files, and fails if they are damaged or leave a gap.
+func Open(dir string) (*Archive, error) {
+	a, err := OpenManifest(dir)
+	if errors.Is(err, ErrNone) {
+		a, err = openWithoutManifest(dir, err)
+	}
+	if err == nil {
+		err = a.addUnlisted()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a, nil
+}
 
 // OpenManifest reads only the manifest of the archive in dir, which may be outdated.
 func OpenManifest(dir string) (*Archive, error) {
@@ -95,13 +114,13 @@ func OpenManifest(dir string) (*Archive, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return &Archive{*m, dir}, nil
+	return &Archive{Manifest: *m, Dir: dir}, nil
 }
 
 func parseManifest(text []byte) (*Manifest, error) {
 	var m Manifest
 	if err := jsonfile.Unmarshal(text, &m); err != nil {
-		return nil, fmt.Errorf("it is cut short or changed (%w): copy it again", err)
+		return nil, fmt.Errorf("it is cut short or changed (%w): copy it again, or move it away to use the block files without it", err)
 	}
 	if m.Format > Format {
 		return nil, fmt.Errorf("the archive has format %d, and this program knows format %d: use a newer tally", m.Format, Format)

@@ -51,7 +51,7 @@ func newChain(t testing.TB, seed uint64, height int64) *chain {
 
 func writer(dir string, c *chain) *Writer {
 	return &Writer{
-		Dir: dir, Chain: c, Network: chaintest.ID, Genesis: []byte("the genesis document\n"), RangeBlocks: 10,
+		Dir: dir, Chain: c, Network: chaintest.ID, Genesis: []byte("the genesis document\n"), RangeBlocks: 10, MayStart: true,
 		Step: func(time.Duration) error { return nil },
 	}
 }
@@ -199,7 +199,7 @@ func TestWriterRefuses(t *testing.T) {
 		want   string
 	}{
 		"another network":          {func(w *Writer) { w.Network = "other" }, `of the network "proof-test", and the node of "other"`},
-		"another history":          {func(w *Writer) { w.Chain = newChain(t, 3, 30) }, "has another block 10 than the node"},
+		"another history":          {func(w *Writer) { w.Chain = newChain(t, 3, 30) }, "has a different block 10 than the node"},
 		"a manifest cut short":     {func(w *Writer) { damage(t, w.Dir, manifestName, half) }, "copy it again"},
 		"a snapshot's manifest":    {func(w *Writer) { put(t, w.Dir, manifestName, `{"format":1,"network":"x","height":7}`) }, "not the manifest of an archive"},
 		"a later format":           {func(w *Writer) { put(t, w.Dir, manifestName, `{"format":2}`) }, "use a newer tally"},

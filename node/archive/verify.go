@@ -49,6 +49,19 @@ func (a *Archive) verify(next Follower, good func(Range) error) error {
 	return nil
 }
 
+// CheckMetadata reports a missing manifest, and a missing or damaged genesis.json. The blocks of
+// such an archive can still be restored.
+func (a *Archive) CheckMetadata() error {
+	if a.NoManifest {
+		return fmt.Errorf("%s has no %s, so files after block %d may be missing too: copy the archive again, or repair it with `tally archive create`",
+			a.Dir, manifestName, a.Last())
+	}
+	if g, err := genesis.Read(a.GenesisFile()); err != nil || a.Of(g) != nil {
+		return fmt.Errorf("%s is missing or damaged: replace it with the network's genesis document", a.GenesisFile())
+	}
+	return nil
+}
+
 // Of refuses a genesis document that is not the one of the archive.
 func (a *Archive) Of(g *genesis.Document) error {
 	if g.Doc.ChainID != a.Network {

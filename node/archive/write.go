@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"crypto/sha256"
 	"errors"
@@ -10,6 +11,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cometbft/cometbft/libs/protoio"
@@ -21,123 +24,184 @@ import (
 	"github.com/tallystick/tallystick/node/chainproof"
 )
 
-// Writer extends an archive with the blocks of a node. One goroutine uses it.
+// Writer extends and repairs an archive with a node's blocks. It is not safe for concurrent use.
 type Writer struct {
-	Dir     string           // of the archive, which the first range makes
+	Dir     string
 	Chain   chainproof.Chain // the node's stores
 	Network string
 	Genesis []byte // the text of the network's genesis document
-	// Step is called after each block, with how long it took, and may wait. An error ends the
-	// writing; ranges that are sealed stay.
+	// MayStart allows a new archive if Dir has none. Otherwise that is an error, because Dir may
+	// be an empty mount point.
+	MayStart bool
+	// Step is called after each block or checked file with the time it took, and may wait. An
+	// error stops the writer; sealed ranges remain.
 	Step func(took time.Duration) error
-	// RangeBlocks is for tests; 0: the constant.
+	// Notify, if set, receives a sentence for the operator when an archive is started or repaired.
+	Notify func(event string)
+	// RangeBlocks overrides the constant in tests.
 	RangeBlocks ledger.Height
 
-	sealed ledger.Height // what Extend returned last
+	last      atomic.Uint64 // the archive's last height when it was last read or written
+	confirmed confirmation
 }
 
-// ErrBusy: another writer extends the archive.
+// ErrBusy means that another writer has locked the archive.
 var ErrBusy = errors.New("the archive is being extended already")
 
-// Extend seals the finished ranges up to a height, above which the node must have a block. It
-// returns up to which height the archive has every block that the node has, synced to the disk,
-// even with an error: those may be removed from the node. It costs nothing where no further range
-// is finished. Killed at any moment, it is called again.
+// Extend seals the complete ranges up to a height, above which the node must have a block, and
+// repairs missing files. Even with an error, it returns the height up to which the archive lists
+// the node's blocks; Confirm them before pruning. It can be killed at any moment and run again.
 func (w *Writer) Extend(to ledger.Height) (ledger.Height, error) { return w.extend(to, false) }
 
-// ExtendAll is Extend, and seals the rest up to the height as a shorter range.
+// ExtendAll is like Extend, but also verifies the checksum of every file, and seals the remaining
+// blocks as a shorter range.
 func (w *Writer) ExtendAll(to ledger.Height) (ledger.Height, error) { return w.extend(to, true) }
 
 func (w *Writer) extend(to ledger.Height, all bool) (sealed ledger.Height, err error) {
-	if to < 1 {
-		return 0, nil
-	}
-	if w.RangeBlocks == 0 {
-		w.RangeBlocks = RangeBlocks
-	}
-	if w.sealed > 0 && w.end(w.sealed+1) > to && !all {
-		return w.sealed, nil
-	}
-	if err := os.MkdirAll(w.Dir, 0o750); err != nil {
+	if err := w.startIfAllowed(); err != nil {
 		return 0, err
 	}
-	w.sealed = 0
+	err = w.locked(func(a *Archive) error {
+		if to < 1 {
+			return nil
+		}
+		first, err := w.next(a, to)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(removeLeftovers(w.Dir), w.repairMetadata(a)); err != nil {
+			return err
+		}
+		unrepaired, err := w.repairAll(a, all) // an old gap must not keep new blocks out of the archive
+		if err != nil {
+			return err
+		}
+		sealed, err = w.seal(a, first, to, all)
+		return errors.Join(unrepaired, err)
+	})
+	return sealed, err
+}
+
+// end returns the last height of the complete range that contains height.
+func (w *Writer) end(height ledger.Height) ledger.Height {
+	blocks := cmp.Or(w.RangeBlocks, RangeBlocks)
+	return (height + blocks - 1) / blocks * blocks
+}
+
+func (w *Writer) notify(event string) {
+	if w.Notify != nil {
+		w.Notify(event)
+	}
+}
+
+// startIfAllowed makes sure that Dir has an archive. If it refuses, it has written nothing.
+func (w *Writer) startIfAllowed() error {
+	if exists, err := Exists(w.Dir); exists || err != nil {
+		return err
+	}
+	a := &Archive{Manifest: Manifest{Format: Format, Network: w.Network, Genesis: sha256.Sum256(w.Genesis), Ranges: []Range{}}, Dir: w.Dir}
+	text, err := os.ReadFile(a.GenesisFile()) // until its first range, an archive of 0.2.0 has only this file
+	switch {
+	case err == nil && !bytes.Equal(text, w.Genesis):
+		return fmt.Errorf("%s differs from the node's genesis document: use another directory for the archive", a.GenesisFile())
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case err != nil && !w.MayStart:
+		return Missing(w.Dir)
+	}
+	if err := os.MkdirAll(w.Dir, 0o750); err != nil {
+		return err
+	}
+	return w.withLock(func() error {
+		if exists, err := Exists(w.Dir); exists || err != nil { // another writer was faster
+			return err
+		}
+		if err := atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis); err != nil {
+			return err
+		}
+		w.notify(fmt.Sprintf("Started a new archive in %s.", w.Dir))
+		return errors.Join(w.writeManifest(a), syncParent(w.Dir))
+	})
+}
+
+// syncParent makes the creation of dir durable. SyncTree would fail on an unreadable lost+found.
+func syncParent(dir string) error {
+	if err := atomicfile.SyncDir(filepath.Dir(filepath.Clean(dir))); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil // this process did not create dir
+}
+
+func (w *Writer) withLock(work func() error) error {
 	lock := flock.New(filepath.Join(w.Dir, "lock"), flock.SetPermissions(0o640))
 	locked, err := lock.TryLock()
 	if err != nil {
-		return 0, fmt.Errorf("lock the archive %s: %w", w.Dir, err)
+		return fmt.Errorf("lock the archive %s: %w", w.Dir, err)
 	}
 	if !locked {
-		return 0, fmt.Errorf("%w: %s", ErrBusy, w.Dir)
+		return fmt.Errorf("%w: %s", ErrBusy, w.Dir)
 	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	a, err := w.open()
-	if err != nil {
-		return 0, err
-	}
-	first, err := w.next(a, to)
-	if err != nil {
-		return 0, err
-	}
-	w.sealed, err = w.seal(a, first, to, all)
-	return w.sealed, err
+	return errors.Join(work(), lock.Close())
 }
 
-// end is the height at which the range ends that has a block.
-func (w *Writer) end(height ledger.Height) ledger.Height {
-	return (height + w.RangeBlocks - 1) / w.RangeBlocks * w.RangeBlocks
+// locked runs work on the archive while no other writer can change it.
+func (w *Writer) locked(work func(*Archive) error) error {
+	return w.withLock(func() error {
+		a, err := w.open()
+		if err != nil {
+			return err
+		}
+		return work(a)
+	})
 }
 
-// open opens the archive, or begins one.
+// open opens the archive, which must belong to the node's network.
 func (w *Writer) open() (*Archive, error) {
 	a, err := Open(w.Dir)
-	if errors.Is(err, ErrNone) {
-		a = &Archive{Manifest{Format: Format, Network: w.Network, Genesis: sha256.Sum256(w.Genesis), Ranges: []Range{}}, w.Dir}
-		there, err := os.ReadFile(a.GenesisFile())
-		if errors.Is(err, fs.ErrNotExist) {
-			return a, atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis)
-		}
-		if err == nil && !bytes.Equal(there, w.Genesis) {
-			err = fmt.Errorf("%s is another one than the node's: use another directory for the archive", a.GenesisFile())
-		}
-		return a, err
+	switch {
+	case errors.Is(err, ErrNone):
+		return nil, Missing(w.Dir)
+	case err != nil:
+		return nil, err
+	case a.Network != w.Network:
+		return nil, fmt.Errorf("the archive %s is of the network %q, and the node of %q: use another directory", w.Dir, a.Network, w.Network)
+	case a.Genesis != sha256.Sum256(w.Genesis):
+		return nil, fmt.Errorf("the archive %s began with a different genesis document than the node: use another directory", w.Dir)
 	}
-	if err == nil && a.Network != w.Network {
-		err = fmt.Errorf("the archive %s is of the network %q, and the node of %q: use another directory", w.Dir, a.Network, w.Network)
-	}
-	return a, err
+	w.last.Store(uint64(a.Last()))
+	return a, nil
 }
 
-// next is the first height that the archive has not, of those up to a height. What it has must
-// be of the node's chain.
+// next returns the height after the last range that ends at or below to. It first checks that the
+// archive and the node have the same block at their highest common height.
 func (w *Writer) next(a *Archive, to ledger.Height) (ledger.Height, error) {
 	base := ledger.Height(w.Chain.Base())
-	if len(a.Ranges) == 0 {
-		return base, nil
-	}
-	next, last := a.First(), crypto.Hash{}
-	for _, r := range a.Ranges {
-		if r.Last <= to { // another node may have sealed more
-			next, last = r.Last+1, r.Block
-		}
-	}
-	meta := w.Chain.LoadBlockMeta(int64(next))
 	switch {
+	case len(a.Ranges) == 0:
+		return base, nil
 	case a.First() > base:
 		return 0, fmt.Errorf("the archive %s begins with block %d, and the node has older ones, from %d: use another directory", w.Dir, a.First(), base)
-	case next < base:
-		return 0, fmt.Errorf("the archive %s ends with block %d, and the node has none before %d: have a node extend it that has those between, "+
-			"or use another directory", w.Dir, next-1, base)
-	case next > a.First() && (meta == nil || !bytes.Equal(meta.Header.LastBlockID.Hash, last[:])):
-		return 0, fmt.Errorf("the archive %s has another block %d than the node: use another directory", w.Dir, next-1)
+	case a.Last()+1 < base:
+		return 0, fmt.Errorf("the archive %s ends with block %d, and the node has none before %d: extend it from a node that has the blocks in between, "+
+			"or use another directory", w.Dir, a.Last(), base)
 	}
-	return next, nil
+	common := min(to, a.Last())
+	if common < a.First() {
+		return a.First(), nil
+	}
+	hash, err := a.hashAt(common)
+	if err == nil {
+		err = w.compare(common, hash)
+	}
+	if err != nil || common == a.Last() {
+		return common + 1, err
+	}
+	return a.Ranges[a.rangeOf(common+1)].First, nil // the archive is ahead of the node
 }
 
-// seal writes the ranges from first on, and returns the last height that is sealed, with an
-// error too.
+// seal writes the ranges from first on. It returns the last sealed height, even with an error.
 func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Height, error) {
-	for first > a.Last() && first <= to { // else the rest of the archive is above to
+	for first > a.Last() && first <= to {
 		r := Range{First: first, Last: min(w.end(first), to)}
 		if r.Last < w.end(first) && !all {
 			break
@@ -145,7 +209,7 @@ func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Hei
 		err := w.write(a, &r)
 		if err == nil {
 			a.Ranges = append(a.Ranges, r)
-			err = w.name(a)
+			err = w.writeManifest(a)
 		}
 		if err != nil {
 			return first - 1, err
@@ -155,19 +219,30 @@ func (w *Writer) seal(a *Archive, first, to ledger.Height, all bool) (ledger.Hei
 	return first - 1, nil
 }
 
-// name writes the manifest, after the files that it names.
-func (w *Writer) name(a *Archive) error {
+// writeManifest replaces the manifest. The files that it lists must have been written.
+func (w *Writer) writeManifest(a *Archive) error {
 	text, err := a.text()
 	if err == nil {
-		err = atomicfile.WriteFile(filepath.Join(w.Dir, manifestName), 0o640, text)
+		err = w.replace(a, filepath.Join(w.Dir, manifestName), atomicfile.Bytes(text))
+	}
+	if err == nil {
+		w.last.Store(uint64(a.Last()))
 	}
 	return err
 }
 
-// write writes the file of a range, and completes r.
+// replace writes a file, unless the archive's volume has disappeared since it was opened.
+func (w *Writer) replace(a *Archive, path string, content func(io.Writer) error) error {
+	if _, err := os.Stat(a.GenesisFile()); errors.Is(err, fs.ErrNotExist) {
+		return Missing(w.Dir)
+	}
+	return atomicfile.Write(path, 0o640, content)
+}
+
+// write writes the file of a range, and fills in the rest of r.
 func (w *Writer) write(a *Archive, r *Range) error {
 	hash, bytes := sha256.New(), size(0)
-	err := atomicfile.Write(a.File(*r), 0o640, func(file io.Writer) error {
+	err := w.replace(a, a.File(*r), func(file io.Writer) error {
 		packed := gzip.NewWriter(file)
 		if err := w.blocks(protoio.NewDelimitedWriter(io.MultiWriter(packed, hash, &bytes)), r); err != nil {
 			return err
@@ -176,6 +251,18 @@ func (w *Writer) write(a *Archive, r *Range) error {
 	})
 	r.Bytes, r.SHA256 = int64(bytes), crypto.Hash(hash.Sum(nil))
 	return err
+}
+
+// removeLeftovers deletes the temporary files of killed writers. The archive must be locked.
+func removeLeftovers(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		name, temporary := strings.CutSuffix(entry.Name(), ".new") // as written by 0.2.0
+		if _, ours := parseFileName(name); temporary && ours && entry.Type().IsRegular() {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, entry.Name())))
+		}
+	}
+	return errors.Join(err, atomicfile.RemoveTemporary(dir))
 }
 
 // size counts the bytes that pass.
@@ -188,7 +275,7 @@ func (s *size) Write(p []byte) (int, error) {
 
 // blocks writes the messages of a range.
 func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
-	defer func() { // CometBFT panics where a store is damaged
+	defer func() { // CometBFT panics if a store is damaged
 		if p := recover(); p != nil {
 			err = fmt.Errorf("archive blocks %d to %d: the node's own copy is damaged: %v", r.First, r.Last, p)
 		}
@@ -200,7 +287,10 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 		began := time.Now()
 		block := w.Chain.LoadBlock(int64(height))
 		if block == nil {
-			return fmt.Errorf("archive block %d: the node has it not", height)
+			return fmt.Errorf("archive block %d: the node does not have it", height)
+		}
+		if next := w.Chain.LoadBlockMeta(int64(height) + 1); next != nil && !bytes.Equal(next.Header.LastBlockID.Hash, block.Hash()) {
+			return fmt.Errorf("archive block %d: the node's own copy is damaged", height)
 		}
 		message, err := block.ToProto()
 		if err == nil {
@@ -220,7 +310,7 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 	}
 	commit := w.Chain.LoadBlockCommit(int64(r.Last))
 	if commit == nil {
-		return fmt.Errorf("archive block %d: the node has not the one after it, with the votes", r.Last)
+		return fmt.Errorf("archive block %d: the node does not have the next block, which contains its votes", r.Last)
 	}
 	_, err = messages.WriteMsg(commit.ToProto())
 	return err

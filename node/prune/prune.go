@@ -12,6 +12,7 @@ package prune
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sort"
@@ -45,6 +46,14 @@ type Index interface {
 	Prune(ctx context.Context, upTo ledger.Height) error
 }
 
+// Archive is the copy that outlasts pruned blocks.
+type Archive interface {
+	// Sealed returns the height up to which the archive lists the node's blocks.
+	Sealed() ledger.Height
+	// Confirm returns nil only if blocks first to last are intact in the archive now.
+	Confirm(first, last ledger.Height) error
+}
+
 // Options are what a pruner works on.
 type Options struct {
 	// Keep is what stays. The zero value keeps all blocks that there are: only headers go, from
@@ -62,9 +71,9 @@ type Options struct {
 	Headers int64
 	// Readers are who else reads each block, by their names.
 	Readers func() map[string]Reader
-	// Sealed is the height up to which blocks may be removed, since an archive has them. nil: all.
-	Sealed func() ledger.Height
-	Log    *slog.Logger
+	// Archive must have every block that is pruned; nil if there is no archive.
+	Archive Archive
+	Log     *slog.Logger
 }
 
 // Reader is one who reads each block, at its own speed.
@@ -105,7 +114,7 @@ func (p *Pruner) Run(ctx context.Context) {
 	}
 }
 
-// Step removes a little, if anything may go, and reports whether there is more.
+// Step prunes a few blocks or headers, and reports whether more can be pruned.
 func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 	state, err := p.States.Load()
 	if err != nil || state.LastBlockHeight == 0 {
@@ -115,14 +124,18 @@ func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
 	if more, err := p.expire(&state); more || err != nil || p.Keep == (config.Keep{}) {
 		return more, err
 	}
-	base := p.base(&state)
+	base, first := p.base(&state), p.Blocks.Base()
+	if end := min(base, ledger.Height(first+step)); p.Archive != nil && int64(end) > first {
+		if err := p.Archive.Confirm(ledger.Height(first), end-1); err != nil {
+			return false, fmt.Errorf("verify the archived copy: %w", err)
+		}
+	}
 	if first := p.Index.Base(); base > first {
 		if err := p.Index.Prune(ctx, min(base, first+step)); err != nil {
 			return false, err
 		}
 	}
-	first := p.Blocks.Base()
-	// An index that was made anew may begin later than the blocks that are to be kept.
+	// A rebuilt index may begin above the blocks that are to be kept.
 	if last := min(int64(base), int64(p.Index.Base()), first+step); last > first {
 		if _, _, err := p.Blocks.PruneBlocks(last, state); err != nil {
 			return true, err
@@ -156,7 +169,7 @@ func (p *Pruner) base(state *sm.State) ledger.Height {
 			text := "old blocks are kept for a reader that is behind"
 			if at < least {
 				text = "old blocks are removed that a reader still needs: it is further behind than twice what storage.keep asks for"
-				if p.Sealed != nil {
+				if p.Archive != nil {
 					text += "; it can read them where an archive has them"
 				}
 			}
@@ -164,8 +177,8 @@ func (p *Pruner) base(state *sm.State) ledger.Height {
 		}
 		most = min(most, max(at, least))
 	}
-	if p.Sealed != nil {
-		most = min(most, p.Sealed())
+	if p.Archive != nil {
+		most = min(most, p.Archive.Sealed())
 	}
 	snapshots := p.Snapshots()
 	above, _ := slices.BinarySearch(snapshots, most+1)

@@ -55,7 +55,7 @@ func TestBase(t *testing.T) {
 	} {
 		p := New(Options{
 			Keep: test.keep, Blocks: hourly{base: test.first}, Headers: 50, Log: slog.New(slog.DiscardHandler),
-			Sealed:  func() ledger.Height { return 950 },
+			Archive: &archived{sealed: 950},
 			Readers: func() map[string]Reader { return test.readers },
 			Snapshots: func() (heights []ledger.Height) {
 				for h := ledger.Height(100); h <= cmp.Or(test.newest, top); h += 100 {
@@ -67,7 +67,7 @@ func TestBase(t *testing.T) {
 		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != test.want {
 			t.Errorf("%s: the blocks may begin at %d, and not at %d", name, got, test.want)
 		}
-		p.Sealed = func() ledger.Height { return 250 }
+		p.Archive = &archived{sealed: 250}
 		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != min(test.want, 200) {
 			t.Errorf("%s, with an archive of 250 blocks: the blocks may begin at %d", name, got)
 		}
@@ -232,5 +232,42 @@ func TestValidatorsForEvidence(t *testing.T) {
 		if _, err := c.LoadValidators(h); err != nil || c.LoadBlockMeta(h) == nil {
 			t.Fatalf("block %d: %v", h, err)
 		}
+	}
+}
+
+// archived is an archive that records which blocks it was asked to confirm.
+type archived struct {
+	sealed      ledger.Height
+	first, last ledger.Height
+	err         error
+}
+
+func (a *archived) Sealed() ledger.Height { return a.sealed }
+
+func (a *archived) Confirm(first, last ledger.Height) error {
+	a.first, a.last = first, last
+	return a.err
+}
+
+// fromBase is a chain without headers below its base, which fails the test if it is pruned.
+type fromBase struct{ leftovers }
+
+func (c fromBase) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height < c.base {
+		return nil
+	}
+	return c.hourly.LoadBlockMeta(height)
+}
+
+func TestUnconfirmedBlocksAreNotPruned(t *testing.T) {
+	archive := &archived{sealed: 950, err: errors.New("a file is missing")}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 200}, Blocks: fromBase{leftovers{hourly{base: 200}, t}}, Index: indexAt(800), Archive: archive,
+		States:    oneState{state: sm.State{LastBlockHeight: 1000}},
+		Readers:   func() map[string]Reader { return nil },
+		Snapshots: func() []ledger.Height { return []ledger.Height{800, 900, 1000} },
+	})
+	if _, err := p.Step(t.Context()); !errors.Is(err, archive.err) || archive.first != 200 || archive.last != 299 {
+		t.Errorf("asked to confirm blocks %d to %d: %v", archive.first, archive.last, err)
 	}
 }
