@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/node/archive"
 	"github.com/tallystick/tallystick/node/genesis"
 	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/replay"
 )
 
 // archived writes the archive of a validator, which runs or not, and verifies it.
@@ -44,12 +46,29 @@ func (n *testnet) rebuild(i int, from ...*archive.Archive) (*Joined, error) {
 	return Rebuild(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), from, Options{Logger: n.log}, func(ledger.Height, ledger.Height) {})
 }
 
+// provesLikeNode checks that an archive yields the same receipt proof as validator 0.
+func (n *testnet) provesLikeNode(a *archive.Archive, nonce ledger.Nonce) {
+	n.t.Helper()
+	receipt, err := n.nodes[0].backend.ReceiptByNonce(n.keys[0].Address(), nonce)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	want, err := n.nodes[0].backend.FullReceiptProof(receipt.Hash)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	got, err := replay.ProveReceipt(n.t.Context(), []*archive.Archive{a}, receipt.Hash, func(_, _ ledger.Height) {})
+	if err != nil || !reflect.DeepEqual(got, want) {
+		n.t.Errorf("proof from the archive: %+v, %v; want %+v", got, err, want)
+	}
+}
+
 // A node with fewer than two blocks has none that could be proved, and says so, even where the
 // archive is there: another network's would seem to have the node's blocks.
 func TestArchiveOfNoBlocks(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "archive")
-	err := archiveAll(t.Context(), "home", provable{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, dir, 0)
+	err := archiveJob{home: "home", chain: provable{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, order: archive.Order{Dir: dir}}.run(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "once it has two") {
 		t.Errorf("%v", err)
 	}
@@ -90,6 +109,13 @@ func TestCopiesApart(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	link := filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.MkdirAll(home.DataDir(), 0o700), os.Symlink(home.DataDir(), link)); err != nil {
+		t.Fatal(err)
+	}
+	if err := apartFrom(home, filepath.Join(link, "archive")); err == nil {
+		t.Error("a link into the data is accepted")
+	}
 	if err := apartFrom(home, filepath.Join(string(home), "archive")); err != nil {
 		t.Errorf("beside the data: %v", err)
 	}
@@ -113,6 +139,7 @@ func TestRebuild(t *testing.T) {
 	if early.Last() < 4 || late.Last() < last || len(late.Ranges) != 2 {
 		t.Errorf("archives up to %d and %d, of %d", early.Last(), late.Last(), last)
 	}
+	net.provesLikeNode(late, 2)
 	if _, err := net.rebuild(0, late); !errors.Is(err, store.ErrLocked) {
 		t.Errorf("rebuilding a node that runs: %v", err)
 	}
@@ -161,4 +188,20 @@ func TestRebuild(t *testing.T) {
 	net.votes(lost)
 	net.stop(0) // then the others need its vote
 	net.commit(lost, 7)
+}
+
+func TestMayStartArchive(t *testing.T) {
+	t.Parallel()
+	home, mountPoint := t.TempDir(), t.TempDir()
+	if err := os.Mkdir(filepath.Join(home, "volume"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for dir, withBlocks := range map[string]bool{
+		mountPoint: false, filepath.Join(mountPoint, "archive"): false, filepath.Join(home, "volume"): false,
+		filepath.Join(home, "volume", "archive"): false, filepath.Join(home, "archive"): true,
+	} {
+		if !mayStartArchive(nodehome.Dir(home), dir, 0) || mayStartArchive(nodehome.Dir(home), dir, 203) != withBlocks {
+			t.Errorf("%s: a new node must start an archive, and a node with blocks: %t", dir, withBlocks)
+		}
+	}
 }

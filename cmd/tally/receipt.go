@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/replay"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -30,17 +31,23 @@ func newReceiptProof() *cobra.Command {
 			"trusts no node: `tally receipt verify` does that. It is the file that the explorer's page of the\n" +
 			"transaction offers. The header of the next block commits to the outcome, so this waits for that block.\n\n" +
 			"With --full it can be checked by who has the network's genesis hash and nothing else, however often the\n" +
-			"validators have changed by then and since the genesis.",
-		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n  tally receipt proof 0x5f3c… --full --out receipt.json\n  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
+			"validators have changed by then and since the genesis.\n\n" +
+			"With --archive no node is needed, so it works for pruned transactions. The archives must start at block 1:\n" +
+			"all blocks up to the transaction are replayed.",
+		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n  tally receipt proof 0x5f3c… --full --out receipt.json\n  tally receipt proof 0x5f3c… --archive /mnt/archive --out receipt.json\n  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
 	}
 	f := nodeFlags{}
 	f.add(c)
 	out := c.Flags().String("out", "-", "the `file` to write, which must not be there; - for standard output")
 	full := c.Flags().Bool("full", false, "with the way from the genesis to the validators that signed")
+	archives := c.Flags().StringSlice("archive", nil, "the `directory` of an archive to read instead of asking a node; several with commas")
 	return running(c, func(c *cobra.Command, arguments []string) error {
 		hash, err := parseTxHash(arguments[0])
 		if err != nil {
 			return err
+		}
+		if len(*archives) > 0 {
+			return proveFromArchives(c, *archives, hash, *out, *full)
 		}
 		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
 			if *full {
@@ -57,6 +64,27 @@ func newReceiptProof() *cobra.Command {
 			return writeProof(c, *out, p)
 		})
 	})
+}
+
+// proveFromArchives writes the receipt proof of an archived transaction to out.
+func proveFromArchives(c *cobra.Command, dirs []string, hash crypto.Hash, out string, full bool) error {
+	if c.Flags().Changed("rpc") {
+		return fails(exitUsage, errors.New("--archive, --rpc: give only one of them"), "")
+	}
+	archives, err := openArchives(dirs)
+	if err != nil {
+		return err
+	}
+	p, err := replay.ProveReceipt(c.Context(), archives, hash, everySecond(c, "Replayed block %d of at most %d.\n"))
+	switch {
+	case errors.Is(err, replay.ErrNotArchived):
+		return fails(exitNotFound, err, "check the hash; for a later transaction, ask a node")
+	case err != nil:
+		return fails(exitFailed, err, "")
+	case full:
+		return writeFullProof(c, out, p)
+	}
+	return writeProof(c, out, &p.Receipt)
 }
 
 // proofEvery is how often a proof is asked for that the next block makes possible.

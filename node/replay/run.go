@@ -33,6 +33,7 @@ const (
 type run struct {
 	dirs     []string
 	archives []*archive.Archive
+	genesis  *genesis.Document
 	follower *archive.Follower
 	state    *State
 
@@ -49,37 +50,47 @@ type executionError struct{ error }
 
 func (e *executionError) Unwrap() error { return e.error }
 
-// newRun begins with the genesis document in an archive, which must lead to the node's block 0.
+// newRun starts before block 1 of the archives in dirs. first is the hash of the node's block 0.
 func newRun(dirs []string, first crypto.Hash) (*run, error) {
 	r := &run{dirs: dirs}
 	if err := r.open(); err != nil {
 		return nil, err
 	}
+	if err := r.begin(); err != nil {
+		return nil, err
+	}
+	if g := r.genesis; g.BlockResults(g.Network).Hash != first {
+		r.close()
+		return nil, fmt.Errorf("%w: the archive %s is of another network than the node", explorer.ErrPruned, strings.Join(dirs, ", "))
+	}
+	return r, nil
+}
+
+// begin builds the genesis state from the archive that starts at block 1.
+func (r *run) begin() error {
 	i := slices.IndexFunc(r.archives, func(a *archive.Archive) bool { return a.First() == 1 })
 	if i < 0 {
-		return nil, r.lacks(1)
+		return r.lacks(1)
 	}
 	g, err := genesis.Read(r.archives[i].GenesisFile())
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, a := range r.archives {
 		if err := a.Of(g); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if g.BlockResults(g.Network).Hash != first {
-		return nil, fmt.Errorf("%w: the archive %s is of another network than the node", explorer.ErrPruned, r.archives[i].Dir)
-	}
+	r.genesis = g
 	if r.follower, err = archive.Follow(g); err != nil {
-		return nil, err
+		return err
 	}
 	state, err := store.OpenInMemory(store.Options{CacheBytes: cacheBytes, ProvableHeights: 1, ProvablePeriod: time.Nanosecond})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r.state, err = NewState(state, app.Options{Logger: slog.New(slog.DiscardHandler), SignerCacheBytes: cacheBytes}, g.Doc)
-	return r, err
+	return err
 }
 
 func (r *run) close() {
@@ -139,18 +150,26 @@ func (r *run) block(ctx context.Context, height ledger.Height) (*explorer.Block,
 		}
 	}
 	for r.top < height {
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		b, err := r.read()
-		if err != nil {
+		if _, err := r.advance(ctx); err != nil {
 			return nil, err
-		}
-		if err := r.execute(b); err != nil {
-			return nil, &executionError{fmt.Errorf("run block %d of the archive: %w", b.Height, err)}
 		}
 	}
 	return r.recent[height-r.recent[0].Height], nil
+}
+
+// advance reads and executes the next block.
+func (r *run) advance(ctx context.Context) (*archive.Block, error) {
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	b, err := r.read()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.execute(b); err != nil {
+		return nil, &executionError{fmt.Errorf("run block %d of the archive: %w", b.Height, err)}
+	}
+	return b, nil
 }
 
 // read is the next block. After an error it may be tried again: files can be mended.
