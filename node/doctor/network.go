@@ -59,9 +59,9 @@ func halted(e *evidence) []Finding {
 		problem, _, _ := strings.Cut(s.Reason, "; ")
 		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
 	case s.CatchingUp:
-		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + s.Reason, Cost: stale,
+		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
-	case s.Reason == "":
+	case e.chainReason() == "":
 		return nil
 	case !e.stalled():
 		if e.held() != "" || e.rotatedKeyProblem() != "" {
@@ -69,7 +69,7 @@ func halted(e *evidence) []Finding {
 		}
 		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: notVoting, Remedy: "start the validator's signer, and see its log"}}
 	default:
-		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: stands,
+		return []Finding{{Severity: Failure, Problem: e.chainReason(), Cost: stands,
 			Remedy: "call the operators of the validators that it names: the chain resumes when more than two thirds of the voting power votes. " +
 				"A restored validator may have paused voting: " + e.resumeAdvice()}}
 	}
@@ -83,9 +83,18 @@ func (e *evidence) resumeAdvice() string {
 	return "see `tally resume-votes --help`"
 }
 
+// chainReason returns the status reason without its last part about a rotated key, if any.
+func (e *evidence) chainReason() string {
+	reason := e.status.Reason
+	if rotated := e.rotatedKeyProblem(); rotated != "" {
+		reason, _, _ = strings.Cut(reason, rotated)
+	}
+	return strings.TrimSuffix(reason, "; ")
+}
+
 // stalled reports whether the network makes no blocks.
 func (e *evidence) stalled() bool {
-	return e.status.Reason != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
+	return e.chainReason() != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
 }
 
 // held is why this validator holds its votes back; empty where it does not. A damaged file the

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/liveness"
 	"github.com/tallystick/tallystick/node/mediantime"
 	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/retention"
@@ -36,6 +37,10 @@ func TestAnswers(t *testing.T) {
 		"all is well": {"", "", func(*evidence) {}},
 		"its peers are pruned": {"chain", "`tally archive restore`", func(e *evidence) {
 			e.status.CatchingUp, e.status.Reason = true, (&retention.Gap{Needed: 10, Earliest: 500}).String()
+			e.ready = &node.Health{Reasons: []string{e.status.Reason}}
+		}},
+		"its key was rotated, and blocks are slow": {"votes", "consensus key was rotated", func(e *evidence) {
+			e.status.Reason = (&liveness.RotatedKey{Member: "Bank A"}).Problem() + "; " + liveness.RotatedKeyRemedy(false)
 			e.ready = &node.Health{Reasons: []string{e.status.Reason}}
 		}},
 		"a commit is stuck": {"chain", "check the disk", func(e *evidence) {

@@ -45,12 +45,12 @@ func TestRotatedKey(t *testing.T) {
 	until(t, home, "a healthy node", func(r *Report) bool { return healthy(r) && r.Height > 0 })
 	current := n.rotate(0)
 	diagnosed := func(r *Report) bool {
-		return r.finds("keys", "consensus key was rotated", "Devnet 1 now uses", "priv_validator_key.json") && r.Findings[0].Severity == Failure
+		return r.finds("votes", "consensus key was rotated", "Devnet 1 now uses", "priv_validator_key.json") && r.Findings[0].Severity == Failure
 	}
 	until(t, home, "the running node is not ready because of its key", func(r *Report) bool {
 		e := &evidence{}
 		err := e.askMetrics(t.Context(), "http://"+n.nodes[0].MetricsAddress())
-		return err == nil && diagnosed(r) && !r.finds("votes") && strings.Contains(strings.Join(e.ready.Reasons, ""), "consensus key was rotated")
+		return err == nil && diagnosed(r) && strings.Contains(strings.Join(e.ready.Reasons, ""), "consensus key was rotated")
 	})
 	n.stop(0)
 	if r := examine(t, home); !diagnosed(r) || len(r.Findings) != 1 {
