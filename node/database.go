@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"sync"
 
 	cometdb "github.com/cometbft/cometbft-db"
@@ -25,7 +26,8 @@ import (
 // closed database here holds nothing: reads find nothing, and writes fail with
 // errDatabaseClosed. Nothing can be decided on it, because nothing can be written.
 type database struct {
-	name string
+	name    string
+	syncing func() bool // reports whether block sync is running; may be nil
 
 	db     cosmosdb.DB
 	mu     sync.RWMutex // guards closed
@@ -66,12 +68,19 @@ func (d *database) leave() { d.users.Done() }
 func (d *database) errClosed() error { return fmt.Errorf("%s: %w", d.name, errDatabaseClosed) }
 
 // write runs f unless the database is closed.
+//
+// Block sync turns a failed write into an unrecovered panic. If the database has failed, the node
+// has already reported that and is stopping, so write ends the calling goroutine instead.
 func (d *database) write(f func() error) error {
 	if !d.enter() {
 		return d.errClosed()
 	}
 	defer d.leave()
-	return f()
+	err := f()
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); failed && d.syncing != nil && d.syncing() {
+		runtime.Goexit()
+	}
+	return err
 }
 
 func (d *database) Get(key []byte) ([]byte, error) {
@@ -213,6 +222,7 @@ type databases struct {
 	bufferBytes int64
 	readOnly    bool
 	failed      func(error) // called when a database fails; may be nil
+	syncing     func() bool // see database.syncing
 	open        []*database
 }
 
@@ -232,6 +242,7 @@ func (d *databases) provide(context *cometconfig.DBContext) (cometdb.DB, error) 
 	if d.failed != nil {
 		db.db.(*pebbledb.DB).OnFailure(d.failed)
 	}
+	db.syncing = d.syncing
 	d.open = append(d.open, db)
 	return db, nil
 }

@@ -118,7 +118,7 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 			}
 			net.startAll()
 			net.stop()
-			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database))
+			table := corruptUnreadTable(t, filepath.Join(net.files.Home(0).DataDir(), database), 12) // enough to start a compaction
 			ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
 			defer cancel()
 			err := Run(ctx, net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
@@ -129,16 +129,45 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 	}
 }
 
-// corruptUnreadTable adds a corrupt table, with keys that the node never reads, to the database at
-// path. It adds enough overlapping tables for a compaction to start, and returns the corrupt one.
-func corruptUnreadTable(t *testing.T, path string) (table string) {
+// A failed write during block sync must not make CometBFT panic, which would bury the diagnosis.
+func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 4)
+	net.startAll()
+	net.stop(3)
+	net.reach(0, net.nodes[0].Height()+5)
+	home := net.files.Home(3)
+	corruptUnreadTable(t, filepath.Join(home.DataDir(), blockDatabase), 1)
+	n, err := New(net.o.Configuration(3, net.files.Identities), string(home), Options{Logger: net.log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	net.nodes[3] = n
+	before := n.env.BlockStore.Height()
+	if _, err := n.databases.named(blockDatabase).Get([]byte(unreadKey)); err == nil {
+		t.Fatal("the corrupt table was read")
+	}
+	if err := n.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "is corrupt") {
+		t.Errorf("Start: %v", err)
+	}
+	net.until("the node tries to store a block", func() bool { return n.env.BlockStore.Height() > before || n.panicked.Load() != nil })
+}
+
+const unreadKey = "\xff\xffunread"
+
+// corruptUnreadTable adds count tables that hold only unreadKey to the database at path. It
+// corrupts the first of them, and returns its path.
+func corruptUnreadTable(t *testing.T, path string, count int) (table string) {
 	t.Helper()
-	for i := range 12 {
+	for i := range count + 1 {
 		db, err := pebbledb.OpenAtRest(filepath.Base(path), filepath.Dir(path)) // turns the previous write into a table
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(db.SetSync([]byte("\xff\xffunread"), []byte("value")), db.Close()); err != nil {
+		if i < count {
+			err = db.SetSync([]byte(unreadKey), []byte("value"))
+		}
+		if err := errors.Join(err, db.Close()); err != nil {
 			t.Fatal(err)
 		}
 		if tables, _ := filepath.Glob(path + ".db/*.sst"); i == 1 {

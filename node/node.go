@@ -266,7 +266,8 @@ func (n *Node) openChain() (err error) {
 		}
 	}()
 	n.filter = newPeerFilter(n.app.ClientCreator(), n.config.P2P.Peers, n.app.Nodes, n.mayBeBehind, n.log)
-	n.databases = &databases{dir: n.home.DataDir(), bufferBytes: n.config.State.BufferBytes, failed: n.databaseFailed}
+	n.databases = &databases{dir: n.home.DataDir(), bufferBytes: n.config.State.BufferBytes, failed: n.databaseFailed,
+		syncing: func() bool { return n.env != nil && n.chain.IsRunning() && n.syncing() }}
 	document := func() (*types.GenesisDoc, error) { return n.genesis.Doc, nil }
 	n.headers = headers.New(func() headers.Blocks { return n.env.BlockStore })
 	n.chain, err = cometnode.NewNode(n.comet, n.signer, n.key,
