@@ -33,6 +33,9 @@ func Database(ctx context.Context, home, name string, progress backup.Progress) 
 		}
 	}()
 	dir := filepath.Join(home, name)
+	if err := checkFooters(dir); err != nil {
+		return err
+	}
 	db, err := pebbledb.OpenReadOnly(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))
 	if err != nil {
 		return err
