@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/backup"
+	"github.com/tallystick/tallystick/node/backupcheck"
 	"github.com/tallystick/tallystick/node/nodehome"
 )
 
@@ -66,6 +67,7 @@ func TestBackupFaults(t *testing.T) {
 	t.Run("corrupt source", f.corruptSource)
 	t.Run("source behind", f.sourceBehind)
 	t.Run("later blocks in the archive", f.laterBlocks)
+	t.Run("pruned into the archive", f.prunedIntoArchive)
 	t.Run("unresponsive node", f.unresponsiveNode)
 }
 
@@ -166,6 +168,24 @@ func (f *backupFixture) laterBlocks(t *testing.T) {
 	if restored, err := restore(f.options); err != nil || restored.Height <= f.backup.Height {
 		t.Errorf("restored %v from a backup of block %d: %v", restored, f.backup.Height, err)
 	}
+}
+
+// prunedChain is a chain that appears to start at block 3.
+type prunedChain struct{ backupcheck.Chain }
+
+func (prunedChain) Base() int64 { return 3 }
+
+// Pruned blocks leave the backup only if the archive has intact copies.
+func (f *backupFixture) prunedIntoArchive(t *testing.T) {
+	dbs := &databases{dir: f.home.DataDir(), readOnly: true}
+	chain, err := dbs.chain()
+	noErrors(t, err)
+	source := backupcheck.Source{Chain: prunedChain{chain}, Keep: config.Keep{Blocks: 1}, Archive: copyOfDir(t, f.archive)}
+	files, err := filepath.Glob(filepath.Join(source.Archive, "blocks-*"))
+	noErrors(t, err, source.MayReplace(f.backup.Manifest))
+	noErrors(t, os.Remove(files[0]))
+	errorContains(t, source.MayReplace(f.backup.Manifest), "not confirmed to be in its archive")
+	noErrors(t, dbs.Close())
 }
 
 // A 0.1.0 node holds the store's lock but never answers.
