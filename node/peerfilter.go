@@ -29,6 +29,7 @@ type peerFilter struct {
 	configured map[string]bool
 	nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
 	catchingUp func() bool
+	diverged   func(id string) bool // set before the node starts
 	log        *slog.Logger
 
 	mu     sync.Mutex
@@ -52,6 +53,7 @@ const (
 // app.Application.Nodes.
 func newPeerFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *peerFilter {
 	f := &peerFilter{ClientCreator: c, configured: map[string]bool{}, nodes: nodes, catchingUp: catchingUp, log: log, logged: map[string]time.Time{}}
+	f.diverged = func(string) bool { return false }
 	for _, id := range peerIDs(peers) {
 		f.configured[id] = true
 	}
@@ -67,8 +69,11 @@ func (f *peerFilter) NewABCIClient() (abcicli.Client, error) {
 	return filteredClient{client, f}, nil
 }
 
-// refusalOf says why a node may not be connected, or nothing.
+// refusalOf returns the reason why a node may not connect, or "" if it may.
 func (f *peerFilter) refusalOf(id string) string {
+	if f.diverged(id) {
+		return "it has a different history; see docs/RECOVERY.md"
+	}
 	nodes, governed, err := f.nodes()
 	if err != nil {
 		return "the lists of members' nodes cannot be read: " + err.Error()

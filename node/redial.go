@@ -47,9 +47,9 @@ func redial(ctx context.Context, d dialer, where *addresses, self p2p.ID, peers 
 	wg.Wait()
 }
 
-// errHungUp is what a node meets whose peers do not want it.
-var errHungUp = errors.New("it answers and hangs up at once: it does not know this node, or is connected to another one " +
-	"with this node's key, as to the original of a copied home, which must not run beside its copy")
+// errHungUp describes a peer that rejects this node.
+var errHungUp = errors.New("it accepts the connection and disconnects at once: it does not know this node, has a different history, " +
+	"or is connected to another node with this node's key (a copied home must not run at the same time as the original)")
 
 // keepPeer dials one peer whenever it is not connected.
 func keepPeer(ctx context.Context, d dialer, where *addresses, self, id p2p.ID, peer string, log *slog.Logger) {

@@ -5,25 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
-
-	"github.com/tallystick/tallystick/node/nodehome"
 
 	"github.com/cometbft/cometbft/consensus"
 	cometnode "github.com/cometbft/cometbft/node"
 	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/fork"
+	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/signer"
 )
 
-// lookAtVotes is how often is looked whether the chain stands still for want of this
-// validator, and seenCommits how many commits back its signatures are looked at.
+// checkVotesEvery is how often the node checks whether the chain is waiting for this validator,
+// and seenCommits is how many recent commits it searches for the validator's signatures.
 const (
-	lookAtVotes = time.Second
-	seenCommits = 16
+	checkVotesEvery = time.Second
+	seenCommits     = 16
 )
 
 // openSigner loads the validator's key with what it signed last, as its own log has it.
@@ -49,38 +52,50 @@ func (n *Node) openSigner() error {
 	return n.signer.ReadLog(filepath.Dir(n.home.ConsensusLogFile()), int64(n.store.Height()))
 }
 
-// guardVotes keeps this validator from signing twice: it looks at the chain, asks peers what
-// they know, and looks at votes that they send. Needs the chain to be open and consensus not
-// to have begun.
+// guardVotes installs double-sign protection and fork protection. The chain must be open,
+// and consensus must not have started.
 func (n *Node) guardVotes() error {
 	defer close(n.guarded)
-	if n.comet.PrivValidatorListenAddr != "" {
-		return nil // another program signs, and has to look after itself
-	}
-	if err := n.signer.Open(n.env.BlockStore); err != nil {
+	if err := n.installForkGuard(); err != nil {
 		return err
 	}
 	reactor, ok := n.env.ConsensusReactor.(*consensus.Reactor)
 	if !ok {
 		return errors.New("open the chain: the consensus reactor is not CometBFT's")
 	}
+	if n.comet.PrivValidatorListenAddr != "" { // the external signer provides its own double-sign protection
+		cometnode.CustomReactors(map[string]p2p.Reactor{"CONSENSUS": fork.Gate(reactor, nil)})(n.chain)
+		return nil
+	}
+	if err := n.signer.Open(n.env.BlockStore); err != nil {
+		return err
+	}
 	peers := signer.NewPeers(n.env.PubKey.Address(), n.signer.See, func(a types.Address) *types.Vote {
 		return signer.Newest(n.consensus.GetRoundState(), n.env.BlockStore, a)
 	})
 	peers.SetLogger(newCometLogger(n.log, &n.quiet, n.consensusPanicked))
 	cometnode.CustomReactors(map[string]p2p.Reactor{
-		"SIGNER": peers, "CONSENSUS": signer.NewReactor(reactor, n.signer, peers, n.quit),
+		"SIGNER":    fork.Gate(peers, peers.Receive),
+		"CONSENSUS": fork.Gate(signer.NewReactor(reactor, n.signer, peers, n.quit), n.previewVote),
 	})(n.chain)
 	return nil
 }
 
-// watchVotes looks at this validator's signatures in commits, and says when the chain
-// stands still while it holds its votes back, until ctx ends.
-func (n *Node) watchVotes(ctx context.Context) {
-	if n.comet.PrivValidatorListenAddr != "" {
-		return
+// previewVote shows the signer a vote that is still waiting for a comparison of histories.
+func (n *Node) previewVote(e p2p.Envelope) {
+	if m, is := e.Message.(*cmtcons.Vote); is && m.Vote != nil {
+		if vote, err := types.VoteFromProto(m.Vote); err == nil {
+			n.signer.See(vote)
+		}
 	}
-	ticker := time.NewTicker(lookAtVotes)
+}
+
+// watchVotes checks this validator's signatures in new commits, and logs when the chain is
+// halted while voting is paused, until ctx ends.
+func (n *Node) watchVotes(ctx context.Context) {
+	n.reportMissingBlocks()
+	markStarted := sync.OnceFunc(n.markStarted)
+	ticker := time.NewTicker(checkVotesEvery)
 	defer ticker.Stop()
 	told, seen := "", int64(0)
 	for {
@@ -88,22 +103,26 @@ func (n *Node) watchVotes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case height := <-n.signed:
-			if last := int64(height) - 1; !n.CatchingUp() { // the newest block's commit stands in the next one
+			markStarted()
+			// The latest block's commit is included in the next block.
+			if last := int64(height) - 1; n.comet.PrivValidatorListenAddr == "" && !n.CatchingUp() {
 				n.signer.SeeCommits(max(seen, last-seenCommits)+1, last)
 				seen = last
 			}
 		case <-ticker.C:
 			if why := n.votesHeld(); why != "" && why != told && n.syncStatus().state == stalled {
-				n.log.Warn("the chain stands still", "reason", why)
+				n.log.Warn("the chain is halted", "reason", why)
 				told = why
 			}
 		}
 	}
 }
 
-// votesHeld says that this validator holds its votes back, and what can be done; "" where
-// it does not.
+// votesHeld explains why this validator is not voting and what to do, or returns "".
 func (n *Node) votesHeld() string {
+	if err := n.missingBlocks(); err != nil {
+		return "this validator is not voting: " + err.Error()
+	}
 	if n.remote != nil && !n.remote.Connected() {
 		return fmt.Sprintf("this validator cannot vote: its signer is away: none with the key and ID of signer.key and signer.id has connected to signer.listen, %s", n.remote.Address())
 	}
@@ -115,12 +134,16 @@ func (n *Node) votesHeld() string {
 		"its operators can let it vote: see `tally resume-votes --help`", height, reason)
 }
 
-// ResumeVotes lets the validator in home, whose node is stopped, vote on height again,
-// though it has forgotten votes of its own. It refuses where nothing is held back there.
-func ResumeVotes(home nodehome.Dir, height ledger.Height) error {
+// ResumeVotes lets the validator in home, whose node is stopped, vote on height although it
+// has lost the record of its earlier votes. It fails if voting is not paused at that height,
+// or if the configured archive has that block or cannot be read.
+func ResumeVotes(c config.Config, home nodehome.Dir, height ledger.Height) error {
 	unlock, err := store.Lock(home.LedgerDir())
 	if err != nil {
 		return err
 	}
-	return errors.Join(signer.Resume(home.ValidatorHoldFile(), int64(height)), unlock())
+	if err = checkNotArchived(c, home, int64(height)); err == nil {
+		err = signer.Resume(home.ValidatorHoldFile(), int64(height))
+	}
+	return errors.Join(err, unlock())
 }

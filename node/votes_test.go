@@ -1,9 +1,14 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
+
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -47,4 +52,42 @@ func TestOneValidatorGoesOn(t *testing.T) {
 	if _, err := os.Stat(home.ValidatorHoldFile()); !os.IsNotExist(err) {
 		t.Errorf("it held its votes back: %v", err)
 	}
+}
+
+// Validators that all lose their data wait, and start over only once their markers are removed.
+func TestValidatorsThatLostTheirDataStartNoNewHistory(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 2)
+	net.startAll()
+	net.commit(0, 0)
+	for i := range net.nodes {
+		net.reach(i, 2)
+	}
+	net.stop()
+	for i := range net.nodes {
+		if err := os.RemoveAll(net.files.Home(i).DataDir()); err != nil {
+			t.Fatal(err)
+		}
+		net.start(i)
+	}
+	for i, n := range net.nodes {
+		// A validator that has reached the prevote step was asked for its signature.
+		for n.consensus.GetRoundState().Step < cstypes.RoundStepPrevote && n.Height() == 0 {
+			pause(t.Context(), 10*time.Millisecond)
+		}
+		if _, err := os.Stat(n.home.ValidatorStateFile()); !os.IsNotExist(err) {
+			t.Errorf("validator %d signed something: %v", i, err)
+		}
+		if why := n.votesHeld(); !strings.Contains(why, "will not start a new history") {
+			t.Errorf("validator %d reports %q", i, why)
+		}
+	}
+	net.stop()
+	for i := range net.nodes {
+		if err := errors.Join(os.RemoveAll(net.files.Home(i).DataDir()), os.Remove(net.files.Home(i).StartedFile())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	net.startAll()
+	net.commit(0, 0)
 }

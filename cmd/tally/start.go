@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/fork"
 	"github.com/tallystick/tallystick/node/genesis"
 	"github.com/tallystick/tallystick/node/nodehome"
 )
@@ -50,10 +51,14 @@ func runNode(c *cobra.Command, home string, prepare func() (config.Config, error
 		return inHome(err, home, "get genesis.json from another founder, every node has the same, and put it there with `tally genesis install`")
 	}
 	log, level := node.NewLeveledLogger(c.ErrOrStderr(), settings.Log)
-	return signerFailed(node.Run(c.Context(), settings, home, node.Options{
+	err = node.Run(c.Context(), settings, home, node.Options{
 		Logger: log, Version: readBuild().Version,
 		Reload: node.Reload{When: hangUp, Level: level, Read: func() (config.Config, error) { return config.Load(nodehome.Dir(home).ConfigFile()) }},
-	}))
+	})
+	if errors.Is(err, fork.ErrBlocksMissing) {
+		return fails(exitConfig, err, "")
+	}
+	return signerFailed(err)
 }
 
 func loadConfig(home string) (config.Config, error) {
@@ -74,33 +79,39 @@ func inHome(err error, home, hint string) error {
 	return fails(exitConfig, err, hint)
 }
 
+// forkWarning is part of the help of resume-votes, and is printed whenever it succeeds.
+const forkWarning = "Warning: if any node, backup or archive already has a block at that height, continuing\n" +
+	"forks the chain and voids the receipts issued from that block on. See docs/RECOVERY.md."
+
 func newResumeVotes() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "resume-votes",
-		Short: "Let a validator vote that holds its votes back",
+		Short: "Resume a validator's paused voting when the chain is halted",
 		Long: "Let the validator in --home, whose node is stopped, vote on --height.\n\n" +
-			"A validator whose data are of an earlier time than its last votes, as after a restored\n" +
-			"copy, holds its votes back until the others have committed a later height, which it notices\n" +
-			"by itself. Only where the chain stands still for want of its vote is this command needed.\n" +
-			"Its operator gives it once the operators of all validators have agreed that\n\n" +
-			"  1. no node has a block at that height: `tally status` shows the height before it everywhere;\n" +
+			"A validator whose data is older than its last vote, as after a restore, pauses voting until\n" +
+			"the others have committed a few blocks. This command is needed only if the chain is halted\n" +
+			"without its vote. Run it once the operators of all validators have confirmed that\n\n" +
+			"  1. no validator, replica, backup or archive has a block at that height;\n" +
 			"  2. no other machine runs with this validator's key.\n\n" +
-			"The node's log and `tally health --ready` name the height. What the validator is known to\n" +
-			"have signed it does not sign again.",
+			"The node's log and `tally health --ready` name the height. The command fails if the archive\n" +
+			"in storage.archive has that block or cannot be read. It checks no other node or archive.\n\n" +
+			forkWarning,
 		Example: "  tally resume-votes --home /srv/tally --height 812",
 	}
 	home := homeFlag(c)
-	height := c.Flags().Uint64("height", 0, "the `height` at which the chain stands still: that of the next block")
+	height := c.Flags().Uint64("height", 0, "the `height` of the next block, at which the chain is halted")
 	return running(c, func(c *cobra.Command, _ []string) error {
 		if *height == 0 {
 			return fails(exitUsage, errors.New("--height: missing"), "the node's log names it")
 		}
-		if _, err := loadConfig(*home); err != nil {
+		settings, err := loadConfig(*home)
+		if err != nil {
 			return err
 		}
-		if err := node.ResumeVotes(nodehome.Dir(*home), ledger.Height(*height)); err != nil {
+		if err := node.ResumeVotes(settings, nodehome.Dir(*home), ledger.Height(*height)); err != nil {
 			return err
 		}
+		fmt.Fprintln(c.ErrOrStderr(), forkWarning)
 		return show(c, map[string]uint64{"height": *height}, fmt.Sprintf("This validator votes on height %d once its node is started.\n", *height))
 	})
 }

@@ -178,7 +178,7 @@ func TestResumeVotes(t *testing.T) {
 		n.Start(i)
 	}
 	for _, i := range copied {
-		n.saysInLog(i, "the chain stands still")
+		n.saysInLog(i, "the chain is halted")
 		if why := strings.Join(n.unready(i), "; "); !strings.Contains(why, "holds back its vote") {
 			t.Errorf("%s is not ready because of %s", n.validators[i].name(), why)
 		}
