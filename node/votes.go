@@ -29,15 +29,15 @@ const (
 	seenCommits     = 16
 )
 
-// openSigner loads the validator's key with what it signed last, as its own log has it.
+// openSigner loads the validator's key and last-sign state, and updates the state from the WAL.
 func (n *Node) openSigner() error {
 	validator, lost, err := n.loadValidator()
 	if err != nil {
 		return err
 	}
 	if lost != nil {
-		n.log.Warn("the record of what this validator signed last is lost: it is made anew from its own log, and without that it casts no votes "+
-			"until some blocks are committed; make sure that no other machine runs with its key", "reason", lost)
+		n.log.Warn("the last-sign state is lost; it is rebuilt from the consensus WAL, or else voting is paused for a few blocks; "+
+			"make sure that no other machine runs with this validator's key", "reason", lost)
 	}
 	n.signer = signer.New(validator, signer.Options{
 		ChainID: n.genesis.Doc.ChainID, HoldFile: n.home.ValidatorHoldFile(), Lost: lost != nil, Began: n.born,

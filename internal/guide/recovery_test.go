@@ -1,0 +1,35 @@
+//go:build unix
+
+package guide
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// TestRecovery runs every command of docs/RECOVERY.md with the real program. The page's code
+// blocks become the shell functions of the scenario in testdata/recovery.sh.
+func TestRecovery(t *testing.T) {
+	t.Parallel()
+	names := []string{"find_latest", "restore", "check_status", "resume", "reset_signer", "reindex", "look_up", "start_over"}
+	blocks := commands(t, "../../docs/RECOVERY.md")
+	if len(blocks) != len(names) {
+		t.Fatalf("the page has %d code blocks, and the scenario runs %d", len(blocks), len(names))
+	}
+	examples := strings.NewReplacer(
+		"/srv/", "srv/", "/mnt/", "mnt/", "NODEID@10.0.0.2:26659", "$NODE@127.0.0.1:26659",
+		"811", "$LAST", "812", "$((LAST + 1))", "0x5f3c…", "$TX",
+		"tally signer start", "exec tally signer start", "tally explorer", "exec tally explorer", // so that $! is their PID
+	)
+	var script strings.Builder
+	for i, block := range blocks {
+		fmt.Fprintf(&script, "%s() {\n%s}\n", names[i], examples.Replace(block))
+	}
+	scenario, err := os.ReadFile("testdata/recovery.sh")
+	if err != nil {
+		t.Fatal(err)
+	}
+	run(t, freshPorts(t, script.String()+string(scenario)))
+}
