@@ -289,7 +289,7 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 		if block == nil {
 			return fmt.Errorf("archive block %d: the node does not have it", height)
 		}
-		if next := w.Chain.LoadBlockMeta(int64(height) + 1); next != nil && !bytes.Equal(next.Header.LastBlockID.Hash, block.Hash()) {
+		if meta := w.Chain.LoadBlockMeta(int64(height)); meta == nil || !bytes.Equal(meta.BlockID.Hash, block.Hash()) {
 			return fmt.Errorf("archive block %d: the node's own copy is damaged", height)
 		}
 		message, err := block.ToProto()
