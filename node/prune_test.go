@@ -117,12 +117,17 @@ func TestPrune(t *testing.T) {
 	if err != nil || len(all) < 2 {
 		t.Fatalf("%d snapshots, %v", len(all), err)
 	}
-	if err := os.Remove(filepath.Join(all[len(all)-1].Dir, "state-000000.gz")); err != nil { // a damaged one is passed over
+	chunk, away := filepath.Join(all[len(all)-1].Dir, "state-000000.gz"), filepath.Join(t.TempDir(), "chunk")
+	if err := os.Rename(chunk, away); err != nil { // a damaged snapshot is skipped
 		t.Fatal(err)
 	}
 	node := net.start(2)
 	if base := node.index.Base(); !slices.Contains(node.snapshotHeights(), base) || base < began {
 		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshotHeights())
+	}
+	// Retained history may come to start at that snapshot, and the final audit then needs it.
+	if err := os.Rename(away, chunk); err != nil && !errors.Is(err, os.ErrNotExist) {
+		t.Fatal(err)
 	}
 	net.ready(2)
 	net.cannotCatchUp(3)
