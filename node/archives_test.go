@@ -169,6 +169,9 @@ func TestRebuild(t *testing.T) {
 		}
 	}
 
+	if _, err := os.Stat(net.files.Home(lost).ValidatorStateFile()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("a stale last-sign state was written: %v", err)
+	}
 	forked := *early
 	forked.Ranges = slices.Clone(early.Ranges)
 	forked.Ranges[0].Block[0]++

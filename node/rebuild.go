@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 
 	"github.com/cometbft/cometbft/mempool"
@@ -12,8 +14,10 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/archive"
+	"github.com/tallystick/tallystick/node/nodehome"
 )
 
 // Rebuild appends the archives' later blocks to the node in home, which may be empty or already
@@ -26,16 +30,42 @@ func Rebuild(ctx context.Context, c config.Config, home string, archives []*arch
 		return nil, err
 	}
 	r := &rebuilding{Node: n, archives: archives, progress: progress}
+	derived := missingSignState(n.home)
 	for _, step := range []func() error{n.prepare, r.check, n.openLedger, n.openChain, func() error { return r.run(ctx) }} {
 		if err = step(); err != nil {
 			break
 		}
 	}
 	n.quiet.Store(true)
+	if n.store != nil { // its lock keeps a node out
+		err = errors.Join(err, removeSignState(n.home, derived))
+	}
 	if err := errors.Join(err, n.release()); err != nil {
 		return nil, err
 	}
 	return joinedAt(r.state.LastBlockHeight, r.state.LastBlockID.Hash), nil
+}
+
+// missingSignState lists the signer's files that do not exist, if the last-sign state is lost.
+// Opening the chain derives them from the commits before the archived blocks, so they are stale.
+func missingSignState(home nodehome.Dir) (files []string) {
+	for _, file := range []string{home.ValidatorStateFile(), home.ValidatorHoldFile()} {
+		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		files = append(files, file)
+	}
+	return files
+}
+
+// removeSignState removes the files that missingSignState listed.
+func removeSignState(home nodehome.Dir, files []string) error {
+	for _, file := range files {
+		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return atomicfile.SyncDir(home.DataDir())
 }
 
 type rebuilding struct {

@@ -31,6 +31,7 @@ func (n *Node) openSnapshots() (err error) {
 		Store: n.store, Prove: n.proveChain, CheckSpace: n.checkSnapshotDisk, Log: n.log.With("module", "snapshot"),
 	})
 	if err == nil {
+		_ = atomicfile.RemoveTemporary(n.home.LinksDir()) // the directory may not exist yet
 		err = n.remakeLinks()
 	}
 	return err
