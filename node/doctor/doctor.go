@@ -101,6 +101,7 @@ var checks = []struct {
 	{"disk", diskSpace},
 	{"ports", ports},
 	{"stores", damagedStores},
+	{"history", missingData},
 	{"history", conflictingHistories},
 	{"archive", configuredArchive},
 	{"answers", unanswered},

@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/archive"
 	"github.com/tallystick/tallystick/node/fork"
+	"github.com/tallystick/tallystick/node/genesis"
 )
 
 // archiveState is what is known about the configured archive.
@@ -75,8 +76,9 @@ func configuredArchive(e *evidence) []Finding {
 	a := e.archive
 	if a.err != nil {
 		return []Finding{{Severity: Failure, Problem: fmt.Sprintf("the archive %s (storage.archive) cannot be read: %v", a.dir, a.err),
-			Cost:   "blocks are not archived or pruned, and it is unknown whether the archive has later blocks than this node",
-			Remedy: "mount its volume or correct storage.archive, then run `tally archive verify`; do not run `tally resume-votes` until the archive is readable"}}
+			Cost: "blocks are not archived or pruned, and it is unknown whether the archive has later blocks than this node",
+			Remedy: "mount its volume or correct storage.archive, then run `tally archive verify`; if there has never been an archive, run `tally archive create`; " +
+				"do not run `tally resume-votes` until the archive is readable"}}
 	}
 	if !e.archiveAhead() {
 		return nil
@@ -86,6 +88,29 @@ func configuredArchive(e *evidence) []Finding {
 		Cost: "if validators continue from this node's height, the chain forks and the receipts for the later blocks become invalid",
 		Remedy: fmt.Sprintf("unless the node is fetching these blocks from its peers, stop it and run `tally archive restore --home %s %s`; do not run `tally resume-votes`",
 			e.home, a.dir)}}
+}
+
+// lostData reports whether a stopped node has no blocks although it has had blocks of its network.
+func (e *evidence) lostData() bool {
+	if height, known := e.height(); e.running || !known || height > 0 {
+		return false
+	}
+	g, err := genesis.Read(e.home.GenesisFile())
+	if err != nil {
+		return false // reported by genesisDocument
+	}
+	marker, err := fork.NewMarker(e.home.StartedFile(), g.Doc)
+	return err == nil && marker.Started()
+}
+
+// missingData finds a data directory that has been lost.
+func missingData(e *evidence) []Finding {
+	if !e.empty || !e.lostData() { // damagedStores reports a directory that lacks only the blocks
+		return nil
+	}
+	return []Finding{{Severity: Failure, Problem: "the node has had blocks, but " + e.home.DataDir() + " has none",
+		Cost:   "a validator does not vote until it has the chain again",
+		Remedy: "check that the data volume is mounted; otherwise recover with `tally join`, `tally restore` or `tally archive restore`"}}
 }
 
 // conflictingHistories finds stored evidence of a validly signed conflicting history.

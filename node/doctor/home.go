@@ -73,7 +73,7 @@ func genesisDocument(e *evidence) []Finding {
 	if err != nil {
 		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: e.ifRestarted(), Remedy: remedy}}
 	}
-	if age := e.now.Sub(document.Doc.GenesisTime); e.empty && age > day {
+	if age := e.now.Sub(document.Doc.GenesisTime); e.empty && age > day && !e.lostData() {
 		return []Finding{{Severity: Warning, Problem: "the node has no blocks, and its network was to begin " + days(age.Hours()/24) + " ago",
 			Cost:   "if it did, a start as it is runs every block since, which takes long; a validator's votes are missing until then",
 			Remedy: "`tally restore` brings a backup back, and `tally join` fetches a snapshot from other members; where the network begins only now, start it"}}

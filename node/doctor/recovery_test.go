@@ -101,5 +101,6 @@ func TestArchiveAndConflicts(t *testing.T) {
 	expect("a conflict is stored", "history", "0123456789012345678901234567890123456789")
 
 	move(home.DataDir(), aside)
+	expect("the data is lost", "history", "has had blocks")
 	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
 }
