@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is behind the network"
-          description: "`tally status` says how far, and why. If it does not come nearer, fetch the ledger anew with `tally join`."
+          description: "`tally status` shows the reason. If no peer retains the next block, use `tally join` or `tally archive restore`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#lagging-node
 
       - alert: TallystickIndexBehind
@@ -70,6 +70,86 @@ groups:
           summary: "The validator {{ $labels.instance }} does not vote"
           description: "Its log says why. Is its signer away? Start that. Or it may have forgotten votes, and goes on after four blocks without it; if the chain waits for it, make sure that its key runs nowhere else, then `tally resume-votes`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/KEYS.md#double-sign-protection
+
+      # A single commit often lacks a healthy validator's vote, so these two count consecutive blocks.
+      - alert: TallystickValidatorNotSigning
+        expr: tallystick_validator_missed_blocks{own="true"} >= 50
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The validator {{ $labels.instance }} has not signed the last {{ $value }} blocks"
+          description: "Run `tally doctor`, and read the logs of the node and its signer. The chain halts if a third of the voting power stops signing."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#validator-not-signing
+
+      - alert: TallystickOtherValidatorNotSigning
+        expr: min by (member, validator) (tallystick_validator_missed_blocks{own="false"}) >= 50
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The validator {{ $labels.validator }} ({{ $labels.member }}) has not signed the last {{ $value }} blocks"
+          description: "Ask its operator to run `tally doctor`. If it is your member's validator, its node is down or has the wrong consensus key."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#validator-not-signing
+
+      - alert: TallystickCommitStuck
+        expr: tallystick_node_commit_blocked_seconds >= 30
+        labels: {severity: critical}
+        annotations:
+          summary: "A commit on {{ $labels.instance }} has been stuck for {{ $value | humanizeDuration }}"
+          description: "Check the node's disk and the kernel log, then restart the node."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#stuck-commit
+
+      - alert: TallystickConflictingHistory
+        expr: tallystick_conflicting_history == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has evidence of a validly signed conflicting history"
+          description: "The chain has forked. Stop accepting payments, keep the evidence that `tally doctor` names, and contact the other operators."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/RECOVERY.md#conflicting-histories
+
+      - alert: TallystickPeersDiverged
+        expr: tallystick_diverged_peers > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has disconnected {{ $value }} peers that have a different history"
+          description: "The node's log names them. Compare block hashes with their operators before changing any data."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/RECOVERY.md#conflicting-histories
+
+      - alert: TallystickUpgradeUnsupported
+        expr: tallystick_node_unsupported_upgrade_height > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} will halt at block {{ $value | printf \"%.0f\" }}, because its release does not support the scheduled upgrade"
+          description: "Install the release that `tally doctor` names before that block."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/UPGRADES.md#protocol-upgrades
+
+      - alert: TallystickArchiveFailing
+        expr: tallystick_archive_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a missing, damaged or unwritable archive"
+          description: "The node's log has the cause. Check that the volume is mounted and has free space. Unarchived blocks are not pruned."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/PRUNING.md#continuous-archiving
+
+      # The archive is written in ranges of 1,000 blocks, so it normally lags by up to that many.
+      - alert: TallystickArchiveBehind
+        expr: tallystick_app_height - tallystick_archive_height > 2000
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.instance }} is {{ $value }} blocks behind"
+          description: "The archive's disk is too slow or has stopped responding. Check it and the node's log."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/PRUNING.md#continuous-archiving
+
+      # Assumes daily backups. It cannot fire before the first backup has succeeded.
+      - alert: TallystickBackupOld
+        expr: time() - tallystick_backup_last_success_timestamp_seconds > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The last successful backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old"
+          description: "Run `tally backup` and read its error. Do not delete the existing backup to make it succeed."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/BACKUP.md#refused-backups
 
       - alert: TallystickDiskFills
         expr: predict_linear(tallystick_node_disk_available_bytes[1d], 7 * 86400) < 0

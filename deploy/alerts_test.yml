@@ -21,6 +21,16 @@ tests:
       - {series: 'tallystick_node_reload_failed{instance="reload"}', values: 1x1500}
       - {series: 'tallystick_webhook_lag_blocks{instance="webhook", webhook="erp"}', values: 101x1500}
       - {series: 'tally_explorer_differences{instance="explorer"}', values: 1x1500}
+      - {series: 'tallystick_validator_missed_blocks{instance="signer", own="true"}', values: 0+6x1500}
+      - {series: 'tallystick_node_commit_blocked_seconds{instance="stuck"}', values: 0+60x1500}
+      - {series: 'tallystick_conflicting_history{instance="fork"}', values: 1x1500}
+      - {series: 'tallystick_diverged_peers{instance="diverged"}', values: 1x1500}
+      - {series: 'tallystick_node_unsupported_upgrade_height{instance="upgrade"}', values: 2000000x1500}
+      - {series: 'tallystick_archive_failing{instance="unmounted"}', values: 1x1500}
+      - {series: 'tallystick_app_height{instance="archive"}', values: 1000+6x1500}
+      - {series: 'tallystick_archive_height{instance="archive"}', values: 1000x1500}
+      - {series: 'tallystick_backup_last_success_timestamp_seconds{instance="backup"}', values: -7300x1500}
+      - {series: 'tallystick_validator_missed_blocks{instance="witness", own="false", member="Bank B", validator="B"}', values: 0+6x1500}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 1d
@@ -38,6 +48,15 @@ tests:
           - {labels: '{alertname="TallystickReloadRefused", instance="reload"}', value: 1}
           - {labels: '{alertname="TallystickWebhookLate", instance="webhook"}', value: 1}
           - {labels: '{alertname="TallystickExplorerWrong", instance="explorer"}', value: 1}
+          - {labels: '{alertname="TallystickValidatorNotSigning", instance="signer"}', value: 1}
+          - {labels: '{alertname="TallystickCommitStuck", instance="stuck"}', value: 1}
+          - {labels: '{alertname="TallystickConflictingHistory", instance="fork"}', value: 1}
+          - {labels: '{alertname="TallystickPeersDiverged", instance="diverged"}', value: 1}
+          - {labels: '{alertname="TallystickUpgradeUnsupported", instance="upgrade"}', value: 1}
+          - {labels: '{alertname="TallystickArchiveFailing", instance="unmounted"}', value: 1}
+          - {labels: '{alertname="TallystickArchiveBehind", instance="archive"}', value: 1}
+          - {labels: '{alertname="TallystickBackupOld", instance="backup"}', value: 1}
+          - {labels: '{alertname="TallystickOtherValidatorNotSigning"}', value: 1}
 
   # A node that is well, on an idle network and without TLS, alerts nobody.
   - interval: 1m
@@ -57,5 +76,15 @@ tests:
       - {series: tallystick_node_reload_failed, values: 0x1500}
       - {series: 'tallystick_webhook_lag_blocks{webhook="erp"}', values: 6x1500}
       - {series: tally_explorer_differences, values: 0x1500}
+      # Every sample lacks some votes, as with distant validators.
+      - {series: 'tallystick_validator_missed_blocks{own="true", validator="A"}', values: 3x1500}
+      - {series: 'tallystick_validator_missed_blocks{own="false", validator="B"}', values: 20x1500}
+      - {series: tallystick_node_commit_blocked_seconds, values: 2x1500}
+      - {series: tallystick_node_unsupported_upgrade_height, values: 0x1500}
+      - {series: tallystick_conflicting_history, values: 0x1500}
+      - {series: tallystick_diverged_peers, values: 0x1500}
+      - {series: tallystick_archive_failing, values: 0x1500}
+      - {series: tallystick_archive_height, values: -999+6x1500}
+      - {series: tallystick_backup_last_success_timestamp_seconds, values: -3600x1500}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 1d, exp_samples: []}

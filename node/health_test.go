@@ -119,9 +119,11 @@ func TestMetricsOfAlerts(t *testing.T) {
 		// These begin with the first transaction, call, error and message of a peer.
 		"tallystick_app_results_total": true, "tallystick_rpc_calls_total": true, "tallystick_rpc_errors_total": true,
 		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
-		"tallystick_webhook_lag_blocks": true, // with a webhook
+		"tallystick_webhook_lag_blocks": true,                                     // with a webhook
+		"tallystick_archive_height":     true, "tallystick_archive_failing": true, // with an archive
+		"tallystick_backup_last_success_timestamp_seconds": true, // after a backup
 	}
-	net.until("the explorer has metrics", func() bool { // it begins after the node
+	net.until("the explorer and the validators have metrics", func() bool { // they appear after startup
 		families, err := net.nodes[0].registry.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -129,7 +131,7 @@ func TestMetricsOfAlerts(t *testing.T) {
 		for _, f := range families {
 			has[f.GetName()] = true
 		}
-		return has["tally_explorer_differences"]
+		return has["tally_explorer_differences"] && has["tallystick_validator_missed_blocks"]
 	})
 	for _, file := range []string{"alerts.yml", "dashboard.json"} {
 		text, err := os.ReadFile("../deploy/" + file)
