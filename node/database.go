@@ -198,6 +198,20 @@ func (b *batch) Write() error { return b.database.write(b.Batch.Write) }
 
 func (b *batch) WriteSync() error { return b.database.write(b.Batch.WriteSync) }
 
+// OnDatabaseFailure must be deferred. CometBFT's stores panic if a database is corrupt or cannot be
+// written, and it passes such an error to report. Any other panic continues.
+func OnDatabaseFailure(report func(error)) {
+	r := recover()
+	if r == nil {
+		return
+	}
+	err, _ := r.(error)
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); !failed {
+		panic(r)
+	}
+	report(err)
+}
+
 // databaseFailed stops the node, and adds recovery advice if a database is corrupt.
 func (n *Node) databaseFailed(err error) {
 	failed, ok := errors.AsType[*pebbledb.FailedError](err)

@@ -121,7 +121,6 @@ type Node struct {
 	// none of their transactions as pending any more. The index goes no further,
 	// so what is pending is never indexed.
 	settled atomic.Uint64
-	sealed  atomic.Uint64 // the height up to which the archive has the blocks
 
 	unexplored atomic.Bool // the explorer needs blocks that are not here, and has ended
 

@@ -61,7 +61,7 @@ func (n *Node) extendArchive(ctx context.Context) {
 	w.MayStart = mayStart
 	keeper := archive.NewKeeper(w, archive.KnownIn(string(n.home)), log)
 	n.registry.MustRegister(keeper)
-	n.routine.Go(func() { n.prune(ctx, keeper) })
+	n.spawn(func() { n.prune(ctx, keeper) })
 	keeper.Run(ctx, n.env.BlockStore.Height)
 }
 

@@ -81,7 +81,7 @@ func (n *Node) Start(ctx context.Context) error {
 	}
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	n.routine.Go(func() {
+	n.spawn(func() {
 		if err := errors.Join(n.index.Run(background, n.source()), n.again.close()); err != nil {
 			n.fail(err)
 		}
@@ -91,7 +91,7 @@ func (n *Node) Start(ctx context.Context) error {
 		n.watchClocks, n.watchPeers, n.watchSyncStatus, n.watchDisk, n.signal.run, n.watchVotes, n.reloadWhenAsked, n.pushVotes,
 		n.watchSigning,
 	} {
-		n.routine.Go(func() { run(background) })
+		n.spawn(func() { run(background) })
 	}
 	if err := n.startExplorer(background); err != nil {
 		return err
@@ -113,16 +113,24 @@ func (n *Node) Start(ctx context.Context) error {
 	if err := n.failureOr(n.startChain()); err != nil {
 		return err
 	}
-	n.routine.Go(func() { n.watchCommits(background) })
+	n.spawn(func() { n.watchCommits(background) })
 	go n.watchConsensus()
 	go n.watchApplication()
-	n.routine.Go(func() { n.fetchHeaders(background) })
-	n.routine.Go(func() { n.filter.review(background, n.chain.Switch(), n.members) })
+	n.spawn(func() { n.fetchHeaders(background) })
+	n.spawn(func() { n.filter.review(background, n.chain.Switch(), n.members) })
 	where := loadAddresses(n.home.PeersFile(), n.log)
 	go redial(background, n.chain.Switch(), where, n.key.ID(), n.config.P2P.Peers, n.log)
 	n.log.Info("node started", "nodeId", n.ID(), "networkId", n.Network().ID, "chainId", n.Network().ChainID,
 		"height", n.store.Height(), "rpc", n.RPCAddress(), "metrics", n.MetricsAddress(), "p2p", n.config.P2P.Listen)
 	return nil
+}
+
+// spawn runs a background task that Stop waits for.
+func (n *Node) spawn(task func()) {
+	n.routine.Go(func() {
+		defer OnDatabaseFailure(n.databaseFailed)
+		task()
+	})
 }
 
 // startChain starts CometBFT, which first replays its write-ahead log.

@@ -74,7 +74,7 @@ func finishRestore(home nodehome.Dir) error {
 		return fmt.Errorf("move the restored data into place: %w", err)
 	}
 	// The marker must be durably gone before another attempt can stage partial data.
-	if err := errors.Join(os.RemoveAll(ready), os.RemoveAll(home.JoinDir())); err != nil {
+	if err := errors.Join(os.RemoveAll(ready), removeJoinLeftovers(home)); err != nil {
 		return err
 	}
 	return atomicfile.SyncDir(home.DataDir())

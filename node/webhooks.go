@@ -43,7 +43,7 @@ func (n *Node) sendWebhooks(ctx context.Context) {
 	if n.webhooks == nil {
 		return
 	}
-	n.routine.Go(func() {
+	n.spawn(func() {
 		if err := n.webhooks.Run(ctx); err != nil {
 			n.fail(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/nodehome"
 )
 
@@ -26,7 +27,7 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	root.SetErr(errs)
 	err := flagRules.Apply(root, arguments)
 	if err == nil {
-		err = root.ExecuteContext(ctx)
+		err = executeRoot(ctx, root)
 	}
 	if err == nil {
 		return exitOK
@@ -40,6 +41,14 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	}
 	f.print(errs, wantsJSON(arguments))
 	return f.code
+}
+
+// executeRoot runs the selected command, and reports a damaged database as an ordinary error.
+func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
+	defer node.OnDatabaseFailure(func(cause error) {
+		err = fails(exitFailed, cause, "check the disk, then recover the node with `tally restore` or `tally join`")
+	})
+	return root.ExecuteContext(ctx)
 }
 
 // keyDigits is what may be a private key, whole or almost.

@@ -141,7 +141,8 @@ func (w *Writer) withLock(work func() error) error {
 	if !locked {
 		return fmt.Errorf("%w: %s", ErrBusy, w.Dir)
 	}
-	return errors.Join(work(), lock.Close())
+	defer lock.Close() // also if reading the node's blocks panics
+	return work()
 }
 
 // locked runs work on the archive while no other writer can change it.
