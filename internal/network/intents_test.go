@@ -71,6 +71,9 @@ func TestIntents(t *testing.T) {
 	}
 }
 
+// evidenceAge matches the limits in a genesis document within which pruning keeps headers.
+var evidenceAge = regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`)
+
 // newIntentNetwork starts three nodes, of which the full one has a quorum alone, and
 // waits until the pruned one has lost its first blocks.
 func newIntentNetwork(t *testing.T) *Network {
@@ -83,7 +86,6 @@ func newIntentNetwork(t *testing.T) *Network {
 			}
 		},
 	})
-	evidenceAge := regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`) // pruning keeps blocks for evidence
 	for _, i := range n.All() {
 		document, err := os.ReadFile(n.Home(i).GenesisFile())
 		if err == nil {
