@@ -12,17 +12,17 @@ import (
 // AddressSize is the number of bytes in an Address.
 const AddressSize = 20
 
-// ErrChecksum says that an address in mixed case does not carry the
-// upper and lower case that EIP-55 gives it, so some character is wrong.
+// ErrChecksum is returned when the letter case of a mixed-case address does not match
+// its EIP-55 checksum, which means that a character is wrong.
 var ErrChecksum = errors.New("wrong EIP-55 checksum")
 
-// ErrPublicKey says that bytes are no uncompressed point of the curve.
+// ErrPublicKey is returned for bytes that are not an uncompressed curve point.
 var ErrPublicKey = errors.New("not an uncompressed secp256k1 public key")
 
-// Address names an account or an asset: the last 20 bytes of the Keccak-256
-// hash of an uncompressed public key, or of what else an asset's address is
-// made of. Its text form is EIP-55: 0x and 40 hexadecimal digits, whose case
-// is a checksum. The zero address names nothing.
+// Address identifies an account or an asset. It is the last 20 bytes of the Keccak-256
+// hash of an uncompressed public key or, for an asset, of the data from which its
+// address is derived. Its text form is EIP-55: 0x and 40 hexadecimal digits, whose case
+// is a checksum. The zero address identifies nothing.
 type Address [AddressSize]byte
 
 // String returns the EIP-55 text of a. It costs one hash.
@@ -48,8 +48,7 @@ func (a Address) String() string {
 // MarshalText returns the EIP-55 text of a. It never fails.
 func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// UnmarshalText sets a from text, as ParseAddress reads it. On an error a is
-// unchanged.
+// UnmarshalText parses text with ParseAddress. On error, a is unchanged.
 func (a *Address) UnmarshalText(text []byte) error {
 	parsed, err := ParseAddress(string(text))
 	if err != nil {
@@ -62,14 +61,14 @@ func (a *Address) UnmarshalText(text []byte) error {
 // IsZero reports whether a is the zero address.
 func (a Address) IsZero() bool { return a == Address{} }
 
-// Compare returns -1, 0 or 1 as a stands before, at or after b in the order of
-// their bytes.
+// Compare returns -1, 0 or 1 if a is less than, equal to or greater than b in byte
+// order.
 func (a Address) Compare(b Address) int { return bytes.Compare(a[:], b[:]) }
 
-// ParseAddress reads 0x and exactly 40 hexadecimal digits. Digits all in lower
-// or all in upper case carry no checksum and are taken as they are; digits in
-// mixed case must be as EIP-55 writes them. The error wraps ErrPrefix,
-// ErrLength, ErrHex or ErrChecksum.
+// ParseAddress parses 0x followed by exactly 40 hexadecimal digits. All-lowercase and
+// all-uppercase addresses have no checksum and are accepted as they are. Mixed-case
+// addresses must match EIP-55. The error wraps ErrPrefix, ErrLength, ErrHex or
+// ErrChecksum.
 func ParseAddress(s string) (Address, error) {
 	var a Address
 	if err := decodeHex(a[:], s); err != nil {
@@ -81,7 +80,7 @@ func ParseAddress(s string) (Address, error) {
 	return a, nil
 }
 
-// mixedCase reports whether hexadecimal digits hold letters of both cases.
+// mixedCase reports whether digits contains both lowercase and uppercase letters.
 func mixedCase(digits string) bool {
 	var lower, upper bool
 	for _, c := range []byte(digits) {

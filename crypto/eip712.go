@@ -2,11 +2,10 @@ package crypto
 
 import "encoding/binary"
 
-// This file holds the building blocks of EIP-712, "Typed structured data
-// hashing and signing". There is no reflection and no schema at run time: who
-// defines a structured type writes its type text as a constant, encodes each
-// member to 32 bytes with an Encode function, in the order of the type text,
-// and hashes them with StructHash.
+// This file contains the building blocks of EIP-712, "Typed structured data hashing and
+// signing". It uses no reflection or run-time schema. To define a structured type,
+// write its type string as a constant, encode each member to 32 bytes with an Encode
+// function, in the order of the type string, and hash the results with StructHash.
 //
 //	typeHash    = keccak256(encodeType)
 //	hashStruct  = keccak256(typeHash ‖ encoded members)
@@ -18,15 +17,14 @@ const domainType = "EIP712Domain(string name,string version,uint256 chainId,addr
 
 var domainTypeHash = TypeHash(domainType)
 
-// TypeHash returns the hash of a structured type's text, such as
-// "Mail(Person from,Person to,string contents)Person(string name,address wallet)":
-// the type itself, then the types it refers to, in the order of their names.
+// TypeHash returns the hash of a structured type's type string, such as "Mail(Person
+// from,Person to,string contents)Person(string name,address wallet)". The string lists
+// the type itself, then the types it refers to, sorted by name.
 func TypeHash(encodedType string) Hash { return Keccak256([]byte(encodedType)) }
 
-// StructHash returns hashStruct: the hash of the type hash and the encoded
-// members, in the order of the type text. A member that is itself a structured
-// type is encoded as its own StructHash. It costs one permutation for each
-// 136 bytes.
+// StructHash returns hashStruct: the hash of the type hash and the encoded members, in
+// the order of the type string. A member that is itself a structured type is encoded as
+// its own StructHash. It costs one Keccak permutation per 136 bytes.
 func StructHash(typeHash Hash, members ...[32]byte) Hash {
 	encoded := make([]byte, 0, HashSize*(1+len(members)))
 	encoded = append(encoded, typeHash[:]...)
@@ -36,7 +34,7 @@ func StructHash(typeHash Hash, members ...[32]byte) Hash {
 	return Keccak256(encoded)
 }
 
-// EncodeUint encodes a member of any unsigned integer type that v fits.
+// EncodeUint encodes a member of any unsigned integer type that can represent v.
 func EncodeUint(v uint64) [32]byte {
 	var word [32]byte
 	binary.BigEndian.PutUint64(word[24:], v)
@@ -58,13 +56,13 @@ func EncodeAddress(a Address) [32]byte {
 	return word
 }
 
-// EncodeBytes32 encodes a member of type bytes32, which stands for itself. A
-// uint256 in big-endian bytes is encoded in the same way.
+// EncodeBytes32 encodes a member of type bytes32, which is its own encoding. A
+// big-endian uint256 is encoded in the same way.
 func EncodeBytes32(v [32]byte) [32]byte { return v }
 
 // EncodeString encodes a member of type string: the hash of its UTF-8 bytes.
 func EncodeString(s string) [32]byte {
-	if s == "" { // as memos and references mostly are
+	if s == "" { // the usual case for memos and references
 		return emptyHash
 	}
 	return Keccak256([]byte(s))
@@ -75,8 +73,8 @@ var emptyHash = Keccak256()
 // EncodeBytes encodes a member of type bytes: the hash of its content.
 func EncodeBytes(b []byte) [32]byte { return Keccak256(b) }
 
-// EncodeArray encodes a member of an array type: the hash of its encoded
-// elements, one after the other. It costs one permutation for each 136 bytes.
+// EncodeArray encodes a member of an array type: the hash of its concatenated encoded
+// elements. It costs one Keccak permutation per 136 bytes.
 func EncodeArray(elements ...[32]byte) [32]byte {
 	encoded := make([]byte, 0, HashSize*len(elements))
 	for i := range elements {
@@ -85,8 +83,8 @@ func EncodeArray(elements ...[32]byte) [32]byte {
 	return Keccak256(encoded)
 }
 
-// DomainSeparator returns the hash of the signing domain, which binds every
-// digest to one application and one network. Compute it once a network.
+// DomainSeparator returns the hash of the signing domain, which binds every digest to
+// one application and one network. Compute it once per network.
 func DomainSeparator(name, version string, chainID uint64, verifyingContract Address) Hash {
 	return StructHash(domainTypeHash,
 		EncodeString(name),
@@ -96,8 +94,8 @@ func DomainSeparator(name, version string, chainID uint64, verifyingContract Add
 	)
 }
 
-// TypedDataDigest returns what a wallet signs for a structure with the hash
-// structHash in the domain.
+// TypedDataDigest returns the digest that a wallet signs for the structure with hash
+// structHash in the given domain.
 func TypedDataDigest(domainSeparator, structHash Hash) Hash {
 	return Keccak256([]byte{0x19, 0x01}, domainSeparator[:], structHash[:])
 }

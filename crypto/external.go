@@ -8,26 +8,26 @@ import (
 	"math/big"
 )
 
-// Hardware modules and key services sign with secp256k1 but know nothing of
-// Ethereum: they answer with (r, s) alone, in DER or as 64 bytes, with s in
-// either half, and give public keys in the form of X.509. This file makes of
-// that what a Signature and an Address are.
+// HSMs and key management services sign with secp256k1 but do not use Ethereum's
+// formats. They return only (r, s), in DER or as 64 bytes, with s in either half of its
+// range, and they export public keys in X.509 form. This file converts those values to
+// a Signature and an Address.
 
-// What can be wrong with what a hardware module or key service gives.
+// Errors for signatures from an HSM or key management service.
 var (
 	ErrSignatureDER = errors.New("signature: not an ASN.1 DER sequence of two numbers")
 	ErrSigner       = errors.New("signature: not made by the expected key over this digest")
 )
 
-// maxDERSize bounds a DER signature: two numbers of 33 bytes, each with its
-// head of two bytes, in a sequence.
+// maxDERSize is the maximum size of a DER signature: a sequence of two 33-byte
+// integers, each with a two-byte header.
 const maxDERSize = 2 + 2*(2+33)
 
-// SignatureFromDER completes the signature (r, s) that der holds as an ECDSA
-// signature of RFC 3279, SEQUENCE { r INTEGER, s INTEGER }, in strict DER with
-// nothing after it. It is what PKCS #11 libraries' higher layers, AWS KMS and
-// Google Cloud KMS give. The rest is as in CompleteSignature; the error may
-// wrap ErrSignatureDER too.
+// SignatureFromDER converts a DER-encoded ECDSA signature to a Signature. The input
+// must be SEQUENCE { r INTEGER, s INTEGER } (RFC 3279) in strict DER, with no trailing
+// bytes. High-level PKCS #11 libraries, AWS KMS and Google Cloud KMS return this
+// format. It otherwise behaves like CompleteSignature, except that the error may also
+// wrap ErrSignatureDER.
 func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error) {
 	var pair struct{ R, S *big.Int }
 	if len(der) > maxDERSize {
@@ -36,7 +36,8 @@ func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error
 	if _, err := asn1.Unmarshal(der, &pair); err != nil {
 		return Signature{}, fmt.Errorf("%w: %w", ErrSignatureDER, err)
 	}
-	// The library passes over what follows the sequence, or the two numbers in it.
+	// asn1.Unmarshal ignores data after the sequence, and after the two integers inside
+	// it.
 	if canonical, err := asn1.Marshal(pair); err != nil || !bytes.Equal(canonical, der) {
 		return Signature{}, fmt.Errorf("%w: more than two numbers, or bytes after them", ErrSignatureDER)
 	}
@@ -52,12 +53,13 @@ func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error
 	return CompleteSignature(r, s, digest, signer)
 }
 
-// CompleteSignature makes a Signature of (r, s), both big-endian: it brings s
-// into the lower half, as Check wants it, and finds the v with which the key of
-// signer has signed digest. So what it returns passes Check, and Recover gives
-// signer. The error is ErrSignatureR or ErrSignatureS where a number is out of
-// range, and wraps ErrSigner where another key signed, or another digest. It
-// costs one or two recoveries.
+// CompleteSignature builds a Signature from big-endian r and s. It normalises s to the
+// lower half of its range, as Check requires, and finds the v for which digest recovers
+// to signer. The result therefore passes Check, and Recover returns signer for it.
+//
+// The error is ErrSignatureR or ErrSignatureS if a number is out of range, and wraps
+// ErrSigner if the signature is by another key or over another digest. It costs one or
+// two recoveries.
 func CompleteSignature(r, s [32]byte, digest Hash, signer Address) (Signature, error) {
 	order, number := new(big.Int).SetBytes(curveOrder[:]), new(big.Int).SetBytes(s[:])
 	if number.Sign() == 0 || number.Cmp(order) >= 0 {
@@ -87,9 +89,9 @@ var (
 	curveOfKey  = asn1.ObjectIdentifier{1, 3, 132, 0, 10}
 )
 
-// AddressFromPKIX returns the address of a public key in the form of X.509,
-// a SubjectPublicKeyInfo in DER that names the curve secp256k1, as key services
-// give it. PEM must be decoded before. The error wraps ErrPublicKey.
+// AddressFromPKIX returns the address of an X.509 public key, as exported by key
+// management services: a DER-encoded SubjectPublicKeyInfo for the secp256k1 curve. The
+// caller must decode any PEM first. The error wraps ErrPublicKey.
 func AddressFromPKIX(der []byte) (Address, error) {
 	var info struct {
 		Algorithm struct{ Algorithm, Curve asn1.ObjectIdentifier }

@@ -15,11 +15,11 @@ import (
 // HashSize is the number of bytes in a Hash.
 const HashSize = 32
 
-// maxQuoted bounds how much of a wrong input an error repeats, in bytes.
+// maxQuoted is the maximum number of bytes of invalid input quoted in an error.
 const maxQuoted = 80
 
-// Causes of a text that is no hash, address or key. They are wrapped with what
-// was being read, so test for them with errors.Is.
+// Errors for text that is not a valid hash, address or key. They are wrapped with a
+// description of the input, so test for them with errors.Is.
 var (
 	ErrPrefix = errors.New(`the text does not start with "0x"`)
 	ErrLength = errors.New("the text has the wrong length")
@@ -36,8 +36,7 @@ func (h Hash) String() string { return "0x" + hex.EncodeToString(h[:]) }
 // MarshalText returns the text form of h. It never fails.
 func (h Hash) MarshalText() ([]byte, error) { return []byte(h.String()), nil }
 
-// UnmarshalText sets h from its text form, as ParseHash reads it. On an error
-// h is unchanged.
+// UnmarshalText parses text with ParseHash. On error, h is unchanged.
 func (h *Hash) UnmarshalText(text []byte) error {
 	parsed, err := ParseHash(string(text))
 	if err != nil {
@@ -57,15 +56,14 @@ func ParseHash(s string) (Hash, error) {
 	return h, nil
 }
 
-// Keccak256 returns the Keccak-256 hash of the concatenation of parts. This is
-// the original Keccak of Ethereum, with other padding than the SHA-3 standard.
-// It allocates nothing and costs one permutation for each 136 bytes.
+// Keccak256 returns the Keccak-256 hash of the concatenation of parts. This is the
+// original Keccak that Ethereum uses, whose padding differs from standard SHA-3. It
+// does not allocate, and costs one permutation per 136 bytes.
 func Keccak256(parts ...[]byte) Hash {
 	h := hashers.Get().(*hasher)
 	h.sponge.Reset()
-	// Each part is copied through the hasher's own buffer, because bytes handed
-	// to an interface method are moved to the heap by the compiler, and most
-	// callers hash small arrays that stand on their stack.
+	// Copy each part through the hasher's buffer. Bytes passed to an interface method
+	// escape to the heap, and most callers hash small arrays on their stack.
 	filled := 0
 	for _, part := range parts {
 		for len(part) > 0 {
@@ -84,8 +82,8 @@ func Keccak256(parts ...[]byte) Hash {
 	return sum
 }
 
-// sponge is the part of x/crypto's Keccak that this package uses. Read
-// squeezes the sum out without the copy of the state that Sum makes.
+// sponge is the part of x/crypto's Keccak that this package uses. Read extracts the
+// hash without copying the state, as Sum would.
 type sponge interface {
 	hash.Hash
 	io.Reader
@@ -117,10 +115,11 @@ func decodeHex(dst []byte, s string) error {
 	return nil
 }
 
-// Quote returns a wrong input as an error repeats it: in quotes, and cut to a length that
-// suits a message. Of one that may be a private key it says so instead, and repeats nothing:
-// people paste keys where addresses belong, and errors end in logs. That is each with about
-// as many hexadecimal digits as a key, since one of them may be mistyped or missing.
+// Quote formats invalid input for an error message, quoted and truncated. If the input
+// could be a private key, Quote returns a placeholder instead, because people paste
+// keys into address fields and errors end up in logs. This applies to any input with
+// nearly as many hexadecimal digits as a key, or more, since a digit may be mistyped or
+// missing.
 func Quote(s string) string {
 	const fewest = 2*PrivateKeySize - 4
 	digits := 0

@@ -14,14 +14,14 @@ import (
 // PrivateKeySize is the number of bytes in a private key.
 const PrivateKeySize = 32
 
-// ErrPrivateKey says that bytes are no private key: not 32 of them, or a
-// number that is not above 0 and below the curve's order n. Errors about
-// private keys never repeat the input.
+// ErrPrivateKey is returned for input that is not a private key: it is not 32 bytes
+// long, or its value is zero or not below the curve order n. Errors about private keys
+// never include the input.
 var ErrPrivateKey = errors.New("not a private key")
 
-// PrivateKey signs digests. It never shows its secret through fmt or
-// encoding/json: only Bytes gives it out. The zero value is not usable; keys
-// come from GenerateKey, ParsePrivateKey or PrivateKeyFromBytes.
+// PrivateKey signs digests. It never reveals its secret through fmt or encoding/json;
+// only Bytes returns it. The zero value is not usable. Obtain a key from GenerateKey,
+// ParsePrivateKey or PrivateKeyFromBytes.
 type PrivateKey struct {
 	key     *btcec.PrivateKey
 	address Address
@@ -37,9 +37,8 @@ func GenerateKey() (*PrivateKey, error) {
 	return newPrivateKey(key, key.PubKey()), nil
 }
 
-// ParsePrivateKey reads a key from exactly 64 hexadecimal digits of either
-// case, with or without 0x or 0X before them. The error wraps ErrPrivateKey and
-// never repeats the text.
+// ParsePrivateKey parses exactly 64 hexadecimal digits of either case, with an optional
+// 0x or 0X prefix. The error wraps ErrPrivateKey and never includes the text.
 func ParsePrivateKey(text string) (*PrivateKey, error) {
 	digits := text
 	if len(text) > 1 && (text[:2] == "0x" || text[:2] == "0X") {
@@ -55,9 +54,8 @@ func ParsePrivateKey(text string) (*PrivateKey, error) {
 	return PrivateKeyFromBytes(b)
 }
 
-// PrivateKeyFromBytes returns the key with the big-endian number k that b
-// holds: 32 bytes, 0 < k < n. The error wraps ErrPrivateKey. The key keeps no
-// reference to b.
+// PrivateKeyFromBytes returns the key for the 32-byte big-endian number k in b, which
+// must satisfy 0 < k < n. The error wraps ErrPrivateKey. The key does not retain b.
 func PrivateKeyFromBytes(b []byte) (*PrivateKey, error) {
 	if len(b) != PrivateKeySize {
 		return nil, fmt.Errorf("%w: %d bytes, expected %d", ErrPrivateKey, len(b), PrivateKeySize)
@@ -68,7 +66,8 @@ func PrivateKeyFromBytes(b []byte) (*PrivateKey, error) {
 	return newPrivateKey(btcec.PrivKeyFromBytes(b)), nil
 }
 
-// newPrivateKey takes the public key too, which costs more than all the rest.
+// newPrivateKey takes the public key as an argument because deriving it is the most
+// expensive step.
 func newPrivateKey(key *btcec.PrivateKey, public *btcec.PublicKey) *PrivateKey {
 	return &PrivateKey{key: key, address: addressOfPoint(public.SerializeUncompressed())}
 }
@@ -76,24 +75,24 @@ func newPrivateKey(key *btcec.PrivateKey, public *btcec.PublicKey) *PrivateKey {
 // Address returns the address of the key.
 func (k *PrivateKey) Address() Address { return k.address }
 
-// Bytes returns a copy of the secret: 32 bytes, big-endian. Whoever holds it
-// can sign for the address.
+// Bytes returns a copy of the secret: 32 bytes, big-endian. Anyone who has it can sign
+// for the address.
 func (k *PrivateKey) Bytes() []byte { return k.key.Serialize() }
 
 // PublicKey returns the uncompressed public key, 65 bytes 0x04 ‖ X ‖ Y.
 func (k *PrivateKey) PublicKey() []byte { return k.key.PubKey().SerializeUncompressed() }
 
-// Sign returns the signature of digest, which passes Check and from which
-// Recover gives the address of the key. It is deterministic (RFC 6979 with
-// SHA-256): the same key and digest always give the same bytes.
+// Sign returns the signature of digest. The signature passes Check and recovers to the
+// key's address. Signing is deterministic (RFC 6979 with SHA-256): the same key and
+// digest always produce the same bytes.
 func (k *PrivateKey) Sign(digest Hash) Signature {
 	compact := ecdsa.SignCompact(k.key, digest[:], false)
 	var s Signature
 	copy(s[:], compact[1:])
 	s[signatureV] = compact[0] - compactOffset
 	if err := s.Check(); err != nil {
-		// The nonce's point would have an X coordinate of at least n: one chance
-		// in 2^127, so the library is broken.
+		// This requires a nonce point whose X coordinate is at least n. The probability
+		// is 2^-127, so assume that the library is broken.
 		panic("crypto: sign: " + err.Error())
 	}
 	return s
@@ -137,11 +136,12 @@ func (k *PrivateKey) signWithExtra(digest Hash, extra []byte) Signature {
 // Format writes the key's address for every verb, and never its secret.
 func (k PrivateKey) Format(f fmt.State, _ rune) { fmt.Fprint(f, k.String()) }
 
-// String returns the key's address, marked as standing for a private key.
+// String returns "PrivateKey(address)", without the secret.
 func (k PrivateKey) String() string { return "PrivateKey(" + k.address.String() + ")" }
 
-// GoString returns what String does.
+// GoString returns the same as String.
 func (k PrivateKey) GoString() string { return k.String() }
 
-// MarshalText returns what String does, so that no encoder looks inside.
+// MarshalText returns the same as String, so that encoders never inspect the key's
+// fields.
 func (k PrivateKey) MarshalText() ([]byte, error) { return []byte(k.String()), nil }

@@ -4,14 +4,14 @@ import (
 	"github.com/btcsuite/btcd/btcec/v2/ecdsa"
 )
 
-// Recover returns the address whose key made sig over digest. The error is
-// that of sig.Check, or ErrRecover when no key fits: r is not the X coordinate
-// of a point, or the key would be the point at infinity. Results and errors
-// are the same on every platform and with or without cgo. It costs some tens
-// of microseconds with cgo and three to four times that without.
+// Recover returns the address of the key that signed digest. The error comes from
+// sig.Check, or is ErrRecover if no key matches: r is not the X coordinate of a curve
+// point, or the key would be the point at infinity. Results and errors are the same on
+// every platform, with or without cgo. It takes tens of microseconds with cgo, and
+// three to four times as long without.
 //
-// Any r that is on the curve recovers some address: a successful Recover
-// proves nothing until the address is compared with one that was expected.
+// Any r that is on the curve recovers to some address, so success proves nothing until
+// the caller compares the address with the expected one.
 func Recover(digest Hash, sig Signature) (Address, error) {
 	if err := sig.Check(); err != nil {
 		return Address{}, err
@@ -19,13 +19,13 @@ func Recover(digest Hash, sig Signature) (Address, error) {
 	return recoverChecked(digest, sig)
 }
 
-// compactOffset is what Bitcoin's compact signatures, which btcec reads and
-// writes, add to the recovery bit of an uncompressed key.
+// compactOffset is added to the recovery bit of an uncompressed key in Bitcoin's
+// compact signature format, which btcec uses.
 const compactOffset = 27
 
-// recoverBtcec is recovery by btcec, in Go alone. It is compiled into every
-// build, so that it can be compared with libsecp256k1 where that is in use.
-// The signature must have passed Check.
+// recoverBtcec recovers the signer with btcec, in pure Go. It is included in every
+// build so that tests can compare it with libsecp256k1. The signature must have passed
+// Check.
 func recoverBtcec(digest Hash, sig Signature) (Address, error) {
 	var compact [SignatureSize]byte
 	compact[0] = compactOffset + sig[signatureV]

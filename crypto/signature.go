@@ -10,9 +10,9 @@ import (
 // SignatureSize is the number of bytes in a Signature.
 const SignatureSize = 65
 
-// Reasons why a signature is refused. Signature.Check looks for the first
-// three in this order; Recover adds the fourth. Their texts are the same
-// whatever library is compiled in.
+// Errors for invalid signatures. Signature.Check tests for the first three in this
+// order, and Recover adds the fourth. The messages do not depend on which library is
+// compiled in.
 var (
 	ErrSignatureV = errors.New("signature: v is neither 0 nor 1")
 	ErrSignatureR = errors.New("signature: r is not above 0 and below the curve's order n")
@@ -20,10 +20,10 @@ var (
 	ErrRecover    = errors.New("signature: no public key can have made it over this digest")
 )
 
-// ErrSignatureLength says that bytes cannot be a signature by their number.
+// ErrSignatureLength is returned for input that is not SignatureSize bytes long.
 var ErrSignatureLength = errors.New("signature: not 65 bytes")
 
-// Where the parts of a signature stand.
+// Byte offsets within a signature.
 const (
 	signatureS = 32
 	signatureV = 64
@@ -43,21 +43,21 @@ var (
 	zero32 [32]byte
 )
 
-// Signature is an ECDSA signature with its recovery bit: r(32) ‖ s(32) ‖ v,
-// where r and s are big-endian and v, 0 or 1, is the parity of the Y
-// coordinate of the signature's point. A Signature may hold any bytes until
-// Check has passed them.
+// Signature is an ECDSA signature with its recovery bit: r(32) ‖ s(32) ‖ v. The values
+// r and s are big-endian, and v (0 or 1) is the parity of the Y coordinate of the
+// signature's point. A Signature may contain arbitrary bytes until it has passed Check.
 type Signature [SignatureSize]byte
 
 // String returns 0x and the 130 lower-case hexadecimal digits of s.
 func (s Signature) String() string { return "0x" + hex.EncodeToString(s[:]) }
 
-// Check returns nil when v is 0 or 1, 0 < r < n and 0 < s ≤ n/2; otherwise
-// ErrSignatureV, ErrSignatureR or ErrSignatureS, the first that holds in this
-// order. The upper half of s is refused because every signature (r, s) has a
-// twin (r, n-s): without this rule anybody could change a signed transaction's
-// bytes. Values of v above 1, which mean r was reduced by n, are refused
-// because no signer can find such an r.
+// Check returns nil if v is 0 or 1, 0 < r < n and 0 < s ≤ n/2. Otherwise it returns the
+// first of ErrSignatureV, ErrSignatureR and ErrSignatureS that applies.
+//
+// High values of s are rejected to prevent malleability: for every valid (r, s), (r,
+// n-s) is also valid, so anyone could change a signed transaction's bytes. Values of v
+// above 1 mean that r was reduced modulo n. They are rejected because it is infeasible
+// for a signer to find such an r.
 func (s Signature) Check() error {
 	if s[signatureV] > 1 {
 		return ErrSignatureV
@@ -73,9 +73,9 @@ func (s Signature) Check() error {
 	return nil
 }
 
-// ParseSignature reads 65 bytes r ‖ s ‖ v. It also takes v as 27 or 28, as
-// wallets write it, and returns it as 0 or 1. The error is that of Check, or
-// wraps ErrSignatureLength.
+// ParseSignature parses the 65 bytes r ‖ s ‖ v. It also accepts a v of 27 or 28, as
+// wallets produce, and converts it to 0 or 1. The error comes from Check or wraps
+// ErrSignatureLength.
 func ParseSignature(b []byte) (Signature, error) {
 	if len(b) != SignatureSize {
 		return Signature{}, fmt.Errorf("%w but %d", ErrSignatureLength, len(b))

@@ -1,15 +1,15 @@
-// Package keystore reads and writes encrypted key files in the format Web3
-// Secret Storage, version 3, which every Ethereum wallet knows.
+// Package keystore reads and writes encrypted key files in the Web3 Secret Storage
+// format, version 3, which all Ethereum wallets support.
 //
-// A file is JSON. The passphrase, as its bytes stand, goes through scrypt or PBKDF2
-// into a derived key; half of that encrypts the private key with AES-128-CTR, the
-// other half authenticates it with Keccak-256. The cryptography is go-ethereum's.
-// What this package adds is around it: a strict reading of the file before any of
-// it is used, bounds on the cost that a hostile file may ask for, one distinct
-// error for each thing that can be wrong, and files that appear whole, readable by
-// their owner alone, or not at all.
+// A key file is JSON. A key is derived from the raw bytes of the passphrase with scrypt
+// or PBKDF2. Half of the derived key encrypts the private key with AES-128-CTR, and the
+// other half authenticates it with Keccak-256. The cryptography comes from go-ethereum.
+// This package adds strict validation of the file before use, limits on the work that a
+// malicious file can demand, a distinct error for each kind of failure, and atomic
+// creation of files that only their owner can read.
 //
-// Files are written with scrypt; files with PBKDF2 are read only. So are the forms that
-// other wallets have: an empty salt, numbers without the zeros at their beginning, 0x before
-// digits, and passphrases in Unicode's form NFKC. The MAC decides whether a reading is right.
+// Files are always written with scrypt. The package also reads files that use PBKDF2,
+// and the variants that other wallets produce: an empty salt, values without leading
+// zeros, a 0x prefix, and passphrases in Unicode normalisation form NFKC. The MAC
+// determines which interpretation is correct.
 package keystore

@@ -12,22 +12,20 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// directoryMode lets nobody but the owner into a directory of key files.
+// directoryMode restricts a key directory to its owner.
 const directoryMode = 0o700
 
-// FileName returns the name that go-ethereum and its kin give the file of a
-// key made at the time created: UTC--<time>--<address in lower case>. Names
-// sort by time.
+// FileName returns the name that go-ethereum and compatible tools use for the file of a
+// key created at the given time: UTC--<time>--<lowercase address>. Names sort by time.
 func FileName(address crypto.Address, created time.Time) string {
 	const layout = "2006-01-02T15-04-05.000000000Z"
 	return "UTC--" + created.UTC().Format(layout) + "--" + hex.EncodeToString(address[:])
 }
 
-// Store encrypts key into a new file in directory dir, which is made if it is
-// missing, and returns the file's path. The file has mode 0600, appears under
-// its name only when it is whole and on disk, and has been decrypted once as a
-// proof. So the cost is that of Encrypt and Decrypt together. An error leaves no
-// part of a file behind.
+// Store encrypts key into a new file in dir and returns the file's path. It creates dir
+// if necessary. The file has mode 0600, and appears under its final name only once it
+// is complete and synced to disk. Store verifies the contents by decrypting them first,
+// so it costs one Encrypt and one Decrypt. An error leaves no partial file behind.
 func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (string, error) {
 	data, err := Encrypt(key, passphrase, light)
 	if err != nil {
@@ -50,8 +48,8 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 	return path, nil
 }
 
-// Load decrypts the key file at path. The error wraps what Decrypt or the file
-// system says. The cost is that of Decrypt.
+// Load decrypts the key file at path. The error wraps the error from Decrypt or the
+// file system. It costs one Decrypt.
 func Load(path, passphrase string) (*crypto.PrivateKey, error) {
 	data, err := read(path)
 	if err != nil {
@@ -64,8 +62,7 @@ func Load(path, passphrase string) (*crypto.PrivateKey, error) {
 	return key, nil
 }
 
-// read returns the content of a file, of which it reads no more than a little
-// over MaxFileSize.
+// read returns the contents of a file, up to MaxFileSize+1 bytes.
 func read(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

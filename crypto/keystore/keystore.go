@@ -12,8 +12,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// What can be wrong with a key file, for errors.Is. Decrypt looks for them in
-// the order given here.
+// Key file errors, for use with errors.Is. Decrypt checks for them in this order.
 var (
 	ErrTooLarge   = errors.New("the key file is too large")
 	ErrNotJSON    = errors.New("the key file is not JSON")
@@ -26,11 +25,10 @@ var (
 	ErrAddress    = errors.New("the key in the file is not that of the address in the file")
 )
 
-// Encrypt returns key as the content of a key file. With light false the key
-// derivation takes 256 MiB of memory and about a second, which also slows down
-// who guesses passphrases; with light true 4 MiB and a tenth of a second, for
-// tests and machines that cannot do better. It fails only when the system's
-// random source does.
+// Encrypt returns the contents of a key file for key. If light is false, key derivation
+// takes 256 MiB of memory and about a second, which also slows down passphrase
+// guessing. If light is true, it takes 4 MiB and a tenth of a second, which suits tests
+// and constrained machines. Encrypt fails only if the system's random source fails.
 func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, error) {
 	id, err := uuid.NewRandom()
 	if err != nil {
@@ -54,10 +52,11 @@ func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, err
 	return data, nil
 }
 
-// Decrypt returns the private key in the content of a key file. The passphrase is tried as
-// it is and then, where that is another, in Unicode's form NFKC, with which ethers encrypts.
-// The error wraps one of this package's error values. The cost is what the file asks for, at
-// most MaxMemory bytes and a few seconds, for each try.
+// Decrypt returns the private key from the contents of a key file. It tries the
+// passphrase as given and then, if different, its Unicode NFKC form, which ethers uses
+// for encryption. The error wraps one of this package's error values. The file's
+// parameters determine the cost of each attempt, which is at most MaxMemory bytes and a
+// few seconds.
 func Decrypt(data []byte, passphrase string) (*crypto.PrivateKey, error) {
 	file, err := parse(data)
 	if err != nil {
@@ -81,9 +80,9 @@ func Decrypt(data []byte, passphrase string) (*crypto.PrivateKey, error) {
 	return key, nil
 }
 
-// open decrypts the 32 bytes of the key. Where the ciphertext has fewer, either the key was
-// encrypted without the zeros at its beginning, as go-ethereum 1.4 did, or those of the
-// ciphertext are missing: the MAC tells.
+// open decrypts the 32-byte key. If the ciphertext is shorter, either the key was
+// encrypted without its leading zeros, as go-ethereum 1.4 did, or the ciphertext's own
+// leading zeros were dropped. The MAC distinguishes the two cases.
 func (c *cryptoSection) open(passphrase string) ([]byte, error) {
 	k := &c.KDFParams
 	section := gethkeystore.CryptoJSON{Cipher: c.Cipher, CipherText: c.CipherText, KDF: c.KDF, MAC: c.MAC, KDFParams: map[string]any{
@@ -104,9 +103,9 @@ func (c *cryptoSection) open(passphrase string) ([]byte, error) {
 	return append(make([]byte, crypto.PrivateKeySize-len(secret)), secret...), nil
 }
 
-// Address returns the address that the content of a key file claims to be for,
-// without the passphrase and so without proof. It is the zero address when the
-// file names none, which the format allows. The error is that of Decrypt.
+// Address returns the address stated in the contents of a key file. It needs no
+// passphrase, so the address is unverified. It returns the zero address if the file has
+// none, which the format allows. Errors are as for Decrypt.
 func Address(data []byte) (crypto.Address, error) {
 	file, err := parse(data)
 	if err != nil {

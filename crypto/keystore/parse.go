@@ -11,10 +11,11 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Bounds on what a key file may hold or ask for. All are checked before any
-// memory is used for the derivation.
+// Limits on a key file's size and parameters. All are checked before memory is
+// allocated for key derivation.
 const (
-	// MaxFileSize bounds a key file, in bytes. Real ones have about 500.
+	// MaxFileSize is the maximum size of a key file, in bytes. A typical file has about
+	// 500.
 	MaxFileSize = 64 << 10
 	// MaxMemory bounds the memory of a key derivation, in bytes: twice what the
 	// standard parameters take.
@@ -23,11 +24,11 @@ const (
 	MaxScryptWork = 1 << 24
 	// MaxPBKDF2Iterations bounds the iterations of PBKDF2: 64 times what wallets use.
 	MaxPBKDF2Iterations = 1 << 24
-	// maxSaltSize bounds the salt, in bytes. Real ones have 32.
+	// maxSaltSize is the maximum size of the salt, in bytes. A typical salt has 32.
 	maxSaltSize = 256
 )
 
-// What the format fixes.
+// Constants defined by the format.
 const (
 	version        = "3"
 	cipherName     = "aes-128-ctr"
@@ -39,13 +40,13 @@ const (
 	macSize        = 32
 )
 
-// keyFile is a key file with the members that version 3 defines and that matter here.
-// The names in the JSON are the format's.
+// keyFile contains the version 3 fields that this package uses. The format defines the
+// JSON names.
 type keyFile struct {
 	AddressText string        `json:"address"`
 	Crypto      cryptoSection `json:"crypto"`
 
-	address crypto.Address // AddressText, parsed; zero when there is none
+	address crypto.Address // parsed AddressText; zero if absent
 }
 
 type cryptoSection struct {
@@ -65,7 +66,7 @@ type cipherParams struct {
 // c and prf are PBKDF2's.
 type kdfParams struct {
 	DKLen int64   `json:"dklen"`
-	Salt  *string `json:"salt"` // may be empty, as Trust Wallet's is, and must be there
+	Salt  *string `json:"salt"` // required, but may be empty, as in Trust Wallet's files
 	N     int64   `json:"n"`
 	R     int64   `json:"r"`
 	P     int64   `json:"p"`
@@ -96,8 +97,8 @@ func parse(data []byte) (*keyFile, error) {
 	return file, nil
 }
 
-// checkVersion reads the version alone, so that a file of another version is
-// called that and not damaged.
+// checkVersion parses only the version, so that a file of another version is reported
+// as unsupported rather than damaged.
 func checkVersion(data []byte) error {
 	if err := jsonfile.CheckSyntax(data); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotJSON, err)
@@ -119,8 +120,8 @@ func checkVersion(data []byte) error {
 
 func (f *keyFile) hasAddress() bool { return f.AddressText != "" }
 
-// parseAddress reads the address, whose 40 digits stand with or without 0x. Their case
-// says nothing: the key itself proves the address.
+// parseAddress parses the address: 40 digits with an optional 0x prefix. Letter case is
+// ignored, because Decrypt verifies the address against the key.
 func (f *keyFile) parseAddress() error {
 	if !f.hasAddress() {
 		return nil
@@ -133,12 +134,14 @@ func (f *keyFile) parseAddress() error {
 	return nil
 }
 
-// missingZeros is how many bytes of zeros may be missing before a number: programs that
-// keep numbers, not bytes, leave them out, and more than two are never missing by chance.
+// missingZeros is the number of leading zero bytes that a field may omit. Programs that
+// store these fields as integers drop leading zeros, and more than two practically
+// never occur by chance.
 const missingZeros = 2
 
-// check reads the section's bytes too, each field in the form that the library wants. Only
-// an address in the file can prove an IV, which the MAC does not cover.
+// check validates the section and normalises each field to the form that go-ethereum
+// expects. The MAC does not cover the IV, so a short IV is accepted only if the file
+// has an address with which to verify the result.
 func (c *cryptoSection) check(hasAddress bool) error {
 	if c.Cipher != cipherName {
 		return fmt.Errorf("%w: %q, expected %q", ErrCipher, clip(c.Cipher), cipherName)
@@ -170,7 +173,8 @@ func (c *cryptoSection) check(hasAddress bool) error {
 	return c.checkKDF()
 }
 
-// digits are the hexadecimal digits of a field, two for each byte, without 0x before them.
+// digits returns a field's hexadecimal digits without the 0x prefix, padded to an even
+// length.
 func digits(text string) string {
 	if len(text) > 1 && (text[:2] == "0x" || text[:2] == "0X") {
 		text = text[2:]
@@ -181,7 +185,7 @@ func digits(text string) string {
 	return text
 }
 
-// padded puts the zeros before digits that so many bytes have.
+// padded left-pads digits with zeros to represent size bytes.
 func padded(digits string, size int) string {
 	return strings.Repeat("0", max(2*size-len(digits), 0)) + digits
 }
@@ -211,10 +215,9 @@ func (c *cryptoSection) checkKDF() error {
 	return params.checkScrypt()
 }
 
-// checkScrypt bounds the cost of scrypt (RFC 7914), which keeps N + p blocks of
-// 128·r bytes and two more to work in, and mixes N·r·p of them. Every factor is
-// bounded by MaxScryptWork before factors are multiplied, so that no product
-// overflows.
+// checkScrypt limits the cost of scrypt (RFC 7914), which stores N + p blocks of 128·r
+// bytes plus two scratch blocks, and does work proportional to N·r·p. Each factor is
+// checked against MaxScryptWork before multiplication, so that no product overflows.
 func (k *kdfParams) checkScrypt() error {
 	if k.N < 2 || k.N&(k.N-1) != 0 || k.R < 1 || k.P < 1 {
 		return fmt.Errorf("%w: scrypt needs n a power of two above 1, r and p above 0; they are %d, %d, %d",
@@ -243,7 +246,7 @@ func (k *kdfParams) checkPBKDF2() error {
 	return nil
 }
 
-// clip cuts a text from a file to a length that suits an error message.
+// clip truncates a string from a file for use in an error message.
 func clip(s string) string {
 	const limit = 40
 	if len(s) <= limit {

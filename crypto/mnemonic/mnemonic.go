@@ -1,13 +1,13 @@
-// Package mnemonic turns the words that wallets show on paper into keys.
+// Package mnemonic derives keys from wallet recovery phrases.
 //
-// A mnemonic is 12 to 24 words of the English list of BIP-39, the last of which
-// holds a checksum. Words and an optional passphrase give a seed (BIP-39,
-// PBKDF2), the seed gives a tree of keys (BIP-32), and the keys of this ledger
-// stand at the path m/44'/60'/0'/0/i of the tree (BIP-44), where every Ethereum
-// wallet has them. So a mnemonic from any wallet gives the same addresses here.
+// A mnemonic is 12 to 24 words from the BIP-39 English word list. The last word
+// includes a checksum. The words and an optional passphrase produce a seed (BIP-39,
+// PBKDF2), and the seed produces a tree of keys (BIP-32). This ledger uses the keys at
+// m/44'/60'/0'/0/i (BIP-44), the standard Ethereum path, so a mnemonic from any
+// Ethereum wallet produces the same addresses here.
 //
-// A passphrase is part of the key, not a lock on it: every passphrase gives
-// keys, and nothing can tell a wrong one from the right one.
+// The passphrase is an input to key derivation, not a password that protects the key.
+// Every passphrase produces valid keys, so a wrong one cannot be detected.
 package mnemonic
 
 import (
@@ -25,7 +25,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// What can be wrong with a mnemonic or a request, for errors.Is.
+// Errors for an invalid mnemonic or request, for use with errors.Is.
 var (
 	ErrWordCount = errors.New("a mnemonic has 12, 15, 18, 21 or 24 words")
 	ErrWord      = errors.New("not a word of the BIP-39 English list")
@@ -36,13 +36,13 @@ var (
 // MaxIndex is the highest index of a key.
 const MaxIndex = hdkeychain.HardenedKeyStart - 1
 
-// maxSize bounds a mnemonic's text, in bytes: 24 words of 8 letters and room
-// for spaces.
+// maxSize is the maximum size of a mnemonic in bytes. It allows for 24 words of 8
+// letters, plus separators.
 const maxSize = 1024
 
-// New returns a new mnemonic of the given number of words, from the system's
-// random source. 12 words hold 128 bits, 24 words 256. The error wraps
-// ErrWordCount, or comes from the random source.
+// New generates a mnemonic with the given number of words from the system's random
+// source. 12 words encode 128 bits of entropy, and 24 words encode 256. The error wraps
+// ErrWordCount or an error from the random source.
 func New(words int) (string, error) {
 	if !validCount(words) {
 		return "", fmt.Errorf("%w, not %d", ErrWordCount, words)
@@ -59,10 +59,11 @@ func New(words int) (string, error) {
 	return sentence, nil
 }
 
-// Normalize checks a mnemonic and returns it as BIP-39 writes it: words in
-// lower case, one space between them. Input may have other space, commas, numbers
-// or quotes between them, and capital letters. The error wraps ErrWordCount,
-// ErrWord with the word's place, or ErrChecksum, and repeats no word.
+// Normalize validates a mnemonic and returns it in BIP-39 form: lowercase words
+// separated by single spaces. The input may contain capital letters, and other
+// whitespace, commas, numbers or quotes between the words. The error wraps
+// ErrWordCount, ErrWord (with the word's position) or ErrChecksum, and never includes a
+// word.
 func Normalize(mnemonic string) (string, error) {
 	if len(mnemonic) > maxSize {
 		return "", fmt.Errorf("%w: the text has %d bytes", ErrWordCount, len(mnemonic))
@@ -77,18 +78,17 @@ func Normalize(mnemonic string) (string, error) {
 		}
 	}
 	sentence := strings.Join(words, " ")
-	// With the count and the words in order, the checksum is all that is left
-	// for the library to refuse.
+	// The count and the words are valid, so the library can only reject the checksum.
 	if _, err := bip39.MnemonicToByteArray(sentence); err != nil {
 		return "", ErrChecksum
 	}
 	return sentence, nil
 }
 
-// Derive returns the key at Path(index) of the tree that mnemonic and
-// passphrase give. An empty passphrase is what wallets use when they ask for
-// none. The error is that of Normalize, or wraps ErrIndex. It costs 2048
-// rounds of HMAC-SHA-512 and five derivations, about 2 ms.
+// Derive returns the key at Path(index) for the mnemonic and passphrase. Wallets that
+// do not ask for a passphrase use the empty string. The error comes from Normalize or
+// wraps ErrIndex. It costs 2048 rounds of HMAC-SHA-512 and five derivations, about 2
+// ms.
 func Derive(mnemonic, passphrase string, index uint32) (*crypto.PrivateKey, error) {
 	if index > MaxIndex {
 		return nil, fmt.Errorf("%w, not %d", ErrIndex, index)
@@ -121,10 +121,9 @@ func Derive(mnemonic, passphrase string, index uint32) (*crypto.PrivateKey, erro
 // Path returns the path of the key with the given index, m/44'/60'/0'/0/i.
 func Path(index uint32) string { return fmt.Sprintf("m/44'/60'/0'/0/%d", index) }
 
-// Seed returns the 64 bytes of BIP-39 that mnemonic and passphrase give. Both
-// are normalised first (Unicode NFKD, as BIP-39 demands), so that a passphrase
-// gives the same keys however a keyboard composes its letters. The error is
-// that of Normalize.
+// Seed returns the 64-byte BIP-39 seed for the mnemonic and passphrase. Both are first
+// normalised to Unicode NFKD, as BIP-39 requires, so that a passphrase produces the
+// same keys however a keyboard composes its letters. Errors are as for Normalize.
 func Seed(mnemonic, passphrase string) ([]byte, error) {
 	sentence, err := Normalize(mnemonic)
 	if err != nil {
@@ -133,9 +132,10 @@ func Seed(mnemonic, passphrase string) ([]byte, error) {
 	return bip39.NewSeed(sentence, norm.NFKD.String(passphrase)), nil
 }
 
-// deriveNode returns the node of the BIP-32 tree over seed that path leads to.
+// deriveNode returns the node at path in the BIP-32 tree for seed.
 func deriveNode(seed []byte, path ...uint32) (*hdkeychain.ExtendedKey, error) {
-	// The network gives only the prefix of a node's text form, which is not used.
+	// The network parameter affects only the prefix of a node's text form, which is not
+	// used.
 	node, err := hdkeychain.NewMaster(seed, &chaincfg.MainNetParams)
 	if err != nil {
 		return nil, err

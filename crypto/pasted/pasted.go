@@ -1,17 +1,19 @@
-// Package pasted reads addresses and hashes as people paste them: with spaces, quotes
-// or a comma around, out of a link to an explorer or a wallet's payment link, with 0X in
-// place of 0x.
+// Package pasted parses addresses and hashes in the forms in which people paste them:
+// surrounded by spaces, quotes or commas, inside an explorer link or a wallet's payment
+// link, or with 0X instead of 0x.
 //
 //	0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266,
 //	"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 //	https://etherscan.io/address/0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
 //	ethereum:0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266@1
 //
-// It changes none of the digits and guesses none: all of them must be there, and where a
-// link has two addresses, neither is taken. Short forms (0x1a5b…5bdc) are refused, because
-// addresses that begin and end like a given one are cheap to make. It is for what a person
-// or a question names. What is signed over, and files that must have one form, are read by
-// package crypto alone.
+// It never changes or guesses a digit. All digits must be present, and a link that
+// contains two different addresses is rejected. Abbreviations (0x1a5b…5bdc) are
+// rejected too, because it is cheap to generate an address with a given prefix and
+// suffix.
+//
+// Use this package for user input and query parameters. Signed data and files that
+// require a canonical form must be parsed with package crypto.
 package pasted
 
 import (
@@ -23,16 +25,17 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// ErrShort says that a text is the short form of an address or a hash.
+// ErrShort is returned for an abbreviated address or hash.
 var ErrShort = errors.New("this is a short form, and others that begin and end like it are cheap to forge: copy the whole of it")
 
-// Address reads the address in text. The error wraps ErrShort, or is as that of
-// crypto.ParseAddress; it names the first character that is no digit.
+// Address parses the address in text. The error wraps ErrShort or one of the errors of
+// crypto.ParseAddress. It identifies the first character, if any, that is not a
+// hexadecimal digit.
 func Address(text string) (crypto.Address, error) {
 	return read(text, "address", crypto.ParseAddress)
 }
 
-// Hash reads the hash in text. The error is like that of Address.
+// Hash parses the hash in text. Errors are as for Address.
 func Hash(text string) (crypto.Hash, error) {
 	return read(text, "hash", crypto.ParseHash)
 }
@@ -58,9 +61,9 @@ const (
 	hashLength    = 2 + 2*crypto.HashSize
 )
 
-// Find returns the address or the hash in text, as 0x and its 40 or 64 digits, whose case
-// is as it was. Where there is none, or more than one, ok is false, and the answer is text
-// without what stands around it.
+// Find returns the address or hash in text as 0x followed by its 40 or 64 digits, with
+// their case preserved. If text contains none, or more than one, ok is false and found
+// is text without its surrounding whitespace and punctuation.
 func Find(text string) (found string, ok bool) {
 	text = strings.TrimFunc(text, around)
 	if strings.Contains(text, ":") {
@@ -88,14 +91,16 @@ func inLink(link string) (only string) {
 	return only
 }
 
-// complete reports whether text is 0x or 0X and as many digits as an address or a hash has.
+// complete reports whether text is 0x or 0X followed by the digits of a full address or
+// hash.
 func complete(text string) bool {
 	return (len(text) == addressLength || len(text) == hashLength) &&
 		(strings.HasPrefix(text, "0x") || strings.HasPrefix(text, "0X")) && strings.IndexFunc(text[2:], notHex) < 0
 }
 
-// around reports what stands around an address and is no part of it: space, what cannot
-// be seen, and punctuation. The sign … is not among it: it stands for digits.
+// around reports whether r can be trimmed from around an address: whitespace, invisible
+// characters and punctuation. The ellipsis (…) is excluded, because it represents
+// omitted digits.
 func around(r rune) bool {
 	return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Cf) || strings.ContainsRune("\"'`“”„‟‘’‚«»‹›<>()[]{},;.", r)
 }
@@ -104,20 +109,20 @@ func notHex(r rune) bool {
 	return (r < '0' || r > '9') && (r < 'a' || r > 'f') && (r < 'A' || r > 'F')
 }
 
-// explain says what is wrong with a text where a person would not see it; nil where
-// package crypto says enough.
+// explain returns an error for mistakes in text that are hard to see. It returns nil if
+// the error from package crypto is sufficient.
 func explain(text string) error {
 	if strings.Contains(text, "…") || strings.Contains(text, "..") {
 		return ErrShort
 	}
 	for i, r := range []rune(text) {
-		const fullWidth = 0xfee0 // between a character and its full-width form
+		const fullWidth = 0xfee0 // offset from a character to its full-width form
 		switch {
 		case i == 0 && r == '0', i == 1 && r == 'x':
 		case r > 0xff00 && r < 0xff5f:
 			return fmt.Errorf("%w: %q (%U) is a full-width character, type %q", crypto.ErrHex, r, r, r-fullWidth)
 		case i < 2 && r <= unicode.MaxASCII:
-			return nil // there is no 0x
+			return nil // the 0x prefix is missing
 		case notHex(r):
 			return fmt.Errorf("%w: %q (%U), character %d", crypto.ErrHex, r, r, i+1)
 		}

@@ -21,16 +21,16 @@ type entry struct {
 // prefixBits is how many bits of the path an entry carries.
 const prefixBits = 64
 
-// Build makes the tree of a whole table, as the given version. The stream
-// yields every key with its value, in strictly ascending order of raw keys; it
-// may reuse its slices. A stream that fails has to say so by itself: Build
-// cannot tell an early end from a small table. The result is checked by
-// comparing its root with the one that is known.
+// Build constructs the tree for a complete table as the given version. The stream
+// yields every key and its value, in strictly ascending order of raw keys, and may
+// reuse its slices. The stream must report its own failures, because Build cannot
+// distinguish a truncated stream from a small table. Verify the result by comparing its
+// root with a known root.
 //
-// Beside the tree itself it needs 20 to 40 bytes a key while it runs.
+// Build temporarily needs 20 to 40 bytes per key in addition to the tree.
 //
-// It returns ErrKeyOrder, ErrKeyLength or ErrEmptyValue for a bad stream, and
-// ErrFull for one that is too long.
+// It returns ErrKeyOrder, ErrKeyLength or ErrEmptyValue for an invalid stream, and
+// ErrFull if the stream is too long.
 func Build(number uint64, stream iter.Seq2[[]byte, []byte]) (*Tree, error) {
 	t := New()
 	w := newWriter(t.nodes, t.keys)
@@ -48,7 +48,7 @@ func Build(number uint64, stream iter.Seq2[[]byte, []byte]) (*Tree, error) {
 	return t, nil
 }
 
-// readLeaves makes the leaves of a stream, in its order.
+// readLeaves creates a leaf for each item of the stream, in stream order.
 func (w *writer) readLeaves(stream iter.Seq2[[]byte, []byte]) ([]entry, error) {
 	var entries []entry
 	var last []byte
@@ -59,7 +59,7 @@ func (w *writer) readLeaves(stream iter.Seq2[[]byte, []byte]) ([]entry, error) {
 		}
 		it := item{path: sha256.Sum256(key), Change: Change{Key: key, Value: value}}
 		leaf := w.insert(&it)
-		w.newKeys = w.newKeys[:0] // never to be undone one by one
+		w.newKeys = w.newKeys[:0] // Build never rolls back individual keys
 		if err = w.err; err != nil {
 			break
 		}
@@ -82,7 +82,7 @@ func checkStreamed(last, key, value []byte) error {
 	return nil
 }
 
-// path is the whole path of a leaf.
+// path returns the full path of a leaf.
 func (w *writer) path(leaf handle) hash {
 	return sha256.Sum256(w.keys.view().key(w.keyRef(leaf)))
 }
@@ -95,7 +95,7 @@ func (w *writer) compare(a, b entry) int {
 	return bytes.Compare(left[:], right[:])
 }
 
-// goesRight is the bit of an entry's path at the given depth.
+// goesRight reports whether the entry's path turns right at the given depth.
 func (w *writer) goesRight(e entry, depth int) bool {
 	if depth < prefixBits {
 		return e.prefix>>(prefixBits-1-depth)&1 == 1
@@ -117,7 +117,7 @@ func (w *writer) assemble(entries []entry, depth int) handle {
 	return w.join(empty, left, w.assemble(entries[k:], depth+1))
 }
 
-// assembleWide is assemble on up to the given number of goroutines.
+// assembleWide is like assemble, but uses up to the given number of goroutines.
 func (w *writer) assembleWide(entries []entry, depth, workers int) handle {
 	if workers < 2 || len(entries) < parallelItems {
 		return w.assemble(entries, depth)

@@ -2,14 +2,14 @@ package smt
 
 import "crypto/sha256"
 
-// hash is the SHA-256 of a node, the zero hash that of an empty subtree. It
-// also serves as the path of a key.
+// hash is the SHA-256 hash of a node, or zero for an empty subtree. The type is also
+// used for the path of a key.
 type hash = [32]byte
 
 // pathBits is the number of bits in a path, and so the greatest depth.
 const pathBits = 256
 
-// The first byte of what is hashed, so that no leaf is ever an inner node.
+// Domain separation prefixes, so that a leaf cannot be passed off as an inner node.
 const (
 	leafTag  = 0x00
 	innerTag = 0x01

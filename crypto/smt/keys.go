@@ -17,33 +17,33 @@ const (
 	slabLength = slabCells * cellBytes
 )
 
-// keyRef is a raw key's place, in cells, and its length in bytes.
+// keyRef locates a raw key by its offset in cells and its length in bytes.
 type keyRef struct{ cell, length uint32 }
 
 func (r keyRef) cells() uint32 { return (r.length + cellBytes - 1) / cellBytes }
 
-// keyView is the arena's slabs as of some moment; like nodeView, it reads keys
-// of held versions without a lock.
+// keyView is a snapshot of the arena's slab list. Like nodeView, it can read the keys
+// of retained versions without a lock.
 type keyView []*[slabLength]byte
 
-// key returns the raw key. It aliases the arena: copy it before letting go of
-// the version it belongs to.
+// key returns the raw key. The result aliases the arena, so copy it before unpinning
+// its version.
 func (v keyView) key(r keyRef) []byte {
 	from := (r.cell & slabMask) * cellBytes
 	return v[r.cell>>slabBits][from : from+r.length : from+r.length]
 }
 
-// keyArena keeps raw keys in cells of 8 bytes. The room of a deleted key is
-// used again by a key that takes as many cells; the ledger's keys come in few
-// lengths.
+// keyArena stores raw keys in 8-byte cells. A deleted key's space is reused only by a
+// key with the same number of cells, which works well because the ledger's keys have
+// few distinct lengths.
 type keyArena struct {
-	slabs atomic.Pointer[keyView] // replaced under mu, read freely
+	slabs atomic.Pointer[keyView] // replaced under mu; read without a lock
 
 	mu    sync.Mutex
-	limit int                 // greatest number of slabs
-	next  uint32              // first cell never used in the last slab; mu
-	free  map[uint32][]uint32 // cells given back, by number of cells; mu
-	cells int                 // cells in use; mu
+	limit int                 // maximum number of slabs
+	next  uint32              // first unused cell in the last slab; guarded by mu
+	free  map[uint32][]uint32 // freed runs, by length in cells; guarded by mu
+	cells int                 // cells in use; guarded by mu
 }
 
 func newKeyArena(limit int) *keyArena {
@@ -66,7 +66,7 @@ func (a *keyArena) put(key []byte) (keyRef, error) {
 	return ref, nil
 }
 
-// place finds room for n cells.
+// place allocates n consecutive cells.
 func (a *keyArena) place(n uint32) (uint32, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -91,7 +91,7 @@ func (a *keyArena) place(n uint32) (uint32, error) {
 	return cell, nil
 }
 
-// give takes back keys that no held version reaches.
+// give frees keys that no retained version references.
 func (a *keyArena) give(refs []keyRef) {
 	if len(refs) == 0 {
 		return
@@ -105,7 +105,7 @@ func (a *keyArena) give(refs []keyRef) {
 	}
 }
 
-// inUse counts the cells of keys that were put and not given back.
+// inUse returns the number of allocated cells.
 func (a *keyArena) inUse() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -7,24 +7,24 @@ import (
 	"sort"
 )
 
-// Leaf is a key with its value, as the root commits to them.
+// Leaf is the path and leaf hash of one key and its value.
 type Leaf struct{ Path, Hash [32]byte }
 
-// LeafOf makes the leaf of a key and its value, neither of which is empty.
+// LeafOf returns the leaf for a key and its value. Neither may be empty.
 func LeafOf(key, value []byte) Leaf {
 	path := sha256.Sum256(key)
 	return Leaf{path, leafHash(&path, value)}
 }
 
-// Subtree is the hash of a subtree. With it and others the root of a table can be computed in
-// parts, without a Tree. The zero Subtree is the empty one.
+// Subtree is the hash of a subtree. Subtrees can be combined to compute a table's root
+// in parts, without a Tree. The zero value is the empty subtree.
 type Subtree struct {
 	Hash   [32]byte
-	single bool // it has one leaf
+	single bool // the subtree has exactly one leaf
 }
 
-// SubtreeOf computes the subtree of all leaves whose paths begin with the same bits, as many as
-// depth says. It sorts them. No path may be there twice.
+// SubtreeOf computes the subtree for leaves, whose paths must be distinct and share
+// their first depth bits. It sorts leaves in place.
 func SubtreeOf(leaves []Leaf, depth int) Subtree {
 	slices.SortFunc(leaves, func(a, b Leaf) int { return bytes.Compare(a.Path[:], b.Path[:]) })
 	return subtreeOf(leaves, depth)
@@ -41,7 +41,7 @@ func subtreeOf(sorted []Leaf, depth int) Subtree {
 	return Join(subtreeOf(sorted[:k], depth+1), subtreeOf(sorted[k:], depth+1))
 }
 
-// Join is the subtree over two that lie side by side.
+// Join returns the parent of two sibling subtrees.
 func Join(left, right Subtree) Subtree {
 	switch none := (Subtree{}); {
 	case left == none && (right == none || right.single):

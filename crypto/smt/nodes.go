@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// handle names a node: its number in the arena, with leafBit set for a leaf.
+// handle identifies a node by its number in the arena, with leafBit set for a leaf.
 // Zero is the empty subtree.
 type handle uint32
 
@@ -19,26 +19,26 @@ const (
 
 	// blockNodes is how many free handles a writer takes at a time.
 	blockNodes = 1024
-	// maxNodes bounds the numbers a handle can carry.
+	// maxNodes is the exclusive upper limit on node numbers.
 	maxNodes = 1 << 31
 )
 
 func (h handle) isLeaf() bool { return h&leafBit != 0 }
 
-// number is the node's place in the arena.
+// number returns the node's index in the arena.
 func (h handle) number() uint32 { return uint32(h &^ leafBit) }
 
-// chunk holds nodes of 40 bytes: a hash, and a pair of words that is the two
-// child handles of an inner node, or the place and length of a leaf's key. The
-// two arrays are apart so that neither entry straddles a cache line.
+// chunk stores 40-byte nodes. A node is a hash and a pair of words: the child handles
+// of an inner node, or the offset and length of a leaf's key. Hashes and pairs are in
+// separate arrays so that no entry straddles a cache line.
 type chunk struct {
 	hashes [chunkNodes]hash
 	pairs  [chunkNodes][2]uint32
 }
 
-// nodeView is the arena's chunks as of some moment. A view sees every node that
-// was written before it was taken; nodes reachable from a version held are
-// never written again, so no lock is needed to read them.
+// nodeView is a snapshot of the arena's chunk list. A view includes every node that was
+// written before the view was taken. Nodes reachable from a retained version are never
+// modified, so reading them needs no lock.
 type nodeView []*chunk
 
 func (v nodeView) hash(h handle) *hash {
@@ -51,20 +51,21 @@ func (v nodeView) pair(h handle) *[2]uint32 {
 	return &v[n>>chunkBits].pairs[n&chunkMask]
 }
 
-// children returns the child handles of an inner node, or none of an empty one.
+// children returns the child handles of an inner node. Both are empty for the empty
+// subtree.
 func (v nodeView) children(h handle) (left, right handle) {
 	p := v.pair(h)
 	return handle(p[0]), handle(p[1])
 }
 
-// nodeArena hands out nodes in blocks of free numbers and takes them back.
+// nodeArena allocates and frees node numbers in blocks.
 type nodeArena struct {
-	chunks atomic.Pointer[nodeView] // replaced under mu, read freely
+	chunks atomic.Pointer[nodeView] // replaced under mu; read without a lock
 
 	mu    sync.Mutex
 	limit uint32     // first number that may not be used; chunk-aligned
-	next  uint32     // first number never handed out; mu
-	free  [][]uint32 // numbers given back; mu
+	next  uint32     // first number never allocated; guarded by mu
+	free  [][]uint32 // freed numbers; guarded by mu
 }
 
 func newNodeArena(limit uint32) *nodeArena {
@@ -97,7 +98,7 @@ func (a *nodeArena) take() ([]uint32, error) {
 	}
 	block := make([]uint32, 0, blockNodes)
 	for i := range uint32(blockNodes) {
-		if n := a.next + i; n != 0 { // number 0 stays the empty subtree
+		if n := a.next + i; n != 0 { // number 0 is reserved for the empty subtree
 			block = append(block, n)
 		}
 	}
@@ -105,7 +106,7 @@ func (a *nodeArena) take() ([]uint32, error) {
 	return block, nil
 }
 
-// give takes back blocks of numbers that no held version reaches.
+// give frees blocks of numbers that no retained version references.
 func (a *nodeArena) give(blocks [][]uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -116,7 +117,7 @@ func (a *nodeArena) give(blocks [][]uint32) {
 	}
 }
 
-// inUse counts the numbers handed out and not given back.
+// inUse returns the number of allocated nodes.
 func (a *nodeArena) inUse() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -1,25 +1,23 @@
 package smt
 
-// A large tree is far larger than the processor's cache, and most of an
-// update's time would go into waiting for memory: at every level for the node,
-// for its sibling's hash, and for the room of the new node. Reads that do not
-// depend on each other are served together, so reading for several updates
-// ahead makes them wait once instead of many times. That is all this file does;
-// without it the results are the same. An update of
+// A large tree does not fit in the CPU cache, so an update would spend most of its time
+// waiting for memory: at every level for the node, its sibling's hash and the new
+// node's slot. The CPU overlaps independent reads, so reading ahead for several updates
+// lets them share one wait. This file is only an optimisation and does not affect
+// results. In the benchmark
 //
 //	go test ./crypto/smt -run xxx -bench Update1M -cpu 1
 //
-// takes 3.8 µs of processor time with it and 5.7 µs without (medians of 60
-// batches each, by turns, on a busy machine).
+// an update takes 3.8 µs of CPU time with prefetching and 5.7 µs without (medians of 60
+// alternating batches each, on a busy machine).
 
-// prefetchItems is how many items prefetch follows at once. Processors serve
-// about ten reads from memory at a time.
+// prefetchItems is the number of items that prefetch follows at once. CPUs can have
+// about ten memory reads in flight.
 const prefetchItems = 16
 
-// prefetch reads what applyFew is going to need, so that it is in the processor's
-// cache by then. It follows all items at once, one level at a time: reads that
-// do not wait for each other are served together, where applyFew alone would
-// wait for memory at every level of every item.
+// prefetch loads the nodes that applyFew will need into the CPU cache. It follows all
+// items together, one level at a time, so that their independent reads overlap. Without
+// it, applyFew would wait for memory at every level of every item.
 func (w *writer) prefetch(h handle, items []item, depth int) {
 	if h == empty {
 		return
@@ -51,8 +49,8 @@ func (w *writer) prefetch(h handle, items []item, depth int) {
 	w.prefetched += sum
 }
 
-// prefetchFree reads the free nodes that are used next, for the same reason:
-// they lie anywhere in memory, and writing to each would wait for it.
+// prefetchFree loads the free nodes that will be allocated next. They are scattered in
+// memory, so each write would otherwise be a cache miss.
 func (w *writer) prefetchFree() {
 	sum := byte(0)
 	for _, n := range w.block[:min(prefetchItems, len(w.block))] {

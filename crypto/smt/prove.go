@@ -21,24 +21,24 @@ type step struct {
 	turn byte // 0 left, 1 right
 }
 
-// witness is what the tree knows of one leaf: all of its proof but the value.
+// witness is a leaf's existence proof without the value, which the tree does not store.
 type witness struct {
 	key  []byte
 	leaf hash
 	path []*ics23.InnerOp // from the leaf up
 }
 
-// Prove proves what the version says of a key: that it has its value, or that
-// it has none, which is shown by the neighbours of its path. The proof is what
-// ics23.VerifyMembership and ics23.VerifyNonMembership take with ics23.SmtSpec,
-// and what Verify takes.
+// Prove returns a proof that key has its value in the given version, or that it is
+// absent. An absence proof consists of the neighbours of the key's path. The proof can
+// be checked with Verify, or with ics23.VerifyMembership or ics23.VerifyNonMembership
+// and ics23.SmtSpec.
 //
-// The tree holds no values: value is called, with no lock held, for each key of
-// the proof (one, or up to two neighbours) and returns that key's value at that
-// version. Each value is checked against the tree.
+// The tree stores no values. Prove calls value, with no lock held, for each key in the
+// proof (the key itself, or up to two neighbours). The callback must return that key's
+// value at that version. Each value is checked against the tree.
 //
-// It returns ErrUnknownVersion, ErrKeyLength, ErrEmptyTree, ErrValueMismatch,
-// or the error of value. The cost is one walk down the tree a leaf.
+// It returns ErrUnknownVersion, ErrKeyLength, ErrEmptyTree, ErrValueMismatch or the
+// callback's error. It costs one walk down the tree per leaf.
 func (t *Tree) Prove(number uint64, key []byte, value func(key []byte) ([]byte, error)) (*ics23.CommitmentProof, error) {
 	if err := checkKey(key); err != nil {
 		return nil, fmt.Errorf("prove: %w", err)
@@ -64,7 +64,7 @@ func (t *Tree) Prove(number uint64, key []byte, value func(key []byte) ([]byte, 
 	return &ics23.CommitmentProof{Proof: &ics23.CommitmentProof_Nonexist{Nonexist: absent}}, nil
 }
 
-// witnesses returns the leaf of a key, or else its neighbours.
+// witnesses returns the witness for key or, if key is absent, for its neighbours.
 func (t *Tree) witnesses(number uint64, key []byte) (found, left, right *witness, err error) {
 	v, err := t.pin(number)
 	if err != nil {
@@ -124,7 +124,7 @@ func (r *reader) neighbour(steps []step, side byte) *witness {
 	return nil
 }
 
-// witness copies what is known of a leaf, so that it outlives the version.
+// witness copies a leaf's proof data, so that the result outlives the version.
 func (r *reader) witness(steps []step, leaf handle) *witness {
 	w := &witness{key: bytes.Clone(r.key(leaf)), leaf: *r.nodes.hash(leaf)}
 	for i := len(steps) - 1; i >= 0; i-- {

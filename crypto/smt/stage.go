@@ -14,8 +14,8 @@ import (
 // parallelItems is the batch size from which work is split over goroutines.
 const parallelItems = 2048
 
-// Change sets a key to a value, or deletes the key when Value is nil. Setting a
-// key to the value it has and deleting a key that is absent change nothing.
+// Change sets a key to a value, or deletes the key if Value is nil. Setting a key to
+// its current value or deleting an absent key has no effect.
 type Change struct {
 	Key   []byte // 1 to MaxKeyLength bytes
 	Value []byte // nil, or at least one byte
@@ -30,28 +30,28 @@ type Staged struct {
 	hash  hash
 	count int
 
-	writer *writer // nil once closed; Tree.mu
-	closed error   // what Commit answers, once closed; Tree.mu
+	writer *writer // nil once closed; guarded by Tree.mu
+	closed error   // the error that Commit returns once closed; guarded by Tree.mu
 }
 
-// item is a change in path order.
+// item is a change together with its key's path.
 type item struct {
 	path hash
 	Change
 }
 
-// Stage computes the root that the head would have after the changes, without
-// changing the head. The changes may come in any order, but no key twice. Keys
+// Stage computes the root that the head would have after the changes, without changing
+// the head. The changes may be in any order, but each key may appear only once. Keys
 // and values are read only during the call.
 //
-// Several stages on one head may exist; one of them can be committed. Large
-// batches are hashed on up to GOMAXPROCS goroutines, with the same result. The
-// cost of a change is one hash for each level of the tree that no other change
-// shares, about log2(Len) less log2(len(changes)).
+// Several stages may exist on one head, but only one can be committed. Large batches
+// are hashed on up to GOMAXPROCS goroutines, which does not affect the result. A change
+// costs one hash for each tree level that it does not share with another change, about
+// log2(Len) - log2(len(changes)).
 //
-// It returns ErrKeyLength, ErrEmptyValue or ErrDuplicateKey for bad changes,
-// ErrFull when the tree has no handles left, and ErrStale when another stage
-// was committed meanwhile. After an error there is nothing to discard.
+// It returns ErrKeyLength, ErrEmptyValue or ErrDuplicateKey for invalid changes,
+// ErrFull if the tree has no handles left, and ErrStale if another stage was committed
+// during the call. After an error there is nothing to discard.
 func (t *Tree) Stage(changes []Change) (*Staged, error) {
 	return t.stage(changes, runtime.GOMAXPROCS(0))
 }
@@ -84,7 +84,7 @@ func (t *Tree) stage(changes []Change, workers int) (*Staged, error) {
 // readable after s is closed.
 func (s *Staged) Root() [32]byte { return s.hash }
 
-// Discard gives up the stage and its memory. It does nothing when s is already
+// Discard abandons the stage and frees its memory. It does nothing if s is already
 // committed or discarded.
 func (s *Staged) Discard() {
 	s.tree.mu.Lock()
@@ -95,7 +95,7 @@ func (s *Staged) Discard() {
 	}
 }
 
-// close marks s as done with, for the given reason. Needs Tree.mu.
+// close marks s as closed for the given reason. The caller must hold Tree.mu.
 func (s *Staged) close(reason error) {
 	s.closed, s.writer = reason, nil
 	delete(s.tree.open, s)
@@ -139,8 +139,8 @@ func hashPaths(items []item, workers int) {
 	wg.Wait()
 }
 
-// orderItems sorts by path and refuses equal keys. It sorts small records by
-// the first 64 bits and then moves each item once.
+// orderItems sorts items by path and rejects duplicate keys. It sorts small records by
+// the first 64 bits of the path and then moves each item once.
 func orderItems(items []item) ([]item, error) {
 	type place struct {
 		prefix uint64

@@ -6,17 +6,16 @@ import (
 	"sync"
 )
 
-// Tree is a sparse Merkle tree: the head and the recent versions before it. Its
-// methods may be called from any goroutines at once; none waits for another's
-// hashing or for a proof.
+// Tree is a sparse Merkle tree that retains its head and recent earlier versions. It is
+// safe for concurrent use, and no method blocks while another hashes or builds a proof.
 type Tree struct {
 	nodes *nodeArena
 	keys  *keyArena
 
 	mu       sync.Mutex
-	versions []*version           // ascending, the last is the head; mu
-	keepFrom uint64               // versions below are forgotten; mu
-	open     map[*Staged]struct{} // stages on the head, not yet closed; mu
+	versions []*version           // ascending, ending with the head; guarded by mu
+	keepFrom uint64               // lower versions are pruned; guarded by mu
+	open     map[*Staged]struct{} // open stages on the head; guarded by mu
 }
 
 // version is one committed state of the tree.
@@ -24,12 +23,12 @@ type version struct {
 	number uint64
 	root   handle
 	hash   hash
-	count  int // keys
+	count  int // number of keys
 
-	pins int // readers at work; Tree.mu
+	pins int // active readers; guarded by Tree.mu
 
-	// What this version reaches and the next does not. Set when the next is
-	// committed; Tree.mu.
+	// Nodes and keys that are reachable from this version but not from the next. They
+	// are set when the next version is committed. Guarded by Tree.mu.
 	deadNodes [][]uint32
 	deadKeys  []keyRef
 }
@@ -46,10 +45,10 @@ func newTree(nodeLimit uint32, slabLimit int) *Tree {
 	}
 }
 
-// head is the last version. Needs mu.
+// head returns the latest version. The caller must hold mu.
 func (t *Tree) head() *version { return t.versions[len(t.versions)-1] }
 
-// retained returns the versions that are not forgotten. Needs mu.
+// retained returns the versions that are not pruned. The caller must hold mu.
 func (t *Tree) retained() []*version {
 	for i, v := range t.versions {
 		if v.number >= t.keepFrom {
@@ -59,7 +58,7 @@ func (t *Tree) retained() []*version {
 	return nil
 }
 
-// find returns a version held, or nil. Needs mu.
+// find returns a retained version, or nil. The caller must hold mu.
 func (t *Tree) find(number uint64) *version {
 	for _, v := range t.retained() {
 		if v.number == number {
@@ -90,7 +89,7 @@ func (t *Tree) Len() int {
 	return t.head().count
 }
 
-// Versions lists the versions held, ascending. The last is the head.
+// Versions lists the retained versions in ascending order. The last is the head.
 func (t *Tree) Versions() []uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,7 +100,7 @@ func (t *Tree) Versions() []uint64 {
 	return list
 }
 
-// RootAt returns the root of a version, and whether it is held.
+// RootAt returns the root of a version, and whether that version is retained.
 func (t *Tree) RootAt(version uint64) ([32]byte, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,12 +111,12 @@ func (t *Tree) RootAt(version uint64) ([32]byte, bool) {
 	return v.hash, true
 }
 
-// Commit makes s the head, as the given version. It closes s and every other
+// Commit makes s the head, with the given version number. It closes s and every other
 // stage on the old head. The cost does not depend on the size of the batch.
 //
-// It returns ErrVersionOrder unless version is above the head's, which leaves s
-// open; ErrClosed when s was committed or discarded before; and ErrStale when s
-// was not staged on the current head of this tree.
+// It returns ErrVersionOrder, and leaves s open, if number is not above the head's. It
+// returns ErrClosed if s was already committed or discarded, and ErrStale if s was not
+// staged on the current head of this tree.
 func (t *Tree) Commit(s *Staged, number uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,9 +143,9 @@ func (t *Tree) Commit(s *Staged, number uint64) error {
 	return nil
 }
 
-// Prune forgets the versions below keepFrom, but never the head. What it
-// forgets stays forgotten: a smaller keepFrom changes nothing. Memory that only
-// forgotten versions used is used again by later batches.
+// Prune drops the versions below keepFrom, but never the head. Pruning is permanent, so
+// a later call with a smaller keepFrom has no effect. Later batches reuse the memory
+// that only pruned versions referenced.
 func (t *Tree) Prune(keepFrom uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -154,8 +153,8 @@ func (t *Tree) Prune(keepFrom uint64) {
 	t.reclaim()
 }
 
-// reclaim gives back what the oldest versions alone reach, as long as they are
-// forgotten and nobody reads them. Needs mu.
+// reclaim frees the nodes and keys that only the oldest versions reference, stopping at
+// the first version that is retained or pinned. The caller must hold mu.
 func (t *Tree) reclaim() {
 	n := 0
 	for _, v := range t.versions[:len(t.versions)-1] {
@@ -169,8 +168,8 @@ func (t *Tree) reclaim() {
 	t.versions = slices.Delete(t.versions, 0, n)
 }
 
-// pin keeps a version's nodes from being reused until unpin. It returns
-// ErrUnknownVersion when the version is not held.
+// pin prevents a version's nodes from being reused until unpin is called. It returns
+// ErrUnknownVersion if the version is not retained.
 func (t *Tree) pin(number uint64) (*version, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

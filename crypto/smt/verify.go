@@ -8,19 +8,19 @@ import (
 	ics23 "github.com/cosmos/ics23/go"
 )
 
-// Verify checks, against a root, the proof that key has the given value, or for
-// a nil value that key is absent. It returns nil or an error that wraps
-// ErrProof and says what is wrong.
+// Verify checks a proof against root. The proof must show that key has the given value
+// or, if value is nil, that key is absent. Any error wraps ErrProof and describes the
+// problem.
 //
-// The proof may come from anyone. Before ics23's verifier sees it, it must have
-// the one form that Prove gives: a single proof of the kind asked for, for this
-// key, with every part present, the exact leaf and inner operations of
-// ics23.SmtSpec, at most 256 of them, and turns that follow the key's own path.
-// Nothing in proof is written to.
+// The proof may be untrusted. Before passing it to the ics23 verifier, Verify requires
+// the canonical form that Prove produces: a single proof of the requested kind, for
+// this key, with every part present, with exactly the leaf and inner operations of
+// ics23.SmtSpec, at most 256 inner operations, and turns that follow the key's path.
+// Verify does not modify proof.
 func Verify(root [32]byte, key, value []byte, proof *ics23.CommitmentProof) (err error) {
-	// ics23 indexes past the end of two neighbours' paths that never part. Only a
-	// collision of SHA-256 gives such paths one root, but a stranger's proof is
-	// no place to depend on having thought of everything.
+	// ics23 indexes out of range if the paths of two neighbours never diverge. Such
+	// paths can share a root only through a SHA-256 collision, but the proof is
+	// untrusted, so guard against any panic.
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v", ErrProof, r)
@@ -85,8 +85,8 @@ func verifyAbsent(root hash, key []byte, proof *ics23.CommitmentProof) error {
 	return clean.Verify(ics23.SmtSpec, root[:], key)
 }
 
-// cleanExistence checks the form of a proof and returns a copy for ics23, which
-// appends to the slices it is given and so may write into their backing.
+// cleanExistence validates the form of a proof and returns a copy for ics23, which
+// appends to its input slices and could overwrite their backing arrays.
 func cleanExistence(p *ics23.ExistenceProof) (*ics23.ExistenceProof, error) {
 	if p == nil {
 		return nil, fmt.Errorf("no existence proof")
@@ -133,8 +133,8 @@ func checkLeafOp(op *ics23.LeafOp) error {
 	return nil
 }
 
-// checkInnerOp returns the turn that an operation stands for: 0 when the child
-// is the left one and the suffix carries its sibling, else 1.
+// checkInnerOp returns the turn that op represents: 0 if the child is on the left and
+// the suffix contains its sibling, and 1 otherwise.
 func checkInnerOp(op *ics23.InnerOp) (turn byte, err error) {
 	switch {
 	case op == nil:

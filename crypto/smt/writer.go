@@ -6,31 +6,31 @@ import (
 	"sort"
 )
 
-// writer makes the nodes of one stage. It writes only nodes it took from the
-// arena, notes which nodes and keys of the base the new version leaves behind,
-// and can undo all of it. A writer belongs to one goroutine.
+// writer creates the nodes of one stage. It writes only to nodes that it allocated,
+// records which of the base version's nodes and keys become unreachable, and can roll
+// everything back. It is not safe for concurrent use.
 type writer struct {
 	arena *nodeArena
 	keys  *keyArena
 	nodes nodeView
 	raw   keyView
 
-	block      []uint32   // numbers left of the last block taken
-	taken      [][]uint32 // every block taken, whole
+	block      []uint32   // unused numbers of the last block taken
+	taken      [][]uint32 // every block taken, including unused numbers
 	newKeys    []keyRef
 	deadNodes  [][]uint32
 	deadKeys   []keyRef
-	added      int   // keys inserted less keys deleted
-	err        error // the first failure; the result is then void
-	prefetched byte  // depends on what prefetch read, so that the compiler keeps the reads; no meaning
+	added      int   // keys inserted minus keys deleted
+	err        error // the first failure, which invalidates the result
+	prefetched byte  // sink that stops the compiler from removing prefetch reads
 }
 
 func newWriter(arena *nodeArena, keys *keyArena) *writer {
 	return &writer{arena: arena, keys: keys, nodes: arena.view(), raw: keys.view()}
 }
 
-// apply returns the subtree h, at the given depth, after the items, all of
-// which belong under it. Every inner node that changes is hashed once.
+// apply applies items to the subtree h at the given depth and returns the new subtree.
+// All items must belong under h. Each changed inner node is hashed once.
 func (w *writer) apply(h handle, items []item, depth int) handle {
 	if len(items) <= prefetchItems {
 		w.prefetch(h, items, depth)
@@ -46,7 +46,7 @@ func (w *writer) apply(h handle, items []item, depth int) handle {
 	return w.join(h, newLeft, newRight)
 }
 
-// applyFew is apply for a few items whose nodes were just read.
+// applyFew is like apply, for a few items whose nodes have been prefetched.
 func (w *writer) applyFew(h handle, items []item, depth int) handle {
 	switch {
 	case len(items) == 0:
@@ -63,7 +63,7 @@ func (w *writer) applyFew(h handle, items []item, depth int) handle {
 	return w.join(h, newLeft, newRight)
 }
 
-// applyWide is apply on up to the given number of goroutines.
+// applyWide is like apply, but uses up to the given number of goroutines.
 func (w *writer) applyWide(h handle, items []item, depth, workers int) handle {
 	if workers < 2 || len(items) < parallelItems || h.isLeaf() {
 		return w.apply(h, items, depth)
@@ -107,7 +107,7 @@ func (w *writer) graftAt(leaf handle, path *hash, items []item, depth int) handl
 	return w.join(empty, left, w.graftAt(leaf, path, items[k:], depth+1))
 }
 
-// insert makes the leaf of a key that is absent.
+// insert creates the leaf for a key that is not in the tree.
 func (w *writer) insert(it *item) handle {
 	if it.Value == nil || w.err != nil {
 		return empty
@@ -122,7 +122,8 @@ func (w *writer) insert(it *item) handle {
 	return w.leaf(ref, leafHash(&it.path, it.Value))
 }
 
-// replace returns what the item makes of its key's leaf.
+// replace applies an item to its key's existing leaf and returns the new leaf, or empty
+// for a deletion.
 func (w *writer) replace(old handle, it *item) handle {
 	ref := w.keyRef(old)
 	if it.Value == nil {
@@ -202,7 +203,7 @@ func (w *writer) alloc() uint32 {
 	return n
 }
 
-// retire notes that the new version no longer reaches a node of its base.
+// retire records that a node of the base version is unreachable from the new version.
 func (w *writer) retire(h handle) {
 	last := len(w.deadNodes) - 1
 	if last < 0 || len(w.deadNodes[last]) == blockNodes {
@@ -212,10 +213,10 @@ func (w *writer) retire(h handle) {
 	w.deadNodes[last] = append(w.deadNodes[last], h.number())
 }
 
-// absorb takes over the work of another writer on the same stage.
+// absorb merges in the work of another writer on the same stage.
 func (w *writer) absorb(other *writer) {
 	w.arena.give([][]uint32{other.unused()})
-	w.taken = append(other.taken, w.taken...) // the last is still in use
+	w.taken = append(other.taken, w.taken...) // w's current block must stay last
 	w.newKeys = append(w.newKeys, other.newKeys...)
 	w.deadNodes = append(w.deadNodes, other.deadNodes...)
 	w.deadKeys = append(w.deadKeys, other.deadKeys...)
@@ -226,7 +227,7 @@ func (w *writer) absorb(other *writer) {
 	w.nodes = w.arena.view()
 }
 
-// unused cuts the numbers not used off the last block taken.
+// unused removes the unused numbers from the last block taken and returns them.
 func (w *writer) unused() []uint32 {
 	rest := w.block
 	if last := len(w.taken) - 1; last >= 0 {
@@ -236,20 +237,20 @@ func (w *writer) unused() []uint32 {
 	return rest
 }
 
-// keep ends a stage that is committed: it returns what the base alone reaches
-// from now on.
+// keep finishes a committed stage. It returns the nodes and keys that are reachable
+// from the base version but not from the new one.
 func (w *writer) keep() (deadNodes [][]uint32, deadKeys []keyRef) {
 	w.arena.give([][]uint32{w.unused()})
 	return w.deadNodes, w.deadKeys
 }
 
-// release ends a stage that is given up: it returns all it took.
+// release frees everything that an abandoned stage allocated.
 func (w *writer) release() {
 	w.arena.give(w.taken)
 	w.keys.give(w.newKeys)
 }
 
-// children returns an inner node's children, and none for the empty subtree.
+// children returns an inner node's children. Both are empty for the empty subtree.
 func (w *writer) children(h handle) (left, right handle) {
 	if h == empty {
 		return empty, empty
