@@ -12,16 +12,16 @@ const (
 	maxKeyWeight     = 1<<32 - 1
 )
 
-// AccountStatus says what an account may do.
+// AccountStatus determines what an account may do.
 type AccountStatus uint8
 
-// The statuses.
+// Account statuses.
 const (
-	StatusActive          AccountStatus = 1 // may act and receive
-	StatusFrozen          AccountStatus = 2 // frozen by its member's registrar: may do neither
+	StatusActive          AccountStatus = 1 // may send and receive
+	StatusFrozen          AccountStatus = 2 // frozen by its sponsor's registrar; may do neither
 	StatusFrozenByNetwork AccountStatus = 3 // frozen by a vote of the members
 	StatusFrozenByBoth    AccountStatus = 4
-	StatusClosed          AccountStatus = 5 // for ever; it holds nothing
+	StatusClosed          AccountStatus = 5 // permanently closed; has no balances or holds
 )
 
 // String returns the status's name in JSON.
@@ -41,10 +41,9 @@ func (s AccountStatus) String() string {
 	return "unknown"
 }
 
-// Frozen is the status after one of two parties froze the account: by is
-// StatusFrozen for its member's registrar, StatusFrozenByNetwork for the
-// network. ok is false where that party has frozen it already, and for a closed
-// account.
+// Frozen returns the status after a freeze. The argument by is StatusFrozen for a
+// freeze by the sponsor's registrar, or StatusFrozenByNetwork for a freeze by vote. ok
+// is false if that party has already frozen the account, or if the account is closed.
 func (s AccountStatus) Frozen(by AccountStatus) (frozen AccountStatus, ok bool) {
 	switch s {
 	case StatusActive:
@@ -55,7 +54,7 @@ func (s AccountStatus) Frozen(by AccountStatus) (frozen AccountStatus, ok bool) 
 	return s, false
 }
 
-// Unfrozen is the inverse of Frozen: what the other party froze stays frozen.
+// Unfrozen is the inverse of Frozen. A freeze by the other party stays in effect.
 func (s AccountStatus) Unfrozen(by AccountStatus) (thawed AccountStatus, ok bool) {
 	switch {
 	case s == by:
@@ -74,9 +73,8 @@ type Key struct {
 	Weight  uint32         `json:"weight"` // above 0
 }
 
-// Authority says whose signatures act for an account: those of Keys whose
-// weights together reach Threshold. The zero value stands for the account's
-// own key alone.
+// Authority defines who can sign for an account: any subset of Keys whose total weight
+// reaches Threshold. The zero value means that only the account's own key can sign.
 type Authority struct {
 	Keys      []Key  // strictly ascending by address, at most MaxAuthorityKeys
 	Threshold uint64 // above 0, at most the sum of the weights
@@ -87,12 +85,12 @@ type Account struct {
 	Status    AccountStatus
 	Window    Window
 	Authority Authority
-	Member    crypto.Address // the member that answers for it; zero for none
-	Balances  uint64         // how many balances it has: a closed account has none
-	Holds     uint64         // how many holds it pays or is paid by
+	Member    crypto.Address // the sponsoring member; zero if none
+	Balances  uint64         // number of balances; zero for a closed account
+	Holds     uint64         // number of holds of which it is the payer or payee
 }
 
-// weight is what a key counts in the authority of the account at self.
+// weight returns the weight of key in the authority of the account at self.
 func (a *Authority) weight(self, key crypto.Address) uint64 {
 	if len(a.Keys) == 0 {
 		if key == self {
@@ -116,8 +114,8 @@ func (a *Authority) threshold() uint64 {
 	return a.Threshold
 }
 
-// Check reports what is wrong with an authority for the account at self. The
-// account's own key alone must be written as the zero value.
+// Check validates an authority for the account at self. An authority that consists only
+// of the account's own key must be written as the zero value.
 func (a *Authority) Check(self crypto.Address) error {
 	if len(a.Keys) == 1 && a.Keys[0] == (Key{self, 1}) && a.Threshold == 1 {
 		return fmt.Errorf("the account's own key alone is the default: leave keys and threshold out")
@@ -125,7 +123,7 @@ func (a *Authority) Check(self crypto.Address) error {
 	return a.check()
 }
 
-// check is Check without what depends on whose authority it is.
+// check performs the parts of Check that do not depend on the account's address.
 func (a *Authority) check() error {
 	if len(a.Keys) == 0 {
 		if a.Threshold != 0 {
@@ -152,8 +150,8 @@ func (a *Authority) check() error {
 	return nil
 }
 
-// writeAccount writes rlp([status, next, holes, threshold, [[address,
-// weight]…], member, balances, holds]). No member is the empty string.
+// writeAccount writes rlp([status, next, holes, threshold, [[address, weight]…],
+// member, balances, holds]). An absent member is written as the empty string.
 func writeAccount(w *encoder, a *Account) {
 	outer := w.list()
 	w.uint(uint64(a.Status))
@@ -167,8 +165,7 @@ func writeAccount(w *encoder, a *Account) {
 	w.end(outer)
 }
 
-// DecodeAccount reads an account's record as the state keeps it. The result
-// keeps a view of value.
+// DecodeAccount decodes an account's state record. The result aliases value.
 func DecodeAccount(value []byte) (Account, error) {
 	d := decoder{rest: value}
 	l := d.list()

@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// The fields of the events of accounts and members. Lists stand in an event as
-// one text, in the one form that the parsers below accept: events stay
-// comparable, and an attribute is one text anyway.
+// Fields of account and member events. A list is stored in an event as a single string,
+// in the canonical form that the parsers below accept. This keeps events comparable,
+// and an attribute must be a single string anyway.
 var (
 	fieldMember    = addressField("member", func(e *Event) *crypto.Address { return &e.Other })
 	fieldThreshold = numberField("threshold", MaxAuthorityKeys*maxKeyWeight, func(e *Event) *uint64 { return &e.Number })
@@ -23,8 +23,8 @@ var (
 	fieldNodes        = textField("nodes", func(e *Event) *string { return &e.Nodes }, func(s string) bool { _, ok := ParseNodes(s); return ok })
 )
 
-// keysText lists keys as an event carries them: address=weight, joined by
-// commas, the addresses in lower-case hex with 0x.
+// keysText formats keys for an event as comma-separated address=weight pairs, with
+// addresses in 0x-prefixed lowercase hex.
 func keysText(keys []Key) string {
 	parts := make([]string, len(keys))
 	for i, k := range keys {
@@ -33,8 +33,8 @@ func keysText(keys []Key) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseKeys reads the keys of an authorityChanged event, the empty text for the
-// account's own key alone. ok is false for what no such event has.
+// ParseKeys parses the keys of an authorityChanged event. The empty string means that
+// only the account's own key can sign. ok is false if no such event could contain text.
 func ParseKeys(text string) (keys []Key, ok bool) {
 	if text == "" {
 		return nil, true
@@ -62,7 +62,7 @@ func ParseKeys(text string) (keys []Key, ok bool) {
 	return keys, true
 }
 
-// nodesText lists node IDs as an event carries them, joined by commas.
+// nodesText formats node IDs for an event as a comma-separated list.
 func nodesText(nodes []NodeID) string {
 	parts := make([]string, len(nodes))
 	for i, n := range nodes {
@@ -71,8 +71,8 @@ func nodesText(nodes []NodeID) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseNodes reads the node IDs of a member's event. ok is false for what no
-// such event has.
+// ParseNodes parses the node IDs of a member event. ok is false if no such event could
+// contain text.
 func ParseNodes(text string) (nodes []NodeID, ok bool) {
 	if text == "" {
 		return nil, true
@@ -87,8 +87,8 @@ func ParseNodes(text string) (nodes []NodeID, ok bool) {
 	return nodes, validNodes(nodes)
 }
 
-// validConsensusKeyText accepts the text of a consensus key, and the empty one
-// for none.
+// validConsensusKeyText reports whether text is a consensus key in canonical form, or
+// is empty, which means no key.
 func validConsensusKeyText(text string) bool {
 	var k ConsensusKey
 	if k.UnmarshalText([]byte(text)) != nil {
@@ -102,8 +102,9 @@ func authorityChanged(account crypto.Address, a *Authority) Event {
 	return Event{Type: EventAuthorityChanged, Account: account, Number: a.Threshold, Keys: keysText(a.Keys)}
 }
 
-// memberAdmitted tells all that there is to know of a new member, which is
-// active. Its power moves to the one told; that of a founder is there at once.
+// memberAdmitted returns the event that fully describes a new member, whose status is
+// always active. The event contains the target power. A founding member has that power
+// immediately; a later member reaches it gradually.
 func memberAdmitted(admin crypto.Address, m *Member) Event {
 	e := Event{Type: EventMemberAdmitted, Other: admin, Name: m.Name, Flags: uint32(m.Roles), Number: m.Target, Nodes: nodesText(m.Nodes)}
 	if !m.Key.IsZero() {

@@ -2,9 +2,9 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// AdmitAccount creates an account for which the sender's member answers, or
-// takes over one whose member was removed. Only the admin account of a member
-// with the role registrar may send it.
+// AdmitAccount creates an account sponsored by the sender's member, or adopts an
+// account whose sponsor was removed. Only the admin account of a member with the
+// registrar role may send it.
 type AdmitAccount struct {
 	Account crypto.Address `json:"account"`
 }
@@ -13,12 +13,11 @@ func (o *AdmitAccount) fields(v *visitor) {
 	v.address("account", &o.Account)
 }
 
-// FreezeAccount keeps an account of the sender's member from acting and
-// receiving. Only the admin account of a member with the role registrar may
-// send it.
+// FreezeAccount prevents an account sponsored by the sender's member from sending and
+// receiving. Only the admin account of a member with the registrar role may send it.
 type FreezeAccount struct {
 	Account   crypto.Address `json:"account"`
-	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text: why
+	Reference string         `json:"reference,omitempty"` // the reason; at most MaxReferenceBytes
 }
 
 func (o *FreezeAccount) fields(v *visitor) {
@@ -26,11 +25,11 @@ func (o *FreezeAccount) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// UnfreezeAccount takes back FreezeAccount, and not what the network froze.
-// Only the admin account of a member with the role registrar may send it.
+// UnfreezeAccount reverses FreezeAccount. It does not lift a freeze imposed by vote.
+// Only the admin account of a member with the registrar role may send it.
 type UnfreezeAccount struct {
 	Account   crypto.Address `json:"account"`
-	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text: why
+	Reference string         `json:"reference,omitempty"` // the reason; at most MaxReferenceBytes
 }
 
 func (o *UnfreezeAccount) fields(v *visitor) {
@@ -38,8 +37,9 @@ func (o *UnfreezeAccount) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// CloseAccount ends an account of the sender's member that holds nothing, for
-// ever. Only the admin account of a member with the role registrar may send it.
+// CloseAccount permanently closes an account that the sender's member sponsors and that
+// has no balances or holds. Only the admin account of a member with the registrar role
+// may send it.
 type CloseAccount struct {
 	Account crypto.Address `json:"account"`
 }
@@ -50,7 +50,8 @@ func (o *CloseAccount) fields(v *visitor) {
 
 func (o *AdmitAccount) recipients() []crypto.Address { return []crypto.Address{o.Account} }
 
-// registrar: the account is that of an active member with the role registrar.
+// registrar checks that admin is the admin account of an active member with the
+// registrar role.
 func (s *state) registrar(admin crypto.Address) Code {
 	c := s.member(admin)
 	switch {
@@ -62,9 +63,9 @@ func (s *state) registrar(admin crypto.Address) Code {
 	return Applied
 }
 
-// apply of admitAccount checks member, role, asset, and of an account that is
-// there whether it is closed and whether its member was removed, and of a new
-// one the block's room, in this order.
+// apply checks the member and then its role. For an existing account, it then checks
+// that the account is not closed and that its sponsor was removed. For a new account,
+// it checks that the address is not an asset and then the block's new account limit.
 func (o *AdmitAccount) apply(s *state, b *Body) Code {
 	if code := s.registrar(b.Sender); code != Applied {
 		return code
@@ -89,8 +90,7 @@ func (o *AdmitAccount) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// orphaned: the account is not closed, and the member that answered for it was
-// removed.
+// orphaned checks that the account is not closed and that its sponsor was removed.
 func (s *state) orphaned(a *Account) Code {
 	if a.Status == StatusClosed {
 		return CodeAccountClosed
@@ -102,7 +102,7 @@ func (s *state) orphaned(a *Account) Code {
 	return Applied
 }
 
-// admissible: an account may be made at an address that has none.
+// admissible checks that an account can be created at an address that has none.
 func (s *state) admissible(address crypto.Address) Code {
 	asset := s.asset(address)
 	switch {
@@ -114,8 +114,8 @@ func (s *state) admissible(address crypto.Address) Code {
 	return Applied
 }
 
-// apply of freezeAccount checks member, role, account, whose it is, whether it
-// is the admin account, and status, in this order.
+// apply checks, in order: the member, its role, that the account exists, its sponsor,
+// that it is not the admin account, and its status.
 func (o *FreezeAccount) apply(s *state, b *Body) Code {
 	c, code := s.registered(o.Account, b.Sender)
 	if code != Applied {
@@ -125,7 +125,7 @@ func (o *FreezeAccount) apply(s *state, b *Body) Code {
 		Event{Type: EventAccountFrozen, Account: o.Account, Other: b.Sender, Reference: o.Reference})
 }
 
-// apply of unfreezeAccount checks as freezeAccount does.
+// apply performs the same checks as FreezeAccount.apply.
 func (o *UnfreezeAccount) apply(s *state, b *Body) Code {
 	c, code := s.registered(o.Account, b.Sender)
 	if code != Applied {
@@ -135,9 +135,9 @@ func (o *UnfreezeAccount) apply(s *state, b *Body) Code {
 		Event{Type: EventAccountUnfrozen, Account: o.Account, Other: b.Sender, Reference: o.Reference})
 }
 
-// apply of closeAccount checks as freezeAccount does, then balances and holds,
-// in this order. Who froze the account does not matter: closing it takes
-// nothing back.
+// apply performs the same checks as FreezeAccount.apply, then checks for balances and
+// then for holds. A frozen account can be closed regardless of who froze it, because
+// closing does not undo the effect of a freeze.
 func (o *CloseAccount) apply(s *state, b *Body) Code {
 	c, code := s.registered(o.Account, b.Sender)
 	if code != Applied {
@@ -156,9 +156,9 @@ func (o *CloseAccount) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// registered finds an account that is the registrar's to freeze and close: one
-// of its own member, but not the admin account, without which the member could
-// do nothing any more.
+// registered returns an account that the registrar may freeze or close. Its member must
+// sponsor the account. The admin account is excluded, because the member could not act
+// without it.
 func (s *state) registered(account, admin crypto.Address) (*cell[crypto.Address, Account], Code) {
 	if code := s.registrar(admin); code != Applied {
 		return nil, code
@@ -175,8 +175,8 @@ func (s *state) registered(account, admin crypto.Address) (*cell[crypto.Address,
 	return c, Applied
 }
 
-// freezeByNetwork is freeze by a vote of the members, whoever answers for the
-// event's account. It checks account and status, in this order.
+// freezeByNetwork freezes or unfreezes the event's account by vote of the members,
+// regardless of its sponsor. It checks that the account exists, then its status.
 func (s *state) freezeByNetwork(step freezeStep, already Code, e Event) Code {
 	c := s.account(e.Account)
 	if !c.present {
@@ -188,7 +188,8 @@ func (s *state) freezeByNetwork(step freezeStep, already Code, e Event) Code {
 // freezeStep is AccountStatus.Frozen or its inverse.
 type freezeStep func(status, by AccountStatus) (AccountStatus, bool)
 
-// freeze adds the freeze of one of two parties, or takes it away.
+// freeze adds or removes the freeze of one of the two parties. It returns already if
+// there is nothing to change.
 func (s *state) freeze(c *cell[crypto.Address, Account], by AccountStatus, step freezeStep, already Code, e Event) Code {
 	if c.value.Status == StatusClosed {
 		return CodeAccountClosed

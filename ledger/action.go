@@ -8,18 +8,18 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Limits on proposals. They are part of the rules.
+// Limits on proposals. They are consensus rules.
 const (
-	MaxActions         = 16             // of one proposal
-	MaxResolutionBytes = 1024           // of text, which may have lines
+	MaxActions         = 16             // per proposal
+	MaxResolutionBytes = 1024           // the text may contain line feeds
 	MinVotingPeriod    = 60             // seconds
 	MaxVotingPeriod    = 90 * 24 * 3600 // seconds
 	MaxProposalDelay   = 90 * 24 * 3600 // seconds
-	MaxOpenProposals   = 64             // of all members
-	MaxOwnProposals    = 4              // open, of one member
+	MaxOpenProposals   = 64             // across all members
+	MaxOwnProposals    = 4              // open proposals per member
 )
 
-// ActionKind numbers what a proposal can do. Kinds are never reused.
+// ActionKind identifies a type of proposal action. Numbers are never reused.
 type ActionKind uint8
 
 // The kinds of actions.
@@ -46,10 +46,10 @@ const (
 // Action is one thing that a proposal does when it takes effect. actionSpecs
 // lists the types.
 type Action interface {
-	// ActionKind is the action's number.
+	// ActionKind returns the action's kind.
 	ActionKind() ActionKind
 	fielded
-	// perform changes the state, or answers with why it does not apply.
+	// perform applies the action to the state, or returns the reason why it cannot.
 	perform(s *state) Code
 }
 
@@ -70,10 +70,10 @@ func (*ScheduleUpgradeAction) ActionKind() ActionKind { return ActionScheduleUpg
 func (*CancelUpgradeAction) ActionKind() ActionKind   { return ActionCancelUpgrade }
 func (*ResolutionAction) ActionKind() ActionKind      { return ActionResolution }
 
-// actionSpec is what the codecs know of a kind of action.
+// actionSpec describes a kind of action for the codecs.
 type actionSpec struct {
 	kind  ActionKind
-	name  string // in JSON; its EIP-712 type has the same with a capital and Action behind
+	name  string // JSON name; the EIP-712 type is this, capitalised, plus "Action"
 	empty func() Action
 	typ   *structType
 }
@@ -146,8 +146,8 @@ func ActionKinds() []ActionKind {
 	return kinds
 }
 
-// ActionList is what a proposal does, in this order. In JSON each is an object
-// with the action under its name: [{"setPower":{…}}].
+// ActionList is the ordered list of a proposal's actions. In JSON, each action is an
+// object whose only key is the action's name: [{"setPower":{…}}].
 type ActionList []Action
 
 // actionSchema has a field for every action. UnmarshalJSON checks that exactly one is set.
@@ -162,8 +162,8 @@ func (l ActionList) MarshalJSON() ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// UnmarshalJSON reads a list of actions. The strictness is that of the body
-// around it.
+// UnmarshalJSON decodes a list of actions. Strict field checking is left to the
+// enclosing body.
 func (l *ActionList) UnmarshalJSON(data []byte) error {
 	var items []map[string]json.RawMessage
 	if err := jsonfile.Unmarshal(data, &items); err != nil {
@@ -174,7 +174,7 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 		if len(item) != 1 {
 			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action is an object with one name, and the action under it; this one has %d", len(item)))
 		}
-		for name, raw := range item { // the only one
+		for name, raw := range item { // item has exactly one entry
 			kind, known := ParseActionKind(name)
 			if !known {
 				return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("%q is not an action", name))
@@ -188,7 +188,7 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// actions visits the list, which has 1 to MaxActions.
+// actions visits a list of 1 to MaxActions actions.
 func (v *visitor) actions(l *ActionList) {
 	switch v.does {
 	case writes:
@@ -239,9 +239,9 @@ func (d *decoder) actions() (actions ActionList) {
 	return actions
 }
 
-// sign adds one array for each kind of action, in the order of the kinds,
-// and the kinds in the order of the list. So types are fixed, and the list can
-// be put together again.
+// sign adds one array per action kind, ordered by kind, followed by an array of the
+// kinds in list order. This keeps the EIP-712 types fixed while allowing the original
+// list to be reconstructed.
 func (l ActionList) sign(m *message) {
 	for _, s := range actionSpecs {
 		var own []Action
@@ -255,7 +255,7 @@ func (l ActionList) sign(m *message) {
 	addWords(m, "order", "uint8[]", l, func(a Action) ([32]byte, any) {
 		return crypto.EncodeUint(uint64(a.ActionKind())), uint8(a.ActionKind())
 	})
-	if t := m.typ; t != nil { // JSON has the list as it is
+	if t := m.typ; t != nil { // JSON has a single list instead of these arrays
 		t.form = t.form[:len(t.form)-actionKinds-1].Object("actions", actionSchema)
 	}
 }

@@ -117,7 +117,7 @@ func (a Amount) String() string { return a.Uint256().Dec() }
 // MarshalText returns the decimal form: JSON carries amounts as strings.
 func (a Amount) MarshalText() ([]byte, error) { return []byte(a.Uint256().Dec()), nil }
 
-// UnmarshalText is ParseAmount.
+// UnmarshalText parses b with ParseAmount.
 func (a *Amount) UnmarshalText(b []byte) error {
 	v, err := ParseAmount(string(b))
 	if err != nil {

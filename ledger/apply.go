@@ -6,40 +6,40 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Block is what Apply needs of a block.
+// Block contains the parts of a block that Apply needs.
 type Block struct {
 	Height Height
 	Time   UnixTime
-	Txs    []*Tx // as Decode returned them, faulty ones included
-	// Evidence names the consensus keys of whom CometBFT has proof that they
-	// signed two blocks of one height.
+	Txs    []*Tx // as returned by Decode, including invalid ones
+	// Evidence lists the consensus addresses for which CometBFT has proof of double
+	// signing: two different blocks signed at one height.
 	Evidence []ConsensusAddress
-	// WithoutUpgrade says that the validators have agreed to go on without the upgrade
-	// whose height this is: it is cancelled, and the rules stay. Where no upgrade is
-	// due it says nothing.
+	// WithoutUpgrade means that the validators have agreed to skip the upgrade
+	// scheduled at this height. The upgrade is cancelled and the protocol version does
+	// not change. It is ignored if no upgrade is due.
 	WithoutUpgrade bool
 }
 
-// BlockResult is what a block did.
+// BlockResult is the result of executing a block.
 type BlockResult struct {
-	Events  []Event    // of the block itself: what came before its transactions, in order, and then EventPowerMoved, which came after them
+	Events  []Event    // block-level events: those before the transactions, then EventPowerMoved
 	Results []TxResult // one for each transaction, in order
-	Changes []Change   // ascending by key, each key once, none without effect
-	// Validators is how the powers of consensus keys change, each key once.
+	Changes []Change   // sorted by key, with no duplicates or no-op changes
+	// Validators lists the changes in voting power, at most one per consensus key.
 	Validators []ValidatorUpdate
-	// Upgrade is what is scheduled after the block, or nil.
+	// Upgrade is the upgrade that is scheduled after the block, or nil.
 	Upgrade *Upgrade
 }
 
-// maxExpectedLegs bounds the room that Apply makes before it knows whether a
-// block's transactions are of any use.
+// maxExpectedLegs limits how much Apply preallocates before it knows whether a block's
+// transactions are valid.
 const maxExpectedLegs = 16_384
 
-// Apply runs a block on the committed state that r reads. It changes nothing
-// itself. What is due happens first, and powers move last. Each transaction is
-// judged on the state that the earlier ones left: what is not includable there
-// has no effect at all. Cost: some microseconds a transaction whose signers are
-// recovered.
+// Apply executes a block against the committed state in r and returns the changes
+// without writing them. Scheduled items are processed first, and voting power is
+// adjusted last. Each transaction is validated against the state left by the earlier
+// ones, and has no effect if it is not includable in that state. A transaction whose
+// signers are already recovered takes a few microseconds.
 func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 	s, err := newState(net, b.Time, r)
 	if err != nil {
@@ -76,9 +76,9 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 	return result, nil
 }
 
-// begin is what happens in a block before its transactions: other rules, the
-// loss of power of who is proved to have cheated, and what is due. It answers
-// with the events.
+// begin performs the steps that precede a block's transactions: it applies a due
+// upgrade, removes the power of validators that double-signed, and processes scheduled
+// items. It returns the resulting events.
 func (s *state) begin(b *Block) []Event {
 	s.upgrade(b.WithoutUpgrade)
 	s.punish(b.Evidence)
@@ -87,10 +87,10 @@ func (s *state) begin(b *Block) []Event {
 	return slices.Clone(s.takeEvents())
 }
 
-// Simulate says what would become of tx if it were alone in the next block:
-// not includable, refused or applied. Nothing changes. What falls due before it is
-// left out, and so is whether an upgrade's height lies ahead, because the block's
-// is not known.
+// Simulate returns the result that tx would have as the only transaction in the next
+// block: not includable, refused or applied. It changes nothing. It does not process
+// scheduled items first. It also cannot check that an upgrade height is in the future,
+// because the block's height is unknown.
 func Simulate(net *Network, time UnixTime, r Reader, tx *Tx) (TxResult, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -99,7 +99,7 @@ func Simulate(net *Network, time UnixTime, r Reader, tx *Tx) (TxResult, error) {
 	return s.runAlone(tx)
 }
 
-// runAlone is run for a state that serves one transaction.
+// runAlone runs tx on a state that is used for only this transaction.
 func (s *state) runAlone(tx *Tx) (TxResult, error) {
 	result := s.run(tx)
 	if s.err != nil {
@@ -113,7 +113,7 @@ func (s *state) run(tx *Tx) TxResult {
 	if code := s.includable(tx); code != Applied {
 		bodyHash := tx.BodyHash
 		if code == CodeZeroAmount && tx.emptyCall {
-			bodyHash = crypto.Hash{} // whether or not the signer has been recovered
+			bodyHash = crypto.Hash{} // the same result whether or not the signer has been recovered
 		}
 		return TxResult{Code: code, BodyHash: bodyHash}
 	}
@@ -128,15 +128,15 @@ func (s *state) run(tx *Tx) TxResult {
 	return TxResult{Code: code, BodyHash: tx.BodyHash, Events: s.takeEvents()}
 }
 
-// BlockVerdict is the first reason against a proposed block.
+// BlockVerdict is the first reason to reject a proposed block.
 type BlockVerdict struct {
-	Code  Code // Applied: nothing is against it
-	Index int  // of the transaction
+	Code  Code // Applied if the block is valid
+	Index int  // index of the offending transaction
 }
 
-// CheckBlock judges a proposed block on the committed state that r reads:
-// every transaction includable there, no two with the same sender and nonce,
-// and the block's caps kept.
+// CheckBlock validates a proposed block against the committed state in r. Every
+// transaction must be includable in that state, no two may have the same sender and
+// nonce, and the block must be within its limits.
 func CheckBlock(net *Network, b Block, r Reader) (BlockVerdict, error) {
 	c, err := NewBlockCheck(net, b.Time, r)
 	if err != nil {

@@ -14,8 +14,8 @@ func (o *ApproveHolder) fields(v *visitor) {
 	v.address("account", &o.Account)
 }
 
-// RevokeHolder takes an approval back. What the account has stays, and can be
-// sent away, redeemed and clawed back. Only the issuer may send it.
+// RevokeHolder revokes an approval. The account keeps its balance, which can still be
+// sent, redeemed or clawed back. Only the issuer may send it.
 type RevokeHolder struct {
 	Asset   crypto.Address `json:"asset"`
 	Account crypto.Address `json:"account"`
@@ -26,23 +26,22 @@ func (o *RevokeHolder) fields(v *visitor) {
 	v.address("account", &o.Account)
 }
 
-// apply of approveHolder checks asset, issuer, flag, retirement, account and
-// approval, in this order. The issuer may approve itself: that counts once
-// another is the issuer.
+// apply checks, in order: the asset, issuer, flag, retirement, account and existing
+// approval. The issuer may approve itself, which takes effect after a change of issuer.
 func (o *ApproveHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagRestricted, CodeNotRestricted, func(h *Holder) { h.Approved = true }, CodeHolderApproved,
 		Event{Type: EventHolderApproved, Asset: o.Asset, Account: o.Account})
 }
 
-// apply of revokeHolder checks as that of approveHolder.
+// apply performs the same checks as ApproveHolder.apply.
 func (o *RevokeHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagRestricted, CodeNotRestricted, func(h *Holder) { h.Approved = false }, CodeHolderNotApproved,
 		Event{Type: EventHolderRevoked, Asset: o.Asset, Account: o.Account})
 }
 
-// regulate changes what the issuer has said about the account of an event, which
-// exists and is not closed, of the event's asset, which has the flag. Where nothing
-// changes it answers already.
+// regulate applies change to the holder record for the event's asset and account. The
+// asset must have the given flag, and the account must exist and not be closed. It
+// returns already if the record would not change.
 func (s *state) regulate(sender crypto.Address, flag AssetFlags, lacking Code, change func(*Holder), already Code, e Event) Code {
 	if _, code := s.administered(e.Asset, sender, flag, lacking); code != Applied {
 		return code

@@ -10,26 +10,26 @@ import (
 // AssetFlags are controls fixed at an asset's creation.
 type AssetFlags = uint32
 
-// The flags. Other bits are refused (CodeUnsupportedFlags).
+// Asset flags. Other bits are refused with CodeUnsupportedFlags.
 const (
-	FlagFreezable  AssetFlags = 1 // the issuer may freeze what a holder has of it
+	FlagFreezable  AssetFlags = 1 // the issuer may freeze holders and their balances
 	FlagClawback   AssetFlags = 2 // the issuer may move it from any holder
-	FlagRestricted AssetFlags = 4 // only whom the issuer has approved may receive it
+	FlagRestricted AssetFlags = 4 // only holders approved by the issuer may receive it
 )
 
 const allFlags = FlagFreezable | FlagClawback | FlagRestricted
 
-// AssetStatus says whether an asset moves.
+// AssetStatus determines whether an asset can be moved.
 type AssetStatus uint8
 
-// The statuses.
+// Asset statuses.
 const (
 	AssetActive          AssetStatus = 1
 	AssetPaused          AssetStatus = 2 // by its issuer
 	AssetPausedByNetwork AssetStatus = 3 // by a vote of the members
 	AssetPausedByBoth    AssetStatus = 4
-	AssetRetired         AssetStatus = 5 // for ever: it can only be redeemed and clawed back
-	// AssetRetiredAndPaused is retired, and the members have stopped that too.
+	AssetRetired         AssetStatus = 5 // permanent; it can only be redeemed and clawed back
+	// AssetRetiredAndPaused is a retired asset that the members have also paused.
 	AssetRetiredAndPaused AssetStatus = 6
 )
 
@@ -58,20 +58,20 @@ type Asset struct {
 	Name     string
 	Decimals uint8
 	Issuer   crypto.Address
-	Cap      Amount // 0: no cap but 2^128 - 1
+	Cap      Amount // maximum supply; 0 means 2^128 - 1
 	Supply   Amount // the sum of all balances
 	Flags    AssetFlags
 	Status   AssetStatus
-	Holds    uint64 // how many holds of it there are
+	Holds    uint64 // number of open holds of this asset
 }
 
-// AssetAddress is the address of the asset that creator made under nonce: the
-// last 20 bytes of
+// AssetAddress returns the address of the asset that creator created with nonce. It is
+// the last 20 bytes of
 //
 //	keccak256("tallystick/asset" ‖ networkHash ‖ creator ‖ nonce)
 //
-// with nonce in 8 bytes, big-endian. The assets of genesis have the zero
-// address as creator and their place in the list, from 0, as nonce.
+// where nonce is 8 bytes, big-endian. For genesis assets, creator is the zero address
+// and nonce is the asset's zero-based index in the list.
 func (n *Network) AssetAddress(creator crypto.Address, nonce Nonce) crypto.Address {
 	return assetAddress(n.Hash, creator, nonce)
 }
@@ -114,16 +114,16 @@ func (a *Asset) fields(v *visitor) {
 	v.refuse(a.Status.String() == "unknown" || a.Supply.Cmp(a.limit()) > 0, CodeInvalidField)
 }
 
-// DecodeAsset reads an asset's record as the state keeps it.
+// DecodeAsset decodes an asset's state record.
 func DecodeAsset(value []byte) (Asset, error) { return decodeRecord[Asset]("asset", value) }
 
-// Balance is what an account has of one asset.
+// Balance is an account's balance of one asset.
 type Balance struct {
 	Available Amount // can be spent
-	Held      Amount // belongs to the account but is set aside
+	Held      Amount // belongs to the account but is reserved by holds
 }
 
-// IsZero reports whether nothing is there: such balances are not kept.
+// IsZero reports whether both amounts are zero. Such balances are not stored.
 func (b Balance) IsZero() bool { return b.Available.IsZero() && b.Held.IsZero() }
 
 // writeBalance writes rlp([available, held]).
@@ -134,8 +134,8 @@ func writeBalance(w *encoder, b *Balance) {
 	w.end(l)
 }
 
-// DecodeBalance reads a balance as the state keeps it; nothing (an absent
-// key) is a zero balance.
+// DecodeBalance decodes a balance's state record. An empty value (an absent key) is a
+// zero balance.
 func DecodeBalance(value []byte) (Balance, error) {
 	if len(value) == 0 {
 		return Balance{}, nil

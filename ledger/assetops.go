@@ -10,9 +10,9 @@ import (
 // CreateAsset creates an asset whose issuer is the sender.
 type CreateAsset struct {
 	Symbol   string `json:"symbol"`   // 1..MaxSymbolBytes of [A-Z0-9], unique
-	Name     string `json:"name"`     // 1..MaxNameBytes of text, not white space alone
-	Decimals uint8  `json:"decimals"` // 0..MaxDecimals: how a person writes an amount
-	Cap      Amount `json:"cap"`      // the largest supply; 0 is no cap but 2^128 - 1
+	Name     string `json:"name"`     // 1..MaxNameBytes of text, not only whitespace
+	Decimals uint8  `json:"decimals"` // 0..MaxDecimals; decimal places in displayed amounts
+	Cap      Amount `json:"cap"`      // maximum supply; 0 means 2^128 - 1
 	Flags    uint32 `json:"flags"`    // bits of AssetFlags
 }
 
@@ -56,8 +56,8 @@ func (o *Redeem) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// PauseAsset stops every movement of an asset but clawback. Only the issuer may
-// send it.
+// PauseAsset stops every movement of an asset except clawback. Only the issuer may send
+// it.
 type PauseAsset struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -100,8 +100,7 @@ func (o *Redeem) authorisers(sender crypto.Address) []crypto.Address {
 // errSupply means that stored balances exceed their asset's supply.
 var errSupply = errors.New("state is corrupt: a balance exceeds its asset's supply")
 
-// apply of createAsset checks flags, the sender's role, symbol and address, in
-// this order.
+// apply checks, in order: the flags, the sender's role, the symbol and the address.
 func (c *CreateAsset) apply(s *state, b *Body) Code {
 	if c.Flags&^allFlags != 0 {
 		return CodeUnsupportedFlags
@@ -132,7 +131,7 @@ func (s *state) createAsset(address, issuer crypto.Address, c *CreateAsset) {
 	})
 }
 
-// issued finds an asset that sender issues.
+// issued returns the asset if it exists and sender is its issuer.
 func (s *state) issued(asset, sender crypto.Address) (*cell[crypto.Address, Asset], Code) {
 	c := s.asset(asset)
 	switch {
@@ -144,8 +143,8 @@ func (s *state) issued(asset, sender crypto.Address) (*cell[crypto.Address, Asse
 	return c, Applied
 }
 
-// apply of issue checks asset, issuer, retirement, pause, recipient, what the
-// flags ask of the recipient, and cap, in this order.
+// apply checks, in order: the asset, issuer, retirement, pause, recipient, the
+// recipient's approval and freeze, and the supply cap.
 func (o *Issue) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	if code != Applied {
@@ -169,8 +168,8 @@ func (o *Issue) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply of redeem checks asset, issuer, pause, source, freezes and balance, in
-// this order. What is retired can be redeemed.
+// apply checks, in order: the asset, issuer, pause, source account, freezes and
+// balance. A retired asset can be redeemed.
 func (o *Redeem) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	if code != Applied {

@@ -2,10 +2,9 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// assetSteps are all the ways in which an asset's status changes. The issuer
-// and the members pause independently of each other, and each ends only its
-// own pause. What is retired stays so; the members can still stop what is left
-// of it.
+// assetSteps lists every transition of an asset's status. The issuer and the members
+// pause an asset independently, and each can lift only its own pause. Retirement is
+// permanent, but the members can still pause a retired asset.
 var assetSteps = [...]struct {
 	by       EventType
 	from, to AssetStatus
@@ -23,8 +22,8 @@ var assetSteps = [...]struct {
 	{EventAssetResumedByNetwork, AssetRetiredAndPaused, AssetRetired},
 }
 
-// After is the status that an event of the asset leads to from s; ok is false
-// where such an event cannot happen.
+// After returns the status that follows s after an event of type e. ok is false if that
+// event cannot occur in status s.
 func (s AssetStatus) After(e EventType) (next AssetStatus, ok bool) {
 	for _, step := range assetSteps {
 		if step.by == e && step.from == s {
@@ -34,10 +33,11 @@ func (s AssetStatus) After(e EventType) (next AssetStatus, ok bool) {
 	return s, false
 }
 
-// paused reports whether nothing of the asset may move.
+// paused reports whether the issuer or the members have paused the asset.
 func (s AssetStatus) paused() bool { return s == AssetPaused || s.pausedByNetwork() }
 
-// pausedByNetwork reports whether not even the issuer may move the asset.
+// pausedByNetwork reports whether the members have paused the asset, which also blocks
+// clawback.
 func (s AssetStatus) pausedByNetwork() bool {
 	return s == AssetPausedByNetwork || s == AssetPausedByBoth || s == AssetRetiredAndPaused
 }
@@ -45,7 +45,7 @@ func (s AssetStatus) pausedByNetwork() bool {
 // retired reports whether the asset can only be redeemed and clawed back.
 func (s AssetStatus) retired() bool { return s == AssetRetired || s == AssetRetiredAndPaused }
 
-// moving: the asset exists, and is neither retired nor paused.
+// moving checks that the asset exists and is neither retired nor paused.
 func (s *state) moving(asset crypto.Address) Code {
 	c := s.asset(asset)
 	switch {
@@ -55,7 +55,7 @@ func (s *state) moving(asset crypto.Address) Code {
 	return c.value.Status.moves()
 }
 
-// moves is what stands against moving or issuing an asset of the status.
+// moves checks that an asset with this status can be moved or issued.
 func (s AssetStatus) moves() Code {
 	switch {
 	case s.retired():
@@ -66,12 +66,12 @@ func (s AssetStatus) moves() Code {
 	return Applied
 }
 
-// apply of pauseAsset checks asset, issuer, retirement and pause, in this order.
+// apply checks, in order: the asset, issuer, retirement and pause.
 func (o *PauseAsset) apply(s *state, b *Body) Code {
 	return s.stepByIssuer(o.Asset, b.Sender, EventAssetPaused, CodeAssetPaused)
 }
 
-// apply of resumeAsset checks asset, issuer, retirement and pause, in this order.
+// apply checks, in order: the asset, issuer, retirement and pause.
 func (o *ResumeAsset) apply(s *state, b *Body) Code {
 	return s.stepByIssuer(o.Asset, b.Sender, EventAssetResumed, CodeAssetNotPaused)
 }
@@ -95,7 +95,7 @@ func (s *state) stepByNetwork(asset crypto.Address, e EventType, already Code) C
 	return s.step(c, e, already)
 }
 
-// step changes an asset's status, or answers already where there is no way.
+// step changes an asset's status. It returns already if there is no such transition.
 func (s *state) step(c *cell[crypto.Address, Asset], e EventType, already Code) Code {
 	next, ok := c.value.Status.After(e)
 	if !ok {

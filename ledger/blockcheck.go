@@ -6,8 +6,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// BlockCheck judges the transactions of a block one after another, all on the
-// same committed state. Who proposes uses it to choose, who votes to refuse.
+// BlockCheck validates a block's transactions one at a time, all against the same
+// committed state. The proposer uses it to select transactions, and other validators
+// use it to accept or reject the proposal.
 type BlockCheck struct {
 	s          *state
 	seen       map[nonceID]struct{}
@@ -15,7 +16,7 @@ type BlockCheck struct {
 	signatures uint64
 	legs       uint64
 	bytes      uint64
-	created    uint64 // the most accounts that the block can create
+	created    uint64 // upper bound on the accounts that the block creates
 }
 
 type nonceID struct {
@@ -23,7 +24,7 @@ type nonceID struct {
 	nonce  Nonce
 }
 
-// NewBlockCheck begins a block of the given time on the state that r reads.
+// NewBlockCheck starts checking a block with the given time against the state in r.
 func NewBlockCheck(net *Network, time UnixTime, r Reader) (*BlockCheck, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -32,12 +33,13 @@ func NewBlockCheck(net *Network, time UnixTime, r Reader) (*BlockCheck, error) {
 	return &BlockCheck{s: s, seen: make(map[nonceID]struct{})}, nil
 }
 
-// Precheck is the part of Admit that recovers no signer: with a code other
-// than Applied, a block with tx and what was prechecked before it may not
-// stand, whoever signed. Who votes asks it about every transaction of a block,
-// each once and in order, before any signature is looked at. Of an Ethereum
-// envelope, whose sender only the signature names, it judges the bytes alone.
-// Cost: some state reads.
+// Precheck performs the checks of Admit that need no signature recovery. A code other
+// than Applied means that a block containing tx and the previously prechecked
+// transactions is invalid, regardless of who signed them. A validator calls it once for
+// each transaction of a proposal, in order, before it recovers any signer.
+//
+// An Ethereum envelope identifies its sender only by its signature, so until that is
+// recovered Precheck checks only the bytes. It costs a few state reads.
 func (c *BlockCheck) Precheck(tx *Tx) (Code, error) {
 	if tx.Envelope != EnvelopeNative && (!tx.recovered || tx.sigFault != Applied) {
 		return first(tx.fault, tx.sigFault), nil
@@ -56,9 +58,9 @@ func (c *BlockCheck) Precheck(tx *Tx) (Code, error) {
 	return Applied, nil
 }
 
-// Admit says whether tx may stand in the block beside those admitted so far,
-// and counts it if so. CodeBlockLimit means that the block has no room for
-// it; another block may.
+// Admit checks whether tx can be included with the transactions admitted so far and, if
+// so, counts it towards the block's limits. CodeBlockLimit means that tx does not fit
+// in this block but may fit in another.
 func (c *BlockCheck) Admit(tx *Tx) (Code, error) {
 	if code := c.s.includable(tx); code != Applied || c.s.err != nil {
 		return c.s.verdict(code)
@@ -77,10 +79,11 @@ func (c *BlockCheck) Admit(tx *Tx) (Code, error) {
 	return c.s.verdict(Applied)
 }
 
-// newAccounts is the most accounts that tx can create: its recipients without
-// one, each once, where receiving creates accounts, or where it admits one. What alone exceeds the cap creates
-// none, whatever stands before it: each account that others make for it counts
-// against the same cap.
+// newAccounts returns an upper bound on the number of accounts that tx creates. It
+// counts distinct recipients that have no account, if the policy is open or tx admits
+// an account. A transaction that exceeds the limit on its own creates none, whatever
+// precedes it, because any of its recipients that earlier transactions create count
+// towards the same limit.
 func (c *BlockCheck) newAccounts(tx *Tx) uint64 {
 	if c.s.params.AccountPolicy != PolicyOpen && tx.Op.Kind() != KindAdmitAccount {
 		return 0

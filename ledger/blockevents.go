@@ -6,16 +6,17 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// blockHappened commits the state to the events of a block itself: of what
-// fell due, and of what follows from a block as a whole. A transaction's events
-// stand in its outcome. The record changes only in blocks that have such events.
+// blockHappened commits the state to a block's block-level events: those from scheduled
+// items and from the block as a whole. Transaction events are committed in each
+// transaction's outcome instead. The record changes only in blocks that have
+// block-level events.
 type blockHappened struct {
 	height Height
 	digest crypto.Hash
 }
 
-// BlockEventsDigest is SHA-256 of rlp([event…]), the digest in the record at
-// KeyEvents: rlp([height, digest]).
+// BlockEventsDigest returns the SHA-256 hash of rlp([event…]). The record at KeyEvents
+// stores it as rlp([height, digest]).
 func BlockEventsDigest(events []Event) crypto.Hash {
 	return sha256.Sum256(encode(eventBytes*len(events), nil, func(w *encoder) {
 		list := w.list()
@@ -26,8 +27,8 @@ func BlockEventsDigest(events []Event) crypto.Hash {
 	}))
 }
 
-// DecodeBlockEvents reads the record at KeyEvents: the last height that had
-// events of its own, and their digest.
+// DecodeBlockEvents decodes the record at KeyEvents: the last height that had
+// block-level events, and their digest.
 func DecodeBlockEvents(value []byte) (Height, crypto.Hash, error) {
 	h, err := decodeHappened(value)
 	return h.height, h.digest, err
@@ -42,8 +43,7 @@ func decodeHappened(value []byte) (blockHappened, error) {
 	return decodeRecord[blockHappened]("block events", value)
 }
 
-// recordEvents ends a part of the block that is no transaction, and returns its
-// events.
+// recordEvents stores the digest of the block-level events, if there are any.
 func (s *state) recordEvents(events []Event) {
 	if len(events) > 0 {
 		s.happenedTable.set(s.happenedTable.get(s, single{}), blockHappened{s.height, BlockEventsDigest(events)})

@@ -10,15 +10,15 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Limits on a transaction. They are part of the rules.
+// Limits on a transaction. They are consensus rules.
 const (
 	MaxTxBytes        = 512 * 1024 // raw bytes of any envelope
 	MaxSignatures     = 64
 	MaxLegs           = 4096
-	MaxMemoBytes      = 256 // of text
-	MaxReferenceBytes = 35  // of text: an ISO 20022 end-to-end ID
+	MaxMemoBytes      = 256 // UTF-8 text
+	MaxReferenceBytes = 35  // UTF-8 text; the length of an ISO 20022 end-to-end ID
 	MaxSymbolBytes    = 12  // [A-Z0-9]
-	MaxNameBytes      = 64  // of text
+	MaxNameBytes      = 64  // UTF-8 text
 	MaxDecimals       = 18
 
 	// MaxJSONInteger bounds every number that JSON carries as a number:
@@ -30,7 +30,7 @@ const (
 type Height uint64
 
 // UnixTime is a time in whole seconds since 1970-01-01 UTC. A block's time is
-// CometBFT's header time with the fraction cut off.
+// CometBFT's header time, truncated to seconds.
 type UnixTime uint64
 
 // Nonce is the number a sender picks to make a transaction distinct, at most
@@ -42,25 +42,25 @@ type Nonce uint64
 type Body struct {
 	Sender     crypto.Address
 	Nonce      Nonce
-	ValidUntil UnixTime // the last block time at which it may be included; 0 is no limit
-	Memo       string   // at most MaxMemoBytes of text, which may have lines; visible to everybody
+	ValidUntil UnixTime // the latest block time at which it may be included; 0 means no limit
+	Memo       string   // public text of at most MaxMemoBytes; may contain line feeds
 	Op         Operation
 }
 
-// Operation is what a transaction asks for. kindSpecs lists the types.
+// Operation is the state change that a transaction requests. kindSpecs lists the types.
 type Operation interface {
-	// Kind is the operation's number.
+	// Kind returns the operation's kind.
 	Kind() Kind
 	fielded
-	// apply changes the state, or answers with a refusal. What was changed before
-	// a refusal is undone, so that checks may stand in a row (cmp.Or), though each
-	// is run.
+	// apply changes the state or returns a refusal code. Changes made before a refusal
+	// are rolled back, so checks can be chained with cmp.Or even though it evaluates
+	// all of them.
 	apply(s *state, b *Body) Code
 }
 
-// authorisers lists the accounts besides the sender that must authorise an
-// operation, in order of appearance, perhaps with repeats. The slice is the
-// caller's.
+// authorisers lists the accounts other than the sender that must authorise an
+// operation, in order of appearance and possibly with duplicates. The caller owns the
+// slice.
 func authorisers(o Operation, sender crypto.Address) []crypto.Address {
 	if o, others := o.(interface {
 		authorisers(sender crypto.Address) []crypto.Address
@@ -70,8 +70,8 @@ func authorisers(o Operation, sender crypto.Address) []crypto.Address {
 	return nil
 }
 
-// recipients lists the accounts that would receive or be admitted, each once for
-// every time it does. The slice is the caller's.
+// recipients lists the accounts that the operation would credit or admit, once per
+// occurrence. The caller owns the slice.
 func recipients(o Operation) []crypto.Address {
 	if o, receives := o.(interface{ recipients() []crypto.Address }); receives {
 		return o.recipients()
@@ -79,7 +79,7 @@ func recipients(o Operation) []crypto.Address {
 	return nil
 }
 
-// legs counts what an operation weighs against the block's cap; at least 1.
+// legs returns how much an operation counts towards the block's leg limit, at least 1.
 func legs(o Operation) int {
 	if o, counts := o.(interface{ legs() int }); counts {
 		return o.legs()
@@ -107,8 +107,8 @@ func (b *Body) Authorisers() []crypto.Address {
 	return accounts
 }
 
-// bodyCommon is the common part of the JSON form of a Body. Beside it stands
-// exactly one operation under its name.
+// bodyCommon contains the JSON fields that every Body has. The JSON object also
+// contains exactly one operation, keyed by its name.
 type bodyCommon struct {
 	Sender     crypto.Address `json:"sender"`
 	Nonce      uint64         `json:"nonce"`
@@ -116,7 +116,7 @@ type bodyCommon struct {
 	Memo       string         `json:"memo,omitempty"`
 }
 
-// MarshalJSON writes the body as the JSON-RPC and files carry it.
+// MarshalJSON encodes the body in the form used by JSON-RPC and transaction files.
 func (b Body) MarshalJSON() ([]byte, error) {
 	if b.Op == nil {
 		return nil, errors.New("transaction has no operation")
@@ -133,9 +133,10 @@ func (b Body) MarshalJSON() ([]byte, error) {
 	return append(append(out, op...), '}'), nil
 }
 
-// UnmarshalJSON reads the form that MarshalJSON writes, strictly: validUntil,
-// memo and references may be left out, nothing else may be missing, and
-// nothing is null. It does not judge the values: CheckBody does.
+// UnmarshalJSON strictly decodes the form that MarshalJSON writes. The validUntil, memo
+// and reference fields are optional, as are a hold's arbiter and a settlement's lists.
+// All other fields are required, and none may be null. It does not validate the values;
+// use CheckBody for that.
 func (b *Body) UnmarshalJSON(data []byte) error {
 	var fields map[string]json.RawMessage
 	if err := jsonfile.UnmarshalStrict(data, bodySchema, &fields); err != nil {

@@ -6,15 +6,15 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Clawback moves what From has available to To, whatever is frozen and whatever
-// From's status. Only the issuer may send it, and only of an asset with the
-// flag. What is held stays.
+// Clawback moves Amount from the available balance of From to To, regardless of any
+// freezes on From and of its status. Only the issuer may send it, and the asset must
+// have FlagClawback. Held amounts cannot be clawed back.
 type Clawback struct {
 	Asset     crypto.Address `json:"asset"`
 	From      crypto.Address `json:"from"`
-	To        crypto.Address `json:"to"` // another account than From
+	To        crypto.Address `json:"to"` // must differ from From
 	Amount    Amount         `json:"amount"`
-	Reason    uint16         `json:"reason"` // above 0: what for, in a list that the issuer keeps
+	Reason    uint16         `json:"reason"` // an issuer-defined reason code, above 0
 	Reference string         `json:"reference,omitempty"`
 }
 
@@ -30,10 +30,10 @@ func (o *Clawback) fields(v *visitor) {
 
 func (o *Clawback) recipients() []crypto.Address { return []crypto.Address{o.To} }
 
-// apply of clawback checks asset, issuer, flag, the members' pause, recipient,
-// what the flags ask of the recipient, and balance, in this order. Neither the
-// issuer's own pause nor retirement stands against it. An account that is not
-// there, or closed, has no balance.
+// apply checks, in order: the asset, issuer, flag, a pause by the members, the
+// recipient, the recipient's approval and freeze, and the balance. Neither the issuer's
+// own pause nor retirement prevents clawback. A missing or closed account has a zero
+// balance.
 func (o *Clawback) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	switch {

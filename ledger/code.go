@@ -2,26 +2,27 @@ package ledger
 
 import "fmt"
 
-// Code is the ledger's verdict about a transaction: 0 is applied. Codes are
-// consensus data and are never renumbered or reused. Codes below
-// firstRefusal say that a transaction may not stand in a block (it changes
-// nothing and spends nothing); the others say that it stood in one and was
-// refused (it spent its nonce and changed nothing else).
+// Code is the result of a transaction; 0 means applied. Codes are consensus data and
+// are never renumbered or reused. A nonzero code below firstRefusal means that the
+// transaction cannot be included in a block; it changes nothing and does not spend its
+// nonce. The other codes are refusals: the transaction was included and spent its
+// nonce, but changed nothing else.
 //
-// Below firstRefusal the numbers are in order of precedence: of several
-// verdicts that fit, the lowest is given. Two exceptions: of a transaction
-// that is too long, or of a type that is not carried, nothing more is looked
-// at; and the sender of an Ethereum envelope is known only from its signature,
-// so there CodeInvalidSignature precedes whatever needs the sender, CodeZeroAmount
-// of the settlement asset included. The refusals' precedence is the order in
-// which an operation checks, documented with it in FORMATS.md.
+// Below firstRefusal, the numbers are in order of precedence: if several codes apply,
+// the lowest is returned. There are two exceptions. First, a transaction that is too
+// long or has an unsupported type is not checked further. Second, an Ethereum envelope
+// identifies its sender only by its signature, so CodeInvalidSignature precedes every
+// check that needs the sender, including CodeZeroAmount for the settlement asset.
+//
+// The precedence of refusals is the order of each operation's checks, which FORMATS.md
+// documents.
 type Code uint32
 
-// The codes.
+// Result codes.
 const (
 	Applied Code = 0
 
-	// Shown by the bytes alone.
+	// Determined from the bytes alone.
 	CodeMalformed        Code = 1
 	CodeTooLarge         Code = 2
 	CodeUnsupportedType  Code = 3
@@ -32,7 +33,7 @@ const (
 	CodeLimitExceeded    Code = 8
 	CodeInvalidField     Code = 9
 	CodeZeroAmount       Code = 10
-	// Shown by the bytes against the state and the block's time.
+	// Determined from the bytes, the state and the block time.
 	CodeUnknownSender     Code = 20
 	CodeSenderInactive    Code = 21
 	CodeNonceSpent        Code = 22
@@ -46,7 +47,7 @@ const (
 	CodeSuperfluous       Code = 30
 	CodeLifetimeRequired  Code = 31
 	CodeLifetimeTooLong   Code = 32
-	// Shown by the block as a whole.
+	// Determined from the block as a whole.
 	CodeDuplicateNonce Code = 33
 	CodeBlockLimit     Code = 34
 	// Node policy (see CheckRecipients); never the result of a transaction in a block.
@@ -138,14 +139,15 @@ const (
 	CodeNoNodes        Code = 203
 )
 
-// firstRefusal is the first code of a transaction that stood in a block.
+// firstRefusal is the lowest refusal code. A refused transaction is included in a
+// block.
 const firstRefusal Code = 100
 
-// CodeInfo describes a code for people and for documents.
+// CodeInfo describes a code for messages and documentation.
 type CodeInfo struct {
 	Code    Code
 	Name    string // stable, lowerCamelCase
-	Meaning string // one sentence: what was wrong, and what to do where that helps
+	Meaning string // one sentence: what was wrong and, if useful, what to do
 }
 
 // codeTable lists every code in order of precedence. FORMATS.md and the RPC

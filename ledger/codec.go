@@ -10,36 +10,36 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// encoder writes RLP (Ethereum Yellow Paper, appendix B), the one encoding of
-// transactions, state values and outcomes. Integers have no leading zero
-// bytes. It appends to one slice, which callers may use again, and writing
-// cannot fail. The tests compare it with go-ethereum's encoder.
+// encoder writes RLP (Ethereum Yellow Paper, appendix B), the encoding of all
+// transactions, state values and outcomes. Integers have no leading zero bytes. The
+// encoder appends to a single slice, which callers may reuse, and cannot fail. Tests
+// compare it with go-ethereum's encoder.
 type encoder struct {
 	out     []byte
-	visitor visitor // of fields, so that it takes no room of its own
+	visitor visitor // used by fields; stored here to avoid an allocation
 }
 
-// The first bytes of RLP items: 0x80 and 0xc0 plus the length of a short
-// string or list; 0xb7 and 0xf7 plus the length of the length of a long one.
+// RLP prefix bytes. A short string or list starts with 0x80 or 0xc0 plus its length. A
+// long one starts with 0xb7 or 0xf7 plus the size of its length field.
 const (
 	rlpString     = 0x80
 	rlpLongString = 0xb7
 	rlpList       = 0xc0
 	rlpLongList   = 0xf7
-	rlpShort      = 55 // the greatest length that fits the first byte
+	rlpShort      = 55 // the greatest length that fits in the first byte
 )
 
-// encode collects what write wrote, after prefix. sizeHint is the length to
-// expect; a wrong one costs time only.
+// encode returns prefix followed by the output of write. sizeHint is the expected
+// length; a wrong hint affects only performance.
 func encode(sizeHint int, prefix []byte, write func(*encoder)) []byte {
 	w := encoder{out: append(make([]byte, 0, len(prefix)+sizeHint), prefix...)}
 	write(&w)
 	return w.out
 }
 
-// list begins a list; end ends it with what list answered.
+// list starts a list. Pass the result to end to finish it.
 func (w *encoder) list() (begin int) {
-	w.out = append(w.out, 0) // most heads are one byte; end makes room for more
+	w.out = append(w.out, 0) // most headers are one byte; end inserts more if needed
 	return len(w.out)
 }
 
@@ -56,7 +56,7 @@ func (w *encoder) end(begin int) {
 	copy(w.out[begin-1:], long)
 }
 
-// appendListHead appends what stands before a list's content of size bytes.
+// appendListHead appends the header of a list whose content is size bytes long.
 func appendListHead(dst []byte, size int) []byte {
 	if size <= rlpShort {
 		return append(dst, rlpList+byte(size))
@@ -75,7 +75,7 @@ func appendLength(dst []byte, base byte, size int) []byte {
 // bytesIn is the length of v as a big-endian number without leading zeros.
 func bytesIn(v uint64) int { return (bits.Len64(v) + 7) / 8 }
 
-// head writes what stands before a string of more than one byte, or none.
+// head writes the header of a string. A single byte below 0x80 has no header.
 func (w *encoder) head(size int) {
 	if size <= rlpShort {
 		w.out = append(w.out, rlpString+byte(size))
@@ -103,7 +103,7 @@ func (w *encoder) address(a crypto.Address) {
 	w.out = append(w.out, a[:]...)
 }
 
-// optional writes what is zero in all its bytes as the empty string.
+// optional writes b, or the empty string if all of its bytes are zero.
 func (w *encoder) optional(b []byte) {
 	if isZero(b) {
 		b = nil
@@ -142,8 +142,8 @@ func (w *encoder) amount(a Amount) {
 	w.big(a.Uint256())
 }
 
-// decoder takes canonical RLP apart. The first thing that is not canonical,
-// or not of the form asked for, sets bad; every later read answers zero.
+// decoder parses canonical RLP. The first item that is not canonical, or not of the
+// expected form, sets bad. All later reads return zero values.
 type decoder struct {
 	rest []byte
 	bad  bool
@@ -151,11 +151,12 @@ type decoder struct {
 
 func (d *decoder) fail() { d.bad, d.rest = true, nil }
 
-// done reports whether everything was read and nothing was bad.
+// done reports whether all input was consumed without error.
 func (d *decoder) done() bool { return !d.bad && len(d.rest) == 0 }
 
-// list enters the next item, a list. Short items, as nearly all are, are taken
-// apart here and in bytes; the library takes the long ones.
+// list returns a decoder for the next item, which must be a list. Nearly all items are
+// short, so list and bytes parse those directly and leave long items to the rlp
+// package.
 func (d *decoder) list() decoder {
 	if n := len(d.rest); n > 0 && d.rest[0] >= rlpList && d.rest[0] <= rlpList+rlpShort {
 		if end := 1 + int(d.rest[0]-rlpList); end <= n {
@@ -173,7 +174,7 @@ func (d *decoder) list() decoder {
 	return decoder{rest: content}
 }
 
-// bytes reads the next item, a string of any length. The result is a view.
+// bytes reads the next item, a string of any length. The result aliases the input.
 func (d *decoder) bytes() []byte {
 	if n := len(d.rest); n > 0 && d.rest[0] <= rlpString+rlpShort {
 		begin, end := 0, 1
@@ -263,7 +264,7 @@ func (d *decoder) amount() Amount {
 	return a
 }
 
-// close ends a nested list, which must have been read whole.
+// close finishes a nested list, which must have been fully consumed.
 func (d *decoder) close(inner decoder) {
 	if !inner.done() {
 		d.fail()

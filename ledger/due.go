@@ -9,25 +9,25 @@ import (
 	"slices"
 )
 
-// maxDue bounds what falls due in one block; the rest waits for the next. But
-// proposals do not wait: see lateProposals.
+// maxDue is the maximum number of scheduled items processed in one block. The remainder
+// is deferred to later blocks, except for proposals: see lateProposals.
 const maxDue = 10_000
 
-// dueKind says what falls due. Kinds are part of the state's keys.
+// dueKind is the type of a scheduled item. It is part of the item's state key.
 type dueKind uint8
 
-// dueID names something that happens by itself once a block's time has reached
-// Time. Items are handled in the order of their keys: time, kind, id.
+// dueID identifies a scheduled item, which is processed automatically once the block
+// time reaches its time. Items are processed in key order: time, kind, id.
 type dueID struct {
 	time UnixTime
 	kind dueKind
-	id   string // of the kind's own form
+	id   string // the format depends on kind
 }
 
-// schedule makes something fall due. Its time must lie after the block's.
+// schedule adds an item to the schedule. Its time must be after the block time.
 func (s *state) schedule(id dueID) { s.setDue(id, true) }
 
-// unschedule takes back what schedule did.
+// unschedule removes an item from the schedule.
 func (s *state) unschedule(id dueID) { s.setDue(id, false) }
 
 func (s *state) setDue(id dueID, there bool) {
@@ -42,12 +42,13 @@ func (s *state) setDue(id dueID, there bool) {
 	}
 }
 
-// reached reports whether something at a time is due, handled or not.
+// reached reports whether an item scheduled for the given time is due, whether or not
+// it has been processed.
 func (s *state) reached(at UnixTime) bool { return at <= s.time }
 
-// fallDue handles what is due at the block's time, before its transactions.
-// Nothing of it can be refused. The cost follows what is due, and what was
-// taken back since something last fell due.
+// fallDue processes the items that are due at the block time, before the block's
+// transactions. They cannot be refused. The cost is proportional to the number of due
+// items, plus the number unscheduled since an item last fell due.
 func (s *state) fallDue() {
 	from := s.dueFromTable.get(s, single{})
 	var after []byte
@@ -77,10 +78,10 @@ func (s *state) fallDue() {
 	}
 }
 
-// lateProposals finds, where as much is due as one block handles, the proposals
-// that are due behind it. They are handled too, in their order: anybody can make
-// holds, and must not decide by their number when a vote takes effect. There are at
-// most MaxOpenProposals, and nothing that a proposal does depends on what holds do.
+// lateProposals returns the due proposals that were cut off because the block reached
+// maxDue. They are processed anyway, in order, because anyone can create holds and must
+// not be able to delay a proposal by creating many. This is safe because there are at
+// most MaxOpenProposals, and no proposal's effect depends on holds.
 func (s *state) lateProposals(due []dueID) (late []dueID) {
 	if len(due) < maxDue {
 		return nil
@@ -98,7 +99,7 @@ func (s *state) lateProposals(due []dueID) (late []dueID) {
 	return late
 }
 
-// happen handles one item, which it takes off the schedule first.
+// happen removes one item from the schedule and processes it.
 func (s *state) happen(id dueID) {
 	s.unschedule(id)
 	switch id.kind {
@@ -129,8 +130,7 @@ func parseKeyDue(key []byte) (id dueID, err error) {
 	return id, nil
 }
 
-// dueMark is the value of every due key: all that there is to say stands in
-// the key.
+// dueMark is the value of every scheduled item. The key contains all the information.
 const dueMark = 1
 
 func writeDue(w *encoder, mark *byte) { w.out = append(w.out, *mark) }
@@ -142,9 +142,10 @@ func decodeDue(value []byte) (byte, error) {
 	return dueMark, nil
 }
 
-// The record at KeyDueFrom is the key of what fell due last: nothing at it or
-// below is due any more, because what is scheduled lies after a block's time. Late
-// proposals do not count: more lies between.
+// writeDueFrom writes the record at KeyDueFrom, which is the key of the last item
+// processed. No item remains at or below that key, because new items are always
+// scheduled after the block time. Late proposals do not advance the record, because
+// unprocessed items may precede them.
 func writeDueFrom(w *encoder, id *dueID) { w.out = append(w.out, keyDue(*id)...) }
 
 func decodeDueFrom(value []byte) (dueID, error) { return parseKeyDue(value) }

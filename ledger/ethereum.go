@@ -13,9 +13,9 @@ var transferSelector = [4]byte{0xa9, 0x05, 0x9c, 0xbb}
 
 const transferCallBytes = 4 + 32 + 32
 
-// ethFields are the fields of an Ethereum transaction that the ledger looks
-// at, and those it must carry to encode it again. Gas and fees are carried
-// and otherwise ignored: nothing is ever charged.
+// ethFields contains the fields of an Ethereum transaction that the ledger uses, or
+// needs in order to re-encode it. Gas and fee fields are preserved but otherwise
+// ignored, because the ledger charges no fees.
 type ethFields struct {
 	nonce      uint64
 	price, tip *uint256.Int // gasPrice, or maxFeePerGas and maxPriorityFeePerGas
@@ -38,8 +38,8 @@ func (d *decoder) big() *uint256.Int {
 	return new(uint256.Int).SetBytes(b)
 }
 
-// decodeLegacy reads rlp([nonce, gasPrice, gas, to, value, data, v, r, s])
-// with v as EIP-155 has it. Unprotected transactions are for no network.
+// decodeLegacy decodes rlp([nonce, gasPrice, gas, to, value, data, v, r, s]), with v as
+// defined by EIP-155. A transaction without replay protection gets CodeWrongNetwork.
 func (tx *Tx) decodeLegacy() Code {
 	tx.Envelope = EnvelopeLegacy
 	d := decoder{rest: tx.Raw}
@@ -56,13 +56,14 @@ func (tx *Tx) decodeLegacy() Code {
 		return CodeWrongNetwork
 	}
 	f.chainID = (f.v - eip155Base) / 2
-	signed := f // what is signed has the chain ID, 0 and 0 in place of the signature
+	signed := f // the signed form has the chain ID, 0 and 0 in place of the signature
 	signed.v, signed.r, signed.s = f.chainID, new(uint256.Int), new(uint256.Int)
 	tx.ethDigest = crypto.Keccak256(signed.encode(nil, signed.writeLegacy))
 	return tx.fromEthereum(&f, byte((f.v-eip155Base)%2))
 }
 
-// encode is the transaction, or what of it is signed, after the byte of its type.
+// encode returns prefix (the type byte, if any) followed by an RLP list of the fields
+// that write emits: either the whole transaction or its signed part.
 func (f *ethFields) encode(prefix []byte, write func(*encoder)) []byte {
 	return encode(ethBytes+len(f.data), prefix, func(w *encoder) {
 		l := w.list()
@@ -73,7 +74,7 @@ func (f *ethFields) encode(prefix []byte, write func(*encoder)) []byte {
 
 const (
 	eip155Base = 35  // v is eip155Base + 2·chainId + parity
-	ethBytes   = 256 // to expect of an Ethereum transaction beside its data
+	ethBytes   = 256 // expected size of an Ethereum transaction, excluding its data
 )
 
 // decodeDynamicFee reads 0x02 ‖ rlp([chainId, nonce, maxPriorityFeePerGas,
@@ -104,7 +105,8 @@ func (tx *Tx) decodeDynamicFee() Code {
 	return tx.fromEthereum(&f, byte(f.v))
 }
 
-// validRecipientLength: an address, or nothing where a contract is created.
+// validRecipientLength reports whether to is an address, or is empty as in a contract
+// creation.
 func validRecipientLength(to []byte) bool { return len(to) == 20 || len(to) == 0 }
 
 func (f *ethFields) writeLegacy(w *encoder) {
@@ -135,10 +137,10 @@ func (f *ethFields) writeDynamicFee(w *encoder) {
 	w.end(w.list())
 }
 
-// fromEthereum finishes what both Ethereum envelopes share: the network, what
-// the transaction does, and its signature. The sender is not known yet, so
-// the body is judged as if the recipient were the sender: only then can a zero
-// amount be a cancel. RecoverSigners judges it again.
+// fromEthereum completes the decoding that both Ethereum envelopes share: the network,
+// the transfer and the signature. The sender is not yet known, so the body is validated
+// as if the recipient were the sender, which is the only case in which a zero amount
+// can be a cancellation. RecoverSigners validates it again.
 func (tx *Tx) fromEthereum(f *ethFields, parity byte) Code {
 	if f.chainID != tx.net.ChainID {
 		return CodeWrongNetwork
@@ -204,8 +206,8 @@ func (f *ethFields) tokenTransfer(asset crypto.Address) (Leg, Code) {
 	return leg, Applied
 }
 
-// checkEthereum is CheckBody for an Ethereum envelope. Whether a call may move nothing is
-// not for the bytes to say, but for the rules in force.
+// checkEthereum is CheckBody for an Ethereum envelope. It accepts a token call with a
+// zero amount, because that depends on the protocol version and is checked later.
 func (tx *Tx) checkEthereum(body *Body) Code {
 	code := CheckBody(tx.net, body)
 	if code == CodeZeroAmount && tx.call {

@@ -2,7 +2,7 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// EventType numbers an event in outcomes. Types are never reused.
+// EventType identifies a type of event in outcomes. Numbers are never reused.
 type EventType uint8
 
 // The event types.
@@ -55,10 +55,9 @@ const (
 	EventPowerMoved            EventType = 46
 )
 
-// Event is one effect of a transaction. From the events of all transactions
-// and the genesis document alone, every account, asset and balance can be
-// rebuilt. Fields that a type does not use are zero; eventSpecs says which
-// it uses.
+// Event is one effect of a transaction or block. Every account, asset and balance can
+// be rebuilt from the genesis document and the events alone. eventSpecs lists the
+// fields that each type uses; the others are zero.
 type Event struct {
 	Type      EventType
 	Account   crypto.Address // accountCreated; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
@@ -71,11 +70,11 @@ type Event struct {
 	Name      string // metadataChanged: the URI
 	Decimals  uint8
 	Flags     AssetFlags
-	Other     crypto.Address // a hold, a member, an arbiter: eventSpecs says
+	Other     crypto.Address // a hold ID or a member, depending on the type; see eventSpecs
 	Number    uint64         // clawback: the reason
 	Until     UnixTime
-	Keys      string // authorityChanged: see ParseKeys; memberAdmitted: the consensus key, or nothing
-	Nodes     string // memberAdmitted: see ParseNodes
+	Keys      string // authorityChanged: see ParseKeys; member events: the consensus key, if any
+	Nodes     string // memberAdmitted, nodesChanged: see ParseNodes
 	Hash      crypto.Hash
 }
 
@@ -83,7 +82,7 @@ type Event struct {
 // hex with 0x, numbers in decimal.
 type Attribute struct{ Key, Value string }
 
-// field moves one field of an event between its three forms.
+// field converts one event field to RLP, and to and from text.
 type field struct {
 	key   string
 	write func(*encoder, *Event)
@@ -123,7 +122,7 @@ var (
 	fieldReason     = numberField("reason", 1<<16-1, func(e *Event) *uint64 { return &e.Number })
 )
 
-// eventSpecs gives each type its name and fields, in the order of the outcome.
+// eventSpecs defines each type's name and fields, in the order used in outcomes.
 var eventSpecs = []eventSpec{
 	{EventTransfer, "transfer", []field{fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldRef}},
 	{EventIssue, "issue", []field{fieldAsset, fieldTo, fieldAmount, fieldRef}},
@@ -173,7 +172,7 @@ var eventSpecs = []eventSpec{
 	{EventPowerMoved, "powerMoved", []field{fieldMember, number("power")}},
 }
 
-// eventSpecOf are the eventSpecs by their types.
+// eventSpecOf indexes eventSpecs by type.
 var eventSpecOf = func() (byType [256]*eventSpec) {
 	for i := range eventSpecs {
 		byType[eventSpecs[i].kind] = &eventSpecs[i]
@@ -192,7 +191,7 @@ func EventTypes() []EventType {
 	return types
 }
 
-// Name returns the type's name, as JSON and ABCI events carry it.
+// Name returns the type's name in JSON and in ABCI events.
 func (t EventType) Name() string {
 	if eventSpecOf[t] == nil {
 		return "unknown"
@@ -239,16 +238,16 @@ func (e *Event) encode(w *encoder) {
 	w.end(l)
 }
 
-// Parties are the accounts, members and holds that the event is about, in no
-// order and perhaps twice; zero where there are fewer. The asset is not among
-// them.
+// Parties returns the accounts, members and holds that the event concerns, in no
+// particular order and possibly with duplicates. Unused elements are zero. The asset is
+// not included.
 func (e *Event) Parties() [4]crypto.Address {
 	return [...]crypto.Address{e.From, e.To, e.Account, e.Other}
 }
 
-// SenderReference is the reference that the transaction's sender wrote to the
-// event's effect, or nothing. It is not always the field Reference, in which
-// some types keep other texts.
+// SenderReference returns the reference that the transaction's sender attached to this
+// effect, or "". It can differ from the Reference field, which some event types use for
+// other text.
 func (e *Event) SenderReference() string {
 	if !hasReference[e.Type] {
 		return ""
@@ -256,7 +255,7 @@ func (e *Event) SenderReference() string {
 	return e.Reference
 }
 
-// hasReference are the types with the field "reference".
+// hasReference records which event types have a "reference" field.
 var hasReference = func() (has [256]bool) {
 	for i := range eventSpecs {
 		for _, f := range eventSpecs[i].fields {

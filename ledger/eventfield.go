@@ -23,7 +23,7 @@ func addressField(key string, at func(*Event) *crypto.Address) field {
 	}
 }
 
-// hashField is 32 bytes, as text 0x and hex in lower case.
+// hashField returns a 32-byte field whose text form is 0x-prefixed lowercase hex.
 func hashField(key string, at func(*Event) *crypto.Hash) field {
 	return field{
 		key:   key,
@@ -42,7 +42,7 @@ func amountField(key string) field {
 	}
 }
 
-// textField is a text that is valid.
+// textField returns a string field whose parsed values must satisfy valid.
 func textField(key string, at func(*Event) *string, valid func(string) bool) field {
 	return field{
 		key:   key,

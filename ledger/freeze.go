@@ -2,12 +2,12 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// FreezeHolder keeps an account from spending and receiving a freezable asset.
-// Only the issuer may send it.
+// FreezeHolder prevents an account from spending and receiving a freezable asset. Only
+// the issuer may send it.
 type FreezeHolder struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
-	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text: why
+	Reference string         `json:"reference,omitempty"` // the reason; at most MaxReferenceBytes
 }
 
 func (o *FreezeHolder) fields(v *visitor) {
@@ -16,7 +16,7 @@ func (o *FreezeHolder) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// UnfreezeHolder ends what FreezeHolder began. Only the issuer may send it.
+// UnfreezeHolder reverses FreezeHolder. Only the issuer may send it.
 type UnfreezeHolder struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
@@ -29,13 +29,13 @@ func (o *UnfreezeHolder) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// FreezeBalance says how much of what an account has available of a freezable
-// asset it cannot spend. The amount replaces the one before, and may exceed
-// what is there: then it catches what comes, too. Only the issuer may send it.
+// FreezeBalance sets how much of an account's available balance of a freezable asset
+// cannot be spent. The amount replaces the previous one. It may exceed the balance, in
+// which case it also freezes incoming funds. Only the issuer may send it.
 type FreezeBalance struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
-	Amount    Amount         `json:"amount"` // 0 ends it
+	Amount    Amount         `json:"amount"` // 0 removes the freeze
 	Reference string         `json:"reference,omitempty"`
 }
 
@@ -46,21 +46,21 @@ func (o *FreezeBalance) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// apply of freezeHolder checks asset, issuer, flag, retirement, account and
-// freeze, in this order.
+// apply checks, in order: the asset, issuer, flag, retirement, account and existing
+// freeze.
 func (o *FreezeHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagFreezable, CodeNotFreezable, func(h *Holder) { h.Frozen = true }, CodeHolderFrozen,
 		Event{Type: EventHolderFrozen, Asset: o.Asset, Account: o.Account, Reference: o.Reference})
 }
 
-// apply of unfreezeHolder checks as that of freezeHolder.
+// apply performs the same checks as FreezeHolder.apply.
 func (o *UnfreezeHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagFreezable, CodeNotFreezable, func(h *Holder) { h.Frozen = false }, CodeHolderNotFrozen,
 		Event{Type: EventHolderUnfrozen, Asset: o.Asset, Account: o.Account, Reference: o.Reference})
 }
 
-// apply of freezeBalance checks asset, issuer, flag, retirement, account and
-// whether anything changes, in this order.
+// apply checks, in order: the asset, issuer, flag, retirement, account, and that the
+// frozen amount changes.
 func (o *FreezeBalance) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagFreezable, CodeNotFreezable, func(h *Holder) { h.FrozenAmount = o.Amount }, CodeFrozenUnchanged,
 		Event{Type: EventBalanceFrozen, Asset: o.Asset, Account: o.Account, Amount: o.Amount, Reference: o.Reference})

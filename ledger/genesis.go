@@ -32,12 +32,12 @@ type GenesisParams struct {
 	MaxBlockLegs          uint64 `json:"maxBlockLegs"`
 	MaxBlockBytes         uint64 `json:"maxBlockBytes"`
 	MinProposalDelay      uint64 `json:"minProposalDelay,omitempty"`
-	KeyRotationCooldown   uint64 `json:"keyRotationCooldown,omitempty"` // left out: a day
-	// Thresholds are those that are not the default.
+	KeyRotationCooldown   uint64 `json:"keyRotationCooldown,omitempty"` // seconds; defaults to one day
+	// Thresholds lists the thresholds that differ from the defaults.
 	Thresholds []GenesisThreshold `json:"thresholds,omitempty"`
 }
 
-// GenesisThreshold is what a kind of action needs: more than
+// GenesisThreshold is the voting threshold for a kind of action: more than
 // numerator/denominator of the active members.
 type GenesisThreshold struct {
 	Action      string `json:"action"`
@@ -45,45 +45,44 @@ type GenesisThreshold struct {
 	Denominator uint64 `json:"denominator"`
 }
 
-// GenesisAsset is an asset that exists from the start. Its address is
-// AssetAddress(zero address, its place in the list).
+// GenesisAsset is an asset that exists from genesis. Its address is AssetAddress(zero
+// address, its index in the list).
 type GenesisAsset struct {
 	Symbol   string         `json:"symbol"`
 	Name     string         `json:"name"`
 	Decimals uint8          `json:"decimals"`
-	Issuer   crypto.Address `json:"issuer"` // an account of the genesis
+	Issuer   crypto.Address `json:"issuer"` // must be a genesis account
 	Cap      Amount         `json:"cap"`
 	Flags    uint32         `json:"flags"`
 }
 
-// GenesisMember is an organisation that founds the network. Its admin account is
-// one of the accounts.
+// GenesisMember is a founding member. Its admin account must be listed in Accounts.
 type GenesisMember struct {
 	Admin        crypto.Address `json:"admin"`
 	Name         string         `json:"name"`
 	Roles        []string       `json:"roles"`
 	ConsensusKey ConsensusKey   `json:"consensusKey"` // empty for none
-	Power        uint64         `json:"power"`        // 0 without the role validator
-	NodeIDs      []NodeID       `json:"nodeIds"`      // ascending; at least one with power
+	Power        uint64         `json:"power"`        // must be 0 without the validator role
+	NodeIDs      []NodeID       `json:"nodeIds"`      // ascending; at least one if Power is above 0
 }
 
-// GenesisAccount is an account that exists from the start. Keys and threshold
-// are left out for the account's own key.
+// GenesisAccount is an account that exists from genesis. Omit Keys and Threshold for an
+// account that is controlled by its own key.
 type GenesisAccount struct {
 	Address   crypto.Address `json:"address"`
 	Keys      []Key          `json:"keys,omitempty"`
 	Threshold uint64         `json:"threshold,omitempty"`
-	Member    crypto.Address `json:"member,omitzero"` // the member that answers for it; an admin account is its own member's
+	Member    crypto.Address `json:"member,omitzero"` // the sponsor; an admin account names itself
 }
 
-// GenesisBalance is a balance from the start; it counts in the supply.
+// GenesisBalance is an initial balance. It counts towards the asset's supply.
 type GenesisBalance struct {
 	Account crypto.Address `json:"account"`
 	Symbol  string         `json:"symbol"`
 	Amount  Amount         `json:"amount"`
 }
 
-// GenesisState is what a genesis makes: the state at height 0.
+// GenesisState is the state at height 0, built from a Genesis.
 type GenesisState struct {
 	Network *Network
 	Params  Params
@@ -110,8 +109,8 @@ func NewGenesisParams(p Params) GenesisParams {
 	return g
 }
 
-// MarshalJSON writes what ParseGenesis reads: lists of nothing are empty, not
-// null.
+// MarshalJSON writes the form that ParseGenesis reads. Empty lists are written as [],
+// not null.
 func (g Genesis) MarshalJSON() ([]byte, error) {
 	type plain Genesis
 	g.Members = slices.Clone(g.Members)
@@ -137,8 +136,9 @@ var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").
 	Object("balances", jsonfile.Required("account", "symbol", "amount")).
 	OptionalObject("holders", jsonfile.Required("account", "symbol"))
 
-// ParseGenesis reads app_state strictly: members, holders, and an account's keys,
-// threshold and member may be left out, and nothing else; unknown fields are errors.
+// ParseGenesis strictly decodes app_state. The optional fields are members and holders;
+// an account's keys, threshold and member; and the parameters minProposalDelay,
+// keyRotationCooldown and thresholds. Unknown fields are errors.
 func ParseGenesis(data []byte) (*Genesis, error) {
 	var g Genesis
 	if err := jsonfile.UnmarshalStrict(data, genesisSchema, &g); err != nil {
@@ -147,7 +147,8 @@ func ParseGenesis(data []byte) (*Genesis, error) {
 	return &g, nil
 }
 
-// Build checks the genesis and makes the first state. Errors name the field.
+// Build validates the genesis and builds the initial state. Errors name the invalid
+// field.
 func (g *Genesis) Build() (*GenesisState, error) {
 	b := genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: empty{}, tables: emptyTables}}
 	for _, step := range []func() error{b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure} {
@@ -164,7 +165,7 @@ func (g *Genesis) Build() (*GenesisState, error) {
 
 func (b *genesisBuilder) failure() error { return b.s.err }
 
-// genesisBuilder fills a state from nothing.
+// genesisBuilder populates an empty state.
 type genesisBuilder struct {
 	g       *Genesis
 	net     *Network
@@ -312,8 +313,8 @@ func (b *genesisBuilder) balance(bal GenesisBalance) error {
 	return nil
 }
 
-// GenesisHolder is an account that may receive a restricted asset from the
-// start. Of such an asset, nobody else but the issuer has a balance.
+// GenesisHolder is an account that is approved for a restricted asset from genesis.
+// Only these accounts and the issuer can have a genesis balance of such an asset.
 type GenesisHolder struct {
 	Account crypto.Address `json:"account"`
 	Symbol  string         `json:"symbol"`

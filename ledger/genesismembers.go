@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// members makes the founding members, and judges who answers for the accounts.
+// members creates the founding members and validates the accounts' sponsors.
 func (b *genesisBuilder) members() error {
 	var list memberList
 	names := map[string]bool{}
@@ -34,7 +34,7 @@ func (b *genesisBuilder) members() error {
 		}
 	}
 	if len(list.members) == 0 {
-		return nil // a network whose validators are fixed, for tests
+		return nil // a network with a fixed validator set, for tests
 	}
 	if !slices.ContainsFunc(b.g.Members, func(m GenesisMember) bool { return m.Power > 0 }) {
 		return fmt.Errorf("members: none has voting power")
@@ -70,8 +70,8 @@ func (b *genesisBuilder) member(m *GenesisMember) error {
 	return nil
 }
 
-// Check reports the first field that is wrong by itself, as Build would: the
-// rest of the genesis is not needed.
+// Check reports the first invalid field, as Build would. It performs only the checks
+// that do not depend on the rest of the genesis.
 func (m *GenesisMember) Check() error {
 	_, err := m.record()
 	return err
@@ -90,7 +90,8 @@ func (m *GenesisMember) record() (Member, error) {
 	return record, nil
 }
 
-// wrong says which field of a new member is not valid by itself, and why.
+// wrong returns the first invalid field of a new member and the reason, or empty
+// strings. It does not consult the state.
 func (m *Member) wrong(leastPower uint64) (field, problem string) {
 	power := max(m.Power, m.Target)
 	switch {

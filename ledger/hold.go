@@ -6,24 +6,24 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// MaxHoldTime is how many seconds a hold's expiry may lie after the time of the
-// block that makes it: 366 days.
+// MaxHoldTime is the maximum number of seconds from the block that creates a hold to
+// the hold's expiry: 366 days.
 const MaxHoldTime = 366 * 24 * 3600
 
-// dueHold is the kind of a hold that expires, in the schedule; its id there is
-// the hold's.
+// dueHold is the kind of scheduled item for a hold's expiry. The item's id is the hold
+// ID.
 const dueHold dueKind = 1
 
-// Hold sets an amount of an asset aside, at From and for To, until Expiry. It
-// counts in From's balance and cannot be spent. It is the form of a hold's
-// terms, and of its record, where Amount is what is left.
+// Hold reserves an amount of an asset in From's account for To, until Expiry. The
+// amount remains part of From's balance but cannot be spent. The type represents both
+// the terms of a new hold and its state record, in which Amount is the remainder.
 type Hold struct {
-	From      crypto.Address `json:"from"`             // whose funds they are
-	To        crypto.Address `json:"to"`               // to whom they go when the hold is captured
-	Arbiter   crypto.Address `json:"arbiter,omitzero"` // who captures in place of To; zero for none
+	From      crypto.Address `json:"from"`             // the payer
+	To        crypto.Address `json:"to"`               // the payee, who receives captured funds
+	Arbiter   crypto.Address `json:"arbiter,omitzero"` // captures instead of To; zero if none
 	Asset     crypto.Address `json:"asset"`
 	Amount    Amount         `json:"amount"`              // above 0
-	Expiry    UnixTime       `json:"expiry"`              // from this block time on the hold is due: nothing can be captured
+	Expiry    UnixTime       `json:"expiry"`              // from this block time, nothing can be captured
 	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text
 }
 
@@ -39,12 +39,13 @@ func (h *Hold) fields(v *visitor) {
 	v.refuse(h.From == h.To || h.Arbiter == h.From || h.Arbiter == h.To, CodeInvalidField)
 }
 
-// HoldID names the hold that sender made under nonce: the last 20 bytes of
+// HoldID returns the ID of a hold that sender created with nonce. It is the last 20
+// bytes of
 //
 //	keccak256("tallystick/hold" ‖ networkHash ‖ sender ‖ nonce ‖ index)
 //
-// with nonce in 8 bytes and index in 4, big-endian. The index is the hold's
-// place among the new holds of a settlement, from 0, and 0 for createHold.
+// where nonce is 8 bytes and index is 4 bytes, both big-endian. The index is the hold's
+// zero-based position among a settlement's new holds, or 0 for createHold.
 func (n *Network) HoldID(sender crypto.Address, nonce Nonce, index uint32) (id crypto.Address) {
 	var numbers [8 + 4]byte
 	binary.BigEndian.PutUint64(numbers[:8], uint64(nonce))
@@ -54,16 +55,16 @@ func (n *Network) HoldID(sender crypto.Address, nonce Nonce, index uint32) (id c
 	return id
 }
 
-// HoldEnd says why what was left of a hold went back to the payer.
+// HoldEnd is the reason why the remainder of a hold was returned to the payer.
 type HoldEnd uint8
 
-// The ends.
+// Reasons for the end of a hold.
 const (
 	HoldReleased HoldEnd = 1 // by the payee, the arbiter or the issuer
-	HoldExpired  HoldEnd = 2 // by itself
+	HoldExpired  HoldEnd = 2 // automatically
 )
 
-// String returns the end's name in events.
+// String returns the reason's name in events.
 func (e HoldEnd) String() string {
 	switch e {
 	case HoldReleased:
@@ -74,11 +75,10 @@ func (e HoldEnd) String() string {
 	return "unknown"
 }
 
-// DecodeHold reads a hold's record as the state keeps it. Its Amount is what is
-// left.
+// DecodeHold decodes a hold's state record. Its Amount is the remainder.
 func DecodeHold(value []byte) (Hold, error) { return decodeRecord[Hold]("hold", value) }
 
-// ReadHold reads a hold from committed state; ok is false where there is none.
+// ReadHold reads a hold from committed state. ok is false if it does not exist.
 func ReadHold(r Reader, hold crypto.Address) (h Hold, ok bool, err error) {
 	return readRecord(r, KeyHold(hold), DecodeHold)
 }

@@ -2,19 +2,19 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// Holder is what the issuer of an asset with flags has said about an account.
-// The record stays whatever the account holds; where nothing was said, there
-// is none.
+// Holder contains the issuer's controls on one account for a regulated asset. The
+// record persists regardless of the account's balance. No record is stored if no
+// control is set.
 type Holder struct {
-	Approved     bool   // it may receive an asset that is restricted
-	Frozen       bool   // it may neither spend nor receive an asset that is freezable
-	FrozenAmount Amount // so much of the available balance must stay, also of what comes
+	Approved     bool   // the account may receive a restricted asset
+	Frozen       bool   // the account may neither spend nor receive a freezable asset
+	FrozenAmount Amount // must remain in the available balance; also covers incoming funds
 }
 
-// IsZero reports whether nothing was said.
+// IsZero reports whether no control is set.
 func (h Holder) IsZero() bool { return h == Holder{} }
 
-// holderID names a holder's record.
+// holderID identifies a holder record.
 type holderID struct{ asset, account crypto.Address }
 
 func (h *Holder) fields(v *visitor) {
@@ -24,8 +24,8 @@ func (h *Holder) fields(v *visitor) {
 	v.refuse(h.IsZero(), CodeInvalidField)
 }
 
-// DecodeHolder reads a holder's record as the state keeps it; nothing (an
-// absent key) says nothing.
+// DecodeHolder decodes a holder's state record. An empty value (an absent key) is the
+// zero Holder.
 func DecodeHolder(value []byte) (Holder, error) {
 	if len(value) == 0 {
 		return Holder{}, nil
@@ -37,7 +37,7 @@ func (s *state) holder(asset, account crypto.Address) *cell[holderID, Holder] {
 	return s.holderTable.get(s, holderID{asset, account})
 }
 
-// setHolder writes a holder's record; one that says nothing is not kept.
+// setHolder writes a holder record, or deletes it if it is zero.
 func (s *state) setHolder(c *cell[holderID, Holder], h Holder) {
 	if h.IsZero() {
 		s.holderTable.remove(c)
@@ -46,9 +46,9 @@ func (s *state) setHolder(c *cell[holderID, Holder], h Holder) {
 	}
 }
 
-// mayHold judges by the asset's flags whether an account may receive it:
-// approval, then freezing. The issuer needs no approval. The asset exists. It
-// reads a record more only where a flag asks for it.
+// mayHold checks that the asset's controls allow an account to receive it: approval
+// first, then the freeze. The issuer needs no approval. The asset must exist. The
+// holder record is read only if the asset's flags require it.
 func (s *state) mayHold(asset, account crypto.Address) Code {
 	c := s.asset(asset)
 	if c.value.Flags&(FlagRestricted|FlagFreezable) == 0 {
@@ -65,9 +65,9 @@ func (s *state) mayHold(asset, account crypto.Address) Code {
 	return Applied
 }
 
-// mayPayHeld judges whether what is held of an account's asset may be paid out of
-// it: not while the issuer keeps the holder from spending. A part that must stay
-// is a part of what is available, and does not count.
+// mayPayHeld checks that an account's held funds can be paid out, which is not allowed
+// while the issuer has frozen the holder. A frozen amount applies only to the available
+// balance, so it is ignored here.
 func (s *state) mayPayHeld(asset, account crypto.Address) Code {
 	c := s.asset(asset)
 	if c.value.Flags&FlagFreezable == 0 {
@@ -79,11 +79,12 @@ func (s *state) mayPayHeld(asset, account crypto.Address) Code {
 	return Applied
 }
 
-// maySpend judges by the asset's flags whether an account may give away an
-// amount of what it has available: freezing, then the balance and what of it
-// is frozen. It spends nothing. Without a freeze it does not look at the
-// balance. Once the asset is retired freezes do not count: nothing could end
-// them, and what is left can only go to the issuer.
+// maySpend checks that the asset's controls allow an account to spend amount from its
+// available balance: the holder freeze first, then the balance and the frozen amount.
+// It does not debit the account, and reads the balance only if an amount is frozen.
+//
+// Freezes do not apply to a retired asset, because they could never be lifted and the
+// remaining units can only be redeemed or clawed back by the issuer.
 func (s *state) maySpend(asset, account crypto.Address, amount Amount) Code {
 	c := s.asset(asset)
 	if c.value.Flags&FlagFreezable == 0 || c.value.Status.retired() {

@@ -2,18 +2,18 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// CreateHold sets funds of From aside for To. The account From must authorise
-// it. The hold's ID is HoldID with index 0.
+// CreateHold reserves funds of From for To. The account From must authorise it. The
+// hold's ID is HoldID with index 0.
 type CreateHold Hold
 
 func (o *CreateHold) fields(v *visitor) { (*Hold)(o).fields(v) }
 
-// CaptureHold pays Amount of a hold to its payee. Only the payee may send it,
-// or, of a hold with an arbiter, only the arbiter. A hold may be captured in
-// parts; the last one ends it.
+// CaptureHold pays Amount of a hold to its payee. Only the arbiter may send it if the
+// hold has one; otherwise only the payee may. A hold can be captured in parts, and ends
+// when nothing remains.
 type CaptureHold struct {
 	Hold      crypto.Address `json:"hold"`
-	Amount    Amount         `json:"amount"`              // above 0, at most what is left
+	Amount    Amount         `json:"amount"`              // above 0, at most the remainder
 	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text
 }
 
@@ -23,8 +23,8 @@ func (o *CaptureHold) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// ReleaseHold ends a hold: what is left goes back to the payer. Its payee may
-// send it, its arbiter, and the issuer of an asset with FlagClawback.
+// ReleaseHold ends a hold and returns the remainder to the payer. The payee, the
+// arbiter or the issuer of an asset with FlagClawback may send it.
 type ReleaseHold struct {
 	Hold crypto.Address `json:"hold"`
 }
@@ -50,8 +50,8 @@ func (o *CaptureHold) apply(s *state, b *Body) Code {
 	return s.captureHold(o.Hold, b.Sender, o.Amount, o.Reference)
 }
 
-// apply of releaseHold checks hold, expiry and sender, in this order, and
-// nothing of accounts or asset: funds can always go back.
+// apply checks, in order: the hold, its expiry and the sender. It ignores the status of
+// the accounts and the asset, so that funds can always be returned.
 func (o *ReleaseHold) apply(s *state, b *Body) Code {
 	c, code := s.openHold(o.Hold)
 	if code != Applied {

@@ -10,14 +10,14 @@ import (
 // errHeld means that held balances and holds do not add up.
 var errHeld = errors.New("state is corrupt: what is held is not the sum of the holds")
 
-// movable checks asset, payer and payee of a movement, and that the payee may hold
-// the asset, as a transfer's leg does.
+// movable checks, in order: the asset, the payer, the payee, and that the payee may
+// hold the asset. Transfer legs and holds share these checks.
 func (s *state) movable(asset, from, to crypto.Address) Code {
 	return cmp.Or(s.moving(asset), s.paying(from), s.receiving(to), s.mayHold(asset, to))
 }
 
-// createHold checks expiry, asset, both accounts, the payee as a holder, ID, what
-// the payer may spend, and balance, in this order.
+// createHold checks, in order: the expiry, asset, both accounts, the payee's approval
+// and freeze, the hold ID, the payer's freezes and the balance.
 func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	switch {
 	case s.reached(h.Expiry):
@@ -46,9 +46,9 @@ func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	return Applied
 }
 
-// captureHold pays a part of a hold to its payee. It checks hold, expiry, who
-// captures, asset, both accounts, payee and payer as holders, and amount, in this
-// order.
+// captureHold pays part or all of a hold to its payee. It checks, in order: the hold,
+// its expiry, the capturing account, the asset, both accounts, the issuer's controls on
+// the payee and the payer, and the amount.
 func (s *state) captureHold(id, by crypto.Address, amount Amount, reference string) Code {
 	c, code := s.openHold(id)
 	if code != Applied {
@@ -82,7 +82,7 @@ func (s *state) captureHold(id, by crypto.Address, amount Amount, reference stri
 	return Applied
 }
 
-// expireHold is what happens to a hold that is due. It cannot be refused.
+// expireHold ends a hold that is due. It cannot be refused.
 func (s *state) expireHold(id string) {
 	if len(id) != crypto.AddressSize {
 		s.fail(errHeld)
@@ -95,8 +95,8 @@ func (s *state) expireHold(id string) {
 	s.endHold(c, HoldExpired)
 }
 
-// endHold gives what is left of a hold back to the payer. It is off the
-// schedule already.
+// endHold returns the remainder of a hold to the payer. The hold must already be
+// unscheduled.
 func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	h := c.value
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Sub)
@@ -106,8 +106,9 @@ func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	s.countHold(&h, -1)
 }
 
-// openHold finds a hold that is not due. A due one counts as ended, whether or
-// not it was handled: how many fall due together must not decide who is paid.
+// openHold returns a hold that has not expired. A due hold counts as ended even if it
+// has not been processed yet, so that the number of holds expiring together cannot
+// affect who is paid.
 func (s *state) openHold(id crypto.Address) (*cell[crypto.Address, Hold], Code) {
 	c := s.hold(id)
 	switch {
@@ -119,7 +120,7 @@ func (s *state) openHold(id crypto.Address) (*cell[crypto.Address, Hold], Code) 
 	return c, Applied
 }
 
-// captor is who alone captures.
+// captor returns the only account that may capture the hold.
 func (h *Hold) captor() crypto.Address {
 	if h.Arbiter.IsZero() {
 		return h.To
@@ -127,7 +128,8 @@ func (h *Hold) captor() crypto.Address {
 	return h.Arbiter
 }
 
-// mayRelease: the payee, the arbiter, and the issuer who can claw back.
+// mayRelease reports whether sender is the payee, the arbiter, or the issuer of an
+// asset with clawback.
 func (s *state) mayRelease(h *Hold, sender crypto.Address) bool {
 	if sender == h.To || sender == h.captor() {
 		return true
@@ -136,13 +138,13 @@ func (s *state) mayRelease(h *Hold, sender crypto.Address) bool {
 	return asset.value.Flags&FlagClawback != 0 && sender == asset.value.Issuer
 }
 
-// holdDue is a hold's place in the schedule.
+// holdDue returns the scheduled item for a hold's expiry.
 func holdDue(id crypto.Address, expiry UnixTime) dueID {
 	return dueID{expiry, dueHold, string(id[:])}
 }
 
-// setHeld adds to the held balance, or takes from it. Debit and credit keep the
-// available one.
+// setHeld adds to or subtracts from the held balance. The available balance is
+// maintained by debit and credit.
 func (s *state) setHeld(account, asset crypto.Address, amount Amount, change func(Amount, Amount) (Amount, bool)) {
 	c := s.balance(account, asset)
 	b := c.value
@@ -154,7 +156,7 @@ func (s *state) setHeld(account, asset crypto.Address, amount Amount, change fun
 	s.setBalance(c, b)
 }
 
-// countHold counts a hold in, or out, at both accounts and the asset.
+// countHold adds by (1 or -1) to the hold counts of both accounts and the asset.
 func (s *state) countHold(h *Hold, by int64) {
 	from, to, asset := s.account(h.From), s.account(h.To), s.asset(h.Asset)
 	if !from.present || !to.present || !asset.present {

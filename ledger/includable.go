@@ -6,10 +6,10 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Includable says whether tx may stand in a block of the given time on top of
-// the state that r reads: Applied, or the first code that fits, all of them
-// below the refusals. It recovers the signers if nobody has; a tx shared
-// between goroutines must have been recovered before.
+// Includable checks whether tx can be included in a block with the given time, on top
+// of the state in r. It returns Applied or the first applicable code, which is never a
+// refusal. It recovers the signers if necessary, so a tx that is shared between
+// goroutines must already be recovered.
 func Includable(net *Network, time UnixTime, r Reader, tx *Tx) (Code, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -18,9 +18,9 @@ func Includable(net *Network, time UnixTime, r Reader, tx *Tx) (Code, error) {
 	return s.verdict(s.includable(tx))
 }
 
-// includable is the rule. Cheapest first: bytes, sender, nonce, time, the
-// number of signatures, and only then the signatures. (An Ethereum envelope
-// names its sender only through its signature.)
+// includable implements Includable. The cheapest checks come first: bytes, sender,
+// nonce, time and number of signatures, and only then the signatures. An Ethereum
+// envelope is the exception, because only its signature identifies its sender.
 func (s *state) includable(tx *Tx) Code {
 	if tx.Envelope != EnvelopeNative {
 		if code := s.emptyCall(tx); code != Applied {
@@ -40,7 +40,8 @@ func (s *state) includable(tx *Tx) Code {
 	return s.authorised(tx, c)
 }
 
-// emptyCall refuses a call that moves nothing where the rules do not allow it yet.
+// emptyCall rejects a zero-amount token call if the protocol version does not allow it
+// yet.
 func (s *state) emptyCall(tx *Tx) Code {
 	if tx.emptyCall && s.protocol() < protocolEmptyCalls {
 		return CodeZeroAmount
@@ -48,15 +49,15 @@ func (s *state) emptyCall(tx *Tx) Code {
 	return Applied
 }
 
-// claim is a transaction's sender, and the other accounts that must authorise
-// it, each once, ascending.
+// claim contains a transaction's sender and the other accounts that must authorise it,
+// sorted and without duplicates.
 type claim struct {
 	sender *Account
 	others []crypto.Address
 }
 
-// unsigned is the part of the rule that recovers no signer. tx is native, or
-// its signer is recovered.
+// unsigned performs the checks of includable that need no signature recovery. tx must
+// be native or already recovered.
 func (s *state) unsigned(tx *Tx) (claim, Code) {
 	if tx.fault != Applied {
 		return claim{}, tx.fault
@@ -83,10 +84,9 @@ func (s *state) unsigned(tx *Tx) (claim, Code) {
 	return c, s.countSignatures(tx, c)
 }
 
-// countSignatures refuses what has no signature, and more of them than there
-// are keys of the accounts that must authorise tx: so many can never all be
-// needed. It reads the others' accounts only where their number of keys
-// decides.
+// countSignatures rejects a transaction that has no signatures, or more signatures than
+// its authorising accounts have keys, since some would be superfluous. It reads the
+// other accounts only if the result depends on their number of keys.
 func (s *state) countSignatures(tx *Tx, c claim) Code {
 	count := tx.SignatureCount()
 	keys := c.sender.keys()
@@ -112,9 +112,9 @@ func (s *state) countSignatures(tx *Tx, c claim) Code {
 // keys counts the keys that could sign for the account.
 func (a *Account) keys() int { return max(1, len(a.Authority.Keys)) }
 
-// authorised judges the recovered signers: every account reaches its
-// threshold, the sender first, and without any one signature some account
-// would not.
+// authorised checks the recovered signers. Every authorising account must reach its
+// threshold, starting with the sender, and every signature must be necessary for at
+// least one of them.
 func (s *state) authorised(tx *Tx, c claim) Code {
 	var needed [MaxSignatures]bool
 	if !c.sender.markNeeded(tx.Sender, tx.Signers, &needed) {
@@ -132,17 +132,17 @@ func (s *state) authorised(tx *Tx, c claim) Code {
 	return s.lifetime(tx, c.sender)
 }
 
-// markNeeded marks the signers without whom the account at self falls below
-// its threshold. ok is false when it is below it with all of them. Keys and
-// signers both stand ascending.
+// markNeeded marks the signers without which the account at self would fall below its
+// threshold. ok is false if all signers together do not reach the threshold. Both the
+// keys and the signers must be in ascending order.
 func (a *Account) markNeeded(self crypto.Address, signers []crypto.Address, needed *[MaxSignatures]bool) (ok bool) {
 	own := [1]Key{{self, 1}}
 	keys := a.Authority.Keys
 	if len(keys) == 0 {
 		keys = own[:]
 	}
-	var weights [MaxAuthorityKeys]uint64 // of the keys that signed
-	var places [MaxAuthorityKeys]int     // their places among the signers
+	var weights [MaxAuthorityKeys]uint64 // weights of the keys that signed
+	var places [MaxAuthorityKeys]int     // their indexes in signers
 	var total uint64
 	signed, at := 0, 0
 	for _, k := range keys {
@@ -167,9 +167,9 @@ func (a *Account) markNeeded(self crypto.Address, signers []crypto.Address, need
 	return true
 }
 
-// lifetime bounds validUntil where somebody else than the sender signs, so
-// that nobody holds another's signature as an option without end. validUntil
-// is 0 or not before the block's time.
+// lifetime limits validUntil if anyone other than the sender signs, so that one party
+// cannot keep another's signature as an indefinite option. The caller has checked that
+// validUntil is 0 or not before the block time.
 func (s *state) lifetime(tx *Tx, sender *Account) Code {
 	foreign := slices.ContainsFunc(tx.Signers, func(a crypto.Address) bool {
 		return sender.Authority.weight(tx.Sender, a) == 0

@@ -2,8 +2,8 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// RetireAsset ends an asset for ever: what there is of it can only be redeemed
-// and clawed back. Only the issuer may send it.
+// RetireAsset permanently retires an asset. The remaining units can only be redeemed or
+// clawed back. Only the issuer may send it.
 type RetireAsset struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -16,7 +16,7 @@ func (o *RetireAsset) fields(v *visitor) {
 // and To must authorise it.
 type ChangeIssuer struct {
 	Asset crypto.Address `json:"asset"`
-	To    crypto.Address `json:"to"` // another account than the sender
+	To    crypto.Address `json:"to"` // must differ from the sender
 }
 
 func (o *ChangeIssuer) fields(v *visitor) {
@@ -25,8 +25,8 @@ func (o *ChangeIssuer) fields(v *visitor) {
 	v.refuse(v.body != nil && o.To == v.body.Sender, CodeInvalidField)
 }
 
-// apply of retireAsset checks asset, issuer, retirement, settlement, pause and
-// holds, in this order.
+// apply checks, in order: the asset, issuer, retirement, that it is not the settlement
+// asset, pause and holds.
 func (o *RetireAsset) apply(s *state, b *Body) Code {
 	c, code := s.administered(o.Asset, b.Sender, 0, 0)
 	switch {
@@ -44,10 +44,10 @@ func (o *RetireAsset) apply(s *state, b *Body) Code {
 
 func (o *ChangeIssuer) authorisers(crypto.Address) []crypto.Address { return []crypto.Address{o.To} }
 
-// apply of changeIssuer checks asset, issuer, retirement, that the new issuer
-// may act, and that it may issue, in this order. A pause stays, and becomes the
-// new issuer's to end. Nobody's approval changes: where holders must be
-// approved, the old issuer is no exception any more.
+// apply checks, in order: the asset, issuer, retirement, that the new issuer may act,
+// and that it may issue. A pause stays in effect, and the new issuer can lift it.
+// Approvals do not change, so the old issuer of a restricted asset now needs an
+// approval like any other holder.
 func (o *ChangeIssuer) apply(s *state, b *Body) Code {
 	c, code := s.administered(o.Asset, b.Sender, 0, 0)
 	if code != Applied {
@@ -64,8 +64,8 @@ func (o *ChangeIssuer) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// administered finds an asset that sender issues and that is not retired, with
-// a flag that it needs; without it, the asset is refused with lacking.
+// administered returns the asset if sender is its issuer, it has the given flag, and it
+// is not retired. It returns lacking if the flag is missing.
 func (s *state) administered(asset, sender crypto.Address, flag AssetFlags, lacking Code) (*cell[crypto.Address, Asset], Code) {
 	c, code := s.issued(asset, sender)
 	switch {
@@ -79,16 +79,16 @@ func (s *state) administered(asset, sender crypto.Address, flag AssetFlags, lack
 	return c, Applied
 }
 
-// mayIssue: the account may be an asset's issuer. Where accounts must be
-// admitted and there are members, that takes an active member with the role;
-// otherwise anybody may.
+// mayIssue checks that the account may be an asset's issuer. On a network with members
+// and the admitted policy, its sponsor must be an active member with the issuer role.
+// On other networks, any account may.
 func (s *state) mayIssue(account crypto.Address) Code {
 	if s.params.AccountPolicy != PolicyAdmitted {
 		return Applied
 	}
 	list := s.memberListTable.get(s, single{})
 	if len(list.value.members) == 0 {
-		return Applied // a network whose validators are fixed
+		return Applied // a network with a fixed validator set
 	}
 	c := s.account(account)
 	if c.value.Member.IsZero() {

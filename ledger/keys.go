@@ -11,12 +11,12 @@ import (
 const (
 	KeyNetwork = "network" // the network's identity
 	KeyParams  = "params"  // the parameters
-	KeyDueFrom = "dueFrom" // where the search for what is due begins
-	KeyEvents  = "events"  // the events of the last block that had any of its own
+	KeyDueFrom = "dueFrom" // where the scan for due items starts
+	KeyEvents  = "events"  // digest of the most recent block-level events
 
 	KeyMembers   = "members"   // the list of members
 	KeyProposals = "proposals" // the list of proposals that have not ended
-	KeyProtocol  = "protocol"  // the version of the rules, where it is not the first
+	KeyProtocol  = "protocol"  // the protocol version, if not FirstProtocol
 	KeyUpgrade   = "upgrade"   // the scheduled upgrade
 
 	prefixAccount  = "account/"   // + address
@@ -25,7 +25,7 @@ const (
 	prefixDue      = "due/"       // + time (8 bytes) + kind (1 byte) + id
 	prefixHold     = "hold/"      // + hold ID
 	prefixMember   = "member/"    // + address of the admin account
-	prefixKeyOwner = "validator/" // + consensus address; the value is the member that ever had the key
+	prefixKeyOwner = "validator/" // + consensus address; the value is the member that has or had the key
 	prefixProposal = "proposal/"  // + number (8 bytes)
 	prefixHolder   = "holder/"    // + asset address + account address
 	prefixMetadata = "metadata/"  // + asset address
@@ -40,8 +40,8 @@ func KeyBalance(account, asset crypto.Address) []byte {
 	return slices.Concat([]byte(prefixBalance), account[:], asset[:])
 }
 
-// KeyBalances is the prefix of an account's balances; what follows it in a
-// key is the asset's address.
+// KeyBalances is the key prefix of an account's balances. The asset's address follows
+// it.
 func KeyBalances(account crypto.Address) []byte {
 	return slices.Concat([]byte(prefixBalance), account[:])
 }
@@ -49,13 +49,13 @@ func KeyBalances(account crypto.Address) []byte {
 // KeyHold is the key of a hold's record.
 func KeyHold(id crypto.Address) []byte { return slices.Concat([]byte(prefixHold), id[:]) }
 
-// KeyHolder is the key of what an asset's issuer has said about an account.
+// KeyHolder is the key of the issuer's controls on an account for an asset.
 func KeyHolder(asset, account crypto.Address) []byte {
 	return slices.Concat([]byte(prefixHolder), asset[:], account[:])
 }
 
-// KeyHolders is the prefix of an asset's holders' records; what follows it in a
-// key is the account's address.
+// KeyHolders is the key prefix of an asset's holder records. The account's address
+// follows it.
 func KeyHolders(asset crypto.Address) []byte { return slices.Concat([]byte(prefixHolder), asset[:]) }
 
 // KeyMetadata is the key of an asset's metadata.
@@ -67,21 +67,20 @@ func KeyMember(a crypto.Address) []byte { return slices.Concat([]byte(prefixMemb
 // KeyProposal is the key of a proposal's record.
 func KeyProposal(id ProposalID) []byte { return appendProposalID([]byte(prefixProposal), id) }
 
-// KeyKeyOwner is the key under which a consensus address names its member.
+// KeyKeyOwner is the key that maps a consensus address to its member.
 func KeyKeyOwner(a ConsensusAddress) []byte { return slices.Concat([]byte(prefixKeyOwner), a[:]) }
 
 // KeyAsset is the key of an asset's record.
 func KeyAsset(a crypto.Address) []byte { return slices.Concat([]byte(prefixAsset), a[:]) }
 
-// KeyAssets is the prefix of the assets' records; what follows it in a key is
-// the asset's address.
+// KeyAssets is the key prefix of the asset records. The asset's address follows it.
 func KeyAssets() []byte { return []byte(prefixAsset) }
 
-// KeySymbol is the key under which a symbol names its asset.
+// KeySymbol is the key that maps a symbol to its asset.
 func KeySymbol(symbol string) []byte { return []byte(prefixSymbol + symbol) }
 
-// What follows a table's prefix in its keys, for the tables: they write into room
-// that they have.
+// The following functions append the part of a key that follows its table's prefix.
+// They let tables build keys in reusable buffers.
 
 func appendAddress(dst []byte, a crypto.Address) []byte { return append(dst, a[:]...) }
 

@@ -6,10 +6,10 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
-// Kind numbers an operation in the native envelope. Kinds are never reused.
+// Kind identifies a type of operation in the native envelope. Numbers are never reused.
 type Kind uint8
 
-// The kinds.
+// Operation kinds.
 const (
 	KindTransfer           Kind = 1
 	KindCreateAsset        Kind = 2
@@ -73,13 +73,13 @@ func (*WithdrawProposal) Kind() Kind   { return KindWithdrawProposal }
 func (*RotateValidatorKey) Kind() Kind { return KindRotateValidatorKey }
 func (*SetNodes) Kind() Kind           { return KindSetNodes }
 
-// kindSpec is what the codecs know of a kind of operation. They learn the most of
-// it from the operation's fields.
+// kindSpec describes a kind of operation for the codecs. Most of the description is
+// derived from the operation's fields method.
 type kindSpec struct {
 	kind  Kind
-	name  string // in JSON and receipts; its EIP-712 type has the same with a capital
+	name  string // name in JSON and receipts; the EIP-712 type is this, capitalised
 	empty func() Operation
-	typ   *structType // the EIP-712 type: the body's fields, and then its own
+	typ   *structType // the EIP-712 type: the body's fields, then the operation's
 }
 
 // kindSpecs lists the operations in the order of their numbers.
@@ -122,13 +122,13 @@ func operation[T any, P interface {
 	return &kindSpec{kind: P(nil).Kind(), name: name, empty: func() Operation { return P(new(T)) }}
 }
 
-// specs are the kindSpecs by their numbers.
+// specs indexes kindSpecs by kind.
 var specs [256]*kindSpec
 
 // bodySchema has a field for every operation. UnmarshalJSON checks that exactly one is set.
 var bodySchema = jsonfile.Required("sender", "nonce").Optional("validUntil", "memo")
 
-// capital is a name as EIP-712's types begin.
+// capital capitalises the first letter of name, as in EIP-712 type names.
 func capital(name string) string { return strings.ToUpper(name[:1]) + name[1:] }
 
 func init() {
@@ -154,7 +154,7 @@ func Kinds() []Kind {
 	return kinds
 }
 
-// String returns the operation's name, as JSON and receipts carry it.
+// String returns the operation's name in JSON and receipts.
 func (k Kind) String() string {
 	if s, ok := specOf(k); ok {
 		return s.name

@@ -13,41 +13,42 @@ import (
 
 // Limits on members.
 const (
-	MaxMembers = 256 // ever admitted: records of removed members are kept
-	MaxNodes   = 16  // node IDs of one member
-	// MinFoundingPower is the least power of a validator of genesis: power moves
-	// by less than a third of the whole a block, in whole numbers.
+	MaxMembers = 256 // including removed members, whose records are kept
+	MaxNodes   = 16  // node IDs per member
+	// MinFoundingPower is the minimum voting power of a genesis validator. It is large
+	// because power changes in whole numbers, by less than a third of the total per
+	// block.
 	MinFoundingPower = 1_000_000
-	// MaxPower bounds the power of one validator, so that the sum of all stays
-	// below CometBFT's bound of 2^60.
+	// MaxPower is the maximum voting power of one validator. It keeps the total below
+	// CometBFT's limit of 2^60.
 	MaxPower = 1 << 50
 )
 
 // ConsensusKey is the Ed25519 public key with which a validator signs votes.
 type ConsensusKey [32]byte
 
-// ConsensusAddress names a consensus key to CometBFT: the first 20 bytes of
-// its SHA-256.
+// ConsensusAddress identifies a consensus key in CometBFT. It is the first 20 bytes of
+// the key's SHA-256 hash.
 type ConsensusAddress [20]byte
 
-// NodeID names a node to its peers: the first 20 bytes of the SHA-256 of its
-// node key. Its text is 40 hex digits without 0x, as CometBFT writes it.
+// NodeID identifies a node to its peers. It is the first 20 bytes of the SHA-256 hash
+// of the node key. Its text form is 40 hex digits without 0x, as in CometBFT.
 type NodeID [20]byte
 
 // IsZero reports whether there is no key.
 func (k ConsensusKey) IsZero() bool { return k == ConsensusKey{} }
 
-// Address is what CometBFT calls the key's validator.
+// Address returns the key's CometBFT validator address.
 func (k ConsensusKey) Address() (a ConsensusAddress) {
 	h := sha256.Sum256(k[:])
 	copy(a[:], h[:])
 	return a
 }
 
-// String is 0x and 64 hex digits.
+// String returns 0x followed by 64 hex digits.
 func (k ConsensusKey) String() string { return "0x" + hex.EncodeToString(k[:]) }
 
-// MarshalText writes the text form; no key is the empty text.
+// MarshalText returns the text form, which is empty for the zero key.
 func (k ConsensusKey) MarshalText() ([]byte, error) {
 	if k.IsZero() {
 		return nil, nil
@@ -55,7 +56,7 @@ func (k ConsensusKey) MarshalText() ([]byte, error) {
 	return []byte(k.String()), nil
 }
 
-// UnmarshalText reads 0x and 64 hex digits, or nothing for no key.
+// UnmarshalText parses 0x followed by 64 hex digits. Empty text is the zero key.
 func (k *ConsensusKey) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*k = ConsensusKey{}
@@ -69,10 +70,10 @@ func (k *ConsensusKey) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// String is 40 hex digits in upper case, as CometBFT writes it.
+// String returns 40 uppercase hex digits, as in CometBFT.
 func (a ConsensusAddress) String() string { return fmt.Sprintf("%X", a[:]) }
 
-// String is the text form.
+// String returns the text form.
 func (n NodeID) String() string { return hex.EncodeToString(n[:]) }
 
 // MarshalText writes the text form.
@@ -81,7 +82,7 @@ func (n NodeID) MarshalText() ([]byte, error) { return []byte(n.String()), nil }
 // UnmarshalText reads 40 hex digits in lower case.
 func (n *NodeID) UnmarshalText(text []byte) error {
 	var id NodeID
-	if len(text) == 2*len(id) { // or Decode would write past the end
+	if len(text) == 2*len(id) { // otherwise Decode could write past the end
 		if _, err := hex.Decode(id[:], text); err == nil && id.String() == string(text) {
 			*n = id
 			return nil
@@ -90,14 +91,14 @@ func (n *NodeID) UnmarshalText(text []byte) error {
 	return fmt.Errorf("node ID %q: it is 40 hex digits in lower case", text)
 }
 
-// MemberStatus says what an organisation may do.
+// MemberStatus determines what a member may do.
 type MemberStatus uint8
 
-// The statuses.
+// Member statuses.
 const (
 	MemberActive    MemberStatus = 1 // votes, and may do what its roles allow
 	MemberSuspended MemberStatus = 2 // its accounts may not act, its validator has no power
-	MemberRemoved   MemberStatus = 3 // the same, for ever
+	MemberRemoved   MemberStatus = 3 // like suspended, but permanent
 )
 
 // String returns the status's name in JSON.
@@ -113,7 +114,7 @@ func (s MemberStatus) String() string {
 	return "unknown"
 }
 
-// Roles is a set of roles, as bits.
+// Roles is a bit set of roles.
 type Roles uint8
 
 // The roles. Every active member votes, whatever its roles.
@@ -121,7 +122,7 @@ const (
 	RoleValidator Roles = 1 // may have voting power in consensus
 	RoleIssuer    Roles = 2 // its accounts may create assets
 	RoleRegistrar Roles = 4 // admits, freezes and closes accounts
-	RoleAuditor   Roles = 8 // runs nodes that read, and has no other right
+	RoleAuditor   Roles = 8 // runs read-only nodes; grants no other rights
 )
 
 const allRoles = RoleValidator | RoleIssuer | RoleRegistrar | RoleAuditor
@@ -143,7 +144,7 @@ func (r Roles) Names() []string {
 	return names
 }
 
-// ParseRoles is the inverse of Names, in any order, each once.
+// ParseRoles is the inverse of Names. It accepts any order but rejects duplicates.
 func ParseRoles(names []string) (r Roles, err error) {
 	for _, name := range names {
 		i := slices.Index(roleNames[:], name)
@@ -158,18 +159,18 @@ func ParseRoles(names []string) (r Roles, err error) {
 	return r, nil
 }
 
-// Member is an organisation's record, under the address of its admin account.
+// Member is an organisation's record, keyed by the address of its admin account.
 // Records are never deleted.
 type Member struct {
-	Name      string // 1..MaxNameBytes of text, unique among members
+	Name      string // 1..MaxNameBytes of text, unique among members that are not removed
 	Status    MemberStatus
 	Roles     Roles
-	Key       ConsensusKey // of its validator; zero for none
-	Power     uint64       // of its validator in consensus now
-	Target    uint64       // and to where it moves
-	Nodes     []NodeID     // which nodes may connect, ascending; one at least with Power or Target
-	RotatedAt UnixTime     // when it last changed Key by itself
-	Open      uint64       // its open proposals
+	Key       ConsensusKey // its validator's key; zero if none
+	Power     uint64       // its validator's current voting power
+	Target    uint64       // the voting power towards which Power moves
+	Nodes     []NodeID     // nodes that may connect, ascending; required if Power or Target is above 0
+	RotatedAt UnixTime     // when the member last rotated Key
+	Open      uint64       // number of its proposals that have not ended
 }
 
 func (m *Member) fields(v *visitor) {
@@ -185,7 +186,7 @@ func (m *Member) fields(v *visitor) {
 	v.refuse(m.Status.String() == "unknown" || max(m.Power, m.Target) > MaxPower, CodeInvalidField)
 }
 
-// DecodeMember reads a member's record as the state keeps it.
+// DecodeMember decodes a member's state record.
 func DecodeMember(value []byte) (Member, error) { return decodeRecord[Member]("member", value) }
 
 // nodes writes a list of node IDs.
@@ -208,7 +209,7 @@ func (d *decoder) nodes() (nodes []NodeID) {
 	return nodes
 }
 
-// validNodes reports whether node IDs strictly ascend and are not too many.
+// validNodes reports whether nodes is strictly ascending and has at most MaxNodes IDs.
 func validNodes(nodes []NodeID) bool {
 	for i := 1; i < len(nodes); i++ {
 		if bytes.Compare(nodes[i-1][:], nodes[i][:]) >= 0 {
@@ -220,8 +221,8 @@ func validNodes(nodes []NodeID) bool {
 
 // memberList is the record at KeyMembers.
 type memberList struct {
-	moving  bool             // the power of some member is not at its target
-	members []crypto.Address // of all statuses, ascending
+	moving  bool             // some member's power may differ from its target
+	members []crypto.Address // all members regardless of status, ascending
 }
 
 func (m *memberList) fields(v *visitor) {
@@ -243,14 +244,14 @@ func strictlyAscending(list []crypto.Address) bool {
 	return true
 }
 
-// ReadMembers reads the addresses of all members, whatever their status,
-// ascending, from committed state.
+// ReadMembers reads the addresses of all members, regardless of status, from committed
+// state. They are in ascending order.
 func ReadMembers(r Reader) ([]crypto.Address, error) {
 	list, _, err := readRecord(r, []byte(KeyMembers), decodeMemberList)
 	return list.members, err
 }
 
-// ReadMember reads a member from committed state; ok is false where there is none.
+// ReadMember reads a member from committed state. ok is false if it does not exist.
 func ReadMember(r Reader, member crypto.Address) (m Member, ok bool, err error) {
 	return readRecord(r, KeyMember(member), DecodeMember)
 }
@@ -259,13 +260,13 @@ func (s *state) member(a crypto.Address) *cell[crypto.Address, Member] {
 	return s.memberTable.get(s, a)
 }
 
-// keyOwner finds the member that ever had a consensus key.
+// keyOwner returns the record of the member that has or once had a consensus key.
 func (s *state) keyOwner(a ConsensusAddress) *cell[ConsensusAddress, crypto.Address] {
 	return s.keyOwnerTable.get(s, a)
 }
 
-// memberActs reports whether the accounts of a member may act. Those of no
-// member may.
+// memberActs reports whether the accounts that member sponsors may act. Accounts
+// without a sponsor always may.
 func (s *state) memberActs(member crypto.Address) bool {
 	return member.IsZero() || s.member(member).value.Status == MemberActive
 }

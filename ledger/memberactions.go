@@ -6,14 +6,14 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// AdmitMemberAction makes an organisation a member. Its admin account is made
-// where there is none.
+// AdmitMemberAction admits an organisation as a member. It creates the admin account if
+// that does not exist.
 type AdmitMemberAction struct {
 	Admin        crypto.Address `json:"admin"`
-	Name         string         `json:"name"` // 1..MaxNameBytes of text, unique among members
+	Name         string         `json:"name"` // 1..MaxNameBytes of text, unique among members that are not removed
 	Roles        RoleNames      `json:"roles"`
 	ConsensusKey ConsensusKey   `json:"consensusKey"` // empty for none
-	Power        uint64         `json:"power"`        // 0, or from MinFoundingPower on
+	Power        uint64         `json:"power"`        // 0, or MinFoundingPower..MaxPower
 	NodeIDs      NodeIDs        `json:"nodeIds"`      // ascending, at most MaxNodes; at least one for a member with power
 }
 
@@ -31,8 +31,8 @@ func (a *AdmitMemberAction) fields(v *visitor) {
 	}
 }
 
-// SuspendMemberAction takes a member's vote, power and accounts' rights until
-// it is reinstated.
+// SuspendMemberAction suspends a member. Until it is reinstated, it has no vote or
+// voting power, and its accounts cannot act.
 type SuspendMemberAction struct {
 	Member crypto.Address `json:"member"`
 }
@@ -41,7 +41,7 @@ func (a *SuspendMemberAction) fields(v *visitor) {
 	v.address("member", &a.Member)
 }
 
-// ReinstateMemberAction ends a suspension. Its power comes back.
+// ReinstateMemberAction ends a suspension and restores the member's voting power.
 type ReinstateMemberAction struct {
 	Member crypto.Address `json:"member"`
 }
@@ -50,7 +50,7 @@ func (a *ReinstateMemberAction) fields(v *visitor) {
 	v.address("member", &a.Member)
 }
 
-// RemoveMemberAction ends a membership for ever.
+// RemoveMemberAction permanently removes a member.
 type RemoveMemberAction struct {
 	Member crypto.Address `json:"member"`
 }
@@ -59,8 +59,8 @@ func (a *RemoveMemberAction) fields(v *visitor) {
 	v.address("member", &a.Member)
 }
 
-// SetRolesAction gives a member these roles and no others. Without the role
-// validator its power goes.
+// SetRolesAction replaces a member's roles. A member without the validator role loses
+// its voting power.
 type SetRolesAction struct {
 	Member crypto.Address `json:"member"`
 	Roles  RoleNames      `json:"roles"`
@@ -71,25 +71,26 @@ func (a *SetRolesAction) fields(v *visitor) {
 	smallUpTo(v, "roles", &a.Roles, RoleNames(allRoles))
 }
 
-// SetPowerAction sets where the power of a member's validator moves to.
+// SetPowerAction sets the target voting power of a member's validator.
 type SetPowerAction struct {
 	Member crypto.Address `json:"member"`
-	Power  uint64         `json:"power"` // 0, or from MinFoundingPower on
+	Power  uint64         `json:"power"` // 0, or MinFoundingPower..MaxPower
 }
 
 func (a *SetPowerAction) fields(v *visitor) {
 	v.address("member", &a.Member)
 	v.uint("power", &a.Power)
-	v.refuse(a.Power != 0 && (a.Power < MinFoundingPower || a.Power > MaxPower), CodeInvalidField) // 0 ends it
+	v.refuse(a.Power != 0 && (a.Power < MinFoundingPower || a.Power > MaxPower), CodeInvalidField) // 0 removes the power
 }
 
-// record is the member as it begins: its power still has to come.
+// record returns the new member's initial record. Its power starts at 0 and moves to
+// the target.
 func (a *AdmitMemberAction) record() Member {
 	return Member{Name: a.Name, Status: MemberActive, Roles: Roles(a.Roles), Key: a.ConsensusKey, Target: a.Power, Nodes: a.NodeIDs}
 }
 
-// perform of admitMember checks the number of members, the admin account, the
-// name and the consensus key, in this order.
+// perform checks, in order: the number of members, the admin account, the name and the
+// consensus key.
 func (a *AdmitMemberAction) perform(s *state) Code {
 	list := s.memberListTable.get(s, single{})
 	if len(list.value.members) >= MaxMembers {
@@ -121,8 +122,8 @@ func (a *AdmitMemberAction) perform(s *state) Code {
 	return Applied
 }
 
-// takeAdmin makes the account at admin the admin account of a new member: one
-// that does not exist, or that no member answers for.
+// takeAdmin makes the account at admin the admin account of a new member. The account
+// must either not exist, or be active and have no sponsor.
 func (s *state) takeAdmin(admin crypto.Address) Code {
 	account := s.account(admin)
 	record := account.value
@@ -148,7 +149,8 @@ func (s *state) nameTaken(members []crypto.Address, name string) bool {
 	return false
 }
 
-// takeKey notes that member has a consensus key, which nobody had before.
+// takeKey records member as the owner of a consensus key, which must never have been
+// used before.
 func (s *state) takeKey(key ConsensusKey, member crypto.Address) Code {
 	owner := s.keyOwner(key.Address())
 	if owner.present {
@@ -158,19 +160,19 @@ func (s *state) takeKey(key ConsensusKey, member crypto.Address) Code {
 	return Applied
 }
 
-// perform of suspendMember checks the member, its status, the last active
-// member and the last validator, in this order.
+// perform checks, in order: the member, its status, that an active member remains, and
+// that a validator remains.
 func (a *SuspendMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberSuspended, EventMemberSuspended, MemberActive)
 }
 
-// perform of reinstateMember checks the member, its status, and that it lists a
-// node if its power comes back, in this order.
+// perform checks, in order: the member, its status, and that it lists a node if it
+// regains voting power.
 func (a *ReinstateMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberActive, EventMemberReinstated, MemberSuspended)
 }
 
-// perform of removeMember checks what suspendMember checks.
+// perform does the same checks as SuspendMemberAction.perform.
 func (a *RemoveMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberRemoved, EventMemberRemoved, MemberActive, MemberSuspended)
 }
@@ -186,10 +188,10 @@ func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event Ev
 	changed := c.value
 	changed.Status = to
 	if changed.targetPower() > 0 && len(changed.Nodes) == 0 {
-		return CodeNoNodes // of a state from before the nodes of validators were required
+		return CodeNoNodes // possible only in state written before validators had to list nodes
 	}
 	if to == MemberRemoved {
-		changed.Target = 0 // its nodes stay on record: until its power has gone the chain needs them
+		changed.Target = 0 // keep its nodes: the chain needs them until its power reaches 0
 	}
 	s.memberTable.set(c, changed)
 	if code := s.membersRemain(); code != Applied {
@@ -200,7 +202,7 @@ func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event Ev
 	return Applied
 }
 
-// knownMember finds a member of any status.
+// knownMember returns a member of any status.
 func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member], Code) {
 	c := s.member(member)
 	if !c.present {
@@ -209,8 +211,8 @@ func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member
 	return c, Applied
 }
 
-// membersRemain refuses a state without an active member, or without one whose
-// validator keeps power.
+// membersRemain checks that at least one active member remains, and at least one
+// validator with a target power above 0.
 func (s *state) membersRemain() Code {
 	active, validators := 0, 0
 	for _, m := range s.allMembers() {
@@ -230,8 +232,8 @@ func (s *state) membersRemain() Code {
 	return Applied
 }
 
-// perform of setRoles checks the member, that it is not removed, that there is a
-// change, and the last validator, in this order.
+// perform checks, in order: the member, that it is not removed, that the roles change,
+// and that a validator remains.
 func (a *SetRolesAction) perform(s *state) Code {
 	return s.changeMember(a.Member, func(m *Member) Code {
 		if m.Roles == Roles(a.Roles) {
@@ -245,9 +247,9 @@ func (a *SetRolesAction) perform(s *state) Code {
 	}, Event{Type: EventRolesChanged, Other: a.Member, Flags: uint32(a.Roles)})
 }
 
-// perform of setPower checks the member, that it is not removed, its role, its
-// consensus key, its nodes if it is to have power, that there is a change, and the
-// last validator, in this order.
+// perform checks, in order: the member, that it is not removed, its role, its consensus
+// key, that it lists a node if the power is above 0, that the power changes, and that a
+// validator remains.
 func (a *SetPowerAction) perform(s *state) Code {
 	return s.changeMember(a.Member, func(m *Member) Code {
 		switch {
@@ -265,7 +267,8 @@ func (a *SetPowerAction) perform(s *state) Code {
 	}, Event{Type: EventPowerChanged, Other: a.Member, Number: a.Power})
 }
 
-// changeMember changes a member that is not removed and may change its power.
+// changeMember applies change, which may affect voting power, to a member that is not
+// removed.
 func (s *state) changeMember(member crypto.Address, change func(*Member) Code, event Event) Code {
 	c, code := s.knownMember(member)
 	if code != Applied {

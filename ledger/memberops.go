@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
-// RotateValidatorKey gives the sender's validator another consensus key. It
-// votes with it two blocks later; the old one then counts no more.
+// RotateValidatorKey replaces the consensus key of the sender's validator. The new key
+// takes effect two blocks later, and the old key then stops counting.
 type RotateValidatorKey struct {
 	ConsensusKey ConsensusKey `json:"consensusKey"`
 }
@@ -18,18 +18,18 @@ func (o *RotateValidatorKey) fields(v *visitor) {
 	v.refuse(o.ConsensusKey.IsZero(), CodeInvalidField)
 }
 
-// SetNodes says which nodes of the sender may connect to the network, in place of
-// those it had.
+// SetNodes replaces the list of the sending member's nodes that may connect to the
+// network.
 type SetNodes struct {
-	NodeIDs NodeIDs `json:"nodeIds"` // ascending, at most MaxNodes; none only without power
+	NodeIDs NodeIDs `json:"nodeIds"` // ascending, at most MaxNodes; may be empty only without voting power
 }
 
 func (o *SetNodes) fields(v *visitor) {
 	v.nodeIDs("nodeIds", &o.NodeIDs)
 }
 
-// apply of rotateValidatorKey checks the member, its role, the time since its
-// last rotation and the key, in this order.
+// apply checks, in order: the member, its role, the time since its last rotation, and
+// the key.
 func (o *RotateValidatorKey) apply(s *state, b *Body) Code {
 	c, code := s.votingMember(b.Sender)
 	if code != Applied {
@@ -51,8 +51,8 @@ func (o *RotateValidatorKey) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply of setNodes checks the member, that there is a change, and that a member
-// that has power or is to get it still lists a node, in this order.
+// apply checks, in order: the member, that the list changes, and that a member with
+// current or target power still lists a node.
 func (o *SetNodes) apply(s *state, b *Body) Code {
 	c, code := s.votingMember(b.Sender)
 	if code != Applied {
@@ -70,13 +70,13 @@ func (o *SetNodes) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// NodeIDs is a list of node IDs, in JSON never null.
+// NodeIDs is a list of node IDs that is never null in JSON.
 type NodeIDs []NodeID
 
-// MarshalJSON writes a list, of nothing too.
+// MarshalJSON writes a JSON array, even if the list is empty.
 func (n NodeIDs) MarshalJSON() ([]byte, error) { return json.Marshal(append([]NodeID{}, n...)) }
 
-// UnmarshalJSON reads a list; one of nothing is nil, as a decoder makes it.
+// UnmarshalJSON reads a JSON array. An empty array becomes nil, as in the RLP decoder.
 func (n *NodeIDs) UnmarshalJSON(data []byte) error {
 	var list []NodeID
 	if err := jsonfile.Unmarshal(data, &list); err != nil {
@@ -86,13 +86,13 @@ func (n *NodeIDs) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// RoleNames is Roles, in JSON a list of their names.
+// RoleNames is a Roles value that is encoded in JSON as a list of names.
 type RoleNames Roles
 
 // MarshalJSON writes the names in the order of their bits.
 func (r RoleNames) MarshalJSON() ([]byte, error) { return json.Marshal(Roles(r).Names()) }
 
-// UnmarshalJSON reads names in any order, each once.
+// UnmarshalJSON accepts names in any order but rejects duplicates.
 func (r *RoleNames) UnmarshalJSON(data []byte) error {
 	var names []string
 	if err := jsonfile.Unmarshal(data, &names); err != nil {

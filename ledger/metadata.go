@@ -7,14 +7,14 @@ import (
 // MaxURIBytes bounds the URI of an asset's metadata.
 const MaxURIBytes = 256
 
-// Metadata says where an asset's terms stand, and proves what they are. The
-// ledger fetches nothing and judges neither.
+// Metadata contains the location and hash of an asset's terms. The ledger does not
+// fetch the document or verify either field.
 type Metadata struct {
 	URI  string      // at most MaxURIBytes of text; empty for none
-	Hash crypto.Hash // of the document, by the issuer's choice of function; zero for none
+	Hash crypto.Hash // the document's hash, using a function of the issuer's choice; zero if none
 }
 
-// IsZero reports whether there is none: such metadata is not kept.
+// IsZero reports whether the metadata is empty. Empty metadata is not stored.
 func (m Metadata) IsZero() bool { return m == Metadata{} }
 
 func (m *Metadata) fields(v *visitor) {
@@ -23,8 +23,8 @@ func (m *Metadata) fields(v *visitor) {
 	v.refuse(m.IsZero(), CodeInvalidField)
 }
 
-// DecodeMetadata reads an asset's metadata as the state keeps it; nothing (an
-// absent key) is no metadata.
+// DecodeMetadata decodes an asset's metadata record. An empty value (an absent key) is
+// the zero Metadata.
 func DecodeMetadata(value []byte) (m Metadata, err error) {
 	if len(value) == 0 {
 		return Metadata{}, nil
@@ -36,12 +36,12 @@ func (s *state) metadata(asset crypto.Address) *cell[crypto.Address, Metadata] {
 	return s.metadataTable.get(s, asset)
 }
 
-// SetMetadata replaces an asset's metadata; an empty URI and a zero hash end
-// it. Only the issuer may send it.
+// SetMetadata replaces an asset's metadata. An empty URI with a zero hash deletes it.
+// Only the issuer may send it.
 type SetMetadata struct {
 	Asset crypto.Address `json:"asset"`
 	URI   string         `json:"uri"`  // at most MaxURIBytes of text
-	Hash  crypto.Hash    `json:"hash"` // of the document; zero for none
+	Hash  crypto.Hash    `json:"hash"` // the document's hash; zero if none
 }
 
 func (o *SetMetadata) fields(v *visitor) {
@@ -50,8 +50,7 @@ func (o *SetMetadata) fields(v *visitor) {
 	v.bytes32("hash", (*[32]byte)(&o.Hash))
 }
 
-// apply of setMetadata checks asset, issuer, retirement and whether anything
-// changes, in this order.
+// apply checks, in order: the asset, issuer, retirement, and that the metadata changes.
 func (o *SetMetadata) apply(s *state, b *Body) Code {
 	if _, code := s.administered(o.Asset, b.Sender, 0, 0); code != Applied {
 		return code

@@ -33,7 +33,7 @@ func writeNative(w *encoder, chainID uint64, body *Body, signatures []Signature)
 	w.end(outer)
 }
 
-// Sizes to expect of an envelope's parts.
+// Estimated sizes of an envelope's parts, for preallocation.
 const (
 	nativeHeadBytes      = 96
 	nativeLegBytes       = 120
@@ -118,9 +118,8 @@ func decodeSignatures(d *decoder) []Signature {
 	return out
 }
 
-// CheckBody judges the unsigned content by itself, and answers with the first
-// code in order of precedence that fits. A body without an operation has
-// CodeInvalidField.
+// CheckBody performs the stateless checks on a body and returns the first applicable
+// code in order of precedence. A body without an operation gets CodeInvalidField.
 func CheckBody(net *Network, body *Body) Code {
 	if body.Op == nil {
 		return CodeInvalidField
@@ -142,7 +141,7 @@ func checkSignatures(signatures []Signature) Code {
 	return Applied
 }
 
-// first returns the one of two verdicts that takes precedence.
+// first returns whichever of two codes takes precedence.
 func first(a, b Code) Code {
 	if a == Applied || (b != Applied && b < a) {
 		return b

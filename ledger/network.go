@@ -7,27 +7,27 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Protocol is the version of the newest rules in this package. Headers carry the
-// version in force as the application version: see FirstProtocol.
+// Protocol is the latest protocol version that this package implements. Block headers
+// carry the active version as their application version; see FirstProtocol.
 const Protocol = protocolEmptyCalls
 
-// From protocolEmptyCalls on, a call of transfer(address,uint256) may move nothing, as
-// ERC-20 demands.
+// protocolEmptyCalls is the first protocol version in which a call of
+// transfer(address,uint256) may have a zero amount, as ERC-20 requires.
 const protocolEmptyCalls uint64 = 2
 
-// Protocols are the versions of the rules that this package has, ascending.
+// Protocols returns the protocol versions that this package implements, in ascending
+// order.
 func Protocols() []uint64 { return []uint64{FirstProtocol, protocolEmptyCalls} }
 
 // MaxChainID is the largest EIP-155 chain ID that MetaMask accepts.
 const MaxChainID uint64 = 4503599627370476
 
-// Network is what makes a ledger this one and no other. It is fixed at
-// genesis and never changes.
+// Network is the identity of a ledger. It is fixed at genesis.
 type Network struct {
 	ID                 string         // text, 1..50 of [A-Za-z0-9._-]; also CometBFT's chain ID
 	Hash               crypto.Hash    // keccak256(ID)
 	ChainID            uint64         // EIP-155, 1..MaxChainID
-	Settlement         crypto.Address // the asset that plain Ethereum value moves
+	Settlement         crypto.Address // the asset moved by an Ethereum transaction's value field
 	SettlementDecimals uint8          // 0..18
 
 	domain crypto.Hash // EIP-712 domain separator
@@ -36,7 +36,7 @@ type Network struct {
 
 var networkIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,49}$`)
 
-// NewNetwork checks the parts and derives the rest.
+// NewNetwork validates its arguments and derives the remaining fields.
 func NewNetwork(id string, chainID uint64, settlement crypto.Address, decimals uint8) (*Network, error) {
 	if err := CheckNetworkID(id); err != nil {
 		return nil, err
@@ -63,8 +63,8 @@ func (n *Network) VerifyingContract() (a crypto.Address) {
 	return a
 }
 
-// DeriveChainID is the default chain ID of a network: the first eight bytes
-// of its hash, brought into 1..MaxChainID, stepping over reserved ones.
+// DeriveChainID returns a network's default chain ID: the first eight bytes of its
+// hash, reduced to 1..MaxChainID and incremented past any reserved IDs.
 func DeriveChainID(networkID string) uint64 {
 	h := crypto.Keccak256([]byte(networkID))
 	var v uint64
@@ -78,7 +78,7 @@ func DeriveChainID(networkID string) uint64 {
 	return id
 }
 
-// CheckNetworkID refuses a text that cannot name a network.
+// CheckNetworkID returns an error if id is not a valid network ID.
 func CheckNetworkID(id string) error {
 	if !networkIDPattern.MatchString(id) {
 		return fmt.Errorf("networkId %q: must be 1 to 50 letters, digits, dots, hyphens or underscores, and begin with a letter or digit", id)
@@ -86,8 +86,8 @@ func CheckNetworkID(id string) error {
 	return nil
 }
 
-// CheckChainID refuses numbers out of range, and those of well-known public
-// networks: a transaction signed for one of them must not be valid here.
+// CheckChainID rejects IDs that are out of range or belong to well-known public
+// networks, because a transaction signed for one of those must not be valid here.
 func CheckChainID(id uint64) error {
 	if id == 0 || id > MaxChainID {
 		return fmt.Errorf("chainId %d: must be from 1 to %d", id, MaxChainID)
@@ -98,9 +98,9 @@ func CheckChainID(id uint64) error {
 	return nil
 }
 
-// publicChains are EIP-155 numbers of public networks whose users' signed
-// transactions must not be replayable here. The list can never be complete:
-// who chooses a chain ID answers for the choice.
+// publicChains lists the EIP-155 IDs of public networks whose transactions must not be
+// replayable here. The list can never be complete, so anyone who chooses a chain ID is
+// responsible for its uniqueness.
 var publicChains = map[uint64]string{
 	1: "Ethereum", 2: "Expanse", 3: "Ropsten", 4: "Rinkeby", 5: "Goerli", 8: "Ubiq",
 	10: "OP Mainnet", 14: "Flare", 19: "Songbird", 20: "Elastos", 25: "Cronos",

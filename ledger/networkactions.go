@@ -2,10 +2,10 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// SetParameterAction sets one of the ledger's parameters by its name in the
-// genesis.
+// SetParameterAction sets a ledger parameter, identified by its name in the genesis
+// document.
 type SetParameterAction struct {
-	Name  string `json:"name"`  // of ParameterNames
+	Name  string `json:"name"`  // one of ParameterNames
 	Value uint64 `json:"value"` // in the parameter's range; accountPolicy: 1 admitted, 2 open
 }
 
@@ -15,9 +15,9 @@ func (a *SetParameterAction) fields(v *visitor) {
 	v.refuse(new(Params).parameter(a.Name) == nil, CodeInvalidField)
 }
 
-// SetThresholdAction sets how many of the active members a kind of action
-// needs: more than numerator/denominator of them. It needs as many itself, by
-// the threshold that was and by the one that will be.
+// SetThresholdAction sets the voting threshold for a kind of action to more than
+// numerator/denominator of the active members. The proposal itself must reach both the
+// old and the new threshold.
 type SetThresholdAction struct {
 	Action      string `json:"action"`
 	Numerator   uint64 `json:"numerator"`
@@ -32,7 +32,7 @@ func (a *SetThresholdAction) fields(v *visitor) {
 	v.refuse(!known || a.threshold().check() != nil, CodeInvalidField)
 }
 
-// FreezeAccountAction freezes an account whatever its member says.
+// FreezeAccountAction freezes an account, independently of its sponsor.
 type FreezeAccountAction struct {
 	Account   crypto.Address `json:"account"`
 	Reference string         `json:"reference,omitempty"`
@@ -43,7 +43,7 @@ func (a *FreezeAccountAction) fields(v *visitor) {
 	v.reference(&a.Reference)
 }
 
-// UnfreezeAccountAction ends what FreezeAccountAction did.
+// UnfreezeAccountAction reverses FreezeAccountAction.
 type UnfreezeAccountAction struct {
 	Account   crypto.Address `json:"account"`
 	Reference string         `json:"reference,omitempty"`
@@ -54,8 +54,8 @@ func (a *UnfreezeAccountAction) fields(v *visitor) {
 	v.reference(&a.Reference)
 }
 
-// PauseAssetAction stops every movement of an asset, clawback included, whatever
-// its issuer says.
+// PauseAssetAction stops every movement of an asset, including clawback, independently
+// of its issuer.
 type PauseAssetAction struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -64,7 +64,7 @@ func (a *PauseAssetAction) fields(v *visitor) {
 	v.address("asset", &a.Asset)
 }
 
-// ResumeAssetAction ends what PauseAssetAction did; the issuer's own pause stays.
+// ResumeAssetAction reverses PauseAssetAction. A pause by the issuer stays in effect.
 type ResumeAssetAction struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -73,10 +73,10 @@ func (a *ResumeAssetAction) fields(v *visitor) {
 	v.address("asset", &a.Asset)
 }
 
-// ResolutionAction records what the members agree upon.
+// ResolutionAction records a decision of the members.
 type ResolutionAction struct {
-	Text string      `json:"text"` // 1..MaxResolutionBytes of text, which may have lines
-	Hash crypto.Hash `json:"hash"` // of a document; zero for none
+	Text string      `json:"text"` // 1..MaxResolutionBytes of text; may contain line feeds
+	Hash crypto.Hash `json:"hash"` // a document's hash; zero if none
 }
 
 func (a *ResolutionAction) fields(v *visitor) {
@@ -87,8 +87,7 @@ func (a *ResolutionAction) fields(v *visitor) {
 
 func (a *SetThresholdAction) threshold() Threshold { return Threshold{a.Numerator, a.Denominator} }
 
-// perform of setParameter checks the range of the value and that there is a
-// change, in this order.
+// perform checks that the value changes, and then that it is in range.
 func (a *SetParameterAction) perform(s *state) Code {
 	changed := s.params
 	at := changed.parameter(a.Name)
@@ -104,7 +103,7 @@ func (a *SetParameterAction) perform(s *state) Code {
 	return Applied
 }
 
-// perform of setThreshold checks that there is a change.
+// perform checks that the threshold changes.
 func (a *SetThresholdAction) perform(s *state) Code {
 	kind, _ := ParseActionKind(a.Action)
 	changed := s.params
@@ -113,14 +112,14 @@ func (a *SetThresholdAction) perform(s *state) Code {
 	}
 	changed.Thresholds[kind-1] = a.threshold()
 	s.emit(Event{Type: EventThresholdChanged, Name: a.Action, Number: a.Numerator, Until: UnixTime(a.Denominator)})
-	s.again = true // open proposals may have reached it
+	s.again = true // open proposals may meet the new threshold
 	s.setParams(changed)
 	return Applied
 }
 
-// perform of freezeAccount refuses the admin account of a member, whose vote
-// would go with it: suspendMember is for that. That of a removed member is an
-// account like others, which another member may have taken over.
+// perform refuses to freeze a member's admin account, because that would also remove
+// the member's vote; use suspendMember instead. The admin account of a removed member
+// is an ordinary account, which another member may have adopted.
 func (a *FreezeAccountAction) perform(s *state) Code {
 	m := s.member(a.Account)
 	if m.present && m.value.Status != MemberRemoved {
@@ -143,7 +142,7 @@ func (a *ResumeAssetAction) perform(s *state) Code {
 	return s.stepByNetwork(a.Asset, EventAssetResumedByNetwork, CodeAssetNotPaused)
 }
 
-// perform of resolution has nothing to change: the proposal is the record.
+// perform only emits an event, because the proposal itself is the record.
 func (a *ResolutionAction) perform(s *state) Code {
 	s.emit(Event{Type: EventResolution, Reference: a.Text, Hash: a.Hash})
 	return Applied

@@ -2,25 +2,25 @@ package ledger
 
 import "math/bits"
 
-// The nonce window: how far a usable nonce may lie from the sender's next.
+// The nonce window limits how far a usable nonce may be from the sender's next nonce.
 const (
 	WindowAbove = 1024 // a usable nonce is below next + WindowAbove
-	WindowBelow = 4096 // and not more than WindowBelow below next
+	WindowBelow = 4096 // a usable nonce is at most WindowBelow below next
 )
 
-// Window remembers which nonces an account has spent, for ever, in a few
-// bytes under dense use (the idea of RFC 6479). Nonces may be spent in any
-// order. The zero value has spent none.
+// Window permanently records which nonces an account has spent, using the sliding
+// window technique of RFC 6479. It takes only a few bytes if there are few gaps. Nonces
+// may be spent in any order. The zero value has no spent nonces.
 type Window struct {
-	Next Nonce // the highest spent nonce + 1; 0 at first
+	Next Nonce // the highest spent nonce + 1; initially 0
 
-	// holes is a big-endian number without leading zero bytes: bit i is set
-	// when nonce Next-1-i is not spent. It has at most WindowBelow bits; the
-	// nonces below them can never be used. It is never written in place.
+	// holes is a big-endian bitmap without leading zero bytes. Bit i is set if nonce
+	// Next-1-i is unspent. It has at most WindowBelow bits, and nonces below that range
+	// can never be used. It is never modified in place.
 	holes []byte
 }
 
-// valid reports whether the window is in its one canonical form.
+// valid reports whether the window is in canonical form.
 func (w *Window) valid() bool {
 	if uint64(w.Next) > MaxJSONInteger+1 {
 		return false
@@ -33,7 +33,7 @@ func (w *Window) valid() bool {
 	return w.holes[0] != 0 && highestSpent && n <= WindowBelow && uint64(n) <= uint64(w.Next)
 }
 
-// Usable says whether nonce n can be spent: Applied, CodeNonceSpent,
+// Usable checks whether nonce n can be spent. It returns Applied, CodeNonceSpent,
 // CodeNonceTooLow or CodeNonceTooHigh.
 func (w *Window) Usable(n Nonce) Code {
 	if n >= w.Next {
@@ -77,13 +77,13 @@ func clearBit(holes []byte, i int) []byte {
 	return trimZeros(out)
 }
 
-// shiftHoles returns holes shifted up by jump bits, with the bits 1..jump-1
-// (the nonces jumped over) set, cut to WindowBelow bits.
+// shiftHoles returns holes shifted left by jump bits and truncated to WindowBelow bits,
+// with bits 1..jump-1 (the skipped nonces) set.
 func shiftHoles(holes []byte, jump int) []byte {
 	size := min((len(holes)*8+jump+7)/8, WindowBelow/8)
 	out := make([]byte, size)
 	whole, part := jump/8, jump%8
-	for i := range holes { // i counts bytes from the low end, as at does
+	for i := range holes { // i and at count bytes from the low end
 		b := uint16(holes[len(holes)-1-i]) << part
 		at := i + whole
 		if at < size {

@@ -2,7 +2,7 @@ package ledger
 
 import "fmt"
 
-// AccountPolicy says who may hold an account.
+// AccountPolicy determines how accounts are created.
 type AccountPolicy uint64
 
 // The policies.
@@ -22,20 +22,20 @@ func (p AccountPolicy) String() string {
 	return "unknown"
 }
 
-// Params are the rules' numbers that belong to the state.
+// Params contains the consensus parameters that are stored in the state.
 type Params struct {
 	AccountPolicy         AccountPolicy
 	MaxNewAccounts        uint64                 // accounts that one block may create
-	MaxMultiPartyLifetime uint64                 // seconds that validUntil may lie ahead when others sign too
+	MaxMultiPartyLifetime uint64                 // seconds that validUntil may be in the future if others sign too
 	MaxBlockSignatures    uint64                 // signatures that one block may carry
-	MaxBlockLegs          uint64                 // legs, items and actions that one block may carry; operations without count one
+	MaxBlockLegs          uint64                 // legs, items and actions per block; other operations count as one
 	MaxBlockBytes         uint64                 // raw bytes of all transactions that one block may carry
-	MinProposalDelay      uint64                 // seconds at least between a proposal's passing and taking effect
-	KeyRotationCooldown   uint64                 // seconds between two of a member's own changes of its consensus key
-	Thresholds            [actionKinds]Threshold // what each kind of action needs, by ActionKind - 1
+	MinProposalDelay      uint64                 // minimum seconds between a proposal passing and taking effect
+	KeyRotationCooldown   uint64                 // minimum seconds between a member's consensus key rotations
+	Thresholds            [actionKinds]Threshold // threshold per kind of action, indexed by ActionKind - 1
 }
 
-// DefaultParams are what a genesis that says nothing gets.
+// DefaultParams returns the default genesis parameters.
 func DefaultParams() Params {
 	return Params{
 		AccountPolicy:         PolicyAdmitted,
@@ -67,7 +67,7 @@ func (p Params) Check() error {
 	return nil
 }
 
-// parameters are the numbers by their names, with their ranges. The first is the
+// parameters lists the numeric parameters with their names and ranges. The first is the
 // account policy.
 var parameters = [...]struct {
 	name     string
@@ -84,7 +84,7 @@ var parameters = [...]struct {
 	{"keyRotationCooldown", 60, 366 * 24 * 3600, func(p *Params) *uint64 { return &p.KeyRotationCooldown }},
 }
 
-// ParameterNames lists what setParameter can set.
+// ParameterNames lists the parameters that setParameter can change.
 func ParameterNames() []string {
 	names := make([]string, len(parameters))
 	for i, n := range parameters {
@@ -93,8 +93,8 @@ func ParameterNames() []string {
 	return names
 }
 
-// Set sets a number by its name, as a parameterChanged event tells it; ok is false
-// where there is none of that name.
+// Set sets a parameter by the name used in parameterChanged events. ok is false if the
+// name is unknown.
 func (p *Params) Set(name string, value uint64) (ok bool) {
 	at := p.parameter(name)
 	if at == nil {
@@ -104,7 +104,7 @@ func (p *Params) Set(name string, value uint64) (ok bool) {
 	return true
 }
 
-// parameter finds a number by its name, or answers nil.
+// parameter returns a pointer to the named parameter, or nil.
 func (p *Params) parameter(name string) *uint64 {
 	for _, n := range parameters {
 		if n.name == name {
@@ -162,7 +162,7 @@ func DecodeParams(value []byte) (p Params, err error) {
 	return p, nil
 }
 
-// setParams puts other parameters in force, from the next transaction on.
+// setParams replaces the parameters, with effect from the next transaction.
 func (s *state) setParams(p Params) {
 	c := s.paramsTable.get(s, single{})
 	s.params = p
@@ -198,14 +198,14 @@ func ReadNetwork(r Reader) (*Network, error) {
 	return NewNetwork(n.ID, n.ChainID, n.Settlement, n.SettlementDecimals)
 }
 
-// Parameter is one of the ledger's numbers with its range.
+// Parameter is a numeric parameter with its allowed range.
 type Parameter struct {
 	Name        string
 	Value       uint64
 	Least, Most uint64
 }
 
-// List returns the numbers, in the order of ParameterNames.
+// List returns the numeric parameters in the order of ParameterNames.
 func (p Params) List() []Parameter {
 	list := make([]Parameter, len(parameters))
 	for i, n := range parameters {

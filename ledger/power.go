@@ -7,14 +7,14 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// ValidatorUpdate tells CometBFT the voting power of a consensus key from two
-// blocks on. 0 removes it.
+// ValidatorUpdate sets the voting power of a consensus key in CometBFT, with effect two
+// blocks later. A power of 0 removes the validator.
 type ValidatorUpdate struct {
 	Key   ConsensusKey
 	Power uint64
 }
 
-// targetPower is where a member's power moves to.
+// targetPower returns the voting power towards which the member's power moves.
 func (m *Member) targetPower() uint64 {
 	if m.Status != MemberActive || !m.Roles.Has(RoleValidator) {
 		return 0
@@ -22,7 +22,7 @@ func (m *Member) targetPower() uint64 {
 	return m.Target
 }
 
-// allMembers finds the members of all statuses, ascending.
+// allMembers returns all members regardless of status, in address order.
 func (s *state) allMembers() []*cell[crypto.Address, Member] {
 	list := s.memberListTable.get(s, single{})
 	cells := make([]*cell[crypto.Address, Member], len(list.value.members))
@@ -32,13 +32,14 @@ func (s *state) allMembers() []*cell[crypto.Address, Member] {
 	return cells
 }
 
-// membersChanged notes that other votes may count now, and power moves.
+// membersChanged records that open proposals must be recounted and that voting power
+// may need adjusting.
 func (s *state) membersChanged() {
 	s.again = true
 	s.powerMoves()
 }
 
-// powerMoves notes that some member's power may not be where it belongs.
+// powerMoves records that some member's power may differ from its target.
 func (s *state) powerMoves() { s.setMoving(true) }
 
 func (s *state) setMoving(moving bool) {
@@ -48,16 +49,17 @@ func (s *state) setMoving(moving bool) {
 	}
 }
 
-// leastTotal is the least sum of powers of which less than a third is not
-// nothing: below it no power could ever move again.
+// leastTotal is the smallest total power that allows a nonzero change of less than a
+// third. Below it, power could never change again.
 const leastTotal = 4
 
-// movePower moves the members' powers towards where they belong, at the end of
-// a block. The sum of all changes of one block stays below a third of the whole,
-// so that who follows the chain by its signatures alone can follow the change.
-// Powers rise before any falls: so the whole never shrinks below what all aim
-// at, of which some is a founding power at least. Who stands first, by address,
-// moves first; a few blocks settle all.
+// movePower moves each member's power towards its target at the end of a block. The
+// changes in one block add up to less than a third of the total, so that light clients,
+// which verify only signatures, can follow them.
+//
+// All increases are made before any decrease, so decreases never take the total below
+// the sum of the targets, at least one of which is MinFoundingPower or more. Members
+// are processed in address order, and all reach their targets within a few blocks.
 func (s *state) movePower() {
 	list := s.memberListTable.get(s, single{})
 	if !list.value.moving {
@@ -68,7 +70,7 @@ func (s *state) movePower() {
 	for _, m := range members {
 		total += m.value.Power
 	}
-	left := (total - 1) / 3 // there is always power, so total is above 0
+	left := (total - 1) / 3 // some validator always has power, so total is above 0
 	for _, c := range members {
 		if m := &c.value; m.Power < m.targetPower() {
 			step := min(left, m.targetPower()-m.Power)
@@ -88,7 +90,7 @@ func (s *state) movePower() {
 	s.setMoving(!settled)
 }
 
-// givePower sets the power that a member has now.
+// givePower sets a member's current voting power.
 func (s *state) givePower(c *cell[crypto.Address, Member], power uint64) {
 	if c.value.Power == power {
 		return
@@ -97,20 +99,21 @@ func (s *state) givePower(c *cell[crypto.Address, Member], power uint64) {
 	s.emit(Event{Type: EventPowerMoved, Other: c.id, Number: power})
 }
 
-// punish takes the power of the members whose consensus keys have signed two
-// blocks of one height, at once and whatever the limit is, and with it their
-// target. The last power stays: a chain without validators would end. The member
-// may be given power again by a vote.
+// punish zeroes the power and target of each member whose consensus key double-signed.
+// It takes effect immediately, regardless of the per-block limit on changes. The last
+// remaining power is never removed, because a chain without validators would halt. A
+// vote can give the member power again.
 func (s *state) punish(evidence []ConsensusAddress) {
 	for _, a := range evidence {
-		if owner := s.keyOwner(a); owner.present { // or the network has no members
+		if owner := s.keyOwner(a); owner.present { // absent if the network has no members
 			s.disempower(owner.value, a)
 		}
 	}
 }
 
-// disempower counts as the power of the others what they have and keep: it must
-// carry the chain until more has moved in.
+// disempower zeroes a member's power, unless the others would have less than
+// leastTotal. It counts only the power that the others both have and will keep, because
+// that must sustain the chain until any increases take effect.
 func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
 	members := s.allMembers()
 	var others uint64
@@ -128,9 +131,9 @@ func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
 	s.emit(Event{Type: EventValidatorPunished, Other: member, Reference: key.String()})
 }
 
-// validatorUpdates is how the powers of consensus keys differ from before the
-// block: keys that lost theirs first, each in the order of the keys. No key is
-// ever two members', so none stands there twice.
+// validatorUpdates returns the block's changes in voting power by consensus key.
+// Removals come first, and each group is sorted by key. No key appears twice, because a
+// key never belongs to two members.
 func (s *state) validatorUpdates() []ValidatorUpdate {
 	var updates []ValidatorUpdate
 	for _, c := range s.memberTable.dirty {

@@ -2,34 +2,33 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// Warmer is a Reader that can be told what is read next. Warm brings the
-// records of some keys closer, and nothing else: what Get answers is the same
-// with it and without. It does not keep the keys.
+// Warmer is a Reader that supports prefetching. Warm loads the records for the given
+// keys into the CPU cache. It does not affect the results of Get, and does not retain
+// the keys.
 //
-// The records of a large state lie anywhere in memory, and reading them one
-// after another waits for memory each time. Many together wait but once. So a
-// transfer takes 15 µs of processor time instead of 20, with Stage and Commit, in
-// blocks of 10,000 among 200,000 accounts, and 21 instead of 28 in blocks of 500
-// (medians of five runs each, by turns; what ran is
-// go test ./ledger/store -run xxx -bench Block).
+// The records of a large state are scattered in memory, so each sequential read waits
+// for a cache miss, whereas batched reads overlap. With 200,000 accounts, prefetching
+// reduces the CPU time per transfer, including Stage and Commit, from 20 µs to 15 µs in
+// blocks of 10,000, and from 28 µs to 21 µs in blocks of 500 (medians of five
+// alternating runs each of go test ./ledger/store -run xxx -bench Block).
 type Warmer interface {
 	Reader
 	Warm(keys [][]byte)
 }
 
-// Apply tells a Warmer the keys of this many transactions at once, of each the
-// first legs: few enough that all stay in the processor's cache until used.
+// Apply prefetches the keys for prefetchTxs transactions at a time, and for the first
+// prefetchLegs legs of each. These are few enough to stay in the CPU cache until used.
 const (
 	prefetchTxs  = 16
 	prefetchLegs = 4
 )
 
-// prefetcher tells a reader what transactions are going to read.
+// prefetcher tells a Warmer which keys upcoming transactions will read.
 type prefetcher struct {
-	warmer     Warmer // nil when the reader is none
-	bytes      []byte // the keys, one after another
+	warmer     Warmer // nil if the reader is not a Warmer
+	bytes      []byte // the concatenated keys
 	keys       [][]byte
-	prefetched byte // depends on what was read for no other use, so that the compiler keeps the reads
+	prefetched byte // sink that stops the compiler from removing prefetch reads
 }
 
 func newPrefetcher(r Reader) prefetcher {
@@ -41,8 +40,8 @@ func newPrefetcher(r Reader) prefetcher {
 	return prefetcher{warmer: w, bytes: make([]byte, 0, keys*(len(prefixBalance)+2*crypto.AddressSize)), keys: make([][]byte, 0, keys)}
 }
 
-// read prefetches the records of the first prefetchTxs of txs: the senders, and
-// those of transfers. Other operations are rare.
+// read prefetches records for the first prefetchTxs of txs: each sender's account, and
+// the accounts and balances used by transfers. Other operations are rare.
 func (p *prefetcher) read(txs []*Tx) {
 	if p.warmer == nil {
 		return

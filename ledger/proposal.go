@@ -9,15 +9,15 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// ProposalStatus says where a proposal stands.
+// ProposalStatus is the stage that a proposal has reached.
 type ProposalStatus uint8
 
-// The statuses. Only the first two can change.
+// Proposal statuses. All except the first two are final.
 const (
 	ProposalOpen      ProposalStatus = 1 // members vote
 	ProposalWaiting   ProposalStatus = 2 // passed; members may veto until it takes effect
 	ProposalExecuted  ProposalStatus = 3
-	ProposalFailed    ProposalStatus = 4 // passed, but an action did not apply any more; nothing of it was done
+	ProposalFailed    ProposalStatus = 4 // passed, but an action no longer applied; nothing was changed
 	ProposalRejected  ProposalStatus = 5 // it could no longer pass
 	ProposalExpired   ProposalStatus = 6
 	ProposalVetoed    ProposalStatus = 7
@@ -34,14 +34,14 @@ func (s ProposalStatus) String() string {
 	return proposalStatusNames[s-1]
 }
 
-// Choice is what a member says to a proposal.
+// Choice is a member's vote on a proposal.
 type Choice uint8
 
 // The choices.
 const (
 	ChoiceYes  Choice = 1
 	ChoiceNo   Choice = 2
-	ChoiceVeto Choice = 3 // against a proposal that has passed and waits
+	ChoiceVeto Choice = 3 // against a proposal that has passed but not yet taken effect
 )
 
 // Vote is one member's choice.
@@ -57,10 +57,10 @@ type Proposal struct {
 	Status   ProposalStatus
 	Created  UnixTime // the block's time
 	Due      UnixTime // open: when it expires; waiting: when it takes effect; else when it ended
-	Delay    uint64   // seconds at least between passing and taking effect; see pass
-	Votes    []Vote   // in the order in which they were cast; a member has one, and one veto
-	Code     Code     // of a failed one: why
-	Failed   uint64   // of a failed one: which action, from 0
+	Delay    uint64   // minimum seconds between passing and taking effect; see pass
+	Votes    []Vote   // in the order cast; at most one vote and one veto per member
+	Code     Code     // if failed: the reason
+	Failed   uint64   // if failed: the zero-based index of the action
 }
 
 // ProposalID numbers a proposal, from 1.
@@ -68,7 +68,8 @@ type ProposalID uint64
 
 func (p *Proposal) ended() bool { return p.Status > ProposalWaiting }
 
-// cast reports whether a member has voted, or vetoed.
+// cast reports whether member has already vetoed (if veto is true) or voted
+// (otherwise).
 func (p *Proposal) cast(member crypto.Address, veto bool) bool {
 	for _, v := range p.Votes {
 		if v.Member == member && (v.Choice == ChoiceVeto) == veto {
@@ -97,15 +98,15 @@ func (o *Vote) fields(v *visitor) {
 	v.refuse(o.Choice < ChoiceYes || o.Choice > ChoiceVeto, CodeInvalidField)
 }
 
-// DecodeProposal reads a proposal's record as the state keeps it.
+// DecodeProposal decodes a proposal's state record.
 func DecodeProposal(value []byte) (Proposal, error) {
 	return decodeRecord[Proposal]("proposal", value)
 }
 
 // proposalList is the record at KeyProposals.
 type proposalList struct {
-	last ProposalID   // the highest number given
-	open []ProposalID // those that have not ended, ascending
+	last ProposalID   // the highest ID assigned
+	open []ProposalID // proposals that have not ended, ascending
 }
 
 func (p *proposalList) fields(v *visitor) {
@@ -118,8 +119,8 @@ func decodeProposalList(value []byte) (proposalList, error) {
 	return decodeRecord[proposalList]("proposals", value)
 }
 
-// ascending reports whether the open proposals' numbers strictly ascend and were
-// given.
+// ascending reports whether the open proposals' IDs are strictly ascending and have all
+// been assigned.
 func (p *proposalList) ascending() bool {
 	before := ProposalID(0)
 	for _, id := range p.open {
@@ -131,8 +132,8 @@ func (p *proposalList) ascending() bool {
 	return true
 }
 
-// proposalCreated tells all about a new proposal. What it does is hex of the
-// actions as the payload has them: see ParseActions.
+// proposalCreated returns the event that fully describes a new proposal. It contains
+// the actions as the hex of their payload encoding; see ParseActions.
 func proposalCreated(id ProposalID, p *Proposal) Event {
 	var w encoder
 	p.Actions.encode(&w)
@@ -142,7 +143,7 @@ func proposalCreated(id ProposalID, p *Proposal) Event {
 	}
 }
 
-// ParseActions reads the actions of an event.
+// ParseActions parses the actions of a proposalCreated event.
 func ParseActions(text string) (ActionList, error) {
 	digits, ok := strings.CutPrefix(text, "0x")
 	raw, err := hex.DecodeString(digits)
@@ -154,19 +155,18 @@ func ParseActions(text string) (ActionList, error) {
 	return actions, nil
 }
 
-// ReadProposal reads a proposal from committed state; ok is false where there
-// is none.
+// ReadProposal reads a proposal from committed state. ok is false if it does not exist.
 func ReadProposal(r Reader, id ProposalID) (p Proposal, ok bool, err error) {
 	return readRecord(r, KeyProposal(id), DecodeProposal)
 }
 
-// ReadLastProposal reads the highest number of a proposal; 0 when there is none.
+// ReadLastProposal returns the highest proposal ID, or 0 if there are no proposals.
 func ReadLastProposal(r Reader) (ProposalID, error) {
 	list, _, err := readRecord(r, []byte(KeyProposals), decodeProposalList)
 	return list.last, err
 }
 
-// dueProposal is what falls due of a proposal: its expiry, or its effect.
+// dueProposal is the kind of scheduled item for a proposal's expiry or execution.
 const dueProposal dueKind = 2
 
 func (p *Proposal) dueID(id ProposalID) dueID {

@@ -4,12 +4,12 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Propose puts actions before the members. The sender is the admin account of
-// an active member, and has voted for it by proposing.
+// Propose submits actions to a vote of the members. The sender must be the admin
+// account of an active member. Proposing counts as a yes vote.
 type Propose struct {
-	Actions      ActionList `json:"actions"`      // 1..MaxActions, applied in order, together or not at all
+	Actions      ActionList `json:"actions"`      // 1..MaxActions, applied atomically and in order
 	VotingPeriod uint64     `json:"votingPeriod"` // seconds, MinVotingPeriod..MaxVotingPeriod
-	Delay        uint64     `json:"delay"`        // seconds at least between passing and taking effect, in which members may veto; at most MaxProposalDelay
+	Delay        uint64     `json:"delay"`        // minimum seconds of veto period after passing; at most MaxProposalDelay
 }
 
 func (o *Propose) fields(v *visitor) {
@@ -31,8 +31,8 @@ func (o *CastVote) fields(v *visitor) {
 	v.refuse(o.Proposal == 0 || o.Choice < ChoiceYes || o.Choice > ChoiceVeto, CodeInvalidField)
 }
 
-// WithdrawProposal ends one's own proposal while it is open: once it has passed
-// it is the members' and not the proposer's.
+// WithdrawProposal withdraws the sender's own proposal while it is open. A proposal
+// that has passed is a decision of the members, so its proposer cannot withdraw it.
 type WithdrawProposal struct {
 	Proposal uint64 `json:"proposal"`
 }
@@ -42,12 +42,12 @@ func (o *WithdrawProposal) fields(v *visitor) {
 	v.refuse(o.Proposal == 0, CodeInvalidField)
 }
 
-// legs counts the actions: each is tried when it is proposed, and done when it
-// has passed.
+// legs counts the actions, because each is rehearsed when it is proposed and executed
+// when it passes.
 func (o *Propose) legs() int { return max(1, len(o.Actions)) }
 
-// votingMember finds the active member whose admin account is sender. Whether it
-// may act was judged before.
+// votingMember returns the active member whose admin account is sender. The
+// includability check has already verified that the account may act.
 func (s *state) votingMember(sender crypto.Address) (*cell[crypto.Address, Member], Code) {
 	c := s.member(sender)
 	switch {
@@ -57,9 +57,8 @@ func (s *state) votingMember(sender crypto.Address) (*cell[crypto.Address, Membe
 	return c, Applied
 }
 
-// apply of propose checks the member, the number of open proposals, the delay,
-// and then that the actions apply now, in order: the first that does not gives
-// the code.
+// apply checks, in order: the member, the number of open proposals, the delay, and that
+// the actions would apply now. The first action that would fail determines the code.
 func (o *Propose) apply(s *state, b *Body) Code {
 	member, code := s.votingMember(b.Sender)
 	if code != Applied {
@@ -87,8 +86,8 @@ func (o *Propose) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply of castVote checks the member, the proposal, its status, and an earlier
-// vote, in this order.
+// apply checks, in order: the member, the proposal, its status, and that the member has
+// not already voted.
 func (o *CastVote) apply(s *state, b *Body) Code {
 	if _, code := s.votingMember(b.Sender); code != Applied {
 		return code
@@ -111,8 +110,7 @@ func (o *CastVote) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply of withdrawProposal checks the member, the proposal, its status and its
-// proposer, in this order.
+// apply checks, in order: the member, the proposal, its status and its proposer.
 func (o *WithdrawProposal) apply(s *state, b *Body) Code {
 	if _, code := s.votingMember(b.Sender); code != Applied {
 		return code
@@ -131,7 +129,7 @@ func (o *WithdrawProposal) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// unended finds a proposal that is open or waits.
+// unended returns a proposal that is open or waiting.
 func (s *state) unended(id ProposalID) (*cell[ProposalID, Proposal], Code) {
 	c := s.proposalTable.get(s, id)
 	switch {

@@ -8,45 +8,44 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// ExecutedBlock is a committed block and all that it did. Whoever is handed one must not
-// change it.
+// ExecutedBlock is a committed block with its results. Recipients must not modify it.
 type ExecutedBlock struct {
 	Height  Height
 	Hash    crypto.Hash
 	Time    UnixTime
-	Root    crypto.Hash // of the state after the block; zero where only the next header will tell it
+	Root    crypto.Hash // state root after the block; zero if only the next header can supply it
 	Txs     []*Tx       // signers recovered
 	Results []TxResult  // one for each transaction
-	Events  []Event     // of the block itself; they come before its transactions
+	Events  []Event     // block-level events; ordered before the transactions
 }
 
-// Place is where something was done: a transaction's place in the chain or, with the index
-// OwnEvents, that of a block's own events. Height 0 has the genesis as its own events and
-// nothing else.
+// Place is a position in the chain's history: a transaction or, with the index
+// OwnEvents, a block's block-level events. Height 0 contains only the genesis events,
+// as block-level events.
 type Place struct {
 	Height Height
-	Index  uint32 // of the transaction in its block, from 0; or OwnEvents
+	Index  uint32 // zero-based index of the transaction in its block, or OwnEvents
 }
 
-// OwnEvents is the index of the place of a block's own events, which come before its
-// transactions. No block has so many of these.
+// OwnEvents is the Index of a block's block-level events, which are ordered before its
+// transactions. No block has enough transactions to reach this index.
 const OwnEvents = 1<<32 - 1
 
-// FirstPlace is the first place of a block, that of its own events.
+// FirstPlace returns the first place in a block, that of its block-level events.
 func FirstPlace(height Height) Place { return Place{height, OwnEvents} }
 
-// LastPlace is the last place that a block can have.
+// LastPlace returns the last possible place in a block.
 func LastPlace(height Height) Place { return Place{height, OwnEvents - 1} }
 
-// Order is the number of the place within its block: 0 for the block's own events, the
+// Order returns the position of p within its block: 0 for block-level events, or the
 // index + 1 for a transaction.
 func (p Place) Order() uint32 { return p.Index + 1 }
 
-// PlaceAt is the place with an order: Place.Order's inverse.
+// PlaceAt is the inverse of Place.Order.
 func PlaceAt(height Height, order uint32) Place { return Place{height, order - 1} }
 
-// Compare orders places as the chain does: -1 where p comes before q, 1 where after it,
-// else 0.
+// Compare returns -1 if p comes before q in the chain, 1 if it comes after, and 0 if
+// they are equal.
 func (p Place) Compare(q Place) int {
 	return cmp.Or(cmp.Compare(p.Height, q.Height), cmp.Compare(p.Order(), q.Order()))
 }
@@ -59,7 +58,8 @@ func (p Place) Next() Place {
 	return PlaceAt(p.Height, p.Order()+1)
 }
 
-// Previous is the place before p; ok is false for the first of all.
+// Previous returns the place before p. ok is false if p is the first place in the
+// chain.
 func (p Place) Previous() (previous Place, ok bool) {
 	switch {
 	case p.Order() > 0:
@@ -70,7 +70,7 @@ func (p Place) Previous() (previous Place, ok bool) {
 	return Place{}, false
 }
 
-// TxResult is what became of one transaction of a block.
+// TxResult is the result of one transaction in a block.
 type TxResult struct {
 	Code     Code
 	BodyHash crypto.Hash // zero when the bytes were malformed
@@ -83,7 +83,7 @@ func (r *TxResult) Outcome() []byte {
 	return encode(outcomeBytes+eventBytes*len(r.Events), nil, r.write)
 }
 
-// Sizes to expect of an outcome and of each event in it.
+// Estimated sizes of an outcome and of each event in it, for preallocation.
 const (
 	outcomeBytes = 48
 	eventBytes   = 128
@@ -101,7 +101,7 @@ func (r *TxResult) write(w *encoder) {
 	w.end(outer)
 }
 
-// scratch are encoders for what is looked at once.
+// scratch is a pool of encoders for temporary output.
 var scratch = sync.Pool{New: func() any { return new(encoder) }}
 
 // Digest is SHA-256 of the Outcome: the Data of the transaction's ABCI

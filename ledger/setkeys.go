@@ -7,12 +7,12 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
-// SetKeys replaces the sender's authority: whose signatures act for it from the
-// next transaction on. The account keeps its address. What the present
-// authority must authorise is this transaction, as it does any other.
+// SetKeys replaces the sender's authority, which defines who can sign for the account,
+// with effect from the next transaction. The account keeps its address. The current
+// authority must authorise this transaction, like any other.
 type SetKeys struct {
 	Threshold uint64 `json:"threshold"` // 1 to the sum of the weights; 0 without keys
-	Keys      []Key  `json:"keys"`      // strictly ascending by address, at most MaxAuthorityKeys; none: the account's own key
+	Keys      []Key  `json:"keys"`      // strictly ascending by address, at most MaxAuthorityKeys; empty for the account's own key
 }
 
 func (o *SetKeys) fields(v *visitor) {
@@ -25,15 +25,15 @@ func (o *SetKeys) fields(v *visitor) {
 	}
 }
 
-// MarshalJSON writes no keys as an empty list, not null.
+// MarshalJSON writes an empty key list as [], not null.
 func (o SetKeys) MarshalJSON() ([]byte, error) {
 	type plain SetKeys
 	o.Keys = append([]Key{}, o.Keys...)
 	return json.Marshal(plain(o))
 }
 
-// UnmarshalJSON reads what MarshalJSON writes; no keys are nil, as Decode has
-// them.
+// UnmarshalJSON reads the form that MarshalJSON writes. An empty key list becomes nil,
+// as in Decode.
 func (o *SetKeys) UnmarshalJSON(data []byte) error {
 	type plain SetKeys
 	if err := jsonfile.Unmarshal(data, (*plain)(o)); err != nil {
@@ -70,7 +70,7 @@ func (d *decoder) keys() (keys []Key) {
 	return keys
 }
 
-// apply of setKeys checks that something changes.
+// apply checks that the authority changes.
 func (o *SetKeys) apply(s *state, b *Body) Code {
 	c := s.account(b.Sender)
 	if before := &c.value.Authority; before.Threshold == o.Threshold && slices.Equal(before.Keys, o.Keys) {

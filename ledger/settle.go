@@ -6,13 +6,13 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Settle is delivery versus payment with holds on either side: captures, then
-// legs, then new holds, all or nothing. Each sees what stands before it. There
-// are 1..MaxLegs items in all.
+// Settle is delivery versus payment with holds on either side. It atomically applies
+// captures, then legs, then new holds. Each item sees the effects of the earlier ones.
+// There must be 1 to MaxLegs items in total.
 type Settle struct {
 	Captures []Capture `json:"captures,omitempty"`
 	Legs     []Leg     `json:"legs,omitempty"`
-	Holds    []Hold    `json:"holds,omitempty"` // their IDs: HoldID with their place here as index
+	Holds    []Hold    `json:"holds,omitempty"` // each ID is HoldID with the hold's index in this list
 }
 
 func (o *Settle) fields(v *visitor) {
@@ -26,12 +26,12 @@ func (o *Settle) fields(v *visitor) {
 	v.refuse(o.legs() > MaxLegs, CodeLimitExceeded)
 }
 
-// Capture is a captureHold within a settlement. The account By must authorise
-// it: the payee, or, of a hold with an arbiter, the arbiter.
+// Capture is a CaptureHold within a settlement. The account By must authorise it, and
+// must be the hold's arbiter if there is one, or otherwise its payee.
 type Capture struct {
 	Hold   crypto.Address `json:"hold"`
 	By     crypto.Address `json:"by"`
-	Amount Amount         `json:"amount"` // above 0, at most what is left
+	Amount Amount         `json:"amount"` // above 0, at most the remainder
 }
 
 func (c *Capture) fields(v *visitor) {
@@ -40,7 +40,7 @@ func (c *Capture) fields(v *visitor) {
 	v.amount("amount", &c.Amount)
 }
 
-// The types of the items.
+// EIP-712 types of the items.
 var (
 	captureType = typeOf("Capture", new(Capture))
 	legType     = typeOf("Leg", new(Leg))
@@ -62,7 +62,7 @@ func (o *Settle) authorisers(sender crypto.Address) (out []crypto.Address) {
 	return slices.DeleteFunc(out, func(a crypto.Address) bool { return a == sender })
 }
 
-// recipients leaves the payees of captured holds out: they have accounts.
+// recipients omits the payees of captured holds, because they already have accounts.
 func (o *Settle) recipients() (out []crypto.Address) {
 	for i := range o.Legs {
 		out = append(out, o.Legs[i].To)
@@ -73,8 +73,8 @@ func (o *Settle) recipients() (out []crypto.Address) {
 	return out
 }
 
-// apply of a settlement. Each capture is checked as captureHold is, and before
-// the asset whether By may act; each leg and each hold as alone.
+// apply checks each capture, leg and new hold as it would be checked on its own. For a
+// capture, this includes checking that By may act, before checking the asset.
 func (o *Settle) apply(s *state, b *Body) Code {
 	for i := range o.Captures {
 		c := &o.Captures[i]

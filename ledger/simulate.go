@@ -8,15 +8,14 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// SimulateBody says what would become of a body that nobody has signed yet, if it
-// were signed, natively, and alone in the next block: what Simulate says of the
-// transaction. Signers are the addresses whose signatures it would carry. Where
-// they are nil it is signed by as many keys of each account that must authorise it
-// as that takes, and none too many.
+// SimulateBody is like Simulate for an unsigned body. It returns the result that the
+// body would have as a signed native transaction, alone in the next block. The signers
+// are the addresses assumed to sign it. If signers is nil, it assumes a minimal set of
+// keys that satisfies every authorising account.
 //
-// The body goes the way of a transaction; only the signatures are taken on trust.
-// A signature that no key could make is trusted too, so that what becomes of a
-// body depends on nothing but the state.
+// The body follows the same code path as a transaction, except that signatures are not
+// verified. Even a signer for which no key exists is accepted, so that the result
+// depends only on the state.
 func SimulateBody(net *Network, time UnixTime, r Reader, body *Body, signers []crypto.Address) (TxResult, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -32,7 +31,7 @@ func SimulateBody(net *Network, time UnixTime, r Reader, body *Body, signers []c
 	return s.simulate(tx, signers)
 }
 
-// simulate runs a transaction whose signers are taken on trust.
+// simulate runs a transaction as if signers had signed it.
 func (s *state) simulate(tx *Tx, signers []crypto.Address) (TxResult, error) {
 	tx.BodyHash = tx.net.BodyHash(&tx.Body)
 	tx.Signers = slices.Clone(signers)
@@ -41,17 +40,17 @@ func (s *state) simulate(tx *Tx, signers []crypto.Address) (TxResult, error) {
 	case len(signers) > MaxSignatures:
 		tx.fault = CodeLimitExceeded
 	case len(slices.Compact(slices.Clone(tx.Signers))) < len(signers):
-		tx.sigFault = CodeSignatureOrder // one of them stands there twice
+		tx.sigFault = CodeSignatureOrder // a signer is listed twice
 	}
-	tx.Signatures = make([]Signature, len(signers)) // they are counted, and not looked at
+	tx.Signatures = make([]Signature, len(signers)) // only their number is used
 	return s.runAlone(tx)
 }
 
-// enough finds signers for a body: every account that must authorise it reaches
-// its threshold, and without any one of them some would not. Keys of others than
-// the sender are left out first, since with one of theirs validUntil is bounded.
-// An account that does not exist has none. Cost: as the keys of all these accounts
-// are many.
+// enough returns a minimal set of signers for a body: every authorising account reaches
+// its threshold, and no signer can be removed. It drops other accounts' keys before the
+// sender's, because a signature by another account limits validUntil. An account that
+// does not exist has no keys. The cost is proportional to the total number of keys of
+// these accounts.
 func (s *state) enough(body *Body) []crypto.Address {
 	others := authorisers(body.Op, body.Sender)
 	slices.SortFunc(others, crypto.Address.Compare)
@@ -64,11 +63,11 @@ func (s *state) enough(body *Body) []crypto.Address {
 	return p.needed()
 }
 
-// pool is the keys of some accounts, and what each counts for which of them.
+// pool contains the keys of several accounts, with each key's weight in each account.
 type pool struct {
-	order  []crypto.Address // the keys as they came, each once
+	order  []crypto.Address // distinct keys, in insertion order
 	shares map[crypto.Address][]poolShare
-	spare  []uint64 // of each account, by how much its keys exceed its threshold
+	spare  []uint64 // per account, the weight in excess of its threshold
 }
 
 // poolShare is a key's weight for one account.
@@ -77,7 +76,7 @@ type poolShare struct {
 	weight  uint64
 }
 
-// add takes in the keys of the account at self.
+// add adds the keys of the account at self.
 func (p *pool) add(self crypto.Address, a *Authority) {
 	keys := a.Keys
 	if len(keys) == 0 {
@@ -97,8 +96,8 @@ func (p *pool) add(self crypto.Address, a *Authority) {
 	p.spare = append(p.spare, total-a.threshold())
 }
 
-// needed leaves out, the last first, each key without which every account still
-// reaches its threshold.
+// needed returns the keys that remain after dropping, in reverse order, each key
+// without which every account still reaches its threshold.
 func (p *pool) needed() (signers []crypto.Address) {
 	for _, key := range slices.Backward(p.order) {
 		shares := p.shares[key]
@@ -113,9 +112,9 @@ func (p *pool) needed() (signers []crypto.Address) {
 	return signers
 }
 
-// SimulateCall says what would become of an Ethereum transaction that calls transfer to
-// move leg (see EthereumLeg), if the key of leg.From had signed it and it were alone in the
-// next block.
+// SimulateCall returns the result of an Ethereum transaction that calls transfer to
+// move leg (see EthereumLeg), as if the key of leg.From had signed it and it were alone
+// in the next block.
 func SimulateCall(net *Network, time UnixTime, r Reader, nonce Nonce, leg Leg) (TxResult, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -129,10 +128,10 @@ func SimulateCall(net *Network, time UnixTime, r Reader, nonce Nonce, leg Leg) (
 	return s.simulate(tx, []crypto.Address{leg.From})
 }
 
-// EthereumLeg says what an Ethereum transaction with this recipient (nil where it
-// creates a contract), value and call data would move: the leg, whose From is left
-// empty, or why it is no transaction that is carried. It is the rule that Decode
-// goes by.
+// EthereumLeg returns the leg for an Ethereum transaction with the given recipient,
+// value and call data, or the code that explains why the transaction is unsupported. A
+// nil recipient means contract creation. The leg's From is zero. Decode uses the same
+// rule.
 func EthereumLeg(net *Network, to *crypto.Address, value *uint256.Int, data []byte) (Leg, Code) {
 	f := ethFields{value: value, data: data}
 	if to != nil {

@@ -10,22 +10,23 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Reader reads committed state as of one height. Nobody changes what it
-// answered, neither the caller nor the reader, and records keep views of it. An
-// error is a failure of the machine.
+// Reader reads committed state at one height. Neither the caller nor the reader may
+// modify returned values, because decoded records alias them. An error indicates a
+// failure of the environment.
 type Reader interface {
-	// Get answers nil for a key that is absent.
+	// Get returns nil if the key is absent.
 	Get(key []byte) ([]byte, error)
-	// Scan visits, ascending, the keys with the prefix that are strictly above
-	// after (nil: all of them), with their values, until visit returns false.
+	// Scan calls visit for each key that has the prefix and is strictly greater than
+	// after, in ascending order, until visit returns false. If after is nil, Scan
+	// starts at the first key with the prefix.
 	Scan(prefix, after []byte, visit func(key, value []byte) bool) error
 }
 
-// balanceID names a balance.
+// balanceID identifies a balance.
 type balanceID struct{ account, asset crypto.Address }
 
-// state is committed state as seen through the effects of the transactions
-// applied so far in a block. Effects since the last keep can be undone.
+// state is the committed state overlaid with the effects of the block's transactions so
+// far. Effects since the last call to keep can be rolled back.
 type state struct {
 	reader Reader
 	err    error // the first failure: see fail
@@ -36,16 +37,16 @@ type state struct {
 	tables
 
 	height        Height
-	again         bool   // who votes, or how many must, has changed: open proposals are to be decided again
+	again         bool   // the voters or thresholds changed, so open proposals must be recounted
 	created       uint64 // accounts created so far in the block
 	keptCreated   uint64
 	keptParams    Params
-	events        []Event // of the current transaction; behind them is room for more
-	eventCapacity int     // how many events there was room for
+	events        []Event // events of the current transaction; later ones use the spare capacity
+	eventCapacity int     // batch size for allocating events
 	failedStep    int     // index in movements of the step that was refused; read only by Locate
 }
 
-// tables has a table for each kind of records.
+// tables contains one table per kind of record.
 type tables struct {
 	accountTable      table[crypto.Address, Account]
 	assetTable        table[crypto.Address, Asset]
@@ -62,12 +63,12 @@ type tables struct {
 	proposalListTable table[single, proposalList]
 	protocolTable     table[single, uint64]
 	upgradeTable      table[single, Upgrade]
-	dueFromTable      table[single, dueID]         // where the search for what is due begins
-	happenedTable     table[single, blockHappened] // the events of the last block that had any of its own
+	dueFromTable      table[single, dueID]         // where the scan for due items starts
+	happenedTable     table[single, blockHappened] // digest of the most recent block-level events
 	paramsTable       table[single, Params]
 }
 
-// emptyTables are those of a state of which nothing is read yet.
+// emptyTables is the initial value of a state's tables, before anything is read.
 var emptyTables = tables{
 	accountTable:      newTable(prefixAccount, appendAddress, DecodeAccount, writeAccount),
 	assetTable:        newTable(prefixAsset, appendAddress, DecodeAsset, writeRecord),
@@ -89,10 +90,10 @@ var emptyTables = tables{
 	metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
 }
 
-// single is the id of a record of which there is one.
+// single is the ID of a singleton record.
 type single struct{}
 
-// records is what the state needs of each of its tables.
+// records is the interface through which the state manages its tables.
 type records interface {
 	keep()
 	mark() int
@@ -101,7 +102,7 @@ type records interface {
 	changes(out []Change) []Change
 }
 
-// all lists the tables, those with most records in the order of their keys.
+// all lists the tables. The largest tables are in key order.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
 		&s.accountTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable, &s.happenedTable,
@@ -120,17 +121,16 @@ func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 	return &state{reader: r, tables: emptyTables, net: net, params: params, keptParams: params, time: time}, nil
 }
 
-// fail keeps the first failure of the machine, or of the state's own sums; nil is
-// none. From then on all that was not read before reads as absent, and what is
-// made of it means nothing: who asked for a verdict, or for changes, looks at err
-// first.
+// fail records the first environment failure or broken invariant, and ignores nil.
+// After a failure, all uncached records read as absent and results are meaningless, so
+// callers must check s.err before using a code or the changes.
 func (s *state) fail(err error) {
 	if s.err == nil {
 		s.err = err
 	}
 }
 
-// verdict is a code, unless something failed.
+// verdict returns code, or the recorded failure if there is one.
 func (s *state) verdict(code Code) (Code, error) {
 	if s.err != nil {
 		return 0, s.err
@@ -138,7 +138,7 @@ func (s *state) verdict(code Code) (Code, error) {
 	return code, nil
 }
 
-// read reads a key of committed state; nil where it is absent.
+// read returns the committed value of key, or nil if it is absent.
 func (s *state) read(key []byte) []byte {
 	if s.err != nil {
 		return nil
@@ -150,13 +150,13 @@ func (s *state) read(key []byte) []byte {
 	return value
 }
 
-// expect makes room for what a block of this many legs may touch.
+// expect sizes the tables for a block with the given number of legs.
 func (s *state) expect(legs int) {
 	s.accountTable.expect, s.balanceTable.expect = 2*legs, 2*legs
 }
 
-// The record of a symbol is its asset's address, and that of a consensus address
-// its member's: 20 bytes.
+// writeAddress writes a record that is a raw 20-byte address: the asset for a symbol,
+// or the member for a consensus address.
 func writeAddress(w *encoder, a *crypto.Address) { w.out = append(w.out, a[:]...) }
 
 func decodeAddress(value []byte) (a crypto.Address, err error) {
@@ -191,7 +191,7 @@ func (s *state) keep() {
 	s.keptCreated, s.keptParams = s.created, s.params
 }
 
-// undo takes back the effects since the last keep.
+// undo rolls back the effects since the last call to keep.
 func (s *state) undo() {
 	for _, t := range s.all() {
 		t.undo(0)
@@ -200,9 +200,9 @@ func (s *state) undo() {
 	s.events = s.events[:0]
 }
 
-// savepoint is a point since the last keep.
+// savepoint is a point after the last call to keep, to which restore can roll back.
 type savepoint struct {
-	marks   [tableCount]int // of tables
+	marks   [tableCount]int // one per table
 	created uint64
 	events  int
 	params  Params
@@ -217,7 +217,7 @@ func (s *state) save() (p savepoint) {
 	return p
 }
 
-// restore takes back the effects since p.
+// restore rolls back the effects since p.
 func (s *state) restore(p savepoint) {
 	for i, t := range s.all() {
 		t.undo(p.marks[i])
@@ -225,8 +225,8 @@ func (s *state) restore(p savepoint) {
 	s.created, s.events, s.params, s.again = p.created, s.events[:p.events], p.params, p.again
 }
 
-// changes returns what differs from committed state, ascending by key. The
-// tables stand nearly in the order of their keys, so sorting is cheap.
+// changes returns the differences from committed state, sorted by key. The tables are
+// listed almost in key order, so sorting is cheap.
 func (s *state) changes() []Change {
 	count := 0
 	for _, t := range s.all() {
@@ -243,7 +243,7 @@ func (s *state) changes() []Change {
 	return out
 }
 
-// maxEventCapacity is the most events that room is made for at once.
+// maxEventCapacity is the largest batch size for allocating events.
 const maxEventCapacity = 128
 
 // emit adds an event of the current transaction. The events of several
@@ -268,8 +268,8 @@ func (s *state) takeEvents() []Event {
 	return taken
 }
 
-// MapState is a state in memory, by key. It is a Reader. It serves where a
-// state is small or not yet on disk: genesis, and tests.
+// MapState is an in-memory Reader. It is used for states that are small or not yet on
+// disk: at genesis and in tests.
 type MapState map[string][]byte
 
 // Get implements Reader.

@@ -8,18 +8,18 @@ import (
 	"slices"
 )
 
-// Change is one difference between two committed states. Value nil deletes
-// the key; values are never empty. Nobody else holds the slices; those of
-// several changes lie in the same memory.
+// Change is one difference between two committed states. A nil Value deletes the key;
+// values are never empty. The caller owns the slices, but several changes may share a
+// backing array.
 type Change struct {
 	Key   []byte
 	Value []byte
 }
 
-// recordKind is what a table knows of its records: their keys and their form.
+// recordKind defines the keys and encoding of a table's records.
 type recordKind[K comparable, V any] struct {
-	prefix   string                 // of the keys
-	appendID func([]byte, K) []byte // what follows it: in the order of the fields of K
+	prefix   string                 // key prefix
+	appendID func([]byte, K) []byte // appends the rest of the key, in the field order of K
 	decode   func([]byte) (V, error)
 	write    func(*encoder, *V)
 }
@@ -32,19 +32,20 @@ func newTable[K comparable, V any](prefix string, appendID func([]byte, K) []byt
 	return table[K, V]{kind: &recordKind[K, V]{prefix, appendID, decode, write}}
 }
 
-// table is one kind of records of the state: read on first use, kept decoded,
-// written back once a block.
+// table caches one kind of state record. Records are read on first use, kept decoded,
+// and written back once per block.
 type table[K comparable, V any] struct {
 	kind   *recordKind[K, V]
-	expect int // how many records may be read: the first size of cells
+	expect int // expected number of records; the initial capacity of cells
 	cells  map[K]*cell[K, V]
-	free   []cell[K, V]  // made at once, for the next records
-	dirty  []*cell[K, V] // those ever touched, in the order of their first touch
+	free   []cell[K, V]  // preallocated cells
+	dirty  []*cell[K, V] // modified cells, in order of first modification
 	saved  []savedCell[K, V]
-	key    []byte // room for one key
+	key    []byte // scratch buffer for one key
 }
 
-// cell is one record. It is present or absent, before the block and now.
+// cell is one cached record, with its current and committed values. Either may be
+// absent.
 type cell[K comparable, V any] struct {
 	id        K
 	present   bool
@@ -59,11 +60,12 @@ type savedCell[K comparable, V any] struct {
 	present bool
 }
 
-// cellsAtOnce spares the allocator: judging one transaction needs two or three.
+// cellsAtOnce is the batch size for allocating cells. Validating one transaction needs
+// two or three.
 const cellsAtOnce = 16
 
-// get returns the record's cell; the caller reads value and present and
-// changes them through set and remove alone.
+// get returns the record's cell. The caller may read value and present, but must change
+// them only through set, edit and remove.
 func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 	if c := t.cells[id]; c != nil {
 		return c
@@ -98,7 +100,7 @@ func (t *table[K, V]) set(c *cell[K, V], v V) {
 	c.value, c.present = v, true
 }
 
-// edit is set for who changes the value where it stands.
+// edit is like set, but returns a pointer through which to modify the value in place.
 func (t *table[K, V]) edit(c *cell[K, V]) *V {
 	t.save(c)
 	c.present = true
@@ -122,7 +124,7 @@ func (t *table[K, V]) save(c *cell[K, V]) {
 
 func (t *table[K, V]) keep() { t.saved = t.saved[:0] }
 
-// mark names a point since the last keep; undo takes back what came after it.
+// mark returns a point after the last call to keep, to which undo can roll back.
 func (t *table[K, V]) mark() int { return len(t.saved) }
 
 func (t *table[K, V]) undo(mark int) {
@@ -132,11 +134,11 @@ func (t *table[K, V]) undo(mark int) {
 	t.saved = t.saved[:mark]
 }
 
-// touched is how many records were ever changed.
+// touched returns the number of records that were modified, even if later rolled back.
 func (t *table[K, V]) touched() int { return len(t.dirty) }
 
-// changes appends the table's differences to out, ascending by key. Keys and
-// values are written one after another into pages.
+// changes appends the table's differences to out, sorted by key. Keys and values are
+// packed into shared pages.
 func (t *table[K, V]) changes(out []Change) []Change {
 	page := min(changeBytes*len(t.dirty)+pageReserve, maxPageBytes)
 	var w encoder
@@ -166,14 +168,14 @@ func (t *table[K, V]) changes(out []Change) []Change {
 
 // Sizes of the pages that hold changes.
 const (
-	changeBytes  = 96      // to expect of a change
-	pageReserve  = 512     // a page with less left is full; few changes are longer
-	maxPageBytes = 8 << 10 // more would keep much alive for a few changes
+	changeBytes  = 96      // estimated size of a change
+	pageReserve  = 512     // a page with less free space is full; few changes are longer
+	maxPageBytes = 8 << 10 // larger pages would let a few changes retain too much memory
 )
 
-// ascending returns the dirty cells in the order of their keys. It compares
-// the first eight bytes after the prefix as a number, and the rest only where
-// those are equal: sorting is much of a block's cost.
+// ascending returns the dirty cells in key order. Sorting is a large part of a block's
+// cost, so it compares the first eight bytes after the prefix as an integer, and the
+// full keys only on a tie.
 func (t *table[K, V]) ascending() []*cell[K, V] {
 	type ranked struct {
 		head uint64

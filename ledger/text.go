@@ -2,14 +2,13 @@ package ledger
 
 import "unicode/utf8"
 
-// Texts are shown to people who decide by them, and written to files and
-// terminals. So they hold nothing that does not show, or that changes how the
-// rest shows. The ranges stand here and not in a table of Unicode's, because
-// those tables grow with Go's versions, and the rules must not.
+// Text fields are shown to people who base decisions on them, and are written to files
+// and terminals. They therefore must not contain control characters, or characters that
+// change how other text is displayed. The ranges are hard-coded because the Unicode
+// tables change between Go versions, and consensus rules must not.
 
-// hidden reports a character that no text may hold: the control characters C0,
-// DEL and C1, the line and paragraph separators, and the controls of writing
-// direction.
+// hidden reports whether r is forbidden in text fields: the C0, DEL and C1 control
+// characters, the line and paragraph separators, and the bidirectional controls.
 func hidden(r rune) bool {
 	switch {
 	case r < 0x20, r >= 0x7f && r <= 0x9f:
@@ -20,7 +19,7 @@ func hidden(r rune) bool {
 	return false
 }
 
-// blank reports white space, as far as texts may hold it.
+// blank reports whether r is one of the whitespace characters allowed in text fields.
 func blank(r rune) bool {
 	switch r {
 	case ' ', 0xa0, 0x1680, 0x202f, 0x205f, 0x3000:
@@ -32,7 +31,7 @@ func blank(r rune) bool {
 // validText accepts UTF-8 without hidden characters.
 func validText(s string) bool { return validLines(s, false) }
 
-// validMemo is validText, and takes the line feed too.
+// validMemo is like validText, but also accepts line feeds.
 func validMemo(s string) bool { return validLines(s, true) }
 
 func validLines(s string, many bool) bool {
@@ -44,7 +43,7 @@ func validLines(s string, many bool) bool {
 	return utf8.ValidString(s)
 }
 
-// validName is validText, and wants a character that is not white space.
+// validName is like validText, but requires at least one non-whitespace character.
 func validName(s string) bool {
 	for _, r := range s {
 		if !blank(r) {

@@ -2,14 +2,14 @@ package ledger
 
 import "fmt"
 
-// Threshold says how many of the active members something needs: more than
-// Numerator/Denominator of them.
+// Threshold is a voting threshold: more than Numerator/Denominator of the active
+// members.
 type Threshold struct{ Numerator, Denominator uint64 }
 
 // maxDenominator keeps the arithmetic far from overflow.
 const maxDenominator = 1000
 
-// check refuses a threshold that a minority could reach, or nobody.
+// check rejects a threshold that a minority could reach, or that is unreachable.
 func (t Threshold) check() error {
 	if t.Denominator == 0 || t.Denominator > maxDenominator || t.Numerator >= t.Denominator || 2*t.Numerator < t.Denominator {
 		return fmt.Errorf("%d/%d: must be a fraction from 1/2 to below 1, with a denominator of at most %d", t.Numerator, t.Denominator, maxDenominator)
@@ -31,8 +31,8 @@ func (t Threshold) stricter(other Threshold) Threshold {
 	return t
 }
 
-// DefaultThresholds are more than two thirds for everything, but more than half
-// for a resolution.
+// DefaultThresholds returns more than half for resolutions, and more than two thirds
+// for all other actions.
 func DefaultThresholds() (t [actionKinds]Threshold) {
 	for i := range t {
 		t[i] = Threshold{2, 3}
@@ -41,8 +41,8 @@ func DefaultThresholds() (t [actionKinds]Threshold) {
 	return t
 }
 
-// Threshold is what a proposal of these actions needs under the parameters: the
-// strictest of what each needs.
+// Threshold returns the threshold for a proposal with these actions, which is the
+// strictest of the actions' thresholds.
 func (p *Params) Threshold(actions ActionList) Threshold {
 	t := Threshold{1, 2}
 	for _, a := range actions {
@@ -51,11 +51,13 @@ func (p *Params) Threshold(actions ActionList) Threshold {
 	return t
 }
 
-// needs is what one action needs: the threshold of its kind, and more where a
-// low one would be a way around others. Who decides who votes decides everything,
-// so that takes the highest threshold there is. To set a threshold takes both
-// what it was and what it will be: nobody lowers one to pass under it, nor
-// raises one beyond what they could lower again.
+// needs returns the threshold for one action. This is the threshold of its kind, raised
+// if the action could otherwise be used to bypass other thresholds.
+//
+// Changing the set of voters can determine any other vote, so it needs the highest
+// threshold of all. Changing a threshold needs both its old and its new value, so that
+// a coalition can neither lower a threshold that it cannot reach nor raise one beyond
+// what it could lower again.
 func (p *Params) needs(a Action) Threshold {
 	t := p.Thresholds[a.ActionKind()-1]
 	switch a := a.(type) {

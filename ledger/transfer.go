@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Transfer moves assets, leg by leg, all or nothing.
+// Transfer atomically moves assets in one or more legs.
 type Transfer struct {
 	Legs []Leg `json:"legs"` // 1..MaxLegs, applied in order, each seeing the earlier ones
 }
@@ -56,8 +56,8 @@ func (t *Transfer) recipients() []crypto.Address {
 	return out
 }
 
-// isCancel reports whether t only spends the sender's nonce: one leg, zero of
-// the settlement asset, to oneself.
+// isCancel reports whether t only spends the sender's nonce: it has one leg, which
+// sends zero of the settlement asset from the sender to itself.
 func (t *Transfer) isCancel(sender, settlement crypto.Address) bool {
 	if len(t.Legs) != 1 {
 		return false
@@ -66,9 +66,8 @@ func (t *Transfer) isCancel(sender, settlement crypto.Address) bool {
 	return l.Amount.IsZero() && l.From == sender && l.To == sender && l.Asset == settlement
 }
 
-// apply of a transfer. Each leg is checked in this order: asset, retirement,
-// pause, payer, recipient, what the asset's flags ask of the recipient and of
-// the payer, balance.
+// apply checks each leg in this order: the asset, retirement, pause, payer, recipient,
+// the issuer's controls on the recipient and then the payer, and the balance.
 func (t *Transfer) apply(s *state, b *Body) Code {
 	if t.isCancel(b.Sender, s.net.Settlement) {
 		return Applied
@@ -95,7 +94,8 @@ func (l *Leg) apply(s *state) Code {
 	return Applied
 }
 
-// paying: the account may act. It exists, for it has authorised.
+// paying checks that the account may act. It is known to exist, because it authorised
+// the transaction.
 func (s *state) paying(from crypto.Address) Code {
 	c := s.account(from)
 	if !c.present || c.value.Status != StatusActive || !s.memberActs(c.value.Member) {
@@ -104,8 +104,8 @@ func (s *state) paying(from crypto.Address) Code {
 	return Applied
 }
 
-// receiving: the account may receive. Under the open policy it is created
-// where there is none.
+// receiving checks that the account may receive. Under the open policy, it creates the
+// account if necessary.
 func (s *state) receiving(to crypto.Address) Code {
 	account := s.account(to)
 	if account.present {
@@ -128,7 +128,7 @@ func (s *state) receiving(to crypto.Address) Code {
 	return Applied
 }
 
-// debit takes from the available balance.
+// debit subtracts from the available balance.
 func (s *state) debit(account, asset crypto.Address, amount Amount) Code {
 	c := s.balance(account, asset)
 	b := c.value
@@ -154,8 +154,8 @@ func (s *state) credit(account, asset crypto.Address, amount Amount) {
 	s.setBalance(c, b)
 }
 
-// setBalance writes a balance; an empty one is not kept. The account counts
-// those it has.
+// setBalance writes a balance, or deletes it if it is zero, and updates the account's
+// count of balances.
 func (s *state) setBalance(c *cell[balanceID, Balance], b Balance) {
 	had := c.present
 	if b.IsZero() {

@@ -4,14 +4,14 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// The EIP-2718 type bytes of the envelopes that are carried. A legacy
-// transaction has none: it begins as a list does.
+// EIP-2718 type bytes of the supported envelopes. A legacy transaction has no type
+// byte; it starts with an RLP list prefix.
 const (
 	NativeType     = 0x54
 	DynamicFeeType = 0x02 // EIP-1559
 )
 
-// Envelope says in which of the three forms a transaction came.
+// Envelope identifies which of the three encodings a transaction uses.
 type Envelope uint8
 
 // The envelopes.
@@ -26,13 +26,13 @@ func (e Envelope) String() string {
 	return [...]string{"unknown", "native", "legacy", "dynamicFee"}[min(e, 3)]
 }
 
-// Scheme says what a native signature signs.
+// Scheme identifies the digest that a native signature signs.
 type Scheme uint8
 
 // The schemes.
 const (
-	SchemeTypedData Scheme = 0 // the EIP-712 digest: what wallets sign
-	SchemeBodyHash  Scheme = 1 // the body hash: what programs sign
+	SchemeTypedData Scheme = 0 // the EIP-712 digest, for wallets
+	SchemeBodyHash  Scheme = 1 // the body hash, for programs
 )
 
 // Signature is one signature of a native transaction.
@@ -47,40 +47,40 @@ type Tx struct {
 	Raw      []byte      // the canonical bytes, as the block carries them
 	Hash     crypto.Hash // keccak256(Raw): the transaction hash, for every envelope
 	Envelope Envelope
-	// Body is what was signed; for Ethereum envelopes the native equivalent,
-	// whose Sender is known once the signers are recovered. It is empty (and
-	// Op nil) when the bytes are malformed or of no kind that is carried.
+	// Body is the signed content. For an Ethereum envelope it is the native equivalent,
+	// whose Sender is set once the signers are recovered. It is empty (with a nil Op)
+	// if the bytes are malformed or of an unsupported type.
 	Body
 
-	// Signatures of a native transaction, as they stand in it.
+	// Signatures contains a native transaction's signatures, in encoded order.
 	Signatures []Signature
-	// BodyHash identifies what was authorised, whoever signed it how. For
-	// Ethereum envelopes it is set by RecoverSigners.
+	// BodyHash identifies the authorised content, regardless of signers and scheme. For
+	// an Ethereum envelope it is set by RecoverSigners.
 	BodyHash crypto.Hash
 	// Signers are the recovered addresses, in the order of the signatures.
 	// For an Ethereum envelope it is the sender alone.
 	Signers []crypto.Address
 
 	net       *Network
-	fault     Code // what is wrong with the bytes, or 0
-	sigFault  Code // what is wrong with the signatures, or 0; set by RecoverSigners
+	fault     Code // result of the stateless checks, or 0
+	sigFault  Code // result of the signature checks, or 0; set by RecoverSigners
 	recovered bool
-	call      bool             // an Ethereum envelope's: it calls transfer on an asset
-	emptyCall bool             // and that moves nothing: see protocolEmptyCalls
-	ethDigest crypto.Hash      // what an Ethereum envelope's key signed
-	ethSig    crypto.Signature // and the signature
+	call      bool             // an Ethereum envelope that calls transfer on an asset
+	emptyCall bool             // such a call with a zero amount; see protocolEmptyCalls
+	ethDigest crypto.Hash      // the digest that an Ethereum envelope signs
+	ethSig    crypto.Signature // the signature over ethDigest
 }
 
-// Decode takes raw bytes apart and checks what bytes alone can show, up to
-// CodeZeroAmount in the order of precedence. The Tx is never nil: with a code
-// other than Applied it carries Raw, Hash and the verdict, so that a block
-// which holds it can still be applied. Raw is kept, not copied.
+// Decode parses raw and performs the stateless checks, up to CodeZeroAmount in order of
+// precedence. The Tx is never nil. If the code is not Applied, the Tx still records
+// Raw, Hash and the code, so that a block that contains it can be executed. Decode
+// retains raw without copying it.
 func Decode(net *Network, raw []byte) (*Tx, Code) {
 	return DecodeHashed(net, raw, crypto.Keccak256(raw))
 }
 
-// DecodeHashed is Decode for who has computed hash, the Keccak-256 of raw,
-// already.
+// DecodeHashed is like Decode, for callers that already have hash, the Keccak-256 hash
+// of raw.
 func DecodeHashed(net *Network, raw []byte, hash crypto.Hash) (*Tx, Code) {
 	tx := &Tx{Raw: raw, Hash: hash, net: net}
 	switch {
@@ -102,9 +102,9 @@ func DecodeHashed(net *Network, raw []byte, hash crypto.Hash) (*Tx, Code) {
 	return tx, tx.fault
 }
 
-// Legs counts what tx weighs against a block's cap on legs: the legs of a
-// transfer, the items of a settlement, the actions of a proposal, and one for
-// every other operation.
+// Legs returns how much tx counts towards a block's leg limit: the number of legs of a
+// transfer, items of a settlement or actions of a proposal, or 1 for any other
+// operation.
 func (tx *Tx) Legs() int {
 	if tx.Op == nil {
 		return 1
@@ -112,7 +112,7 @@ func (tx *Tx) Legs() int {
 	return legs(tx.Op)
 }
 
-// SignatureCount is what tx weighs against a block's cap on signatures.
+// SignatureCount returns how much tx counts towards a block's signature limit.
 func (tx *Tx) SignatureCount() int {
 	if tx.Envelope == EnvelopeNative {
 		return len(tx.Signatures)
@@ -120,11 +120,13 @@ func (tx *Tx) SignatureCount() int {
 	return 1
 }
 
-// RecoverSigners fills Signers (and Sender and BodyHash of an Ethereum
-// envelope) and checks their order. It is the costly step, 30 to 120 µs a
-// signature, and a pure function of the bytes. It answers with the fault of
-// the bytes or else of the signatures, and does nothing the second time. It
-// must have returned before tx is shared between goroutines.
+// RecoverSigners sets Signers and checks their order. For an Ethereum envelope it also
+// sets Sender and BodyHash. This is the expensive step, at 30 to 120 µs per signature,
+// and is a pure function of the bytes.
+//
+// It returns the code from decoding if that failed, and otherwise the result of the
+// signature checks. Later calls return the cached result. It must have returned before
+// tx is shared between goroutines.
 func (tx *Tx) RecoverSigners() Code {
 	if tx.fault != Applied {
 		return tx.fault
@@ -140,7 +142,7 @@ func (tx *Tx) RecoverSigners() Code {
 	return tx.sigFault
 }
 
-// Recovered reports whether RecoverSigners has done its work, well or not.
+// Recovered reports whether RecoverSigners has attempted recovery, successfully or not.
 func (tx *Tx) Recovered() bool { return tx.recovered }
 
 func (tx *Tx) recoverNative() Code {
@@ -157,10 +159,9 @@ func (tx *Tx) recoverNative() Code {
 	return Applied
 }
 
-// Build encodes a native transaction. The signatures are put in the order of
-// their signers. It answers with the first fault that Decode or
-// RecoverSigners would find, and then without a transaction, or with one that
-// carries the fault.
+// Build encodes a native transaction, with the signatures sorted by signer. It returns
+// the first failure code that Decode or RecoverSigners would report. On failure, the Tx
+// is either nil or records that code.
 func Build(net *Network, body Body, signatures []Signature) (*Tx, Code) {
 	if code := first(CheckBody(net, &body), checkSignatures(signatures)); code != Applied {
 		return nil, code
@@ -176,8 +177,8 @@ func Build(net *Network, body Body, signatures []Signature) (*Tx, Code) {
 	return tx, code
 }
 
-// Sign signs body with each key under scheme, and builds the transaction. It
-// answers as Build does; a body that has no digest is not signed.
+// Sign signs body with each key under scheme, and builds the transaction. Its results
+// are as for Build. It does not sign an invalid body.
 func Sign(net *Network, body Body, scheme Scheme, keys ...*crypto.PrivateKey) (*Tx, Code) {
 	signatures := make([]Signature, len(keys))
 	for i := range signatures {
@@ -193,8 +194,7 @@ func Sign(net *Network, body Body, scheme Scheme, keys ...*crypto.PrivateKey) (*
 	return Build(net, body, signatures)
 }
 
-// Digest is what a signature of body under scheme signs. body.Op must not be
-// nil.
+// Digest returns the digest to sign for body under scheme. body.Op must not be nil.
 func (n *Network) Digest(body *Body, scheme Scheme) crypto.Hash {
 	if scheme == SchemeTypedData {
 		return n.TypedDataDigest(body)

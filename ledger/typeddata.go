@@ -14,7 +14,7 @@ func (n *Network) TypedDataDigest(body *Body) crypto.Hash {
 	return crypto.TypedDataDigest(n.domain, m.hash())
 }
 
-// TypedData is a transaction body as eth_signTypedData_v4 takes it.
+// TypedData is a transaction body in the format that eth_signTypedData_v4 accepts.
 type TypedData struct {
 	Types       map[string][]TypedField `json:"types"`
 	PrimaryType string                  `json:"primaryType"`
@@ -59,15 +59,16 @@ func (n *Network) TypedData(body *Body) TypedData {
 // message is a typed-data struct under construction.
 type message struct {
 	words  []byte         // typeHash, then 32 bytes a field
-	values map[string]any // by the fields' names; nil where nobody looks at them
-	typ    *structType    // notes the fields; nil where they are known
+	values map[string]any // by field name; nil if only the hash is needed
+	typ    *structType    // collects the field definitions; nil if they are already known
 }
 
 func newMessage(typ *structType, values map[string]any) *message {
 	return &message{words: append(make([]byte, 0, 32*10), typ.hash[:]...), values: values}
 }
 
-// messageOf fills values, unless nil, with the message of b.
+// messageOf builds the message for b. If values is not nil, it also stores the field
+// values there.
 func messageOf(b *Body, values map[string]any) *message {
 	m := newMessage(specs[b.Op.Kind()].typ, values)
 	b.fields(&visitor{does: signs, m: m})

@@ -2,14 +2,14 @@ package ledger
 
 import "fmt"
 
-// Upgrade is a change of the rules that the members have agreed upon.
+// Upgrade is a protocol upgrade that the members have approved.
 type Upgrade struct {
-	Version uint64 // of the protocol: the number in CometBFT's headers
-	Height  Height // the first block under the new rules
-	Name    string // of the software release that knows them
+	Version uint64 // the protocol version, as in CometBFT's headers
+	Height  Height // the first block under the new version
+	Name    string // the software release that implements the version
 }
 
-// ScheduleUpgradeAction makes the network switch to other rules at a height.
+// ScheduleUpgradeAction schedules a switch to a new protocol version at a given height.
 type ScheduleUpgradeAction struct {
 	Version uint64 `json:"version"`
 	Height  uint64 `json:"height"`
@@ -23,8 +23,8 @@ func (a *ScheduleUpgradeAction) fields(v *visitor) {
 	v.refuse(a.Version == 0, CodeInvalidField)
 }
 
-// CancelUpgradeAction takes back what is scheduled. It names the version, so that
-// it cannot hit another upgrade than was meant.
+// CancelUpgradeAction cancels the scheduled upgrade. It names the version, so that it
+// cannot cancel a different upgrade by accident.
 type CancelUpgradeAction struct {
 	Version uint64 `json:"version"`
 }
@@ -34,8 +34,8 @@ func (a *CancelUpgradeAction) fields(v *visitor) {
 	v.refuse(a.Version == 0, CodeInvalidField)
 }
 
-// perform of scheduleUpgrade checks that none is scheduled, that the version is
-// above the one in force, and that the height still lies ahead, in this order.
+// perform checks, in order: that no upgrade is scheduled, that the version is above the
+// active one, and that the height is far enough ahead.
 func (a *ScheduleUpgradeAction) perform(s *state) Code {
 	c := s.upgradeTable.get(s, single{})
 	now := s.protocol()
@@ -52,14 +52,16 @@ func (a *ScheduleUpgradeAction) perform(s *state) Code {
 	return Applied
 }
 
-// upgradeNotice is how many blocks at least lie between an upgrade's passing
-// and its height: CometBFT is told of the version one block before.
+// upgradeNotice is the minimum number of blocks between the block that schedules an
+// upgrade and the upgrade height. CometBFT must be told the new version one block in
+// advance.
 const upgradeNotice = 1
 
-// LeastUpgradeHeight is the lowest height of an upgrade that takes effect in a block.
+// LeastUpgradeHeight returns the lowest height for an upgrade whose proposal takes
+// effect in the given block.
 func LeastUpgradeHeight(block Height) Height { return block + upgradeNotice + 1 }
 
-// perform of cancelUpgrade checks that one of this version is scheduled.
+// perform checks that an upgrade to this version is scheduled.
 func (a *CancelUpgradeAction) perform(s *state) Code {
 	c := s.upgradeTable.get(s, single{})
 	if !c.present || c.value.Version != a.Version {
@@ -74,14 +76,13 @@ func (s *state) cancelUpgrade(c *cell[single, Upgrade]) {
 	s.upgradeTable.remove(c)
 }
 
-// FirstProtocol is the version of the rules where the state names none, and so the
-// one that every network begins with: genesis documents and the headers before the
-// first upgrade carry it. It stays what it is when Protocol rises: a program that
-// knows more versions still has to start older networks from their genesis, and to
-// read their states.
+// FirstProtocol is the protocol version of a state that has no version record. Every
+// network starts with it, so it appears in genesis documents and in headers before the
+// first upgrade. It does not change when Protocol increases, because newer releases
+// must still start older networks from genesis and read their states.
 const FirstProtocol uint64 = 1
 
-// protocol is the version of the rules in force.
+// protocol returns the active protocol version.
 func (s *state) protocol() uint64 {
 	c := s.protocolTable.get(s, single{})
 	if !c.present {
@@ -90,8 +91,8 @@ func (s *state) protocol() uint64 {
 	return c.value
 }
 
-// upgrade switches to the rules that begin with this block, or cancels them where the
-// block is run without.
+// upgrade activates the upgrade that is scheduled at this height, if any, or cancels it
+// if without is true.
 func (s *state) upgrade(without bool) {
 	c := s.upgradeTable.get(s, single{})
 	if !c.present || c.value.Height != s.height {
@@ -113,7 +114,7 @@ func ReadUpgrade(r Reader) (u Upgrade, ok bool, err error) {
 	return readRecord(r, []byte(KeyUpgrade), decodeUpgrade)
 }
 
-// ReadProtocol reads the version of the rules in force from committed state.
+// ReadProtocol reads the active protocol version from committed state.
 func ReadProtocol(r Reader) (uint64, error) {
 	version, ok, err := readRecord(r, []byte(KeyProtocol), decodeProtocol)
 	if !ok {
@@ -131,8 +132,8 @@ func (u *Upgrade) fields(v *visitor) {
 
 func decodeUpgrade(value []byte) (Upgrade, error) { return decodeRecord[Upgrade]("upgrade", value) }
 
-// The record at KeyProtocol is the version as an RLP integer. It is not there
-// while the rules are the first.
+// writeProtocol writes the record at KeyProtocol: the version as an RLP integer. The
+// record is absent until the first upgrade.
 func writeProtocol(w *encoder, version *uint64) { w.uint(*version) }
 
 func decodeProtocol(value []byte) (uint64, error) {

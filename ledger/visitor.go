@@ -12,42 +12,43 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// fielded is an operation, an action or a struct in one. Its method fields lists
-// what it has, once for all of its forms: the names and the order are those of
-// its JSON, of its EIP-712 type and, but for the names, of its RLP. Beside them
-// stands what makes a value invalid by itself.
+// fielded is implemented by operations, actions and the structs within them. The fields
+// method declares the fields once for all encodings: it defines their names and order
+// in JSON and EIP-712, and their order in RLP. It also declares the stateless
+// validation rules.
 type fielded interface {
 	fields(v *visitor)
 }
 
-// visitor does one thing with each field that it is shown.
+// visitor validates, encodes, decodes or hashes each field that it visits, depending on
+// its mode.
 type visitor struct {
 	does   visit
-	w      *encoder // writes to
-	d      decoder  // reads from
-	record bool     // writes, reads: a record of the state, where no address is the empty string
-	m      *message // signs
-	fault  Code     // judges: the first code, in order of precedence, that fits
+	w      *encoder // writes: the output
+	d      decoder  // reads: the input
+	record bool     // writes, reads: a state record, which encodes a zero address as the empty string
+	m      *message // signs: the output
+	fault  Code     // judges: the first applicable code in order of precedence
 
-	body *Body    // judges: where the fields stand; nil for none
-	net  *Network // and for which network
+	body *Body    // judges: the enclosing body, or nil
+	net  *Network // judges: the body's network
 }
 
-// visit is what a visitor does.
+// visit is a visitor's mode.
 type visit uint8
 
 const (
-	judges visit = iota // and changes nothing
-	writes              // RLP
-	reads               // RLP
+	judges visit = iota // validates without modifying
+	writes              // encodes RLP
+	reads               // decodes RLP
 	signs               // adds to an EIP-712 message
 )
 
-// fields writes what x has, as a list.
+// fields writes the fields of x as a list.
 func (w *encoder) fields(x fielded) { w.visit(x, false) }
 
 func (w *encoder) visit(x fielded, record bool) {
-	outer := w.visitor // x may stand within another
+	outer := w.visitor // x may be nested in another value
 	w.visitor = visitor{does: writes, w: w, record: record}
 	n := w.visitor.enter()
 	x.fields(&w.visitor)
@@ -55,7 +56,7 @@ func (w *encoder) visit(x fielded, record bool) {
 	w.visitor = outer
 }
 
-// fields reads what x has, which is empty, from a list.
+// fields reads a list into the fields of x, which must be empty.
 func (d *decoder) fields(x fielded) {
 	v := visitor{does: reads, d: *d}
 	n := v.enter()
@@ -64,10 +65,10 @@ func (d *decoder) fields(x fielded) {
 	*d = v.d
 }
 
-// writeRecord writes a record of the state: a list of its fields.
+// writeRecord writes a state record as a list of its fields.
 func writeRecord[T any, P part[T]](w *encoder, x *T) { w.visit(P(x), true) }
 
-// decodeRecord reads what writeRecord wrote, and judges it.
+// decodeRecord decodes and validates a record written by writeRecord.
 func decodeRecord[T any, P part[T]](name string, value []byte) (x T, err error) {
 	v := visitor{does: reads, d: decoder{rest: value}, record: true}
 	n := v.enter()
@@ -79,7 +80,7 @@ func decodeRecord[T any, P part[T]](name string, value []byte) (x T, err error) 
 	return x, nil
 }
 
-// readRecord reads a record of committed state; ok is false where there is none.
+// readRecord reads a record from committed state. ok is false if it does not exist.
 func readRecord[T any](r Reader, key []byte, decode func([]byte) (T, error)) (x T, ok bool, err error) {
 	value, err := r.Get(key)
 	if err != nil || len(value) == 0 {
@@ -89,21 +90,22 @@ func readRecord[T any](r Reader, key []byte, decode func([]byte) (T, error)) (x 
 	return x, err == nil, err
 }
 
-// faultOf judges x by itself: by its own fields, wherever it stands.
+// faultOf validates the fields of x without reference to an enclosing body.
 func faultOf(x fielded) Code {
 	var v visitor
 	x.fields(&v)
 	return v.fault
 }
 
-// refuse notes that a value is not valid.
+// refuse records code if invalid is true, unless an already recorded code takes
+// precedence.
 func (v *visitor) refuse(invalid bool, code Code) {
 	if invalid {
 		v.fault = first(v.fault, code)
 	}
 }
 
-// address is not zero.
+// address visits an address that must not be zero.
 func (v *visitor) address(name string, a *crypto.Address) {
 	v.addressOrNone(name, a)
 	v.refuse(a.IsZero(), CodeInvalidField)
@@ -124,7 +126,7 @@ func (v *visitor) addressOrNone(name string, a *crypto.Address) {
 	}
 }
 
-// amount is above zero.
+// amount visits an amount that must be above zero.
 func (v *visitor) amount(name string, a *Amount) {
 	v.amountOrZero(name, a)
 	v.refuse(a.IsZero(), CodeZeroAmount)
@@ -141,7 +143,7 @@ func (v *visitor) amountOrZero(name string, a *Amount) {
 	}
 }
 
-// uint is at most MaxJSONInteger.
+// uint visits an integer that must be at most MaxJSONInteger.
 func (v *visitor) uint(name string, n *uint64) {
 	switch v.does {
 	case writes:
@@ -172,7 +174,7 @@ func smallUpTo[T ~uint8 | ~uint16 | ~uint32](v *visitor, name string, n *T, most
 	v.refuse(*n > most, CodeInvalidField)
 }
 
-// bool is 0 or 1.
+// bool visits a Boolean, which is encoded as 0 or 1.
 func (v *visitor) bool(name string, b *bool) {
 	n := uint8(0)
 	if *b {
@@ -195,7 +197,8 @@ func (v *visitor) bytes32(name string, b *[32]byte) {
 	}
 }
 
-// bytes32OrNone is, in RLP, the empty string where all bytes are zero.
+// bytes32OrNone visits 32 bytes that are encoded in RLP as the empty string if they are
+// all zero.
 func (v *visitor) bytes32OrNone(name string, b *[32]byte) {
 	switch v.does {
 	case writes:
@@ -218,7 +221,7 @@ func (v *visitor) string(name string, s *string) {
 	}
 }
 
-// text is a string of at most so many bytes, and valid.
+// text visits a string that must satisfy valid and be no longer than most bytes.
 func (v *visitor) text(name string, s *string, most int, valid func(string) bool) {
 	if v.does != judges {
 		v.string(name, s)
@@ -228,13 +231,14 @@ func (v *visitor) text(name string, s *string, most int, valid func(string) bool
 	v.refuse(!valid(*s), CodeInvalidField)
 }
 
-// reference is the sender's own, and may be left out.
+// reference visits the sender's optional reference.
 func (v *visitor) reference(s *string) {
 	v.text("reference", s, MaxReferenceBytes, validText)
 	v.optional()
 }
 
-// nodeIDs ascend. In EIP-712 each is a bytes20, which is padded on the right.
+// nodeIDs visits a list of node IDs, which must be ascending. In EIP-712 each is a
+// bytes20, which is padded on the right.
 func (v *visitor) nodeIDs(name string, nodes *NodeIDs) {
 	switch v.does {
 	case writes:
@@ -252,7 +256,7 @@ func (v *visitor) nodeIDs(name string, nodes *NodeIDs) {
 	}
 }
 
-// part is a pointer to a struct of which an operation has a list.
+// part is a pointer to a struct that is an element of a list in an operation.
 type part[T any] interface {
 	*T
 	fielded
@@ -265,7 +269,8 @@ func list[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T
 	v.leave(n)
 }
 
-// items visits a list of structs that is, in RLP, all that there is.
+// items is like list, but adds no enclosing RLP list. The elements must be the only
+// content of the current list.
 func items[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T) {
 	if v.does == signs {
 		v.m.array(name, typ, len(*parts), func(i int) fielded { return P(&(*parts)[i]) })
@@ -278,14 +283,15 @@ func items[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]
 	})
 }
 
-// values visits a list of values that are no structs, in a record.
+// values visits a list of non-struct values in a state record.
 func values[T any](v *visitor, all *[]T, visit func(*T)) {
 	n := v.enter()
 	each(v, all, visit)
 	v.leave(n)
 }
 
-// each visits what is in a list, or there to be read into it.
+// each visits every element of a list. When decoding, it appends elements until the
+// current RLP list is exhausted.
 func each[T any](v *visitor, all *[]T, visit func(*T)) {
 	if v.does != reads {
 		for i := range *all {
@@ -299,13 +305,13 @@ func each[T any](v *visitor, all *[]T, visit func(*T)) {
 	}
 }
 
-// nesting is where a visitor was when it entered a list.
+// nesting saves a visitor's position when it enters a list.
 type nesting struct {
 	begin int
 	outer decoder
 }
 
-// enter begins what has, in RLP, a list of its own.
+// enter starts a nested RLP list.
 func (v *visitor) enter() (n nesting) {
 	switch v.does {
 	case writes:
@@ -317,7 +323,7 @@ func (v *visitor) enter() (n nesting) {
 	return n
 }
 
-// leave ends what enter began.
+// leave finishes the list that enter started.
 func (v *visitor) leave(n nesting) {
 	switch v.does {
 	case writes:
@@ -328,16 +334,17 @@ func (v *visitor) leave(n nesting) {
 	}
 }
 
-// structType is what a visit finds out about a type.
+// structType describes a type for EIP-712 and JSON. It is derived by visiting the
+// type's fields.
 type structType struct {
 	name   string
 	fields []TypedField
-	parts  []*structType // those that its fields have lists of
+	parts  []*structType // element types of its list fields
 	form   jsonfile.Schema
-	hash   crypto.Hash // of the EIP-712 type
+	hash   crypto.Hash // the EIP-712 type hash
 }
 
-// typeOf finds out about the type of x, which is empty.
+// typeOf returns the description of the type of x, which must be empty.
 func typeOf(name string, x fielded) *structType {
 	t := &structType{name: name}
 	x.fields(&visitor{does: signs, m: &message{typ: t}})
@@ -345,7 +352,7 @@ func typeOf(name string, x fielded) *structType {
 	return t
 }
 
-// optional says that JSON may leave the last field out.
+// optional marks the last visited field as optional in JSON.
 func (v *visitor) optional() {
 	if v.does == signs && v.m.typ != nil {
 		form := v.m.typ.form
@@ -353,7 +360,8 @@ func (v *visitor) optional() {
 	}
 }
 
-// encoded is EIP-712's encodeType: the type, and then its parts by their names.
+// encoded implements EIP-712's encodeType: the type itself, followed by the types that
+// it refers to, sorted by name.
 func (t *structType) encoded() string {
 	parts := make([]string, len(t.parts))
 	for i, p := range t.parts {

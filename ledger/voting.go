@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// openProposal enters a new proposal.
+// openProposal stores a new proposal and schedules its expiry.
 func (s *state) openProposal(id ProposalID, p *Proposal) {
 	c := s.proposalTable.get(s, id)
 	list := s.proposalListTable.get(s, single{})
@@ -18,13 +18,13 @@ func (s *state) openProposal(id ProposalID, p *Proposal) {
 	s.schedule(p.dueID(id))
 }
 
-// end ends a proposal that was open or waited.
+// end unschedules and ends a proposal that is open or waiting.
 func (s *state) end(c *cell[ProposalID, Proposal], status ProposalStatus, code Code, failed int) {
 	s.unschedule(c.value.dueID(c.id))
 	s.ended(c, status, code, failed)
 }
 
-// ended is end for a proposal that is not scheduled any more.
+// ended is like end, for a proposal that is already unscheduled.
 func (s *state) ended(c *cell[ProposalID, Proposal], status ProposalStatus, code Code, failed int) {
 	list := s.proposalListTable.get(s, single{})
 	open := slices.DeleteFunc(slices.Clone(list.value.open), func(id ProposalID) bool { return id == c.id })
@@ -35,16 +35,16 @@ func (s *state) ended(c *cell[ProposalID, Proposal], status ProposalStatus, code
 	s.countOpen(p.Proposer, -1)
 }
 
-// countOpen counts a member's open proposals.
+// countOpen adjusts a member's count of open proposals.
 func (s *state) countOpen(member crypto.Address, by int) {
 	m := s.memberTable.edit(s.member(member))
 	m.Open = uint64(int(m.Open) + by)
 }
 
-// tally is how the active members stand on a proposal.
+// tally contains the number of active members and their votes on a proposal.
 type tally struct{ active, yes, no, veto int }
 
-// tally counts the votes of those who are active members now.
+// tally counts the votes of the members that are currently active.
 func (s *state) tally(p *Proposal) (t tally) {
 	for _, m := range s.allMembers() {
 		if m.value.Status == MemberActive {
@@ -59,9 +59,9 @@ func (s *state) tally(p *Proposal) (t tally) {
 	return t
 }
 
-// decideAll decides a proposal, and then all others for as long as what takes
-// effect changes who votes or how many votes are needed. Each further round
-// ended a proposal, so there are at most MaxOpenProposals.
+// decideAll decides one proposal. If that changes the voters or thresholds, it
+// re-evaluates all other proposals, and repeats until nothing changes. Each repetition
+// follows the end of a proposal, so there are at most MaxOpenProposals.
 func (s *state) decideAll(id ProposalID) {
 	s.decide(id)
 	for s.again {
@@ -73,11 +73,11 @@ func (s *state) decideAll(id ProposalID) {
 	}
 }
 
-// decide moves a proposal on as far as the votes do now.
+// decide advances a proposal as far as the current votes allow.
 func (s *state) decide(id ProposalID) {
 	c := s.proposalTable.get(s, id)
 	if c.value.ended() || c.value.Due <= s.time {
-		return // what is due is handled as such
+		return // proposalDue handles due proposals
 	}
 	t := s.tally(&c.value)
 	need := s.params.Threshold(c.value.Actions)
@@ -92,9 +92,9 @@ func (s *state) decide(id ProposalID) {
 	}
 }
 
-// pass is what becomes of a proposal with enough votes. The least delay is kept by
-// what was proposed before it was set too: or else one could be kept in store,
-// open, to take effect without one.
+// pass executes or schedules a proposal that has enough votes. The current
+// MinProposalDelay applies even to proposals made before it was set. Otherwise, a
+// member could keep an old proposal open in order to bypass the delay.
 func (s *state) pass(c *cell[ProposalID, Proposal]) {
 	s.unschedule(c.value.dueID(c.id))
 	delay := max(c.value.Delay, s.params.MinProposalDelay)
@@ -108,8 +108,8 @@ func (s *state) pass(c *cell[ProposalID, Proposal]) {
 	s.schedule(p.dueID(c.id))
 }
 
-// execute does what a proposal says, all of it or nothing. It is not scheduled
-// any more.
+// execute atomically applies a proposal's actions. The proposal must already be
+// unscheduled.
 func (s *state) execute(c *cell[ProposalID, Proposal]) {
 	before := s.save()
 	code, failed := s.perform(c.value.Actions)
@@ -121,7 +121,7 @@ func (s *state) execute(c *cell[ProposalID, Proposal]) {
 	s.ended(c, ProposalExecuted, Applied, 0)
 }
 
-// perform does the actions up to the first that does not apply.
+// perform applies the actions in order, stopping at the first that fails.
 func (s *state) perform(actions ActionList) (code Code, failed int) {
 	for i, a := range actions {
 		if code := a.perform(s); code != Applied {
@@ -131,7 +131,7 @@ func (s *state) perform(actions ActionList) (code Code, failed int) {
 	return Applied, 0
 }
 
-// rehearse says whether the actions would apply now, and leaves no trace.
+// rehearse checks whether the actions would apply now, and rolls back their effects.
 func (s *state) rehearse(actions ActionList) Code {
 	before := s.save()
 	code, _ := s.perform(actions)
@@ -139,7 +139,8 @@ func (s *state) rehearse(actions ActionList) Code {
 	return code
 }
 
-// proposalDue is what becomes of a proposal by time alone.
+// proposalDue expires an open proposal, or executes a waiting one, when its time is
+// reached.
 func (s *state) proposalDue(id string) {
 	if len(id) != 8 {
 		s.fail(fmt.Errorf("state is corrupt: proposal number %x is due", id))
@@ -157,25 +158,26 @@ func (s *state) proposalDue(id string) {
 	}
 }
 
-// Standing is how the active members stand on a proposal, and what it needs.
+// Standing is the active members' vote count on a proposal, with the threshold that it
+// needs.
 type Standing struct {
 	Active, Yes, No, Veto int
-	Threshold             Threshold // yes, or veto, must be more than this part of Active
-	Needed                int       // the least number that is
+	Threshold             Threshold // Yes or Veto must exceed this fraction of Active
+	Needed                int       // the smallest number of votes that does
 }
 
-// Standings counts votes as they count in one committed state. It is for one
-// goroutine.
+// Standings counts votes against one committed state. It is not safe for concurrent
+// use.
 type Standings struct {
 	r Reader
-	s *state // nil until something is counted
+	s *state // nil until first use
 }
 
-// NewStandings counts in the state that r reads.
+// NewStandings returns a Standings for the state in r.
 func NewStandings(r Reader) *Standings { return &Standings{r: r} }
 
-// Of counts the votes on a proposal. Cost: a look at each member, which is read
-// but once for all proposals.
+// Of counts the votes on a proposal. It visits every member, but reads each member's
+// record only once across all calls.
 func (v *Standings) Of(p *Proposal) (Standing, error) {
 	if v.s == nil {
 		s, err := newState(nil, 0, v.r)
