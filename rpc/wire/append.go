@@ -7,8 +7,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// AppendJSON appends the receipt as encoding/json writes it, which a test
-// compares, at a fraction of its cost: a node writes one for each transaction.
+// AppendJSON appends the receipt's JSON encoding to out. The output is identical to
+// that of encoding/json, which a test verifies, but is much cheaper to produce. This
+// matters because a node encodes a receipt for every transaction.
 func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	out = appendHash(append(out, `{"hash":`...), &r.Hash)
 	out = appendHash(append(out, `,"bodyHash":`...), &r.BodyHash)
@@ -29,7 +30,7 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	return append(out, '}'), nil
 }
 
-// appendEvents appends a list of events, which is null where it is nil.
+// appendEvents appends a list of events, or null if events is nil.
 func appendEvents(out []byte, events []Event) (_ []byte, err error) {
 	if events == nil {
 		return append(out, "null"...), nil
@@ -46,11 +47,11 @@ func appendEvents(out []byte, events []Event) (_ []byte, err error) {
 	return append(out, ']'), nil
 }
 
-// numbers are the fields of events that are numbers in JSON.
+// numbers is the set of event fields that are encoded as JSON numbers.
 var numbers = setOf("decimals", "flags", "threshold", "roles", "power", "expiry", "reason",
 	"proposal", "delay", "choice", "code", "failedAction", "effect", "value", "version", "height", "numerator", "denominator")
 
-// addresses are those that are addresses, in EIP-55.
+// addresses is the set of event fields that are encoded as EIP-55 addresses.
 var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter")
 
 func setOf(names ...string) map[string]bool {
@@ -61,8 +62,8 @@ func setOf(names ...string) map[string]bool {
 	return set
 }
 
-// appendJSON writes type first, then the fields in the order of the outcome.
-// Of these, numbers are numbers, and everything else is a string.
+// appendJSON writes the event's type, then its fields in outcome order. Fields listed
+// in numbers are JSON numbers, and all others are strings.
 func (e *Event) appendJSON(out []byte) ([]byte, error) {
 	out = appendString(append(out, `{"type":`...), e.Type.Name())
 	for _, a := range e.Attributes() {
@@ -87,7 +88,8 @@ func appendHash(out []byte, h *crypto.Hash) []byte {
 	return append(hex.AppendEncode(append(out, `"0x`...), h[:]), '"')
 }
 
-// appendString quotes s. What needs no escape, and most does not, is copied.
+// appendString appends s as a JSON string. Most strings need no escaping and are copied
+// directly.
 func appendString(out []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' || c == '<' || c == '>' || c == '&' {

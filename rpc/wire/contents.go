@@ -2,19 +2,20 @@ package wire
 
 import "github.com/tallystick/tallystick/crypto"
 
-// BlockContents is the result of ledger_getBlockContents: a block and all that it
-// did, or a part of it. All parts have the same block, millis, votes and parameters.
+// BlockContents is the result of ledger_getBlockContents: a block with its transactions
+// and events, or one page of them. Every page has the same block, millis, votes and
+// params.
 type BlockContents struct {
-	Block        Block              `json:"block"`        // its transactions are left empty here; of height 0 it has the hash and the time alone
-	Millis       uint64             `json:"millis"`       // the part of the second that its time leaves out
-	Votes        []CommitVote       `json:"votes"`        // on the block before this one, in the order of the validators
-	Params       *Params            `json:"params"`       // what the network began with; null above height 0
-	Events       []Event            `json:"events"`       // of the block itself; at height 0 what the network began with
+	Block        Block              `json:"block"`        // without its transaction list; at height 0, only the hash and time are set
+	Millis       uint64             `json:"millis"`       // milliseconds that the block's time omits
+	Votes        []CommitVote       `json:"votes"`        // votes for the previous block, in validator set order
+	Params       *Params            `json:"params"`       // the genesis parameters; null above height 0
+	Events       []Event            `json:"events"`       // block-level events; at height 0, the genesis events
 	Transactions []BlockTransaction `json:"transactions"` // in order
-	Next         *uint64            `json:"next"`         // where the next part begins; null at the end
+	Next         *uint64            `json:"next"`         // start of the next page; null on the last page
 }
 
-// BlockTransaction is a transaction as its block has it, and what came of it.
+// BlockTransaction is a transaction as included in its block, with its result.
 type BlockTransaction struct {
 	Raw      Bytes       `json:"raw"`
 	Code     uint32      `json:"code"` // 0: applied
@@ -22,17 +23,18 @@ type BlockTransaction struct {
 	Events   []Event     `json:"events"`
 }
 
-// SignedBlock is the result of ledger_getSignedBlock: a block with the votes for it, in protobuf
-// messages of CometBFT, which docs/FORMATS.md lists for archives.
+// SignedBlock is the result of ledger_getSignedBlock: a block and its commit, as
+// CometBFT protobuf messages. The Archives section of docs/FORMATS.md lists the
+// messages.
 type SignedBlock struct {
 	Height     uint64  `json:"height"`
-	Block      Bytes   `json:"block"`      // a Block, or a part of its bytes
-	Commit     Bytes   `json:"commit"`     // a Commit: as it stands in the next block; of the newest, the votes that this node has seen
-	Validators Bytes   `json:"validators"` // a ValidatorSet: who could vote
-	Next       *uint64 `json:"next"`       // the byte with which the next part begins; null at the end
+	Block      Bytes   `json:"block"`      // a Block, or one page of its bytes
+	Commit     Bytes   `json:"commit"`     // a Commit, from the next block; for the latest block, the votes this node has seen
+	Validators Bytes   `json:"validators"` // the ValidatorSet that could vote on the block
+	Next       *uint64 `json:"next"`       // byte offset of the next page; null on the last page
 }
 
-// CommitVote is what a commit shows of one validator.
+// CommitVote is one validator's vote in a commit.
 type CommitVote struct {
 	ConsensusAddress Bytes  `json:"consensusAddress"` // 20 bytes
 	Power            uint64 `json:"power"`
@@ -42,8 +44,8 @@ type CommitVote struct {
 // StateProof is the result of ledger_getStateProof. Verify it with any ics23 library
 // and its SmtSpec against the appHash of the block at height + 1.
 type StateProof struct {
-	Height uint64 `json:"height"` // of the state
+	Height uint64 `json:"height"` // height of the state
 	Key    Bytes  `json:"key"`
-	Value  Bytes  `json:"value"` // 0x where the key is absent
+	Value  Bytes  `json:"value"` // 0x if the key is absent
 	Proof  Bytes  `json:"proof"` // an ics23.CommitmentProof in protobuf
 }

@@ -6,29 +6,30 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Cursor is a place in the stream of everything that happens on the ledger,
-// which is the same on every node: first by height, then by index. It stands
-// behind what it names, so a reader that goes on from the cursor of what it saw
-// last sees everything once.
+// Cursor is a position in the ledger's event stream, which is identical on every node
+// and ordered by height and then by index. A cursor points just after the item that it
+// identifies, so a reader that resumes from the cursor of the last item it received
+// sees every item exactly once.
 type Cursor struct {
 	Height uint64 `json:"height"`
-	Index  int64  `json:"index"` // of the receipt in the block; or one of the constants below
+	Index  int64  `json:"index"` // the receipt's index in the block, or one of the constants below
 }
 
-// The indexes of a Cursor that are no receipt's.
+// Special values of Cursor.Index that do not identify a receipt.
 const (
-	IndexBlockBegin = -2        // nothing of the block yet: its own events come next
-	IndexOwnEvents  = -1        // the events of the block itself, which come before its receipts
-	IndexBlockEnd   = 1<<32 - 1 // everything of the block, however many receipts it has
+	IndexBlockBegin = -2        // the start of the block; its block-level events come next
+	IndexOwnEvents  = -1        // the block-level events, which precede the receipts
+	IndexBlockEnd   = 1<<32 - 1 // the end of the block, however many receipts it has
 )
 
-// Compare orders cursors: negative where c stands before other.
+// Compare returns a negative number if c is before other, a positive number if it is
+// after, and 0 if they are equal.
 func (c Cursor) Compare(other Cursor) int {
 	return cmp.Or(cmp.Compare(c.Height, other.Height), cmp.Compare(c.Index, other.Index))
 }
 
-// BlockEvents are the events of a block itself: of what fell due there, or, at
-// height 0, of what the network began with.
+// BlockEvents contains a block's block-level events, such as those of scheduled items.
+// At height 0 it contains the genesis events.
 type BlockEvents struct {
 	Height    uint64      `json:"height"`
 	BlockHash crypto.Hash `json:"blockHash"`
@@ -36,14 +37,14 @@ type BlockEvents struct {
 	Events    []Event     `json:"events"`
 }
 
-// Notice is what a subscription, or a webhook, tells: with a receipt, a block, or
-// the events of a block itself; with an error, which ends it; or with the cursor
-// alone, which says that up to there nothing else was to be told.
+// Notice is a notification from a subscription or webhook. It contains a receipt, a
+// block or block-level events; or an error, which ends the subscription; or only a
+// cursor, which means that there is nothing more to report up to that position.
 type Notice struct {
 	Cursor  Cursor       `json:"cursor"`
-	Block   *Block       `json:"block,omitempty"`   // newBlocks
-	Own     *BlockEvents `json:"own,omitempty"`     // receipts, and newBlocks: the block's own events
-	Receipt *Receipt     `json:"receipt,omitempty"` // receipts
+	Block   *Block       `json:"block,omitempty"`   // newBlocks subscriptions
+	Own     *BlockEvents `json:"own,omitempty"`     // receipts and newBlocks subscriptions: block-level events
+	Receipt *Receipt     `json:"receipt,omitempty"` // receipts subscriptions
 	Error   *NoticeError `json:"error,omitempty"`
 }
 
@@ -54,12 +55,12 @@ type NoticeError struct {
 	Data    ErrorData `json:"data"`
 }
 
-// SubscribeOptions are the second parameter of ledger_subscribe. Each condition
-// that is given must hold.
+// SubscribeOptions is the second parameter of ledger_subscribe. An item must match
+// every filter that is set.
 type SubscribeOptions struct {
 	Account   *crypto.Address `json:"account,omitempty"`
 	Asset     *crypto.Address `json:"asset,omitempty"`
 	Member    *crypto.Address `json:"member,omitempty"`
 	Reference *string         `json:"reference,omitempty"`
-	Cursor    *Cursor         `json:"cursor,omitempty"` // go on from here; from the newest block where it is left out
+	Cursor    *Cursor         `json:"cursor,omitempty"` // resume after this position; defaults to the latest block
 }

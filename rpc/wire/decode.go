@@ -10,9 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// UnmarshalJSON reads what MarshalJSON writes. A type or a field that this
-// version does not know is an error, because an event read in part would be a
-// wrong account of what happened.
+// UnmarshalJSON reads the form that MarshalJSON writes. An unknown type or field is an
+// error, because a partially decoded event would misrepresent what happened.
 func (e *Event) UnmarshalJSON(data []byte) error {
 	fields, err := eventFields(data)
 	if err != nil {
@@ -45,7 +44,8 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// eventFields reads an object of strings and numbers, each as its text.
+// eventFields decodes a JSON object of strings and numbers, and returns each value as
+// text.
 func eventFields(data []byte) (map[string]string, error) {
 	var raw map[string]json.RawMessage
 	if err := json.Unmarshal(data, &raw); err != nil {
@@ -81,8 +81,8 @@ func eventOfType(name string) (ledger.Event, bool) {
 	return ledger.Event{}, false
 }
 
-// plainText turns a field's JSON text into the ledger's: addresses lose the
-// case of EIP-55.
+// plainText converts a field's JSON text to the ledger's text form, in which addresses
+// are lowercase instead of EIP-55.
 func plainText(key, text string) (string, error) {
 	if !addresses[key] {
 		return text, nil

@@ -8,11 +8,11 @@ type ErrorData struct {
 	Code uint32 `json:"code,omitempty"` // for CodeRejected: the ledger's code
 	Hint string `json:"hint,omitempty"` // what to do next
 
-	Hash     *crypto.Hash `json:"hash,omitempty"`     // timeout: of the transaction waited for; nonceSpent, duplicateNonce: of the one that has the nonce
-	BodyHash *crypto.Hash `json:"bodyHash,omitempty"` // nonceSpent, duplicateNonce: of the one that has the nonce
+	Hash     *crypto.Hash `json:"hash,omitempty"`     // timeout: the awaited transaction; nonceSpent, duplicateNonce: the one with that nonce
+	BodyHash *crypto.Hash `json:"bodyHash,omitempty"` // nonceSpent, duplicateNonce: the transaction with that nonce
 
 	Leg     *int            `json:"leg,omitempty"`     // index in the operation's legs, from 0, of the leg that was rejected
 	Address *crypto.Address `json:"address,omitempty"` // the account, asset or hold that caused the rejection
 
-	RetryAfterMs uint64 `json:"retryAfterMs,omitempty"` // rateLimited: in how many milliseconds one call is free again
+	RetryAfterMs uint64 `json:"retryAfterMs,omitempty"` // rateLimited: milliseconds until another call is allowed
 }

@@ -5,27 +5,29 @@ import "encoding/json"
 // FullReceiptProofFormat is the format of a FullReceiptProof.
 const FullReceiptProofFormat = "tallystick-full-receipt-proof-1"
 
-// FullReceiptProof is the result of ledger_getFullReceiptProof: a receipt proof with the
-// way from the genesis document to the validators that signed it. Who has the genesis
-// hash alone can check it, however often the validators have changed.
+// FullReceiptProof is the result of ledger_getFullReceiptProof: a receipt proof, plus a
+// chain of signed headers from the genesis document to the validators that signed the
+// receipt. Verifying it requires only the genesis hash, however often the validator set
+// has changed.
 //
-// A file of it has one form, MarshalJSON's, so that none of its bytes can be changed.
+// A proof file must be in the canonical form that MarshalJSON writes, so that a change
+// to any byte is detected.
 type FullReceiptProof struct {
 	Format  string       `json:"format"`  // FullReceiptProofFormat
-	Genesis string       `json:"genesis"` // the genesis document's text, of which the genesis hash is the SHA-256
-	Links   []ProofLink  `json:"links"`   // ascending
+	Genesis string       `json:"genesis"` // the genesis document's text, whose SHA-256 is the genesis hash
+	Links   []ProofLink  `json:"links"`   // in ascending height order
 	Receipt ReceiptProof `json:"receipt"`
 }
 
-// ProofLink is a signed header between the genesis and the receipt's.
+// ProofLink is a signed header between genesis and the receipt's block.
 type ProofLink struct {
 	Header     ProofHeader      `json:"header"`
 	Commit     ProofCommit      `json:"commit"`
-	Validators []ProofValidator `json:"validators"` // of Header, in the order of their set
+	Validators []ProofValidator `json:"validators"` // Header's validators, in validator set order
 }
 
-// MarshalJSON implements json.Marshaler. What json.Marshal makes of the fields stays as it is
-// in encoders that escape less.
+// MarshalJSON implements json.Marshaler. It fixes the encoding to that of json.Marshal,
+// even if the calling encoder escapes fewer characters.
 func (p FullReceiptProof) MarshalJSON() ([]byte, error) {
 	type fields FullReceiptProof
 	return json.Marshal(fields(p))

@@ -5,50 +5,50 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Member is an organisation of the network.
+// Member is a member organisation of the network.
 type Member struct {
 	Member           crypto.Address       `json:"member"` // address of its admin account
 	Name             string               `json:"name"`
 	Status           string               `json:"status"` // "active", "suspended" or "removed"
 	Roles            []string             `json:"roles"`
 	ConsensusKey     *ledger.ConsensusKey `json:"consensusKey"`     // null for none
-	ConsensusAddress Bytes                `json:"consensusAddress"` // of that key, 20 bytes; 0x for none
-	Power            uint64               `json:"power"`            // of its validator now
-	Target           uint64               `json:"target"`           // to where its power moves, some blocks long
-	NodeIDs          ledger.NodeIDs       `json:"nodeIds"`          // of the nodes that may connect
-	RotatedAt        uint64               `json:"rotatedAt"`        // when it last changed its consensus key by itself; 0 for never
+	ConsensusAddress Bytes                `json:"consensusAddress"` // 20 bytes, derived from that key; 0x if none
+	Power            uint64               `json:"power"`            // its validator's current voting power
+	Target           uint64               `json:"target"`           // the power towards which it moves, over several blocks
+	NodeIDs          ledger.NodeIDs       `json:"nodeIds"`          // the nodes that may connect
+	RotatedAt        uint64               `json:"rotatedAt"`        // when it last rotated its consensus key; 0 if never
 	OpenProposals    uint64               `json:"openProposals"`
 }
 
-// MemberPage is the result of ledger_listMembers, ascending by member.
+// MemberPage is the result of ledger_listMembers, sorted by member address.
 type MemberPage struct {
 	Items []Member `json:"items"`
 	Next  *string  `json:"next"`
 }
 
-// Validator is one of those that vote on the next block.
+// Validator is a member of the validator set for the next block.
 type Validator struct {
 	ConsensusAddress Bytes           `json:"consensusAddress"` // 20 bytes
 	ConsensusKey     Bytes           `json:"consensusKey"`     // Ed25519, 32 bytes
-	Power            uint64          `json:"power"`            // in consensus
+	Power            uint64          `json:"power"`            // voting power
 	Member           *crypto.Address `json:"member"`           // null on a network without members
-	Name             string          `json:"name"`             // the member's; empty where there is none
-	Target           uint64          `json:"target"`           // to where its power moves
-	Signed           uint64          `json:"signed"`           // of the last blocks, how many commits have its signature
-	LastSigned       *uint64         `json:"lastSigned"`       // height of the newest that has; null for none of them
+	Name             string          `json:"name"`             // the member's name; empty if there is no member
+	Target           uint64          `json:"target"`           // the power towards which it moves
+	Signed           uint64          `json:"signed"`           // number of commits in the window that it signed
+	LastSigned       *uint64         `json:"lastSigned"`       // height of the latest such commit; null if none
 }
 
-// Validators is the result of ledger_listValidators. A commit needs two thirds of
-// the power, so a healthy validator whose vote came a little later may be missing
-// from many.
+// Validators is the result of ledger_listValidators. A commit needs only more than two
+// thirds of the voting power, so a healthy validator whose votes arrive slightly late
+// may be missing from many commits.
 type Validators struct {
 	Height     uint64      `json:"height"`
 	TotalPower uint64      `json:"totalPower"`
-	Window     uint64      `json:"window"` // how many blocks signed counts over
-	Items      []Validator `json:"items"`  // by power, the highest first
+	Window     uint64      `json:"window"` // number of recent blocks over which signed is counted
+	Items      []Validator `json:"items"`  // in descending order of power
 }
 
-// Proposal is a proposal of a member.
+// Proposal is a governance proposal.
 type Proposal struct {
 	Proposal  uint64            `json:"proposal"` // its number, from 1
 	Proposer  crypto.Address    `json:"proposer"`
@@ -56,13 +56,13 @@ type Proposal struct {
 	Actions   ledger.ActionList `json:"actions"`
 	Created   uint64            `json:"created"` // block time
 	Due       uint64            `json:"due"`     // open: when it expires; waiting: when it takes effect; else when it ended
-	Delay     uint64            `json:"delay"`   // seconds at least between passing and taking effect
+	Delay     uint64            `json:"delay"`   // minimum seconds between passing and taking effect
 	Votes     []ProposalVote    `json:"votes"`   // in the order in which they were cast
-	Tally     Tally             `json:"tally"`   // of the members that are active now
+	Tally     Tally             `json:"tally"`   // counts only currently active members
 	Threshold ProposalThreshold `json:"threshold"`
-	Code      uint32            `json:"code"`         // of a failed one: why, else 0
+	Code      uint32            `json:"code"`         // if failed: the reason; otherwise 0
 	Message   string            `json:"message"`      // the code's meaning; empty for 0
-	Failed    uint64            `json:"failedAction"` // of a failed one: which action, from 0
+	Failed    uint64            `json:"failedAction"` // if failed: the zero-based index of the action
 }
 
 // ProposalVote is one member's vote.
@@ -71,16 +71,16 @@ type ProposalVote struct {
 	Choice string         `json:"choice"` // "yes", "no" or "veto"
 }
 
-// Tally counts the votes that count now.
+// Tally counts the votes of the currently active members.
 type Tally struct {
-	Active uint64 `json:"active"` // members
+	Active uint64 `json:"active"` // number of active members
 	Yes    uint64 `json:"yes"`
 	No     uint64 `json:"no"`
 	Veto   uint64 `json:"veto"`
-	Needed uint64 `json:"needed"` // so many yes pass it, so many vetoes stop it
+	Needed uint64 `json:"needed"` // yes votes needed to pass it, or vetoes needed to stop it
 }
 
-// ProposalThreshold is the part of the active members that must be exceeded.
+// ProposalThreshold is the fraction of the active members that the votes must exceed.
 type ProposalThreshold struct {
 	Numerator   uint64 `json:"numerator"`
 	Denominator uint64 `json:"denominator"`
@@ -92,15 +92,16 @@ type ProposalPage struct {
 	Next  *string    `json:"next"`
 }
 
-// Params is the result of ledger_getParams: what members can change by vote.
+// Params is the result of ledger_getParams: the settings that members can change by
+// vote.
 type Params struct {
-	Protocol   uint64               `json:"protocol"` // version of the rules in force
-	Upgrade    *Upgrade             `json:"upgrade"`  // scheduled; null for none
+	Protocol   uint64               `json:"protocol"` // the active protocol version
+	Upgrade    *Upgrade             `json:"upgrade"`  // the scheduled upgrade; null if none
 	Parameters []Parameter          `json:"parameters"`
-	Thresholds []ParameterThreshold `json:"thresholds"` // of every kind of action
+	Thresholds []ParameterThreshold `json:"thresholds"` // one for every kind of action
 }
 
-// Parameter is one of the ledger's numbers.
+// Parameter is a numeric ledger parameter with its allowed range.
 type Parameter struct {
 	Name  string `json:"name"`
 	Value uint64 `json:"value"`
@@ -108,7 +109,7 @@ type Parameter struct {
 	Most  uint64 `json:"most"`
 }
 
-// ParameterThreshold is what a kind of action needs: more than
+// ParameterThreshold is the voting threshold for a kind of action: more than
 // numerator/denominator of the active members.
 type ParameterThreshold struct {
 	Action      string `json:"action"`
@@ -116,9 +117,9 @@ type ParameterThreshold struct {
 	Denominator uint64 `json:"denominator"`
 }
 
-// Upgrade is a scheduled change of the rules.
+// Upgrade is a scheduled protocol upgrade.
 type Upgrade struct {
 	Version uint64 `json:"version"`
-	Height  uint64 `json:"height"` // the first block under the new rules
-	Name    string `json:"name"`   // of the release that knows them
+	Height  uint64 `json:"height"` // the first block under the new version
+	Name    string `json:"name"`   // the release that implements the version
 }

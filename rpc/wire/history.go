@@ -6,33 +6,34 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Subject is whose history is asked for: exactly one of its fields. An account's
-// address alone, as a string, means the same as with the field account.
+// Subject selects the history to return. Exactly one field must be set. A plain address
+// string is shorthand for an object with the account field.
 type Subject struct {
-	Account   *crypto.Address `json:"account,omitempty"`   // or a member's or a hold's
+	Account   *crypto.Address `json:"account,omitempty"`   // an account, member or hold
 	Asset     string          `json:"asset,omitempty"`     // address or symbol
-	Reference string          `json:"reference,omitempty"` // compared by its letters (SameReference)
+	Reference string          `json:"reference,omitempty"` // compared after Unicode normalisation (SameReference)
 }
 
-// HistoryPage is a part of a history, the newest first.
+// HistoryPage is one page of a history, newest first.
 type HistoryPage struct {
 	Items []HistoryItem `json:"items"`
 	Next  *string       `json:"next"` // cursor of the next page; null when there is none
 }
 
-// HistoryItem is a transaction or, where receipt is null, what a block did by
-// itself: at height 0, what the network began with.
+// HistoryItem is a transaction or, if receipt is null, a block's block-level events. At
+// height 0, these are the genesis events.
 type HistoryItem struct {
 	Height    uint64       `json:"height"`
-	Index     *uint32      `json:"index"`     // of the transaction in its block; null for a block's own events
-	Hash      *crypto.Hash `json:"hash"`      // of the transaction; null for a block's own events
-	BlockHash crypto.Hash  `json:"blockHash"` // at height 0 what eth_* shows as block 0
+	Index     *uint32      `json:"index"`     // the transaction's index in its block; null for block-level events
+	Hash      *crypto.Hash `json:"hash"`      // the transaction hash; null for block-level events
+	BlockHash crypto.Hash  `json:"blockHash"` // at height 0, the hash that eth_* methods report for block 0
 	BlockTime uint64       `json:"blockTime"`
-	Receipt   *Receipt     `json:"receipt"` // the whole of it; null for a block's own events
-	Events    []Event      `json:"events"`  // of the block itself, those that concern the subject; [] for a transaction
+	Receipt   *Receipt     `json:"receipt"` // the complete receipt; null for block-level events
+	Events    []Event      `json:"events"`  // block-level events that concern the subject; [] for a transaction
 }
 
-// AppendJSON appends the item as encoding/json writes it, which a test compares.
+// AppendJSON appends the item's JSON encoding to out. The output is identical to that
+// of encoding/json, which a test verifies.
 func (h *HistoryItem) AppendJSON(out []byte) (_ []byte, err error) {
 	out = strconv.AppendUint(append(out, `{"height":`...), h.Height, 10)
 	if h.Index == nil {
@@ -59,8 +60,8 @@ func (h *HistoryItem) AppendJSON(out []byte) (_ []byte, err error) {
 	return append(out, '}'), nil
 }
 
-// Reasons of ledger_pending: why a transaction is in no block yet, as far as the
-// node knows. PendingReasons has them in words.
+// Reasons that ledger_pending reports for why a transaction is not yet in a block, as
+// far as the node can tell. PendingReasons describes them.
 const (
 	PendingNext       = "nextBlock"
 	PendingQueued     = "queued"
@@ -72,10 +73,10 @@ const (
 	PendingHalted     = "halted"
 )
 
-// PendingReason is one of the reasons.
+// PendingReason is a reason's name and description.
 type PendingReason struct{ Name, Meaning string }
 
-// PendingReasons are all of them, in the order of precedence.
+// PendingReasons lists all reasons in order of precedence.
 var PendingReasons = []PendingReason{
 	{PendingHalted, "the node runs no further block: the next one follows rules that its program does not know"},
 	{PendingCatchingUp, "the network may have newer blocks than the node, which proposes none until it has them"},
@@ -89,20 +90,20 @@ var PendingReasons = []PendingReason{
 
 // PendingFilter is the parameter of ledger_pending.
 type PendingFilter struct {
-	Account *crypto.Address `json:"account,omitempty"` // the sender; nil: everybody
+	Account *crypto.Address `json:"account,omitempty"` // the sender; nil for all senders
 }
 
 // PendingPage is the result of ledger_pending, in order of arrival.
 type PendingPage struct {
-	Height    uint64        `json:"height"`    // of the newest block
-	BlockTime uint64        `json:"blockTime"` // of that block
-	Total     int           `json:"total"`     // transactions that wait on the node, of all senders
+	Height    uint64        `json:"height"`    // height of the latest block
+	BlockTime uint64        `json:"blockTime"` // time of that block
+	Total     int           `json:"total"`     // number of pending transactions on the node, from all senders
 	Items     []PendingItem `json:"items"`
 	Next      *string       `json:"next"`             // cursor of the next page; null when there is none
 	Halted    string        `json:"halted,omitempty"` // as in ledger_status
 }
 
-// PendingItem is a transaction that waits on the node for a block.
+// PendingItem is a transaction in the node's mempool.
 type PendingItem struct {
 	Hash       crypto.Hash    `json:"hash"`
 	BodyHash   crypto.Hash    `json:"bodyHash"`
@@ -110,26 +111,26 @@ type PendingItem struct {
 	Nonce      uint64         `json:"nonce"`
 	Kind       string         `json:"kind"`
 	ValidUntil uint64         `json:"validUntil"` // 0: no limit
-	SizeBytes  uint64         `json:"sizeBytes"`  // of its raw bytes
-	WaitingMs  uint64         `json:"waitingMs"`  // since it came to this node
+	SizeBytes  uint64         `json:"sizeBytes"`  // size of its raw bytes
+	WaitingMs  uint64         `json:"waitingMs"`  // time since this node received it
 	Reason     string         `json:"reason"`
-	Message    string         `json:"message"` // the reason in words
+	Message    string         `json:"message"` // description of the reason
 }
 
-// Peer is a node that this one is connected with.
+// Peer is a node to which this node is connected.
 type Peer struct {
-	NodeID      string          `json:"nodeId"` // CometBFT's: 40 hex digits, no 0x
+	NodeID      string          `json:"nodeId"` // CometBFT node ID: 40 hex digits, no 0x
 	Moniker     string          `json:"moniker"`
-	Address     string          `json:"address"`   // at the other end of the connection: IP address and port
-	Direction   string          `json:"direction"` // "out" where this node dialled, else "in"
+	Address     string          `json:"address"`   // remote IP address and port
+	Direction   string          `json:"direction"` // "out" if this node dialled, otherwise "in"
 	ConnectedMs uint64          `json:"connectedMs"`
-	Height      *uint64         `json:"height"` // of the newest block that it is known to have; null where it has not said
-	Member      *crypto.Address `json:"member"` // whose node it is; null where no member lists it
+	Height      *uint64         `json:"height"` // the latest block it is known to have; null if it has not reported one
+	Member      *crypto.Address `json:"member"` // the member that lists the node; null if none does
 	MemberName  string          `json:"memberName"`
 }
 
-// Peers is the result of ledger_peers, ascending by node ID.
+// Peers is the result of ledger_peers, sorted by node ID.
 type Peers struct {
-	NodeID string `json:"nodeId"` // of the node that answers
+	NodeID string `json:"nodeId"` // ID of the responding node
 	Items  []Peer `json:"items"`
 }

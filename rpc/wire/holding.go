@@ -5,40 +5,42 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// OpenHold is the result of ledger_getHold; null where there is none, or no more.
+// OpenHold is the result of ledger_getHold. The result is null if the hold does not
+// exist or has ended.
 type OpenHold struct {
 	Hold      crypto.Address  `json:"hold"`
-	From      crypto.Address  `json:"from"`    // whose funds they are
-	To        crypto.Address  `json:"to"`      // to whom they go when they are captured
-	Arbiter   *crypto.Address `json:"arbiter"` // who captures in place of to; null for none
+	From      crypto.Address  `json:"from"`    // the payer
+	To        crypto.Address  `json:"to"`      // the payee, who receives captured funds
+	Arbiter   *crypto.Address `json:"arbiter"` // captures instead of the payee; null if none
 	Asset     crypto.Address  `json:"asset"`
-	Amount    ledger.Amount   `json:"amount"` // what is left
-	Expiry    uint64          `json:"expiry"` // block time from which on it is due
+	Amount    ledger.Amount   `json:"amount"` // the remainder
+	Expiry    uint64          `json:"expiry"` // block time at which it expires
 	Reference string          `json:"reference"`
 }
 
-// Holder is the result of ledger_getHolder: what an asset's issuer has said
-// about an account.
+// Holder is the result of ledger_getHolder: the issuer's controls on one account for an
+// asset.
 type Holder struct {
 	Asset        crypto.Address `json:"asset"`
 	Account      crypto.Address `json:"account"`
 	Approved     bool           `json:"approved"`     // it may receive a restricted asset
 	Frozen       bool           `json:"frozen"`       // it may neither spend nor receive
-	FrozenAmount ledger.Amount  `json:"frozenAmount"` // so much of the available balance must stay
+	FrozenAmount ledger.Amount  `json:"frozenAmount"` // must remain in the available balance
 }
 
-// Metadata is the result of ledger_getMetadata: where an asset's terms stand.
+// Metadata is the result of ledger_getMetadata: the location and hash of an asset's
+// terms.
 type Metadata struct {
 	Asset crypto.Address `json:"asset"`
 	URI   string         `json:"uri"`  // empty for none
-	Hash  crypto.Hash    `json:"hash"` // of the document; zero for none
+	Hash  crypto.Hash    `json:"hash"` // the document's hash; zero if none
 }
 
-// Authority is the result of ledger_getAuthority: who may act for an account;
-// null where there is no account.
+// Authority is the result of ledger_getAuthority: the keys that can sign for an
+// account. The result is null if the account does not exist.
 type Authority struct {
 	Account   crypto.Address `json:"account"`
 	Threshold uint64         `json:"threshold"` // the weight that must be reached
 	Keys      []ledger.Key   `json:"keys"`      // ascending by address; never empty
-	Holds     uint64         `json:"holds"`     // how many holds it pays or is paid by
+	Holds     uint64         `json:"holds"`     // number of holds of which it is the payer or payee
 }

@@ -33,7 +33,7 @@ type Outcome struct {
 	Message  string      `json:"message"` // the reason, for people
 	BodyHash crypto.Hash `json:"bodyHash"`
 	Height   uint64      `json:"height"`  // the block that the answer is based on
-	Receipt  *Receipt    `json:"receipt"` // of the transaction that spent the nonce, which may be another one
+	Receipt  *Receipt    `json:"receipt"` // receipt of the transaction that spent the nonce, which may be another one
 }
 
 // OutcomeOf returns the outcome of the transaction with the given body hash, from

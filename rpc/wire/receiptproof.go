@@ -2,26 +2,26 @@ package wire
 
 import "github.com/tallystick/tallystick/crypto"
 
-// ReceiptProofFormat is the format of a ReceiptProof. Another way of proving would
-// have another name.
+// ReceiptProofFormat identifies the format of a ReceiptProof. A different proof scheme
+// would use a different identifier.
 const ReceiptProofFormat = "tallystick-receipt-proof-1"
 
-// Sides of a step of a MerklePath.
+// Values of MerkleStep.Side.
 const (
 	SideLeft  = "left"
 	SideRight = "right"
 )
 
 // ReceiptProof is the result of ledger_getReceiptProof, and the file that the explorer
-// gives: what became of a transaction, and all that is needed to check it for who knows
-// the network's validators and trusts nobody else. docs/FORMATS.md says how to check
-// it; package client/proof does.
+// offers for download. It contains a transaction's result and everything needed to
+// verify it, given only the network's validator set. docs/FORMATS.md specifies the
+// verification, and package client/proof implements it.
 //
-// Nothing stands in it that is not bound by a signature of NextHeader, so that no byte
-// can be changed.
+// Every field is bound by the signatures on NextHeader, so a change to any of them is
+// detected.
 type ReceiptProof struct {
 	Format   string        `json:"format"` // ReceiptProofFormat
-	Hash     crypto.Hash   `json:"hash"`   // of the transaction
+	Hash     crypto.Hash   `json:"hash"`   // the transaction hash
 	Raw      Bytes         `json:"raw"`    // the transaction
 	Network  *ProofNetwork `json:"network"`
 	Code     uint32        `json:"code"` // 0: applied
@@ -31,17 +31,18 @@ type ReceiptProof struct {
 
 	TransactionPath []MerkleStep     `json:"transactionPath"` // from the transaction to Header.DataHash
 	ResultPath      []MerkleStep     `json:"resultPath"`      // from its result to NextHeader.LastResultsHash
-	Header          ProofHeader      `json:"header"`          // of the transaction's block
-	NextHeader      ProofHeader      `json:"nextHeader"`      // of the block after it
-	Commit          ProofCommit      `json:"commit"`          // of NextHeader
-	Validators      []ProofValidator `json:"validators"`      // of NextHeader, in the order of their set
+	Header          ProofHeader      `json:"header"`          // header of the transaction's block
+	NextHeader      ProofHeader      `json:"nextHeader"`      // header of the following block
+	Commit          ProofCommit      `json:"commit"`          // the commit for NextHeader
+	Validators      []ProofValidator `json:"validators"`      // NextHeader's validators, in validator set order
 }
 
-// ProofNetwork is what is needed to read the transaction, beside the network's ID.
+// ProofNetwork contains the network parameters, other than its ID, that are needed to
+// decode the transaction.
 type ProofNetwork struct {
 	ChainID uint64 `json:"chainId"`
-	// Settlement is the asset that plain Ethereum value moves. It is left out unless
-	// the transaction moves some.
+	// Settlement is the asset moved by an Ethereum transaction's value field. It is
+	// omitted unless the transaction transfers value in that way.
 	Settlement *ProofSettlement `json:"settlement,omitempty"`
 }
 
@@ -51,20 +52,20 @@ type ProofSettlement struct {
 	Decimals uint8          `json:"decimals"`
 }
 
-// MerkleStep is one step from a leaf towards the root of a tree of RFC 6962's rules:
-// the hash of what stands beside, and on which side.
+// MerkleStep is one step from a leaf towards the root of an RFC 6962 Merkle tree: the
+// sibling's hash and its side.
 type MerkleStep struct {
 	Side string      `json:"side"` // SideLeft or SideRight
 	Hash crypto.Hash `json:"hash"`
 }
 
-// ProofHeader is a block's header, of which CometBFT's hash is the block hash.
+// ProofHeader is a block header. Its CometBFT hash is the block hash.
 type ProofHeader struct {
 	BlockVersion       uint64       `json:"blockVersion"`
 	AppVersion         uint64       `json:"appVersion"`
 	ChainID            string       `json:"chainId"` // the network's ID
 	Height             uint64       `json:"height"`
-	Time               string       `json:"time"` // RFC 3339 in UTC, with as many digits of the second as it has
+	Time               string       `json:"time"` // RFC 3339 in UTC, with all significant fractional digits
 	LastBlockID        ProofBlockID `json:"lastBlockId"`
 	LastCommitHash     Bytes        `json:"lastCommitHash"`
 	DataHash           Bytes        `json:"dataHash"`
@@ -77,20 +78,22 @@ type ProofHeader struct {
 	ProposerAddress    Bytes        `json:"proposerAddress"` // 20 bytes
 }
 
-// ProofBlockID names a block. That before the first has neither hash nor parts.
+// ProofBlockID identifies a block. The first block's LastBlockID has no hash and no
+// parts.
 type ProofBlockID struct {
 	Hash  Bytes      `json:"hash"`
 	Parts ProofParts `json:"parts"`
 }
 
-// ProofParts are the parts in which a block travelled between validators.
+// ProofParts is CometBFT's part set header: the number and hash of the parts into which
+// a block was split for gossip.
 type ProofParts struct {
 	Total uint32 `json:"total"`
 	Hash  Bytes  `json:"hash"`
 }
 
-// ProofCommit is what the votes of a commit have in common, beside the block's height
-// and hash.
+// ProofCommit contains the fields that all votes of a commit share, other than the
+// block's height and hash.
 type ProofCommit struct {
 	Round uint32     `json:"round"`
 	Parts ProofParts `json:"parts"`
@@ -101,6 +104,6 @@ type ProofValidator struct {
 	PublicKey Bytes  `json:"publicKey"` // ed25519, 32 bytes
 	Power     uint64 `json:"power"`
 	Vote      string `json:"vote"`      // "signed", "nil" (for no block) or "missing"
-	Time      string `json:"time"`      // that it signed, as Header.Time; empty where it is missing
-	Signature Bytes  `json:"signature"` // ed25519, 64 bytes; 0x where it is missing
+	Time      string `json:"time"`      // the vote's timestamp, formatted like Header.Time; empty if the vote is missing
+	Signature Bytes  `json:"signature"` // ed25519, 64 bytes; 0x if the vote is missing
 }

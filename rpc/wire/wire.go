@@ -1,10 +1,10 @@
-// Package wire is the JSON of the native RPC: the parameters and results of
-// the ledger_* methods, for the server and for every client alike.
+// Package wire defines the JSON types of the native RPC: the parameters and results of
+// the ledger_* methods. The server and all clients share them.
 //
-// Hashes, addresses and raw bytes are 0x hex, addresses in EIP-55. Amounts
-// are decimal strings in the asset's smallest unit. Heights and times (Unix
-// seconds) are JSON numbers, and no number is above 2^53 - 1. Fields are
-// stable: they are added, never renamed or removed.
+// Hashes, addresses and raw bytes are 0x-prefixed hex, and addresses have an EIP-55
+// checksum. Amounts are decimal strings in the asset's smallest unit. Heights and times
+// (Unix seconds) are JSON numbers, and no number exceeds 2^53 - 1. Fields are stable:
+// they may be added, but are never renamed or removed.
 package wire
 
 import (
@@ -40,23 +40,23 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Status is the result of ledger_status. The height is the highest that every
-// other method answers for; blockHash, blockTime and appHash belong to it.
+// Status is the result of ledger_status. Its height is the latest that all other
+// methods can serve, and blockHash, blockTime and appHash refer to that block.
 type Status struct {
 	ChainID          uint64         `json:"chainId"`
 	NetworkID        string         `json:"networkId"`
 	Height           uint64         `json:"height"`
 	BlockHash        crypto.Hash    `json:"blockHash"`
 	BlockTime        uint64         `json:"blockTime"`
-	AppHash          crypto.Hash    `json:"appHash"`    // the state's root after this block
+	AppHash          crypto.Hash    `json:"appHash"`    // the state root after this block
 	CatchingUp       bool           `json:"catchingUp"` // the network may have newer blocks than this node
 	Version          string         `json:"version"`
-	NodeID           string         `json:"nodeId"`              // CometBFT's: 40 hex digits, no 0x
-	ValidatorAddress Bytes          `json:"validatorAddress"`    // of the node's consensus key, 20 bytes
-	SettlementAsset  crypto.Address `json:"settlementAsset"`     // the asset that plain Ethereum value moves
-	Reason           string         `json:"reason,omitempty"`    // why catchingUp, or why no blocks are made; for people
-	Protocols        []uint64       `json:"protocols,omitempty"` // versions of the ledger's rules that the node's program knows
-	Halted           string         `json:"halted,omitempty"`    // why the node runs no further block, and what to do; empty while it does
+	NodeID           string         `json:"nodeId"`              // CometBFT node ID: 40 hex digits, no 0x
+	ValidatorAddress Bytes          `json:"validatorAddress"`    // address of the node's consensus key, 20 bytes
+	SettlementAsset  crypto.Address `json:"settlementAsset"`     // the asset moved by an Ethereum transaction's value field
+	Reason           string         `json:"reason,omitempty"`    // human-readable reason why it is catching up or no blocks are produced
+	Protocols        []uint64       `json:"protocols,omitempty"` // the protocol versions that the node's release supports
+	Halted           string         `json:"halted,omitempty"`    // why the node has halted and what to do; empty if it has not
 
 	// The earliest block whose receipts the node retains, and its time. Both are 0
 	// if the node has no block, or if its release does not report them.
@@ -68,7 +68,7 @@ type Status struct {
 type Signature struct {
 	Scheme    uint8           `json:"scheme"`           // 0: EIP-712 typed data, 1: body hash
 	Signature Bytes           `json:"signature"`        // 65 bytes r ‖ s ‖ v; v may be 0, 1, 27 or 28 when sent
-	Signer    *crypto.Address `json:"signer,omitempty"` // the recovered address; not sent
+	Signer    *crypto.Address `json:"signer,omitempty"` // the recovered address; omit it in requests
 }
 
 // SignedTransaction is the parameter of ledger_sendTransaction.
@@ -79,18 +79,18 @@ type SignedTransaction struct {
 
 // TypedData is the result of ledger_typedData.
 type TypedData struct {
-	TypedData ledger.TypedData `json:"typedData"` // what eth_signTypedData_v4 takes
-	Digest    crypto.Hash      `json:"digest"`    // what it signs: scheme 0
-	BodyHash  crypto.Hash      `json:"bodyHash"`  // what scheme 1 signs
+	TypedData ledger.TypedData `json:"typedData"` // the argument for eth_signTypedData_v4
+	Digest    crypto.Hash      `json:"digest"`    // the digest to sign with scheme 0
+	BodyHash  crypto.Hash      `json:"bodyHash"`  // the digest to sign with scheme 1
 }
 
-// Receipt says what became of a committed transaction. Once a node has given
-// a receipt, every later read from that node sees its effects.
+// Receipt is the result of a committed transaction. Once a node has returned a receipt,
+// every later read from that node reflects the transaction's effects.
 type Receipt struct {
 	Hash      crypto.Hash    `json:"hash"`
 	BodyHash  crypto.Hash    `json:"bodyHash"`
 	Height    uint64         `json:"height"`
-	Index     uint32         `json:"index"` // place in the block, from 0
+	Index     uint32         `json:"index"` // zero-based index in the block
 	BlockHash crypto.Hash    `json:"blockHash"`
 	BlockTime uint64         `json:"blockTime"`
 	Sender    crypto.Address `json:"sender"`
@@ -123,7 +123,7 @@ type Transaction struct {
 	BodyHash   crypto.Hash  `json:"bodyHash"`
 	Envelope   string       `json:"envelope"` // "native", "legacy" or "dynamicFee"
 	Tx         ledger.Body  `json:"tx"`
-	Signatures []Signature  `json:"signatures"` // of a native transaction; empty otherwise
+	Signatures []Signature  `json:"signatures"` // empty unless the envelope is native
 	Raw        Bytes        `json:"raw"`
 	Height     *uint64      `json:"height"`
 	Index      *uint32      `json:"index"`
@@ -137,8 +137,8 @@ type Block struct {
 	ParentHash   crypto.Hash   `json:"parentHash"` // zero for the first block
 	Time         uint64        `json:"time"`
 	Proposer     Bytes         `json:"proposer"`    // consensus address, 20 bytes
-	AppHash      crypto.Hash   `json:"appHash"`     // of the header: the state's root after the block before this
-	ResultsHash  crypto.Hash   `json:"resultsHash"` // of the header: the results of the block before this
+	AppHash      crypto.Hash   `json:"appHash"`     // from the header: the state root after the previous block
+	ResultsHash  crypto.Hash   `json:"resultsHash"` // from the header: the hash of the previous block's results
 	SizeBytes    uint64        `json:"sizeBytes"`
 	Transactions []crypto.Hash `json:"transactions"`
 }
@@ -157,33 +157,35 @@ type AssetBalance struct {
 	Held      ledger.Amount  `json:"held"`
 }
 
-// Account is the result of ledger_getAccount; null where there is none.
+// Account is the result of ledger_getAccount. The result is null if the account does
+// not exist.
 type Account struct {
 	Address   crypto.Address  `json:"address"`
 	Status    string          `json:"status"` // "active", "frozen", "frozenByNetwork", "frozenByBoth" or "closed"
 	NextNonce uint64          `json:"nextNonce"`
 	Balances  []AssetBalance  `json:"balances"` // ascending by asset
-	Member    *crypto.Address `json:"member"`   // the member that answers for it; null for none
+	Member    *crypto.Address `json:"member"`   // the sponsoring member; null if none
 }
 
-// Asset is the result of ledger_getAsset; null where there is none.
+// Asset is the result of ledger_getAsset. The result is null if the asset does not
+// exist.
 type Asset struct {
 	Asset    crypto.Address `json:"asset"`
 	Symbol   string         `json:"symbol"`
 	Name     string         `json:"name"`
 	Decimals uint8          `json:"decimals"`
 	Issuer   crypto.Address `json:"issuer"`
-	Cap      ledger.Amount  `json:"cap"` // "0": no cap but 2^128 - 1
+	Cap      ledger.Amount  `json:"cap"` // maximum supply; "0" means 2^128 - 1
 	Supply   ledger.Amount  `json:"supply"`
-	Holds    uint64         `json:"holds"` // how many holds of it are open
+	Holds    uint64         `json:"holds"` // number of open holds of this asset
 	Flags    uint32         `json:"flags"`
 	Status   string         `json:"status"` // "active", "paused", "pausedByNetwork", "pausedByBoth", "retired" or "retiredAndPaused"
 }
 
-// Page asks for a part of a list.
+// Page contains the pagination parameters of a list request.
 type Page struct {
-	Limit  int    `json:"limit,omitempty"`  // 1..1000; 100 where it is left out
-	Cursor string `json:"cursor,omitempty"` // the next of the page before; empty to begin
+	Limit  int    `json:"limit,omitempty"`  // 1..1000; defaults to 100
+	Cursor string `json:"cursor,omitempty"` // the previous page's next value; empty for the first page
 }
 
 // AssetPage is the result of ledger_listAssets, ascending by asset.
@@ -192,11 +194,10 @@ type AssetPage struct {
 	Next  *string `json:"next"` // cursor of the next page; null when there is none
 }
 
-// Error codes of the native RPC (EIP-1474). Retrying cures only
-// CodeUnavailable.
+// Error codes of the native RPC (EIP-1474). Only CodeUnavailable is worth retrying.
 const (
-	CodeInvalidInput = -32000 // a parameter is well formed but cannot be meant
-	CodeNotFound     = -32001 // what is asked about is not, or not any more, there
-	CodeUnavailable  = -32002 // not now: timeout, busy, catching up
-	CodeRejected     = -32003 // the ledger's rules are against the transaction
+	CodeInvalidInput = -32000 // a parameter is well formed but its value is invalid
+	CodeNotFound     = -32001 // the requested item does not exist, or no longer does
+	CodeUnavailable  = -32002 // temporary: timeout, busy or catching up
+	CodeRejected     = -32003 // the ledger's rules reject the transaction
 )
