@@ -7,20 +7,21 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// keptAdmissions is how many hashes of what came last are kept.
+// keptAdmissions is the number of recently admitted transaction hashes that are
+// retained.
 const keptAdmissions = 16 << 10
 
-// admissions are the hashes of the transactions that came to wait last, numbered
-// from 1 as they came. Who follows them reads from a number on, at its own pace;
-// what is older than keptAdmissions is forgotten.
+// admissions is a ring buffer of the hashes of the transactions most recently added to
+// the mempool, numbered from 1 in arrival order. Each subscriber reads from its own
+// position at its own pace. Only the last keptAdmissions entries are retained.
 type admissions struct {
-	mu    sync.Mutex // guards what follows
-	last  uint64     // the number of the newest
+	mu    sync.Mutex // guards the fields below
+	last  uint64     // number of the newest entry
 	kept  []crypto.Hash
-	again chan struct{} // closed by the next one; nil while nobody waits
+	again chan struct{} // closed by the next add; nil if there are no waiters
 }
 
-// add numbers one more.
+// add appends a hash and wakes any waiters.
 func (a *admissions) add(hash crypto.Hash) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -35,8 +36,8 @@ func (a *admissions) add(hash crypto.Hash) {
 	}
 }
 
-// after returns up to limit hashes of those behind number, and the number of the
-// last that it returns, or that it passed over because it is forgotten.
+// after returns up to limit hashes that follow entry number. upTo is the number of the
+// last entry that was returned, or skipped because it is no longer retained.
 func (a *admissions) after(number uint64, limit int) (hashes []crypto.Hash, upTo uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -50,7 +51,7 @@ func (a *admissions) after(number uint64, limit int) (hashes []crypto.Hash, upTo
 	return hashes, number
 }
 
-// wait waits for one behind number, or for ctx.
+// wait blocks until there is an entry after number, or ctx is done.
 func (a *admissions) wait(ctx context.Context, number uint64) error {
 	for {
 		a.mu.Lock()
@@ -71,15 +72,17 @@ func (a *admissions) wait(ctx context.Context, number uint64) error {
 	}
 }
 
-// Admitted returns the hashes of transactions that came to wait on this node, from
-// clients or peers, behind a number, at most limit, with the number of the last.
-// They may wait no more by now. The last few thousand are kept; those older are
-// passed over. Numbers begin anew with the process.
+// Admitted returns up to limit hashes of transactions that this node added to its
+// mempool, from clients or peers, after the given sequence number. It also returns the
+// sequence number of the last one. The transactions may no longer be pending. Only the
+// last 16,384 are retained, and older ones are skipped. Numbering restarts with the
+// process.
 func (a *Application) Admitted(behind uint64, limit int) (hashes []crypto.Hash, upTo uint64) {
 	return a.pending.admissions.after(behind, limit)
 }
 
-// AwaitAdmission waits until something has come behind a number, or for ctx.
+// AwaitAdmission blocks until a transaction is admitted after the given sequence
+// number, or ctx is done.
 func (a *Application) AwaitAdmission(ctx context.Context, behind uint64) error {
 	return a.pending.admissions.wait(ctx, behind)
 }

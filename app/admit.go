@@ -13,28 +13,27 @@ import (
 
 // Codespaces of ABCI responses.
 const (
-	// CodespaceLedger: the code is a ledger.Code.
+	// CodespaceLedger marks a code as a ledger.Code.
 	CodespaceLedger = "ledger"
-	// CodespaceApp: the code is one of this package's, which say nothing about
-	// the transaction or query itself.
+	// CodespaceApp marks a code as one of this package's, which are not ledger results.
 	CodespaceApp = "app"
 )
 
 // Codes of CodespaceApp.
 const (
-	CodeNotReady          uint32 = 1 // there is no state yet to judge by
-	CodeInternal          uint32 = 2 // the machine beneath failed
-	CodeInvalidQuery      uint32 = 3 // the query is not one that is answered
-	CodeHeightUnavailable uint32 = 4 // the height is not held any more, or not yet
-	CodeUnsupported       uint32 = 5 // the request is for a way of working that is off
+	CodeNotReady          uint32 = 1 // there is no state to validate against yet
+	CodeInternal          uint32 = 2 // an environment failure, such as a storage error
+	CodeInvalidQuery      uint32 = 3 // the query is not supported
+	CodeHeightUnavailable uint32 = 4 // the height is no longer, or not yet, available
+	CodeUnsupported       uint32 = 5 // the request is for a feature that is disabled
 )
 
-// Token is the one entry of CometBFT's mempool, which holds no transaction:
-// while it stands there CometBFT makes blocks, and CheckTx lets it in as long as
-// something waits. See Signal.
+// Token is the only entry in CometBFT's mempool, which contains no real transactions.
+// CometBFT produces blocks while Token is present, and CheckTx accepts Token while any
+// transaction is pending. See Signal.
 var Token = []byte("tallystick: transactions wait")
 
-// CheckTx answers for Token alone: nothing else belongs into CometBFT's mempool.
+// CheckTx accepts only Token, because nothing else belongs in CometBFT's mempool.
 func (a *Application) CheckTx(_ context.Context, req *abci.RequestCheckTx) (*abci.ResponseCheckTx, error) {
 	if string(req.Tx) != string(Token) || a.pending.len() == 0 {
 		return &abci.ResponseCheckTx{Code: CodeUnsupported, Codespace: CodespaceApp, Log: "transactions do not wait in this pool"}, nil
@@ -42,31 +41,30 @@ func (a *Application) CheckTx(_ context.Context, req *abci.RequestCheckTx) (*abc
 	return &abci.ResponseCheckTx{}, nil
 }
 
-// The conditions under which admission cannot judge.
+// Errors returned when a transaction cannot be considered for admission.
 var (
 	ErrNotReady = errors.New("the chain has not begun on this node")
 	ErrPoolFull = errors.New("as many transactions wait as this node holds")
 )
 
-// Admission is what is said of a transaction that was to wait for a block.
+// Admission is the result of submitting a transaction to the mempool.
 type Admission struct {
 	Hash crypto.Hash
-	// Tx is the transaction, decoded, unless it is too large. Its signers are
-	// recovered where the judgement came so far. It may be shared and must not
-	// be changed.
+	// Tx is the decoded transaction, or nil if it is too large. Its signers are
+	// recovered if validation got that far. It may be shared and must not be modified.
 	Tx *ledger.Tx
-	// Code is Applied when it waits from now on, or did so before.
+	// Code is Applied if the transaction was added or was already pending.
 	Code ledger.Code
-	// Holder, with CodeDuplicateNonce, is what waits for the nonce already.
+	// Holder is the pending transaction with the same nonce, if Code is
+	// CodeDuplicateNonce.
 	Holder *ledger.Tx
 }
 
-// Admit validates a transaction from a client of this node and adds it to the
-// mempool. The transaction must be includable now, be the only pending one with
-// its nonce, succeed in a simulation, and have no keyless recipient. Admit is safe
-// for concurrent use.
-// Errors: ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota, failures of
-// the machine.
+// Admit validates a transaction from a client of this node and adds it to the mempool.
+// The transaction must be includable now, be the only pending one with its nonce,
+// succeed in a simulation, and have no keyless recipient. Admit is safe for concurrent
+// use. The error is ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota or an
+// environment failure.
 func (a *Application) Admit(raw []byte) (Admission, error) {
 	return a.admit(raw, "", func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		result, err := ledger.Simulate(c.net, c.time, c.reader, tx)
@@ -88,10 +86,10 @@ func (a *Application) Offer(raw []byte, peer string) (Admission, error) {
 	})
 }
 
-// checkFunc judges a transaction on a state.
+// checkFunc validates a transaction against a state.
 type checkFunc func(*committed, *ledger.Tx) (ledger.Code, error)
 
-// admit judges a new transaction, the cheapest first, and lets it wait.
+// admit validates a new transaction, cheapest checks first, and adds it to the mempool.
 func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission, error) {
 	v := Admission{Hash: crypto.Keccak256(raw)}
 	net := a.Network()
@@ -110,14 +108,14 @@ func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission
 			return v, a.admitted(v.Code)
 		}
 	}
-	// A wrong guess costs or saves work, and decides nothing: what waits is judged
-	// once more.
+	// A wrong member affects only this early check. The quotas are checked again when
+	// the transaction is added.
 	member, _ := a.latest.Load().memberOf(v.Tx.Sender)
 	if err := a.quotaError(a.pending.precheck(v.Tx, member)); err != nil {
 		return v, err
 	}
 	if !v.Tx.Recovered() {
-		a.recovery <- struct{}{} // the judgement recovers the signers
+		a.recovery <- struct{}{} // validation recovers the signers
 		defer func() { <-a.recovery }()
 		defer a.count(v.Tx)
 	}
@@ -125,8 +123,8 @@ func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission
 	return v, err
 }
 
-// checkAndAdd judges a transaction until the state it was judged on is the one on
-// which it then waits.
+// checkAndAdd validates a transaction and adds it to the mempool. It retries if a block
+// is committed between the two steps.
 func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (err error) {
 	for {
 		c := a.latest.Load()
@@ -135,7 +133,7 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 			member, err = c.memberOf(v.Tx.Sender)
 		}
 		if err != nil {
-			if a.latest.Load() != c { // c may have left the store's history
+			if a.latest.Load() != c { // c may have been dropped from the store's history
 				continue
 			}
 			return a.fail(fmt.Errorf("judge transaction %s: %w", v.Hash, err))
@@ -160,7 +158,8 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 	}
 }
 
-// quotaError is the error for what is above a quota, and counts it.
+// quotaError returns the error for an exceeded quota or a full pool, and updates the
+// metric. It returns nil for other results.
 func (a *Application) quotaError(what addition) error {
 	bound, err := "", error(nil)
 	switch what {
@@ -177,7 +176,7 @@ func (a *Application) quotaError(what addition) error {
 	return err
 }
 
-// memberOf is the member that answers for an account; zero for none.
+// memberOf returns the member that sponsors an account, or zero if there is none.
 func (c *committed) memberOf(account crypto.Address) (crypto.Address, error) {
 	if !c.hasMembers {
 		return crypto.Address{}, nil
@@ -190,7 +189,7 @@ func (c *committed) memberOf(account crypto.Address) (crypto.Address, error) {
 	return record.Member, err
 }
 
-// admitted counts an admission, and errs never.
+// admitted records an admission result in the metrics. It always returns nil.
 func (a *Application) admitted(code ledger.Code) error {
 	if code == ledger.Applied {
 		a.metrics.admitted.Inc()

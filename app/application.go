@@ -15,49 +15,51 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// The bounds where Options have none.
+// Default limits for Options.
 const (
 	defaultCacheBytes   = 256 << 20
 	defaultPendingTxs   = 50_000
 	defaultPendingBytes = 256 << 20
 )
 
-// Options are what an Application may be given. The zero value works.
+// Options configures an Application. The zero value is valid.
 type Options struct {
-	// Logger gets what an operator should know. nil: slog.Default.
+	// Logger receives messages for the operator. It defaults to slog.Default.
 	Logger *slog.Logger
-	// Metrics gets the metrics tallystick_app_…; nil: none are registered.
+	// Metrics is the registry for the tallystick_app_* metrics. If it is nil, they are
+	// not registered.
 	Metrics prometheus.Registerer
-	// Workers bounds the goroutines that recover signers: so many for
-	// admission, and as many for blocks. 0: GOMAXPROCS.
+	// Workers limits the goroutines that recover signers. Admission and block
+	// processing can each use this many. It defaults to GOMAXPROCS.
 	Workers int
-	// SignerCacheBytes bounds the decoded transactions of blocks that are
-	// remembered with their signers, in bytes of memory (estimated). What waits
-	// on this node is not among them. 0: 256 MiB.
+	// SignerCacheBytes limits the estimated memory of the cache of decoded block
+	// transactions and their signers. Pending transactions do not count towards it. It
+	// defaults to 256 MiB.
 	SignerCacheBytes int64
-	// PendingTxs and PendingBytes bound what waits for a block, in number and in
-	// memory, as the function PendingBytes counts it. 0: 50,000 and 256 MiB.
+	// PendingTxs and PendingBytes limit the mempool by count and by memory, as measured
+	// by the function PendingBytes. They default to 50,000 and 256 MiB.
 	PendingTxs   int
 	PendingBytes int64
-	// AccountTxs and AccountBytes bound what waits of one sender, MemberTxs and
-	// MemberBytes what waits of all accounts of one member, and, on a network with
-	// members, of all accounts of none. 0: an eighth and a half of the pool, but no
-	// less than 64 transactions and 4 MiB.
+	// AccountTxs and AccountBytes limit one sender's pending transactions. MemberTxs
+	// and MemberBytes limit those of all accounts of one member. On a network with
+	// members, the accounts without a sponsor share one member quota. By default, an
+	// account may use an eighth of the pool and a member half, but at least 64
+	// transactions and 4 MiB.
 	AccountTxs   int
 	AccountBytes int64
 	MemberTxs    int
 	MemberBytes  int64
-	// Pace is how long the transactions of a member that sends little may wait while
-	// another sends more than fits, in percent of the usual. The blocks that this node
-	// proposes are small enough then. 0: as large as they may be.
+	// Pace is the target latency, as a percentage of the usual latency, for a member
+	// that sends few transactions while another sends more than fit in a block. This
+	// node shrinks its proposals to meet the target. 0 disables pacing.
 	Pace int
-	// Linger is how long this node waits at most for transactions when it is to propose, so that
-	// a quiet network makes fewer blocks. 0: not at all.
+	// Linger is the maximum time that this node waits for transactions before it
+	// proposes, so that a quiet network produces fewer blocks. 0 disables waiting.
 	Linger time.Duration
 	// MaxBlockTimeAge is the age of a block's time above which this node proposes an
 	// empty block, so that the time catches up first. 0 disables the check.
 	MaxBlockTimeAge time.Duration
-	// MaxTxBytes bounds one transaction. 0: the ledger's bound.
+	// MaxTxBytes limits the size of one transaction. It defaults to ledger.MaxTxBytes.
 	MaxTxBytes int
 	// HoldHistory lets Admit reject payments to the IDs of ended holds. Optional.
 	HoldHistory ledger.HoldHistory
@@ -66,29 +68,31 @@ type Options struct {
 	// Committed is called after each commit is durable and visible to reads,
 	// in order of height. It must not block: consensus waits for it.
 	Committed func(ledger.Height)
-	// MembersChanged is called after a commit that changed a member's record. It
-	// must not block. nil: nobody wants to know.
+	// MembersChanged is called after a commit that changed a member's record. It must
+	// not block. Optional.
 	MembersChanged func()
-	// Protocols are the versions of the rules that are known. nil: ledger.Protocols.
+	// Protocols lists the supported protocol versions. It defaults to ledger.Protocols.
 	Protocols []uint64
-	// SkipUpgrades are the heights of upgrades that this node is to go on without, as
-	// soon as validators with more than two thirds of the power do.
+	// SkipUpgrades lists the heights of upgrades that this node votes to skip. An
+	// upgrade is skipped once validators with more than two thirds of the voting power
+	// do so.
 	SkipUpgrades []ledger.Height
-	// CatchingUp reports whether blocks are being fetched and not agreed upon.
-	// nil: never.
+	// CatchingUp reports whether the node is fetching blocks with block sync instead of
+	// taking part in consensus. If it is nil, the node is never catching up.
 	CatchingUp func() bool
-	// Snapshots are those that peers may have, and SnapshotChunk is a part of one. nil: none.
+	// Snapshots lists the snapshots available to peers, and SnapshotChunk returns one
+	// chunk of a snapshot. If they are nil, no snapshots are served.
 	Snapshots     func() []*abci.Snapshot
 	SnapshotChunk func(height uint64, chunk uint32) []byte
-	// Propose replaces PrepareProposal, for tests that need a dishonest
-	// proposer: ProcessProposal then accepts this node's own blocks unseen. The
-	// request's Txs are all that waits. nil: honest.
+	// Propose replaces PrepareProposal in tests that need a Byzantine proposer. The
+	// request's Txs contains all pending transactions, and ProcessProposal accepts this
+	// node's own blocks without validation. It is nil for an honest node.
 	Propose func(*abci.RequestPrepareProposal) [][]byte
 }
 
-// Application is the ABCI application over one store. Make it with New.
+// Application is the ABCI application for one store. Create it with New.
 type Application struct {
-	abci.BaseApplication // vote extensions: off
+	abci.BaseApplication // handles vote extensions, which are disabled
 
 	store      *store.Store
 	options    Options
@@ -101,13 +105,13 @@ type Application struct {
 	patience   patience
 	timeGuard  timeGuard
 	recent     recentTable
-	recovery   chan struct{} // one slot for each recovery that admission may run
+	recovery   chan struct{} // semaphore that limits signer recovery during admission
 
 	latest atomic.Pointer[committed] // never nil
 	signal atomic.Pointer[Signal]    // nil until SetSignal
 
 	outdatedOnce sync.Once
-	passed       atomic.Pointer[OutdatedError] // why this program cannot go on although it was to skip the upgrade
+	passed       atomic.Pointer[OutdatedError] // set if the network applied an unsupported upgrade that this node was to skip
 	releaseOnce  sync.Once
 	released     chan struct{} // closed by Release
 
@@ -116,29 +120,28 @@ type Application struct {
 	failure  error         // what stopped the application; read after failed is closed
 
 	mu       sync.Mutex
-	genesis  *genesis   // what InitChain was given, until block 1 is committed; mu
-	running  *execution // of the block that may be decided next; mu
-	decided  *execution // what FinalizeBlock answered with, until Commit; mu
-	proposer []byte     // this node's address, known when Options.Propose is set; mu
-	closed   bool       // mu
+	genesis  *genesis   // the state from InitChain, until block 1 is committed; guarded by mu
+	running  *execution // execution of the block that may be decided next; guarded by mu
+	decided  *execution // the finalized execution, until Commit; guarded by mu
+	proposer []byte     // this node's address, recorded only if Options.Propose is set; guarded by mu
+	closed   bool       // guarded by mu
 }
 
-// committed is a state that reads are answered from. It never changes.
+// committed is an immutable view of committed state, from which reads are served.
 type committed struct {
 	net        *ledger.Network // nil before genesis
 	height     ledger.Height   // 0: the genesis state, not yet durable
-	time       ledger.UnixTime // of the block that made it; of genesis at height 0
+	time       ledger.UnixTime // the block's time, or the genesis time at height 0
 	root       [32]byte
 	reader     ledger.Reader
 	hasMembers bool            // the network has members
-	weights    weights         // of a transaction in the next block
-	maxBytes   uint64          // of its transactions
-	upgrade    *ledger.Upgrade // scheduled; nil for none
+	weights    weights         // for weighing transactions in the next block
+	maxBytes   uint64          // the next block's limit on transaction bytes
+	upgrade    *ledger.Upgrade // the scheduled upgrade, or nil
 }
 
-// New connects an application with an open store. It reads the network's
-// identity, if the store has one, and changes nothing. Close it before the
-// store.
+// New creates an application for an open store. It reads the network's identity, if the
+// store has one, and writes nothing. Close the application before the store.
 func New(s *store.Store, o Options) (*Application, error) {
 	o = o.withDefaults()
 	a := &Application{
@@ -204,7 +207,7 @@ func (a *Application) load() (*committed, error) {
 	return c, nil
 }
 
-// read sets what c answers reads from.
+// read sets c's reader and loads the values that c caches.
 func (c *committed) read(net *ledger.Network, r ledger.Reader) error {
 	params, err := r.Get([]byte(ledger.KeyParams))
 	if err != nil {
@@ -231,7 +234,7 @@ func (c *committed) read(net *ledger.Network, r ledger.Reader) error {
 	return nil
 }
 
-// next is the height of the block that may follow c.
+// next returns the height of the block that follows c.
 func (c *committed) next() int64 { return int64(c.height) + 1 }
 
 // Network returns the network's identity, or nil before genesis.
@@ -242,15 +245,15 @@ func (a *Application) Network() *ledger.Network {
 	return nil
 }
 
-// Decode returns a transaction decoded and with its signers recovered, faulty
-// or not: RecoverSigners of the result says which, at no cost. What was seen
-// before and was includable comes from the cache. It must not be called before genesis. The
-// result may be shared and must not be changed; it keeps raw.
+// Decode decodes a transaction and recovers its signers, whether or not it is valid.
+// Calling RecoverSigners on the result returns the cached code. A transaction that was
+// previously found includable may come from the cache. Decode must not be called before
+// genesis. The result retains raw, may be shared and must not be modified.
 func (a *Application) Decode(raw []byte) *ledger.Tx {
 	return a.decode(a.Network(), raw)
 }
 
-// Err returns the failure of the machine that stopped the application, or nil.
+// Err returns the environment failure that stopped the application, or nil.
 func (a *Application) Err() error {
 	select {
 	case <-a.failed:
@@ -260,10 +263,10 @@ func (a *Application) Err() error {
 	}
 }
 
-// Failed is closed when Err has something to say.
+// Failed returns a channel that is closed once Err returns an error.
 func (a *Application) Failed() <-chan struct{} { return a.failed }
 
-// fail keeps the first failure and returns err.
+// fail records the first failure, which stops the application, and returns err.
 func (a *Application) fail(err error) error {
 	a.failOnce.Do(func() {
 		a.failure = err
@@ -273,8 +276,8 @@ func (a *Application) fail(err error) error {
 	return err
 }
 
-// enter begins a consensus method: it takes mu, which leave gives back. The
-// error says why nothing may be done any more.
+// enter starts a consensus method by locking mu. The caller must call leave even if
+// enter returns an error, which means that the application has failed or is closed.
 func (a *Application) enter() error {
 	a.mu.Lock()
 	if err := a.Err(); err != nil {
@@ -288,8 +291,8 @@ func (a *Application) enter() error {
 
 func (a *Application) leave() { a.mu.Unlock() }
 
-// Close ends the background execution, if any, and waits for it. After it the
-// consensus methods answer with an error and the store may be closed.
+// Close cancels any background execution and waits for it to finish. Afterwards, the
+// consensus methods return an error and the store may be closed.
 func (a *Application) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -8,54 +8,54 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// The measures of blocks. Weight is that of weights.of, in bytes; a payment has
-// some 256.
+// Pacing constants. Weights are in bytes, as computed by weights.of. A payment weighs
+// about 256.
 const (
-	// smallWeight is what a small block weighs at most: 32 payments.
+	// smallWeight is the maximum weight of a small block: 32 payments.
 	smallWeight = 32 * 256
-	// minPacedWeight and maxPacedWeight bound what a paced block may weigh, and firstPacedWeight is
-	// what it may before anything is known: 64, 4,096 and 256 payments.
+	// minPacedWeight and maxPacedWeight are the range of the limit on a paced block,
+	// and firstPacedWeight is its initial value: 64, 4,096 and 256 payments.
 	minPacedWeight   = 64 * 256
 	maxPacedWeight   = 4096 * 256
 	firstPacedWeight = 256 * 256
-	// lightPart is the part of a paced block up to which what waits of a member is
-	// little.
+	// lightPart defines a light member: one whose pending transactions weigh at most
+	// 1/lightPart of a paced block.
 	lightPart = 4
-	// pacingPeriod is how long blocks stay paced after something came of a member of
-	// which little waits.
+	// pacingPeriod is how long pacing stays active after a transaction arrives from a
+	// light member.
 	pacingPeriod = 10 * time.Second
 )
 
-// blockPacer keeps blocks short while one member sends more than fits and another
-// little: then the other's transactions wait not much longer than usual. Blocks
-// that are as large as they may be take the most transactions a second, and are
-// best for all where nobody else waits.
+// blockPacer keeps blocks small while one member sends more than fits in a block and
+// another, a light member, sends little. This keeps the light member's latency close to
+// normal. At other times blocks are not paced, because full-size blocks give the
+// highest throughput and delay no other member.
 //
-// It measures how long transactions wait on this node until they are committed,
-// and makes blocks smaller or larger until those of members of which little waits
-// do so for as long as they may: on any machine, network and load. It decides
-// what this node proposes, and nothing else.
+// The pacer measures how long transactions are pending on this node before they are
+// committed, and adjusts the block size until the latency of light members meets the
+// target. It therefore adapts to any hardware, network and load. It affects only the
+// blocks that this node proposes.
 type blockPacer struct {
-	percent int           // that they may wait, of the usual time; 0: no block is paced
-	memory  time.Duration // pacingPeriod, but in tests
+	percent int           // target latency as a percentage of the usual; 0 disables pacing
+	memory  time.Duration // pacingPeriod, except in tests
 
-	mu sync.Mutex // guards the rest
+	mu sync.Mutex // guards the fields below
 	measured
-	light crypto.Address // the member of which little waited when something of it came last
-	at    time.Time      // when that was; zero: never
+	light crypto.Address // the light member that most recently sent a transaction
+	at    time.Time      // when that transaction arrived; zero if none has
 }
 
-// measured is what a blockPacer has learned.
+// measured contains a blockPacer's current estimates.
 type measured struct {
-	usual time.Duration // how long transactions wait, smoothed; 0: unknown
-	limit uint64        // what a paced block may weigh
+	usual time.Duration // smoothed usual latency; 0 if unknown
+	limit uint64        // maximum weight of a paced block
 }
 
-// waited says for how long the transactions of a block waited.
+// waited summarises how long a block's transactions were pending.
 type waited struct {
-	weight uint64 // of the block
+	weight uint64 // the block's weight
 	all    waits
-	light  waits // those of members of which little waited
+	light  waits // transactions of light members only
 }
 
 type waits struct {
@@ -65,7 +65,7 @@ type waits struct {
 
 func (w *waits) add(d time.Duration) { w.sum, w.count = w.sum+d, w.count+1 }
 
-// mean is 0 of none.
+// mean returns the mean wait, or 0 if there are no samples.
 func (w *waits) mean() time.Duration { return w.sum / time.Duration(max(w.count, 1)) }
 
 func newBlockPacer(percent int) *blockPacer {
@@ -78,10 +78,10 @@ func (p *blockPacer) now() measured {
 	return p.measured
 }
 
-// little is the most that waits of a member of which little does.
+// little returns the maximum pending weight of a light member.
 func (p *blockPacer) little() uint64 { return p.now().limit / lightPart }
 
-// committed follows what a block shows.
+// committed updates the estimates from a committed block.
 func (p *blockPacer) committed(w waited) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,9 +94,9 @@ func (p *blockPacer) committed(w waited) {
 	}
 }
 
-// learn takes the mean wait of a block into what is usual, if it was shorter; and if
-// it was longer, of small blocks alone, because while somebody sends too much all
-// wait longer. Needs mu.
+// learn folds a block's mean latency into the usual latency. A lower value always
+// counts. A higher value counts only for a small block, because overload increases
+// everyone's latency. The caller must hold mu.
 func (p *blockPacer) learn(mean time.Duration, weight uint64) {
 	switch {
 	case p.usual == 0:
@@ -108,20 +108,20 @@ func (p *blockPacer) learn(mean time.Duration, weight uint64) {
 	}
 }
 
-// yield takes it for usual, little by little, that transactions of members of which
-// little waits do so for longer where blocks are as short as they get: no size of
-// blocks is the reason then. Or else, once a network has become slower, a flood
-// would keep its blocks that short for as long as it lasts, and all who do not fit
-// waiting. What is usual takes some 200 such blocks to double. Needs mu.
+// yield slowly raises the usual latency if light members exceed it even at the minimum
+// block size, in which case block size is not the cause. Otherwise, once a network had
+// become slower, a flood of transactions would keep blocks at the minimum size for as
+// long as it lasted, and delay everything that did not fit. The usual latency takes
+// about 200 such blocks to double. The caller must hold mu.
 func (p *blockPacer) yield(light time.Duration, weight uint64) {
 	if p.limit == minPacedWeight && weight <= 2*minPacedWeight && light > p.usual {
 		p.usual += min(light-p.usual, p.usual) / 256
 	}
 }
 
-// follow moves the limit by the ratio of the wait that is wanted to the one that
-// was. A block at a time it moves by less: what a limit does shows some blocks
-// later. It rises no further above what blocks have. Needs mu.
+// follow adjusts the limit by the ratio of target latency to observed latency. Each
+// step is damped, because a new limit takes a few blocks to show its effect. The limit
+// does not rise while blocks are smaller than it. The caller must hold mu.
 func (p *blockPacer) follow(ratio float64, weight uint64) {
 	if ratio > 1 && weight < p.limit {
 		return
@@ -130,7 +130,8 @@ func (p *blockPacer) follow(ratio float64, weight uint64) {
 	p.limit = max(minPacedWeight, min(uint64(float64(p.limit)*factor), maxPacedWeight))
 }
 
-// came notes that something of a member came, of which weight waits now.
+// came records the arrival of a transaction from member, whose pending transactions now
+// have the given total weight.
 func (p *blockPacer) came(now time.Time, member crypto.Address, weight uint64) {
 	if p.percent == 0 {
 		return
@@ -142,8 +143,8 @@ func (p *blockPacer) came(now time.Time, member crypto.Address, weight uint64) {
 	}
 }
 
-// most is what the next block may weigh if more than that waits of a member
-// other than light; 0: as much as fits.
+// most returns the weight limit for the next block, or 0 if pacing is inactive. The
+// limit applies only if a member other than light has more than that weight pending.
 func (p *blockPacer) most(now time.Time) (limit uint64, light crypto.Address) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,21 +10,22 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// txCache remembers decoded transactions with their recovered signers: a pure
-// function of the bytes, never a verdict. What was not used for longest goes first.
+// txCache is an LRU cache of decoded transactions with their recovered signers. It
+// stores only a pure function of the bytes, never a validation result that depends on
+// state.
 type txCache struct {
-	bound int64 // bytes
+	bound int64 // capacity in bytes
 
 	mu   sync.Mutex
-	txs  lru.BasicLRU[crypto.Hash, *ledger.Tx] // by transaction hash; mu
-	used int64                                 // bytes; mu
+	txs  lru.BasicLRU[crypto.Hash, *ledger.Tx] // by transaction hash; guarded by mu
+	used int64                                 // bytes in use; guarded by mu
 }
 
 func newTxCache(bytes int64) *txCache {
 	return &txCache{bound: bytes, txs: lru.NewBasicLRU[crypto.Hash, *ledger.Tx](math.MaxInt)}
 }
 
-// get returns a remembered transaction or nil.
+// get returns a cached transaction, or nil.
 func (c *txCache) get(hash crypto.Hash) *ledger.Tx {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -32,7 +33,7 @@ func (c *txCache) get(hash crypto.Hash) *ledger.Tx {
 	return tx
 }
 
-// put remembers tx, whose signers are recovered.
+// put caches tx, whose signers must be recovered.
 func (c *txCache) put(tx *ledger.Tx) {
 	size := footprint(tx)
 	c.mu.Lock()
@@ -54,8 +55,8 @@ func (c *txCache) bytes() int64 {
 	return c.used
 }
 
-// footprint estimates the memory that keeping tx takes, in bytes: the raw
-// bytes, the fixed parts, and what the lists decode to.
+// footprint estimates the memory that tx occupies, in bytes: the raw bytes, a fixed
+// overhead, and the decoded lists.
 func footprint(tx *ledger.Tx) int64 {
 	const fixed, leg, signature = 640, 136, 96
 	return int64(fixed + len(tx.Raw) + leg*tx.Legs() + signature*tx.SignatureCount())

@@ -10,9 +10,9 @@ import (
 	"github.com/cometbft/cometbft/proxy"
 )
 
-// ClientCreator connects CometBFT with the application in the same process.
-// Its clients add no lock of their own: CometBFT's would make gossiped
-// transactions wait for each other.
+// ClientCreator connects CometBFT to the application in the same process. Unlike
+// CometBFT's local client, its clients add no lock, which would make concurrent calls
+// wait for each other.
 func (a *Application) ClientCreator() proxy.ClientCreator { return clientCreator{a} }
 
 type clientCreator struct{ app *Application }
@@ -24,7 +24,7 @@ func (c clientCreator) NewABCIClient() (abcicli.Client, error) {
 	return l, nil
 }
 
-// client passes calls on to the application, which locks where it must.
+// client forwards calls to the application, which does its own locking.
 type client struct {
 	service.BaseService
 	abci.Application
@@ -36,9 +36,8 @@ var _ abcicli.Client = (*client)(nil)
 // SetResponseCallback implements abcicli.Client. The mempool sets it once.
 func (c *client) SetResponseCallback(cb abcicli.Callback) { c.callback.Store(&cb) }
 
-// CheckTxAsync implements abcicli.Client. It answers before it returns: the
-// caller's goroutine does the work, so that admission is as parallel as its
-// callers are.
+// CheckTxAsync implements abcicli.Client. It completes synchronously on the caller's
+// goroutine, so concurrent callers run in parallel.
 func (c *client) CheckTxAsync(ctx context.Context, req *abci.RequestCheckTx) (*abcicli.ReqRes, error) {
 	res, err := c.CheckTx(ctx, req)
 	if err != nil {
@@ -50,12 +49,12 @@ func (c *client) CheckTxAsync(ctx context.Context, req *abci.RequestCheckTx) (*a
 	}
 	answered := abcicli.NewReqRes(request)
 	answered.Response = response
-	answered.InvokeCallback() // marks it answered: a callback set later runs at once
+	answered.InvokeCallback() // marks it complete, so that a callback set later runs immediately
 	answered.Done()
 	return answered, nil
 }
 
-// Error implements abcicli.Client. Calls in a process do not get lost.
+// Error implements abcicli.Client. In-process calls have no transport errors.
 func (c *client) Error() error { return nil }
 
 // Flush implements abcicli.Client. Nothing is buffered.

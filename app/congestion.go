@@ -5,28 +5,32 @@ import (
 	"time"
 )
 
-// roundPatience is for how long a block is wanted until it is taken for too large for the
-// lines between the validators: a network that works needs less, wherever its members are.
+// roundPatience is how long a block may take before it is assumed to be too large for
+// the network links between validators. A healthy network needs less time, wherever its
+// members are located.
 const roundPatience = 2 * time.Second
 
-// congestion keeps blocks as small as the lines between validators carry within a round.
-// What has not arrived when the round ends is proposed anew, and meanwhile more has come: on
-// a slow line, or one that loses packets, each block would be larger than the one before that
-// was too large already, and none would ever be decided.
+// congestion limits blocks to a size that the links between validators can carry within
+// one round. If a proposal has not arrived by the end of a round, it is proposed again
+// with the transactions that arrived meanwhile. On a slow or lossy link, each proposal
+// would then be larger than one that was already too large, and none would ever be
+// decided.
 //
-// So when a block is late, a node proposes no more than the last one had, and half of that for
-// each roundPatience more. What was decided in a later round than the first shows what the
-// lines carry; from there on blocks grow again, by half each. Only one below minPacedWeight shows
-// nothing: no limit made it so small, and a validator that is away ends rounds too. It decides
-// what this node proposes, and nothing else.
+// When a block is late, the node therefore proposes at most the weight of the last
+// block, and halves that for each further roundPatience. A block that was decided after
+// the first round indicates the links' capacity and becomes the limit, which then grows
+// by half with each block. A block below minPacedWeight is ignored, because no limit
+// made it that small, and an offline validator also causes extra rounds. The limit
+// affects only the blocks that this node proposes.
 type congestion struct {
-	mu     sync.Mutex // guards the rest
-	limit  uint64     // what a block may weigh; 0: as much as the rules allow
-	weight uint64     // of the last block
-	at     time.Time  // when it was committed here
+	mu     sync.Mutex // guards the fields below
+	limit  uint64     // maximum block weight; 0 if only the consensus limits apply
+	weight uint64     // weight of the last block
+	at     time.Time  // when this node committed the last block
 }
 
-// committed follows a block of a weight. round is that in which the one before was decided.
+// committed updates the limit after a block of the given weight. round is the round in
+// which the previous block was decided.
 func (c *congestion) committed(now time.Time, weight uint64, round int32, most uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -42,8 +46,8 @@ func (c *congestion) committed(now time.Time, weight uint64, round int32, most u
 	c.weight, c.at = weight, now
 }
 
-// most is what a block may weigh that is proposed now, where the oldest transaction for it
-// came at a time; 0 for as much as the rules allow.
+// most returns the maximum weight of a block proposed now, or 0 if only the consensus
+// limits apply. waiting is the arrival time of the oldest pending transaction.
 func (c *congestion) most(now, waiting time.Time) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// lookup returns raw decoded, and what is wrong with its bytes. What is known, because it was
-// found includable before, has its signers recovered and is shared.
+// lookup decodes raw and returns the result of the stateless checks. known is true if
+// the transaction came from the mempool or the cache, in which case it is shared and
+// its signers are already recovered.
 func (a *Application) lookup(net *ledger.Network, raw []byte) (tx *ledger.Tx, code ledger.Code, known bool) {
 	hash := crypto.Keccak256(raw)
 	if tx := a.pending.get(hash); tx != nil {
@@ -22,8 +23,8 @@ func (a *Application) lookup(net *ledger.Network, raw []byte) (tx *ledger.Tx, co
 	return tx, code, false
 }
 
-// decode returns raw decoded, with its signers recovered. It is not remembered:
-// nobody has judged it.
+// decode decodes raw and recovers its signers. It does not cache the result, because
+// the transaction has not been validated.
 func (a *Application) decode(net *ledger.Network, raw []byte) *ledger.Tx {
 	tx, _, known := a.lookup(net, raw)
 	if !known {
@@ -32,25 +33,26 @@ func (a *Application) decode(net *ledger.Network, raw []byte) *ledger.Tx {
 	return tx
 }
 
-// recoverSigners recovers the signers of what was not known.
+// recoverSigners recovers the signers of an uncached transaction.
 func (a *Application) recoverSigners(tx *ledger.Tx) ledger.Code {
 	defer a.count(tx)
 	return tx.RecoverSigners()
 }
 
-// count measures the recovery of what was not known, if there was one.
+// count adds an uncached transaction's signatures to the recovery metric, if recovery
+// was attempted.
 func (a *Application) count(tx *ledger.Tx) {
 	if tx.Recovered() {
 		a.metrics.recovered.Add(float64(tx.SignatureCount()))
 	}
 }
 
-// batch is how many items a goroutine takes at a time: enough that taking costs
-// nothing, few enough that the last to end is soon done.
+// batch is the number of items that a goroutine claims at a time: large enough to make
+// claiming cheap, and small enough to balance the load at the end.
 const batch = 16
 
-// parallel calls do for 0 to n-1 on up to Workers goroutines, this one
-// included, until all are done or one call answered false.
+// parallel calls do for 0 to n-1 on up to Workers goroutines, including the caller's.
+// It stops early if a call returns false.
 func (a *Application) parallel(n int, do func(i int) bool) {
 	var taken atomic.Int64
 	var stopped atomic.Bool
@@ -76,15 +78,15 @@ func (a *Application) parallel(n int, do func(i int) bool) {
 	wg.Wait()
 }
 
-// decodedBlock is the transactions of a block, decoded, in two steps: the
-// signatures wait until somebody has counted them.
+// decodedBlock contains a block's decoded transactions. Signer recovery is a separate
+// step, so that the number of signatures can be checked first.
 type decodedBlock struct {
 	txs    []*ledger.Tx
-	codes  []ledger.Code // what is wrong with the bytes, and after recoverBlock with the signatures
-	unseen []int         // those whose signers are not recovered
+	codes  []ledger.Code // results of the stateless checks and, after recoverBlock, of recovery
+	unseen []int         // indexes of the valid transactions that were not cached
 }
 
-// decodeBlock decodes transactions, faulty or not, and recovers no signers.
+// decodeBlock decodes transactions, valid or not, without recovering their signers.
 func (a *Application) decodeBlock(net *ledger.Network, raws [][]byte) *decodedBlock {
 	b := &decodedBlock{txs: make([]*ledger.Tx, len(raws)), codes: make([]ledger.Code, len(raws))}
 	known := make([]bool, len(raws))
@@ -100,8 +102,8 @@ func (a *Application) decodeBlock(net *ledger.Network, raws [][]byte) *decodedBl
 	return b
 }
 
-// recoverBlock recovers the signers of what the cache did not know. With
-// stopAtFault the first fault ends the work. Without, b may be shared after it.
+// recoverBlock recovers the signers of the uncached transactions. If stopAtFault is
+// true, it stops at the first failure. Otherwise, b can be shared afterwards.
 func (a *Application) recoverBlock(b *decodedBlock, stopAtFault bool) {
 	a.parallel(len(b.unseen), func(n int) bool {
 		i := b.unseen[n]
@@ -110,7 +112,7 @@ func (a *Application) recoverBlock(b *decodedBlock, stopAtFault bool) {
 	})
 }
 
-// fault is the first transaction known to be faulty.
+// fault returns an objection for the first transaction known to be invalid, or nil.
 func (b *decodedBlock) fault() *objection {
 	for i, code := range b.codes {
 		if code != ledger.Applied {
@@ -120,8 +122,8 @@ func (b *decodedBlock) fault() *objection {
 	return nil
 }
 
-// firstObjection is the first transaction that check has something against. An error
-// is one of the machine.
+// firstObjection returns an objection for the first transaction that check rejects, or
+// nil. An error indicates an environment failure.
 func (b *decodedBlock) firstObjection(check func(*ledger.Tx) (ledger.Code, error)) (*objection, error) {
 	for i, tx := range b.txs {
 		code, err := check(tx)
@@ -135,8 +137,9 @@ func (b *decodedBlock) firstObjection(check func(*ledger.Tx) (ledger.Code, error
 	return nil, nil
 }
 
-// Prefetch decodes the transactions of a block for which FinalizeBlock will be called, and recovers
-// their signers, while an earlier block runs. It must not be called before genesis.
+// Prefetch decodes and caches the transactions of a block that will be passed to
+// FinalizeBlock, and recovers their signers. It can run while an earlier block
+// executes. It must not be called before genesis.
 func (a *Application) Prefetch(txs [][]byte) {
 	b := a.decodeBlock(a.Network(), txs)
 	a.recoverBlock(b, false)

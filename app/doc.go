@@ -1,39 +1,40 @@
-// Package app is the ledger as CometBFT sees it: an ABCI 2.0 application,
-// and nothing but. It decides nothing itself. The rules are package ledger's,
-// the durable state is package ledger/store's; this package calls them at the
-// right moment, from the right goroutine, and not more often than needed.
+// Package app exposes the ledger to CometBFT as an ABCI 2.0 application. It defines no
+// consensus rules: those are in package ledger, and durable state is in package
+// ledger/store. This package calls them at the right time, from the right goroutine,
+// and no more often than necessary.
 //
-// # One block's way
+// # Block lifecycle
 //
-//   - Admit and Offer let a transaction wait on this node, from a client or a
-//     peer: what could not stand in the next block stops here. At most one
-//     transaction of a sender and nonce waits on a node. CometBFT's mempool has
-//     none of them: it holds Token as long as any waits.
-//   - PrepareProposal picks a block from what waits. ProcessProposal judges a
-//     block that somebody proposed. Both ask ledger.BlockCheck, on committed
-//     state and the block's time alone, so that every honest node answers alike.
-//   - ProcessProposal begins to execute what it accepts, in the background.
-//     FinalizeBlock joins that execution, or makes its own when another block
-//     won. Until Commit everything is in memory.
-//   - Commit hands changes, height, time and root to the store, which writes
-//     them in one synced batch. That is the only persistence. Then the new
-//     state is published to admission and Query, and what waits and has become
-//     impossible is let go: nothing else is judged again.
+//   - Admit and Offer add a transaction from a client or a peer to this node's mempool.
+//     They reject transactions that could not be included in the next block. A node has
+//     at most one pending transaction per sender and nonce. CometBFT's own mempool
+//     contains none of them; it contains Token while any are pending.
+//   - PrepareProposal selects a block from the pending transactions, and
+//     ProcessProposal validates a proposed block. Both use ledger.BlockCheck, which
+//     depends only on committed state and the block time, so all honest nodes reach the
+//     same result.
+//   - ProcessProposal starts executing an accepted block in the background.
+//     FinalizeBlock waits for that execution, or starts a new one if a different block
+//     was decided. Everything stays in memory until Commit.
+//   - Commit passes the changes, height, time and root to the store, which writes them
+//     in one synced batch. Nothing else is persisted. Commit then publishes the new
+//     state to admission and Query, and drops pending transactions that are no longer
+//     includable. It rechecks only those that the block may have affected.
 //
-// InitChain persists nothing either: the genesis state is held in memory,
+// InitChain does not persist anything either. The genesis state is kept in memory,
 // block 1 is executed on top of it, and both are committed together.
 //
-// # Goroutines
+// # Concurrency
 //
-// Admission, Query, Info and the accessors may run on any goroutines at once, and
-// never wait for a block: they read the committed state behind an atomic
-// pointer. The consensus methods take one mutex and so run one at a time.
-// ClientCreator connects CometBFT without any further lock.
+// Admission, Query, Info and the accessors are safe for concurrent use and never wait
+// for a block, because they read the committed state through an atomic pointer. The
+// consensus methods share one mutex, so they run one at a time. ClientCreator connects
+// CometBFT without any additional lock.
 //
 // # Errors
 //
-// A verdict about a transaction is a ledger.Code, in codespace "ledger". A Go
-// error is a failure of the machine: it is kept (Err), announced (Failed) and
-// returned, after which every consensus method returns it again and nothing
-// more is written.
+// The result of a transaction is a ledger.Code, in the "ledger" codespace. A Go error
+// is a failure of the environment. It is recorded (Err), signalled (Failed) and
+// returned. After that, every consensus method returns it again, and nothing more is
+// written.
 package app

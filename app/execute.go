@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// proposed is a block, decoded.
+// proposed is a decoded block with its hash.
 type proposed struct {
 	hash []byte
 	ledger.Block
@@ -25,34 +25,36 @@ func blockOf(hash []byte, height int64, at ledger.UnixTime, txs []*ledger.Tx, ca
 	return proposed{bytes.Clone(hash), ledger.Block{Height: ledger.Height(height), Time: at, Txs: txs, Evidence: evidenceOf(caught)}}
 }
 
-// execution is the running of one block on the committed state. It changes
-// nothing that lasts. There is at most one at a time.
+// execution is the execution of one block against the committed state. It has no
+// durable effects. At most one exists at a time.
 type execution struct {
 	block   proposed
-	genesis *genesis // for block 1
+	genesis *genesis // set only for block 1
 	stop    atomic.Bool
 	done    chan struct{} // closed once the fields below are set
 
 	response *abci.ResponseFinalizeBlock
-	events   []ledger.Event // of the block itself
+	events   []ledger.Event // block-level events
 	results  []ledger.TxResult
 	codes    []ledger.Code
 	changes  []ledger.Change
 	staged   *store.Staged
 	err      error
 
-	lastRound int32 // in which the block before was decided; set by FinalizeBlock
+	lastRound int32 // round in which the previous block was decided; set by FinalizeBlock
 }
 
-// is reports whether e executes the block of a hash. Nil executes none.
+// is reports whether e executes the block with the given hash. It returns false if e is
+// nil.
 func (e *execution) is(hash []byte) bool {
 	return e != nil && len(hash) > 0 && bytes.Equal(e.block.hash, hash)
 }
 
-// begin executes a block in the background, in place of any other. Needs mu.
+// begin starts executing a block in the background, replacing any other execution. The
+// caller must hold mu.
 func (a *Application) begin(b proposed) {
 	if a.decided != nil {
-		return // FinalizeBlock has answered; Commit comes next
+		return // FinalizeBlock has returned; Commit comes next
 	}
 	a.drop()
 	e := a.newExecution(b)
@@ -65,7 +67,8 @@ func (a *Application) newExecution(b proposed) *execution {
 	return &execution{block: b, genesis: a.genesis, done: make(chan struct{})}
 }
 
-// drop cancels the execution at hand, if any, and waits for its end. Needs mu.
+// drop cancels the current execution, if any, and waits for it to finish. The caller
+// must hold mu.
 func (a *Application) drop() {
 	e := a.running
 	a.running, a.decided = nil, nil
@@ -78,7 +81,7 @@ func (a *Application) drop() {
 		e.staged.Discard()
 	}
 	if e.err != nil && !errors.Is(e.err, errCancelled) {
-		// The block did not win, but what failed is the machine.
+		// The block was not decided, but an environment failure is still fatal.
 		a.fail(fmt.Errorf("execute block %d early: %w", e.block.Height, e.err))
 	}
 	a.metrics.executions.WithLabelValues("dropped").Inc()
@@ -94,7 +97,7 @@ func (a *Application) run(e *execution, c *committed) {
 		e.err = err
 		return
 	}
-	// The answer is written while the tree is hashed.
+	// Build the response while the tree is hashed.
 	response := make(chan *abci.ResponseFinalizeBlock, 1)
 	go func() {
 		defer a.timed("respond")()
@@ -118,7 +121,7 @@ func (a *Application) run(e *execution, c *committed) {
 	}
 }
 
-// stage computes the root that e's changes lead to.
+// stage computes the state root that results from e's changes.
 func (a *Application) stage(e *execution, changes []ledger.Change) (*store.Staged, error) {
 	if e.stop.Load() {
 		return nil, errCancelled
@@ -130,9 +133,9 @@ func (a *Application) stage(e *execution, changes []ledger.Change) (*store.Stage
 	return a.store.Stage(changes)
 }
 
-// FinalizeBlock answers with what the decided block does. Most often that is
-// known already, from the execution that ProcessProposal began. It may be asked
-// again, and answers the same; nothing lasts before Commit.
+// FinalizeBlock returns the results of the decided block. They usually come from the
+// execution that ProcessProposal started. Repeated calls return the same results, and
+// nothing is persisted before Commit.
 func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
 	if err := a.followDecided(req.Txs); err != nil {
 		return nil, err
@@ -177,7 +180,8 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 	return e.response, nil
 }
 
-// remember keeps what was includable of a block that nobody judged before.
+// remember caches the includable transactions of a block that did not go through
+// ProcessProposal.
 func (a *Application) remember(e *execution) {
 	for i, tx := range e.block.Txs {
 		if e.codes[i].SpendsNonce() {
@@ -186,10 +190,10 @@ func (a *Application) remember(e *execution) {
 	}
 }
 
-// Commit makes the finalized block durable: the store's synced batch is the
-// only place where anything of a block is written. If it fails, whether or not
-// it was written, the application stops, and Info tells the truth after a
-// restart.
+// Commit makes the finalized block durable. The store's synced batch is the only write
+// that this package makes for a block. If the write reports an error, the application
+// stops, whether or not the batch reached the disk. After a restart, Info reports what
+// was actually committed.
 func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit, error) {
 	defer a.leave()
 	if err := a.enter(); err != nil {
@@ -226,7 +230,7 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 	return &abci.ResponseCommit{}, nil
 }
 
-// countResults counts what became of a block's transactions.
+// countResults records the result codes of a block's transactions in the metrics.
 func (a *Application) countResults(e *execution) {
 	counts := make(map[ledger.Code]int)
 	for _, code := range e.codes {

@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// sizeOf is the length of a block's transactions, in bytes.
+// sizeOf returns the total size of a block's raw transactions, in bytes.
 func sizeOf(b *ledger.ExecutedBlock) (n int) {
 	for _, tx := range b.Txs {
 		n += len(tx.Raw)
@@ -14,22 +14,22 @@ func sizeOf(b *ledger.ExecutedBlock) (n int) {
 	return n
 }
 
-// What is remembered of the last blocks at most.
+// Limits on the cache of recent blocks.
 const (
 	recentBlocks = 8
-	recentBytes  = 64 << 20 // of their transactions as they stand in them
+	recentBytes  = 64 << 20 // total size of their raw transactions
 )
 
-// recentTable remembers the last blocks that were committed, for readers that
-// keep up with the chain: they need not decode what was decoded before.
+// recentTable caches the most recently committed blocks, so that readers at the head of
+// the chain do not have to decode them again.
 type recentTable struct {
 	mu     sync.Mutex
-	blocks []ledger.ExecutedBlock // ascending and without a gap; mu
-	sizes  []int                  // of each, in bytes; mu
-	bytes  int                    // their sum; mu
+	blocks []ledger.ExecutedBlock // consecutive heights, ascending; guarded by mu
+	sizes  []int                  // size of each block in bytes; guarded by mu
+	bytes  int                    // sum of sizes; guarded by mu
 }
 
-// add remembers b and forgets the oldest beyond the bounds.
+// add caches b and evicts the oldest blocks that exceed the limits.
 func (r *recentTable) add(b ledger.ExecutedBlock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +40,7 @@ func (r *recentTable) add(b ledger.ExecutedBlock) {
 		r.bytes -= r.sizes[drop]
 		drop++
 	}
-	if drop > 0 { // copied, so that nothing keeps what was dropped
+	if drop > 0 { // copy, so that the evicted blocks can be garbage collected
 		r.blocks = append([]ledger.ExecutedBlock(nil), r.blocks[drop:]...)
 		r.sizes = append([]int(nil), r.sizes[drop:]...)
 	}
@@ -56,14 +56,14 @@ func (r *recentTable) get(height ledger.Height) (ledger.ExecutedBlock, bool) {
 	return r.blocks[height-r.blocks[0].Height], true
 }
 
-// Executed returns the committed block at height as it was executed, if it is
-// one of the last eight (fewer above 64 MiB) and this process executed it. It is
-// there before Options.Committed is called for it.
+// Executed returns the committed block at height with its results, if this process
+// executed it and it is one of the last eight blocks (fewer if they exceed 64 MiB). A
+// block is available before Options.Committed is called for it.
 func (a *Application) Executed(height ledger.Height) (ledger.ExecutedBlock, bool) {
 	return a.recent.get(height)
 }
 
-// executed is e, committed.
+// executed returns e as a committed block.
 func (e *execution) executed() ledger.ExecutedBlock {
 	b := ledger.ExecutedBlock{
 		Height: e.block.Height, Time: e.block.Time, Root: e.staged.Root(),

@@ -8,15 +8,17 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// candidates are what a block may be made of, up to the one that comes to so many
-// bytes or signatures, and may go beyond: a paced block may be smaller than it. They
-// are listed in the order in which it is to be given room, which is fair: each
-// next one is of the member of which the least is listed by weight, and there of
-// the account whose turn it is. So all is listed of a member of which little
-// waits before much more of another is, and likewise of an account among those
-// of its member. Accounts of no member stand together, as if of one.
+// candidates lists the pending transactions to consider for a block. The list ends with
+// the transaction that reaches the given bytes or signatures. That transaction may
+// exceed them, because a paced block can be smaller than one transaction.
 //
-// It looks at no more than it lists, and at one sender of each member.
+// The list is in fair order: each transaction comes from the member with the least
+// weight listed so far and, within that member, from the account whose turn it is. A
+// member with few pending transactions therefore has all of them listed before another
+// gets much more, and the same holds for the accounts of one member. Accounts without a
+// sponsor are treated as one member.
+//
+// It visits only the transactions that it lists, plus one sender per member.
 func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint64) []*pendingTx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -31,7 +33,7 @@ func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint6
 	return listed
 }
 
-// heavier reports whether more than weight waits of some member besides one.
+// heavier reports whether any member other than besides has more than weight pending.
 func (p *pendingTable) heavier(weight uint64, besides crypto.Address) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -43,11 +45,11 @@ func (p *pendingTable) heavier(weight uint64, besides crypto.Address) bool {
 	return false
 }
 
-// weights say how much of a block a transaction takes, in bytes: of that of which
-// it takes most.
+// weights converts a transaction's signatures and legs to bytes. A transaction's weight
+// is its largest share of any block limit, expressed in bytes.
 type weights struct {
-	signature uint64 // what a signature weighs
-	leg       uint64 // what a leg weighs
+	signature uint64 // weight of one signature
+	leg       uint64 // weight of one leg
 }
 
 func weightsOf(params *ledger.Params) weights {
@@ -61,28 +63,29 @@ func (w weights) of(tx *ledger.Tx) uint64 {
 	return max(uint64(len(tx.Raw)), uint64(tx.SignatureCount())*w.signature, uint64(tx.Legs())*w.leg)
 }
 
-// fairQueue is a walk through what waits, in fair order.
+// fairQueue iterates over the pending transactions in fair order.
 type fairQueue struct {
-	weights           // an account is given a signature's weight at each turn
-	groups  groupHeap // of which more waits
+	weights           // each turn credits an account with one signature's weight
+	groups  groupHeap // members that have unlisted transactions
 }
 
-// memberQueue is how far the walk has come with one member.
+// memberQueue is the iteration state for one member.
 type memberQueue struct {
-	weight uint64        // of what is listed
-	first  uint64        // the seq of what is listed first
-	fresh  *list.Element // of the member's senders, the first that had no turn; or nil
-	round  []senderQueue // who has a turn in this round yet
-	later  []senderQueue // who has a turn in the next one
+	weight uint64        // total weight listed so far
+	first  uint64        // seq of the first transaction to be listed
+	fresh  *list.Element // the first sender that has not had a turn, or nil
+	round  []senderQueue // senders still due a turn in this round
+	later  []senderQueue // senders due a turn in the next round
 }
 
-// senderQueue is how far the walk has come with one sender.
+// senderQueue is the iteration state for one sender.
 type senderQueue struct {
-	next *list.Element // of what waits of it
-	debt uint64        // how much more is listed than its turns gave
+	next *list.Element // the sender's next pending transaction
+	debt uint64        // weight listed in excess of the sender's credit
 }
 
-// fairQueue begins a walk. It needs mu, and so does each step.
+// fairQueue starts an iteration. The caller must hold mu for this call and for every
+// step.
 func (p *pendingTable) fairQueue(params *ledger.Params) *fairQueue {
 	t := &fairQueue{weights: weightsOf(params), groups: make(groupHeap, 0, len(p.groups))}
 	for _, g := range p.groups {
@@ -94,7 +97,7 @@ func (p *pendingTable) fairQueue(params *ledger.Params) *fairQueue {
 	return t
 }
 
-// next lists one more. There must be one.
+// next returns the next transaction. The queue must not be empty.
 func (t *fairQueue) next() *pendingTx {
 	g := t.groups[0]
 	e := t.nextOf(g)
@@ -107,7 +110,7 @@ func (t *fairQueue) next() *pendingTx {
 	return e
 }
 
-// nextOf lists one more of a member. There must be one.
+// nextOf returns a member's next transaction. The member must have one.
 func (t *fairQueue) nextOf(g *memberQueue) *pendingTx {
 	for {
 		s := g.nextSender()
@@ -124,7 +127,7 @@ func (t *fairQueue) nextOf(g *memberQueue) *pendingTx {
 	}
 }
 
-// nextSender takes out the sender whose turn it is.
+// nextSender removes and returns the sender whose turn it is.
 func (g *memberQueue) nextSender() (s senderQueue) {
 	if g.fresh != nil {
 		s.next = g.fresh.Value.(*senderPending).arrived.Front()
@@ -138,8 +141,8 @@ func (g *memberQueue) nextSender() (s senderQueue) {
 	return s
 }
 
-// groupHeap has at its top the member of which the least is listed, and among
-// equals the one whose first has waited longest.
+// groupHeap is a min-heap of members, ordered by listed weight and then by the arrival
+// of their first transaction.
 type groupHeap []*memberQueue
 
 func (h groupHeap) Len() int { return len(h) }

@@ -14,15 +14,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// genesis is the first state, in memory until block 1 is committed.
+// genesis is the initial state, which is kept in memory until block 1 is committed.
 type genesis struct {
 	changes []ledger.Change // ascending by key
 	root    [32]byte
 }
 
-// Info tells CometBFT where the application stands: what the store committed
-// last, and nothing that is only in memory. CometBFT takes the version from here
-// where it has no block yet, and from the upgrades later.
+// Info reports the store's last commit to CometBFT. It never reports state that exists
+// only in memory. CometBFT uses the application version from this response only before
+// the first block; later versions come from upgrades.
 func (a *Application) Info(context.Context, *abci.RequestInfo) (*abci.ResponseInfo, error) {
 	res := &abci.ResponseInfo{Data: "tallystick", Version: a.options.Version, AppVersion: ledger.FirstProtocol}
 	if c := a.latest.Load(); c.height > 0 {
@@ -32,9 +32,9 @@ func (a *Application) Info(context.Context, *abci.RequestInfo) (*abci.ResponseIn
 	return res, nil
 }
 
-// InitChain makes the first state of app_state and answers with its root. It
-// writes nothing: after a crash before block 1 is committed, CometBFT calls it
-// again. Genesis documents that would not work are refused with what to change.
+// InitChain builds the initial state from app_state and returns its root. It writes
+// nothing, so CometBFT calls it again after a crash before block 1 is committed. An
+// invalid genesis document is rejected with an error that says what to change.
 func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (*abci.ResponseInitChain, error) {
 	defer a.leave()
 	if err := a.enter(); err != nil {
@@ -68,10 +68,10 @@ func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (
 	return &abci.ResponseInitChain{ConsensusParams: params, Validators: validators, AppHash: bytes.Clone(a.genesis.root[:])}, nil
 }
 
-// FoundingValidators are the validators that a network begins with, in the order
-// of the members, which Genesis.Build has checked; or nil where there are none:
-// then those are taken that the genesis document lists. A document that lists
-// validators besides members must list the same. Errors name its field.
+// FoundingValidators returns the initial validator set, in the order of members, which
+// Genesis.Build must have validated. It returns nil if there are no members, in which
+// case CometBFT uses the validators listed in the genesis document. If the document
+// lists both members and validators, they must match. Errors name the invalid field.
 func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorUpdate) ([]abci.ValidatorUpdate, error) {
 	powers := map[ledger.ConsensusKey]int64{}
 	var validators []abci.ValidatorUpdate
@@ -106,7 +106,7 @@ func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorU
 
 const leaveOut = "leave validators empty, and the members' are taken"
 
-// holdGenesis makes state the one that reads and block 1 start from.
+// holdGenesis installs state as the basis for reads and for block 1.
 func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime) error {
 	a.drop()
 	staged, err := a.store.Stage(state.Changes)
@@ -131,8 +131,8 @@ func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime
 	return nil
 }
 
-// checkGenesisRequest judges CometBFT's part of the genesis document. It
-// returns the consensus parameters to set, or nil for those of the document.
+// checkGenesisRequest validates CometBFT's part of the genesis document. It returns the
+// consensus parameters to set, or nil to keep those in the document.
 func checkGenesisRequest(req *abci.RequestInitChain) (*cmtproto.ConsensusParams, error) {
 	p := req.ConsensusParams
 	switch {
@@ -156,8 +156,8 @@ func checkGenesisRequest(req *abci.RequestInitChain) (*cmtproto.ConsensusParams,
 	return nil, nil
 }
 
-// join returns the changes of genesis and block 1 as one, ascending by key.
-// What block 1 writes stands over genesis; what it deletes was never there.
+// join merges the changes of genesis and block 1, sorted by key. Block 1's writes
+// override genesis, and keys that it deletes are omitted.
 func (g *genesis) join(block []ledger.Change) []ledger.Change {
 	out := make([]ledger.Change, 0, len(g.changes)+len(block))
 	rest := g.changes

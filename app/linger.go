@@ -6,27 +6,32 @@ import (
 	"time"
 )
 
-// patience is what a proposer goes by when it waits for transactions. A block costs every
-// validator the same signatures, syncs and some kilobytes whatever is in it, and on a quiet
-// network each payment would have one of its own, and another that only carries its root.
-// Consensus calls PrepareProposal and Commit in turn, and nobody else has this.
+// patience decides how long a proposer waits for transactions. Every block costs each
+// validator the same signatures, disk syncs and few kilobytes, regardless of its
+// contents. Without waiting, each payment on a quiet network would need its own block,
+// plus another that only records the new state root.
+//
+// It needs no lock, because only PrepareProposal and Commit use it, and consensus calls
+// them sequentially.
 type patience struct {
-	changed   bool      // the last block changed the state: its root is to follow
-	txs       [3]int    // how many it had, and the two before
-	committed time.Time // when it was
-	vain      int       // proposals that go without waiting after the next wait in vain
-	rest      int       // proposals that still do
+	changed   bool      // the last block changed the state, so a block must follow to record its root
+	txs       [3]int    // transaction counts of the last three blocks, newest first
+	committed time.Time // when the last block was committed
+	vain      int       // number of waits skipped after the last timeout; grows with each timeout
+	rest      int       // number of waits still to be skipped
 }
 
-// note is called after each commit.
+// note records a committed block.
 func (p *patience) note(changed bool, txs int) {
 	p.changed, p.txs, p.committed = changed, [3]int{txs, p.txs[0], p.txs[1]}, time.Now()
 }
 
-// forSecond is how long a transaction that waits alone waits for a second one. It does not if
-// the three blocks before had two: so where payments come steadily, three of seven wait for the next.
-// And the more often none came, the more proposals go without: so where each payment comes
-// when the last is there, soon none waits.
+// forSecond returns how long a lone pending transaction should wait for a second one.
+// It does not wait if the last three blocks averaged at least two transactions, so
+// under steady traffic three of every seven payments wait.
+//
+// Each timeout also makes more proposals skip the wait. If a client sends each payment
+// only after the previous one is committed, the proposer soon almost never waits.
 func (p *patience) forSecond(most time.Duration) time.Duration {
 	left := most*2/5 - time.Since(p.committed)
 	if p.txs[0]+p.txs[1]+p.txs[2] > 5 || left <= 0 {
@@ -39,7 +44,8 @@ func (p *patience) forSecond(most time.Duration) time.Duration {
 	return left
 }
 
-// waited is told whether a second one came.
+// waited records whether a second transaction arrived during the wait, and updates the
+// backoff.
 func (p *patience) waited(came bool) {
 	if came {
 		p.vain = 0
@@ -49,8 +55,9 @@ func (p *patience) waited(came bool) {
 	p.rest = p.vain
 }
 
-// linger waits a little: for a first transaction, if the block would only carry a root, for
-// which nobody waits but a proof; and for a second one.
+// linger briefly delays a proposal. If the block would only record a state root, which
+// only proofs need, it waits for a first transaction. If exactly one transaction is
+// pending, it may then wait for a second.
 func (a *Application) linger(ctx context.Context) {
 	most := a.options.Linger
 	if most == 0 || a.patience.changed && !a.await(ctx, 1, most) || a.pending.len() != 1 {
@@ -61,7 +68,8 @@ func (a *Application) linger(ctx context.Context) {
 	}
 }
 
-// await waits until so many transactions wait, and reports whether they do in time.
+// await blocks until at least count transactions are pending, and reports whether that
+// happened before the timeout.
 func (a *Application) await(ctx context.Context, count int, most time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()

@@ -7,23 +7,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// metrics are the application's measurements. Without a registerer they are
-// kept all the same and seen by nobody.
+// metrics contains the application's Prometheus metrics. Without a registerer, they are
+// still updated but are not exported.
 type metrics struct {
 	admissions *prometheus.CounterVec // by ledger code name
 	rechecks   *prometheus.CounterVec // by ledger code name
 	recovered  prometheus.Counter
-	admitted   prometheus.Counter     // of admissions, those that wait from then on
-	dropped    *prometheus.CounterVec // by why they can stand in no block any more
-	refused    *prometheus.CounterVec // by what has no room for them
+	admitted   prometheus.Counter     // the child of admissions for accepted transactions
+	dropped    *prometheus.CounterVec // by the reason why they are no longer includable
+	refused    *prometheus.CounterVec // by the limit that was exceeded
 	paced      prometheus.Counter
 	rejected   prometheus.Counter
-	executions *prometheus.CounterVec // by how FinalizeBlock came to them
+	executions *prometheus.CounterVec // by kind: joined, dropped or late
 	results    *prometheus.CounterVec // by ledger code name
 	seconds    *prometheus.HistogramVec
 }
 
-// blockBuckets suit a block's steps: 0.5 ms to about 8 s.
+// blockBuckets covers the durations of block processing steps: 0.5 ms to about 8 s.
 var blockBuckets = prometheus.ExponentialBuckets(0.0005, 2, 15)
 
 func newMetrics(r prometheus.Registerer, a *Application) *metrics {

@@ -10,15 +10,15 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// Nodes are the IDs of the nodes that may be on the network by the committed
-// state: those that active members list, and those of members whose validators
-// vote yet. governed is false on a network without members, where the state has no
-// say in it. Cost: one read for each member, two for one that has gone.
+// Nodes returns the node IDs that the committed state allows on the network: those of
+// active members, and those of members whose validators still vote. governed is false
+// on a network without members, whose state does not restrict peers. It costs one read
+// per member, or two for an inactive member without power.
 //
-// A member that is suspended or removed loses its power over some blocks, and one
-// that has also signed twice loses it at once, however much it is. What power it
-// has after block h counts for block h+2. Until then its votes are asked for: if it
-// has a third of the power and is cut off before, no further block is made.
+// A suspended or removed member loses its power over several blocks, or immediately,
+// however large the power, if it has also double-signed. Its power after block h
+// applies to block h+2, and its votes are needed until then. If it had a third of the
+// power and were disconnected earlier, the chain would halt.
 func (a *Application) Nodes() (nodes map[ledger.NodeID]bool, governed bool, err error) {
 	c := a.latest.Load()
 	if c.net == nil {
@@ -47,7 +47,7 @@ func (a *Application) Nodes() (nodes map[ledger.NodeID]bool, governed bool, err 
 	return nodes, len(members) > 0, nil
 }
 
-// Voter is a member as consensus counts it.
+// Voter describes a member's validator.
 type Voter struct {
 	Name  string
 	Key   ledger.ConsensusKey // zero for none
@@ -55,8 +55,8 @@ type Voter struct {
 	Nodes []ledger.NodeID
 }
 
-// Voters are the members whose validators have power by the committed state; none on a
-// network without members. Cost: one read for each member.
+// Voters returns the members that have voting power in the committed state. It returns
+// nil on a network without members. It costs one read per member.
 func (a *Application) Voters() ([]Voter, error) {
 	c := a.latest.Load()
 	if c.net == nil {
@@ -79,10 +79,10 @@ func (a *Application) Voters() ([]Voter, error) {
 	return voters, nil
 }
 
-// votesYet reports whether a member that has no power after c is a validator of
-// the block that comes next. Where the state before c is not known it may be.
+// votesYet reports whether a member that has no power in c is still a validator of the
+// next block. It returns true if the state before c is unavailable.
 func (a *Application) votesYet(c *committed, member crypto.Address) (bool, error) {
-	if c.height <= 1 { // the validators of block 2 are those of the genesis, which is not kept
+	if c.height <= 1 { // block 2 uses the genesis validators, and the genesis state is not retained
 		return true, nil
 	}
 	before, err := a.store.At(c.height - 1)
@@ -96,7 +96,8 @@ func (a *Application) votesYet(c *committed, member crypto.Address) (bool, error
 	return m.Power > 0, err
 }
 
-// membersChanged reports whether changes, which ascend, touch a member.
+// membersChanged reports whether changes, which must be sorted by key, include a member
+// record.
 func membersChanged(changes []ledger.Change) bool {
 	i := sort.Search(len(changes), func(i int) bool { return bytes.Compare(changes[i].Key, memberKey) >= 0 })
 	return i < len(changes) && bytes.HasPrefix(changes[i].Key, memberKey)

@@ -12,64 +12,65 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// pendingTable holds what waits on this node for a block, and is the only place
-// that does: CometBFT's mempool has none of it. Every transaction in it was
-// includable on the state at height, and no two have the same sender and nonce.
+// pendingTable is this node's mempool. It is the only place where pending transactions
+// are stored; CometBFT's mempool contains none. Every transaction in it was includable
+// in the state at height, and no two have the same sender and nonce.
 //
-// What a block makes of it is found without a look at each that waits: by
-// hash and by (sender, nonce) what the block spent, by a heap what expired, and
-// by sender what an account's change concerns. How much each may have waiting
-// stands in quota.go, and how blocks are shared in fairqueue.go.
+// A commit updates the table without scanning it. Spent transactions are found by hash
+// and by (sender, nonce), expired ones through a heap, and those affected by an account
+// change by sender. Quotas are in quota.go, and the sharing of block space is in
+// fairqueue.go.
 type pendingTable struct {
 	mu         sync.Mutex
-	limits     pendingLimits // of what waits
-	height     ledger.Height // all that waits was includable there; mu
-	hasMembers bool          // the network has members; mu
-	weights    weights       // of the parameters there; mu
+	limits     pendingLimits // pool size and quotas
+	height     ledger.Height // every entry was includable at this height; guarded by mu
+	hasMembers bool          // the network has members; guarded by mu
+	weights    weights       // from the parameters at height; guarded by mu
 	pacer      *blockPacer
-	hashes     map[crypto.Hash]*pendingTx        // mu
-	groups     map[crypto.Address]*group         // by member; none is empty; mu
-	senders    map[crypto.Address]*senderPending // none is empty; mu
-	shared     map[*pendingTx]struct{}           // what not the sender alone decides on; mu
-	expiring   *prque.Prque[int64, *pendingTx]   // what has a validUntil, the earliest first; mu
-	toRecheck  []*pendingTx                      // to be judged again at the next commit; mu
-	arrived    []*pendingTx                      // ascending by seq, with some that are gone; mu
-	seq        uint64                            // of the last that came; mu
-	bytes      int64                             // that all that waits counts for; mu
-	filled     bool                              // something found it full, and half is not free since; mu
-	releases   uint64                            // see Application.Reliefs; mu
-	reasons    *waitReasons                      // as it was worked out last, or nil; mu
+	hashes     map[crypto.Hash]*pendingTx        // guarded by mu
+	groups     map[crypto.Address]*group         // by member; no group is empty; guarded by mu
+	senders    map[crypto.Address]*senderPending // no entry is empty; guarded by mu
+	shared     map[*pendingTx]struct{}           // entries that may depend on other accounts; guarded by mu
+	expiring   *prque.Prque[int64, *pendingTx]   // entries with a validUntil, earliest first; guarded by mu
+	toRecheck  []*pendingTx                      // to be rechecked at the next commit; guarded by mu
+	arrived    []*pendingTx                      // sorted by seq, including some removed entries; guarded by mu
+	seq        uint64                            // seq of the latest arrival; guarded by mu
+	bytes      int64                             // total size, as measured by PendingBytes; guarded by mu
+	filled     bool                              // the pool overflowed and is not yet half empty; guarded by mu
+	releases   uint64                            // see Application.QuotaReleases; guarded by mu
+	reasons    *waitReasons                      // cached result of look, or nil; guarded by mu
 
-	admissions admissions // what came, whether it still waits or not
+	admissions admissions // recent arrivals, whether or not still pending
 
-	// added has room for one: something came from a client since it was last read.
+	// added has capacity 1. It signals that a client's transaction was added since it
+	// was last read.
 	added chan struct{}
 }
 
-// pendingTx is a transaction that waits. Only at and gone change.
+// pendingTx is an entry in the mempool. Only at and gone change after insertion.
 type pendingTx struct {
 	tx    *ledger.Tx
-	seq   uint64    // in the order of arrival, from 1
-	from  string    // the peer that it came from; "": a client of this node
-	since time.Time // when it came
-	at    int       // its place in the heap, or -1; mu
-	gone  bool      // mu
+	seq   uint64    // arrival sequence number, from 1
+	from  string    // the peer that sent it; empty for a client of this node
+	since time.Time // arrival time
+	at    int       // index in the expiry heap, or -1; guarded by mu
+	gone  bool      // removed from the mempool; guarded by mu
 
 	sender *senderPending
-	weight uint64        // when it came
-	place  *list.Element // among what waits of its sender
+	weight uint64        // computed on arrival
+	place  *list.Element // its element in the sender's list
 }
 
-// senderPending is what waits of one sender.
+// senderPending contains one sender's pending transactions.
 type senderPending struct {
 	nonces  map[ledger.Nonce]*pendingTx
-	lowest  ledger.Nonce // no nonce is below it
+	lowest  ledger.Nonce // lower bound on the pending nonces
 	bytes   int64
 	weight  uint64
 	arrived list.List     // of *pendingTx, in order of arrival
-	group   *group        // that of its member
-	place   *list.Element // among the group's senders
-	refused bool          // something of it was refused, and half of its quota is not free since
+	group   *group        // the group of the sender's member
+	place   *list.Element // its element in the group's list of senders
+	refused bool          // it exceeded its quota, and half of the quota is not yet free
 }
 
 func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
@@ -81,22 +82,22 @@ func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
 	}
 }
 
-// addition says what became of a transaction that was to wait.
+// addition is the result of adding a transaction to the mempool.
 type addition uint8
 
 const (
 	added       addition = iota
-	present              // the same bytes wait already
-	rival                // another transaction of its sender and nonce waits
-	overAccount          // as much waits of its sender as may
-	overMember           // as much waits of its sender's member as may
-	full                 // there is no room
-	stale                // a block was committed since it was judged
+	present              // the same transaction is already pending
+	rival                // another transaction with the same sender and nonce is pending
+	overAccount          // the sender's quota is exhausted
+	overMember           // the quota of the sender's member is exhausted
+	full                 // the pool is full
+	stale                // a block was committed after the transaction was validated
 )
 
-// add lets tx wait, which was judged includable at height, where member
-// answers for its sender. With rival it answers what waits in its place. first
-// says that nothing waited before.
+// add inserts tx, which was found includable at height and whose sender is sponsored by
+// member. If the nonce is taken, other is the conflicting pending transaction. first is
+// true if the pool was previously empty.
 func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.Height, from string) (what addition, other *ledger.Tx, first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,7 +123,7 @@ func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.H
 	return added, nil, len(p.hashes) == 1
 }
 
-// raws are the bytes of all that waits, in order of arrival.
+// raws returns the raw bytes of all pending transactions, in order of arrival.
 func (p *pendingTable) raws() (raws [][]byte) {
 	p.after(0, func(e *pendingTx) bool {
 		raws = append(raws, e.tx.Raw)
@@ -131,7 +132,7 @@ func (p *pendingTable) raws() (raws [][]byte) {
 	return raws
 }
 
-// insert puts tx everywhere. Needs mu.
+// insert adds tx to every index. The caller must hold mu.
 func (p *pendingTable) insert(tx *ledger.Tx, member crypto.Address, from string) {
 	p.seq++
 	e := &pendingTx{tx: tx, seq: p.seq, from: from, since: time.Now(), at: -1, weight: p.weights.of(tx)}
@@ -159,8 +160,8 @@ func (p *pendingTable) insert(tx *ledger.Tx, member crypto.Address, from string)
 	p.arrived = append(p.arrived, e)
 }
 
-// senderDecides reports whether tx needs nobody's authority but its sender's,
-// as far as is known here without the rules of every operation.
+// senderDecides reports whether tx is known to need only its sender's authorisation. It
+// conservatively returns false for every operation other than a transfer.
 func senderDecides(tx *ledger.Tx) bool {
 	t, ok := tx.Op.(*ledger.Transfer)
 	if !ok {
@@ -174,7 +175,7 @@ func senderDecides(tx *ledger.Tx) bool {
 	return true
 }
 
-// remove takes e out of everything. Needs mu.
+// remove deletes e from every index. The caller must hold mu.
 func (p *pendingTable) remove(e *pendingTx) {
 	delete(p.hashes, e.tx.Hash)
 	delete(p.shared, e)
@@ -198,11 +199,11 @@ func (p *pendingTable) remove(e *pendingTx) {
 	}
 }
 
-// minSweep is how many that are gone may stand among those that arrived,
-// however few wait.
+// minSweep is the number of removed entries that arrived may always retain, however
+// small the pool is.
 const minSweep = 1024
 
-// sweep forgets the order of those that are gone. Needs mu.
+// sweep deletes removed entries from arrived. The caller must hold mu.
 func (p *pendingTable) sweep() {
 	kept := make([]*pendingTx, 0, len(p.hashes)+minSweep)
 	for _, e := range p.arrived {
@@ -213,7 +214,8 @@ func (p *pendingTable) sweep() {
 	p.arrived = kept
 }
 
-// byID finds what waits with the sender and nonce of tx. Needs mu.
+// byID returns the pending entry with the same sender and nonce as tx, or nil. The
+// caller must hold mu.
 func (p *pendingTable) byID(tx *ledger.Tx) *pendingTx {
 	if s := p.senders[tx.Sender]; s != nil {
 		return s.nonces[tx.Nonce]
@@ -221,7 +223,7 @@ func (p *pendingTable) byID(tx *ledger.Tx) *pendingTx {
 	return nil
 }
 
-// get returns a waiting transaction or nil.
+// get returns the pending transaction with the given hash, or nil.
 func (p *pendingTable) get(hash crypto.Hash) *ledger.Tx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -231,7 +233,7 @@ func (p *pendingTable) get(hash crypto.Hash) *ledger.Tx {
 	return nil
 }
 
-// byNonce returns the transaction that waits for a nonce, or nil.
+// byNonce returns the pending transaction with the given sender and nonce, or nil.
 func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledger.Tx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -243,16 +245,17 @@ func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledge
 	return nil
 }
 
-// after calls f with what waits and came after seq, in order of arrival, until
-// f answers false. It returns the seq to go on from: of the last for which f
-// answered true, or of the last that came. f must be short, and not call back.
+// after calls f for each pending transaction that arrived after seq, in order of
+// arrival, until f returns false. It returns the seq from which to resume: the one
+// before the entry that f declined or, if there is none, that of the latest arrival. f
+// must be fast and must not call back into the table.
 func (p *pendingTable) after(seq uint64, f func(*pendingTx) bool) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.later(seq, f)
 }
 
-// later is after. Needs mu.
+// later is like after, but the caller must hold mu.
 func (p *pendingTable) later(seq uint64, f func(*pendingTx) bool) uint64 {
 	at := sort.Search(len(p.arrived), func(i int) bool { return p.arrived[i].seq > seq })
 	for _, e := range p.arrived[at:] {
@@ -264,14 +267,14 @@ func (p *pendingTable) later(seq uint64, f func(*pendingTx) bool) uint64 {
 	return p.seq
 }
 
-// len counts what waits.
+// len returns the number of pending transactions.
 func (p *pendingTable) len() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.hashes)
 }
 
-// size is what all that waits counts for.
+// size returns the total size of the pending transactions, as measured by PendingBytes.
 func (p *pendingTable) size() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Pending returns the bytes of a transaction that waits on this node.
+// Pending returns the raw bytes of a transaction in this node's mempool.
 func (a *Application) Pending(hash crypto.Hash) ([]byte, bool) {
 	if tx := a.pending.get(hash); tx != nil {
 		return tx.Raw, true
@@ -18,26 +18,26 @@ func (a *Application) Pending(hash crypto.Hash) ([]byte, bool) {
 	return nil, false
 }
 
-// PendingByNonce returns the transaction that waits on this node for a
-// sender's nonce.
+// PendingByNonce returns the transaction in this node's mempool with the given sender
+// and nonce.
 func (a *Application) PendingByNonce(sender crypto.Address, nonce ledger.Nonce) (*ledger.Tx, bool) {
 	tx := a.pending.byNonce(sender, nonce)
 	return tx, tx != nil
 }
 
-// Waiting is a transaction that waits on this node.
+// Waiting is a transaction in this node's mempool.
 type Waiting struct {
-	Tx     *ledger.Tx     // shared: not to be changed
-	Seq    uint64         // its place in the order of arrival, from 1
-	Member crypto.Address // with which it is counted: its sender's; zero for none
-	Peer   string         // which peer it came from; "": a client of this node
-	Since  time.Time      // when it came
+	Tx     *ledger.Tx     // shared; must not be modified
+	Seq    uint64         // arrival sequence number, from 1
+	Member crypto.Address // the sender's sponsor, whose quota it uses; zero if none
+	Peer   string         // the peer that sent it; empty for a client of this node
+	Since  time.Time      // arrival time
 }
 
-// WaitingAfter calls f with the transactions that wait and came after seq, in
-// the order of their arrival, until f answers false. It returns what seq to go
-// on from: everything up to there was shown, or waits no more. f must be
-// short and must not call the application.
+// WaitingAfter calls f for each pending transaction that arrived after seq, in order of
+// arrival, until f returns false. It returns the seq from which to resume: every
+// transaction up to that point was either accepted by f or is no longer pending. f must
+// be fast and must not call the application.
 func (a *Application) WaitingAfter(seq uint64, f func(Waiting) bool) uint64 {
 	return a.pending.after(seq, func(e *pendingTx) bool {
 		return f(e.waiting())
@@ -48,10 +48,10 @@ func (e *pendingTx) waiting() Waiting {
 	return Waiting{Tx: e.tx, Seq: e.seq, Member: e.sender.group.member, Peer: e.from, Since: e.since}
 }
 
-// Member is the member that answers for the account that a native transaction
-// names as its sender. Nothing else of it is looked at: its signatures may be
-// wrong. Zero for none, for what is no native transaction, and on a network without
-// members. Cost: one read of the state.
+// Member returns the sponsor of the account that a native transaction names as its
+// sender. It checks nothing else, so the signatures may be invalid. It returns zero if
+// the account has no sponsor, raw is not a native transaction, or the network has no
+// members. It costs one state read.
 func (a *Application) Member(raw []byte) crypto.Address {
 	c := a.latest.Load()
 	sender, ok := namedSender(raw)
@@ -59,14 +59,13 @@ func (a *Application) Member(raw []byte) crypto.Address {
 		return crypto.Address{}
 	}
 	member, err := c.memberOf(sender)
-	if err != nil { // c has left the store's history, or the disk fails, which others find
+	if err != nil { // c is no longer retained, or the disk failed, which other reads will report
 		return crypto.Address{}
 	}
 	return member
 }
 
-// namedSender is the sender that stands in a native transaction, the second item
-// of its list.
+// namedSender extracts a native transaction's sender, the second item of its RLP list.
 func namedSender(raw []byte) (sender crypto.Address, ok bool) {
 	if len(raw) == 0 || raw[0] != ledger.NativeType {
 		return sender, false
@@ -86,63 +85,65 @@ func namedSender(raw []byte) (sender crypto.Address, ok bool) {
 	return crypto.Address(address), true
 }
 
-// Arrivals is readable once after transactions of clients were admitted. It is
-// for one reader.
+// Arrivals returns a channel that receives one value after one or more client
+// transactions are admitted. It supports a single reader.
 func (a *Application) Arrivals() <-chan struct{} { return a.pending.added }
 
-// HasRoom reports whether more may wait: until something is refused because the
-// pool is full, and again when half of it is free.
+// HasRoom reports whether the mempool has capacity. It becomes false when a transaction
+// is rejected because the pool is full, and true again when the pool is half empty.
 func (a *Application) HasRoom() bool { return a.pending.hasRoom() }
 
-// QuotaReleases counts how often an account or a member, of which something was
-// refused because it was above a quota, came to have half of its quota free.
-// What was refused may be offered again when the count has risen.
+// QuotaReleases counts how often an account or member that exceeded its quota has since
+// freed half of it. Transactions that were rejected for a quota can be offered again
+// when the count increases.
 func (a *Application) QuotaReleases() uint64 { return a.pending.quotaReleases() }
 
-// WaitReason says what keeps a transaction that waits out of a block, as far as
-// this node knows: by the turns that it would give in a block of its own. Other
-// validators have pools of their own.
+// WaitReason explains why a pending transaction is not yet in a block. It is based on
+// the block that this node would propose; other validators have their own mempools.
 type WaitReason uint8
 
-// The reasons.
+// Wait reasons.
 const (
-	// WaitsForNextBlock: it has its turn in the next block.
+	// WaitsForNextBlock means that the transaction would be in the next block.
 	WaitsForNextBlock WaitReason = iota
-	// WaitsInQueue: more waits than a block takes, and others have their turn
-	// before.
+	// WaitsInQueue means that more transactions are pending than fit in a block, and
+	// others are ahead of this one.
 	WaitsInQueue
-	// WaitsForShortBlocks: it would have its turn in the next block if blocks were not
-	// paced now.
+	// WaitsForShortBlocks means that the transaction would be in the next block if
+	// blocks were not being paced.
 	WaitsForShortBlocks
-	// WaitsNew: it came since the turns were worked out, a moment ago.
+	// WaitsNew means that the transaction arrived after the queue order was last
+	// computed, a moment ago.
 	WaitsNew
-	// WaitsForRecheck: it could not stand in a block that this node made, and is
-	// judged again at the next commit.
+	// WaitsForRecheck means that the transaction was not includable when this node last
+	// proposed a block. It is rechecked at the next commit.
 	WaitsForRecheck
 )
 
-// PendingTx is a transaction that waits on this node, and what for.
+// PendingTx is a pending transaction with the reason why it is waiting.
 type PendingTx struct {
 	Waiting
 	Reason WaitReason
 }
 
-// reasonsMaxAge is how long turns that were worked out are used again: whoever
-// asks without end must not make the pool do it each time.
+// reasonsMaxAge is how long a computed queue order is reused, so that a client that
+// polls continuously cannot force a recomputation on every call.
 const reasonsMaxAge = 100 * time.Millisecond
 
-// waitReasons is what the turns were when they were worked out last.
+// waitReasons caches the reasons from the last computation of the queue order.
 type waitReasons struct {
 	at     time.Time
 	height ledger.Height
-	seq    uint64                // of the last that had come
-	of     map[uint64]WaitReason // by seq, of what is not queued
+	seq    uint64                // seq of the latest arrival at that time
+	of     map[uint64]WaitReason // by seq; omits transactions that are in the queue
 }
 
-// PendingTxs lists up to limit transactions of a sender, or of everybody where
-// sender is nil, that wait on this node and came after seq, in the order in which
-// they came; and counts all that wait. Cost: as the list is long; where more waits
-// than fits a block now and then as that block is large.
+// PendingTxs lists up to limit pending transactions that arrived after the given
+// sequence number, in order of arrival. If sender is not nil, it lists only that
+// sender's. It also returns the total number pending, from all senders.
+//
+// The cost is proportional to the length of the list. If more is pending than fits in a
+// block, some calls also do work proportional to the size of a block.
 func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int) (list []PendingTx, all int, err error) {
 	c, now := a.latest.Load(), time.Now()
 	if c.net == nil {
@@ -175,8 +176,9 @@ func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int
 	return list, len(p.hashes), nil
 }
 
-// each calls f with what waits of a sender, or of everybody, and came after seq,
-// in order of arrival, until f answers false. Needs mu.
+// each calls f for each pending transaction with a seq above after, in order of
+// arrival, until f returns false. If sender is not nil, it visits only that sender's.
+// The caller must hold mu.
 func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendingTx) bool) {
 	if sender == nil {
 		p.later(after, f)
@@ -193,8 +195,8 @@ func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendin
 	}
 }
 
-// look works out whose turn is in the next block, which may weigh paced; nil
-// where everything's is. Needs mu.
+// look computes which transactions would be in the next block, given the weight limit
+// paced. It returns nil if all of them fit. The caller must hold mu.
 func (p *pendingTable) look(params *ledger.Params, paced uint64, now time.Time) *waitReasons {
 	var weight uint64
 	for _, g := range p.groups {
@@ -222,7 +224,7 @@ func (p *pendingTable) look(params *ledger.Params, paced uint64, now time.Time) 
 	return o
 }
 
-// reason is why what came with seq waits.
+// reason returns the wait reason of the transaction with the given seq.
 func (o *waitReasons) reason(seq uint64) WaitReason {
 	if o == nil {
 		return WaitsForNextBlock

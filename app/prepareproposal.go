@@ -15,15 +15,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// minTxBytes is less than any includable transaction takes: when a block has
-// no room for it, it has none for anything.
+// minTxBytes is a lower bound on the size of an includable transaction. A block with
+// less space left is full.
 const minTxBytes = 64
 
-// PrepareProposal picks a block of the transactions that wait, in the order in
-// which they came, but those of one sender by nonce. Where not everything fits,
-// members share the room (see candidates). What does not fit in one block is
-// passed over, and smaller ones behind it may still stand. It costs some
-// microseconds a transaction whose signers are remembered.
+// PrepareProposal builds a block from the pending transactions. They appear in order of
+// arrival, except that each sender's are sorted by nonce. If not all fit, members share
+// the space fairly (see candidates). A transaction that does not fit is skipped, and
+// smaller ones after it may still be included. It takes a few microseconds per
+// transaction whose signers are cached.
 func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrepareProposal) (*abci.ResponsePrepareProposal, error) {
 	if err := a.follow(); err != nil {
 		return nil, err
@@ -59,10 +59,11 @@ func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrep
 	return &abci.ResponsePrepareProposal{Txs: txs}, nil
 }
 
-// choose is PrepareProposal's choice. It looks at twice what would fill a
-// block, so that a long pool does not make proposing slow; and a block may be
-// paced. What is passed over keeps its place for the next block. What CometBFT's
-// mempool offers is not looked at: that is Token.
+// choose selects the transactions for PrepareProposal, applying the pacing and
+// congestion limits. It considers only two blocks' worth of candidates, so that a large
+// mempool does not slow down proposing. A skipped transaction keeps its position for
+// the next block. The request's Txs are ignored, because CometBFT's mempool contains
+// only Token.
 func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([][]byte, error) {
 	params, err := ledger.ReadParams(c.reader)
 	if err != nil {
@@ -87,17 +88,18 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	return a.pick(c, at, space, candidates)
 }
 
-// inTime leaves out what has expired by this node's clock. The ledger goes by the block's
-// time, and the first block after a halt has that of its beginning: it would still take what
-// its sender has given up and paid again.
+// inTime removes the transactions that have expired according to this node's clock. The
+// ledger uses block time, and the first block after a halt is dated at the start of the
+// halt. That block could otherwise include a payment that its sender has already given
+// up on and sent again.
 func inTime(from []*pendingTx, now time.Time) []*pendingTx {
 	return slices.DeleteFunc(from, func(e *pendingTx) bool {
 		return e.tx.ValidUntil != 0 && uint64(e.tx.ValidUntil) < uint64(now.Unix())
 	})
 }
 
-// pick makes a block of a time on c. Room is given in the order of from, but
-// they stand in the block in order of arrival.
+// pick builds a block with the given time on top of c. It allocates space in the order
+// of from, but returns the transactions in order of arrival.
 func (a *Application) pick(c *committed, at ledger.UnixTime, space *blockSpace, from []*pendingTx) ([][]byte, error) {
 	check, err := ledger.NewBlockCheck(c.net, at, c.reader)
 	if err != nil {
@@ -131,14 +133,14 @@ func (a *Application) pick(c *committed, at ledger.UnixTime, space *blockSpace, 
 	return raws, nil
 }
 
-// orderByNonce puts each sender's transactions in the order of their nonces,
-// within the places that this sender's transactions hold.
+// orderByNonce sorts each sender's transactions by nonce, within the positions that
+// they already occupy in list.
 func orderByNonce(list []*pendingTx) {
 	places := make(map[crypto.Address][]int)
 	for i, e := range list {
 		places[e.tx.Sender] = append(places[e.tx.Sender], i)
 	}
-	for _, at := range places { // the senders' places are apart: any order gives the same
+	for _, at := range places { // the positions are disjoint, so map order does not matter
 		if len(at) == 1 {
 			continue
 		}
@@ -155,27 +157,27 @@ func orderByNonce(list []*pendingTx) {
 	}
 }
 
-// blockSpace is what is left of a block.
+// blockSpace tracks the remaining capacity of a block.
 type blockSpace struct {
 	check      *ledger.BlockCheck
 	params     *ledger.Params
-	wire       int64 // bytes of the block's message that transactions may take
+	wire       int64 // bytes of the block's protobuf message still available for transactions
 	weights    weights
-	most       uint64 // weight from which on nothing more is taken; 0: none
+	most       uint64 // weight at which the block is full; 0 for no limit
 	weight     uint64
 	bytes      uint64
 	signatures uint64
 	legs       uint64
 }
 
-// full reports that nothing more can fit.
+// full reports whether no further transaction can fit.
 func (r *blockSpace) full() bool {
 	return r.most > 0 && r.weight >= r.most || r.wire < minTxBytes || r.bytes+minTxBytes > r.params.MaxBlockBytes ||
 		r.signatures >= r.params.MaxBlockSignatures || r.legs >= r.params.MaxBlockLegs
 }
 
-// take puts tx into the block if it may stand there and fits, and says why not:
-// CodeBlockLimit where another block may have room for it.
+// take adds tx to the block if it is includable and fits. Otherwise it returns the
+// reason, which is CodeBlockLimit if tx may fit in another block.
 func (r *blockSpace) take(tx *ledger.Tx) (ledger.Code, error) {
 	size := wireSize(tx.Raw)
 	if size > r.wire {
@@ -193,17 +195,17 @@ func (r *blockSpace) take(tx *ledger.Tx) (ledger.Code, error) {
 	return ledger.Applied, nil
 }
 
-// wireSize is what raw takes in a block's protobuf message: a tag, the length
-// as a varint, and the bytes. CometBFT counts the same.
+// wireSize returns the size of raw in a block's protobuf message: a tag, a varint
+// length and the bytes. CometBFT uses the same calculation.
 func wireSize(raw []byte) int64 {
 	length := (bits.Len64(uint64(len(raw))|1) + 6) / 7
 	return int64(1 + length + len(raw))
 }
 
-// blockTime cuts off the fraction. t is not before 1970.
+// blockTime truncates t to whole seconds. t must not be before 1970.
 func blockTime(t time.Time) ledger.UnixTime { return ledger.UnixTime(t.Unix()) }
 
-// timed measures a step; call what it returns at the end.
+// timed starts timing a step. Call the returned function when the step ends.
 func (a *Application) timed(step string) func() {
 	begin := time.Now()
 	return func() { a.metrics.seconds.WithLabelValues(step).Observe(time.Since(begin).Seconds()) }

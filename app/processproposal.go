@@ -16,17 +16,18 @@ var (
 	reject = &abci.ResponseProcessProposal{Status: abci.ResponseProcessProposal_REJECT}
 )
 
-// objection is what speaks against a proposed block.
+// objection is a reason to reject a proposed block.
 type objection struct {
-	index  int // of the transaction, or -1 for the block as a whole
+	index  int // index of the transaction, or -1 for the block as a whole
 	tx     *ledger.Tx
 	code   ledger.Code
 	reason string
 }
 
-// ProcessProposal judges a proposed block by the block and the committed state
-// alone, so that all honest nodes answer alike. What it accepts it begins to
-// execute in the background. The bytes may come from anybody.
+// ProcessProposal validates a proposed block, which is untrusted input. The result
+// depends only on the block and the committed state, so all honest nodes agree on it.
+// The exception is an upgrade height, at which Options.SkipUpgrades also applies. If it
+// accepts the block, it starts executing it in the background.
 func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
 	if err := a.follow(); err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProces
 	}
 	defer a.timed("process")()
 	if a.running.is(req.Hash) {
-		return accept, nil // judged in an earlier round, on this same state
+		return accept, nil // already validated against this state in an earlier round
 	}
 	if a.proposer != nil && bytes.Equal(req.ProposerAddress, a.proposer) {
 		return accept, nil
@@ -56,8 +57,8 @@ func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProces
 	return accept, nil
 }
 
-// validate decodes the block and answers with what speaks against it, or nil. The
-// cheapest first: a block that is too large costs no signature.
+// validate decodes the block and returns an objection if it is invalid. The cheapest
+// checks come first, so an oversized block costs no signature recovery.
 func (a *Application) validate(c *committed, req *abci.RequestProcessProposal) ([]*ledger.Tx, *objection, error) {
 	switch {
 	case c.net == nil:
@@ -90,8 +91,8 @@ func (a *Application) validate(c *committed, req *abci.RequestProcessProposal) (
 	return b.txs, nil, nil
 }
 
-// decodeProposal decodes a block, unless its bytes alone speak against it, or
-// the number of what it holds: a block over its caps costs no signature.
+// decodeProposal decodes a block. It returns an objection if a transaction fails the
+// stateless checks or the block exceeds its limits, without recovering any signer.
 func (a *Application) decodeProposal(c *committed, raws [][]byte, params *ledger.Params) (*decodedBlock, *objection) {
 	var size, signatures, legs uint64
 	for i, raw := range raws {
@@ -112,10 +113,10 @@ func (a *Application) decodeProposal(c *committed, raws [][]byte, params *ledger
 	return b, nil
 }
 
-// validateDecoded judges a block of a time on committed state: where signers are
-// unknown, what needs none first, of all its transactions, so that signatures
-// without a sender cost nothing; then the signers, in parallel; then the whole
-// rule.
+// validateDecoded validates a block with the given time against committed state. If any
+// signers are unknown, it first runs the checks that do not need them on every
+// transaction, so that signatures without a valid sender cost nothing. It then recovers
+// the signers in parallel, and finally runs the full check.
 func (a *Application) validateDecoded(c *committed, b *decodedBlock, at ledger.UnixTime) (*objection, error) {
 	check, err := ledger.NewBlockCheck(c.net, at, c.reader)
 	if err != nil {
@@ -133,7 +134,7 @@ func (a *Application) validateDecoded(c *committed, b *decodedBlock, at ledger.U
 	return b.firstObjection(check.Admit)
 }
 
-// refuse says why the node votes against a block.
+// refuse logs and counts the rejection of a proposed block.
 func (a *Application) refuse(req *abci.RequestProcessProposal, o *objection) {
 	a.metrics.rejected.Inc()
 	attributes := []any{

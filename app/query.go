@@ -16,14 +16,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// ProofType is the type of a proof operation that Query answers with: its Data
-// is a protobuf ics23.CommitmentProof by ics23.SmtSpec, its Key the state key.
+// ProofType is the type of the proof operations that Query returns. Data is a protobuf
+// ics23.CommitmentProof for ics23.SmtSpec, and Key is the state key.
 const ProofType = "ics23:smt"
 
-// maxQueryKeyBytes bounds the keys that are looked up; the state's are shorter.
+// maxQueryKeyBytes is the maximum length of a queried key. All state keys are shorter.
 const maxQueryKeyBytes = 256
 
-// queryError is a query's refusal.
+// queryError is the reason why a query was rejected.
 type queryError struct {
 	code uint32
 	text string
@@ -35,16 +35,16 @@ func invalidQuery(format string, args ...any) error {
 	return &queryError{CodeInvalidQuery, fmt.Sprintf(format, args...)}
 }
 
-// Query reads committed state. The paths are
+// Query reads committed state. It supports these paths:
 //
-//   - /store with Data the raw key, or /store/KEY with KEY the key as text, or
-//     in hex after 0x (no key of the state begins with 0x). The value is
-//     empty where the key is absent. Height 0 is the latest; with a proof it
-//     is the latest whose next header, which carries the root, there is.
-//   - /network: the network's identity as JSON.
+//   - /store with the raw key in Data, or /store/KEY with the key as text or as
+//     0x-prefixed hex (no state key starts with 0x). The value is empty if the key is
+//     absent. Height 0 selects the latest height or, if a proof is requested, the
+//     latest height whose root is already in a block header.
+//   - /network returns the network's identity as JSON.
 //
-// A proof at height H holds against the AppHash of header H+1. Errors have a
-// code of CodespaceApp.
+// A proof at height H verifies against the AppHash of header H+1. Errors use the codes
+// of CodespaceApp.
 func (a *Application) Query(_ context.Context, req *abci.RequestQuery) (*abci.ResponseQuery, error) {
 	res, err := a.query(req)
 	if err == nil {
@@ -118,7 +118,7 @@ func (a *Application) queryStore(c *committed, req *abci.RequestQuery, key []byt
 	}
 	value, proof, err := a.store.Prove(height, key)
 	if req.Height == 0 && height < c.height && errors.Is(err, store.ErrNotProvable) {
-		// The store was opened at the latest height and proves none before it.
+		// The store was opened at the latest height and cannot prove earlier ones.
 		res.Height = int64(c.height)
 		value, proof, err = a.store.Prove(c.height, key)
 	}
@@ -134,7 +134,7 @@ func (a *Application) queryStore(c *committed, req *abci.RequestQuery, key []byt
 	return res, nil
 }
 
-// heightError turns the store's errors about heights into refusals.
+// heightError converts the store's errors about heights to query errors.
 func heightError(c *committed, height int64, err error) error {
 	switch {
 	case errors.Is(err, store.ErrUnknownHeight):
@@ -150,7 +150,7 @@ func heightUnavailable(c *committed, height int64) error {
 	return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is not held: this node answers for heights %d to %d, and 0 is the latest", height, first, c.height)}
 }
 
-// networkJSON is the answer to /network.
+// networkJSON is the response to /network.
 type networkJSON struct {
 	NetworkID          string         `json:"networkId"`
 	NetworkHash        crypto.Hash    `json:"networkHash"`

@@ -8,50 +8,52 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What is said of a transaction that is above a quota. The same bytes may be
-// sent again later.
+// Errors for a transaction that exceeds a quota. The same transaction can be
+// resubmitted later.
 var (
 	ErrAccountQuota = errors.New("as many transactions of this account wait as one account may have waiting now")
 	ErrMemberQuota  = errors.New("as many transactions of this member's accounts wait as one member may have waiting now")
 )
 
-// The parts of the pool that one may fill, where Options say nothing.
+// Divisors of the pool size that give the default account and member quotas.
 const (
 	accountPart = 8
 	memberPart  = 2
 )
 
-// floor is less than which no quota is where Options say nothing. memberFloor
-// and accountFloor are what a member and an account may have waiting however
-// little is free.
+// floor is the minimum of a default quota. memberFloor and accountFloor are the amounts
+// below which a member's and an account's limits do not shrink as the pool fills.
 var (
 	floor        = bound{64, 4 << 20}
 	memberFloor  = floor
 	accountFloor = bound{4, 256 << 10}
 )
 
-// PendingBytes is what a waiting transaction of a length counts for against every
-// bound in bytes: about the most memory that it takes. Beside its raw bytes that
-// is what they decode to, which takes up to three times as much again (twenty
-// legs, in a list with room for more), its place in the tables, and those of its
-// sender: 1,400 bytes for one payment of 180 bytes, alone of its account. It
-// depends on the length only, so that an operation that is yet to come is counted
-// without anybody thinking of it here; TestPendingBytes measures.
+// PendingBytes returns the size that a pending transaction of the given length counts
+// towards every byte limit. It approximates the most memory that the transaction can
+// use: the raw bytes, the decoded form, its index entries and those of its sender. The
+// decoded form takes up to three times the raw size (twenty legs in a slice with spare
+// capacity). A 180-byte payment that is its sender's only pending transaction uses
+// 1,400 bytes.
+//
+// The result depends only on the length, so new kinds of operation are covered without
+// a change here. TestPendingBytes measures the actual usage.
 func PendingBytes(length int) int64 {
 	const fixed, times = 1280, 4
 	return fixed + times*int64(length)
 }
 
-// pendingSize is what tx counts for while it waits.
+// pendingSize returns PendingBytes for tx.
 func pendingSize(tx *ledger.Tx) int64 { return PendingBytes(len(tx.Raw)) }
 
-// bound is a number of transactions and of bytes, as PendingBytes counts them.
+// bound is a limit on the number of transactions and their size, as measured by
+// PendingBytes.
 type bound struct {
 	txs   int
 	bytes int64
 }
 
-// takes reports whether one more, of a size, is within b.
+// takes reports whether one more transaction of the given size fits within b.
 func (b bound) takes(txs int, bytes, size int64) bool {
 	return txs < b.txs && bytes+size <= b.bytes
 }
@@ -61,7 +63,8 @@ func (b bound) halfFree(txs int, bytes int64) bool {
 	return 2*txs <= b.txs && 2*bytes <= b.bytes
 }
 
-// orPart is b, but where it says nothing a part of the whole.
+// orPart returns b with each unset field replaced by 1/part of whole, but at least
+// floor.
 func (b bound) orPart(whole bound, part int) bound {
 	if b.txs <= 0 {
 		b.txs = max(whole.txs/part, floor.txs)
@@ -72,19 +75,19 @@ func (b bound) orPart(whole bound, part int) bound {
 	return b
 }
 
-// less is what is left of b.
+// less returns the capacity that remains in b after the given usage.
 func (b bound) less(txs int, bytes int64) bound { return bound{b.txs - txs, b.bytes - bytes} }
 
-// within is b, but no more than what is free, or the floor.
+// within returns b, capped at the larger of free and floor.
 func (b bound) within(free, floor bound) bound {
 	return bound{min(b.txs, max(free.txs, floor.txs)), min(b.bytes, max(free.bytes, floor.bytes))}
 }
 
-// pendingLimits bound what waits: in all, of one sender, and of one member.
+// pendingLimits contains the limits for the whole pool, one sender and one member.
 type pendingLimits struct{ all, account, member bound }
 
-// limits are the bounds that o asks for. Every quota has room for the largest
-// transaction: else it could never be sent.
+// limits returns the limits that o configures. Every quota is large enough for the
+// largest transaction, which could otherwise never be submitted.
 func (o *Options) limits() pendingLimits {
 	all := bound{o.PendingTxs, o.PendingBytes}
 	l := pendingLimits{
@@ -97,19 +100,20 @@ func (o *Options) limits() pendingLimits {
 	return l
 }
 
-// group is what waits of the accounts of one member, or of the accounts that
-// have none, which stand together.
+// group contains the pending transactions of one member's accounts. All accounts
+// without a sponsor share one group.
 type group struct {
-	member  crypto.Address // zero: none
+	member  crypto.Address // zero for accounts without a sponsor
 	txs     int
 	bytes   int64
 	weight  uint64
-	senders list.List // of *senderPending; first whose last turn is longest ago
-	refused bool      // something of it was refused, and half of its quota is not free since
+	senders list.List // of *senderPending, least recently served first
+	refused bool      // it exceeded its quota, and half of the quota is not yet free
 }
 
-// precheck is what add would say of tx by what is known before its signers are:
-// the sender, but for Ethereum's envelopes, and its member.
+// precheck checks the pool's capacity and the quotas before the signers are recovered.
+// The sender of an Ethereum envelope may not be known yet, in which case only the
+// capacity is checked.
 func (p *pendingTable) precheck(tx *ledger.Tx, member crypto.Address) addition {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -119,8 +123,8 @@ func (p *pendingTable) precheck(tx *ledger.Tx, member crypto.Address) addition {
 	return p.refusal(tx.Sender, member, pendingSize(tx))
 }
 
-// refusal says why one more of a sender and its member, of a size, may not
-// wait; added if it may. Needs mu.
+// refusal returns the limit that one more transaction of the given size from sender and
+// member would exceed, or added if there is none. The caller must hold mu.
 func (p *pendingTable) refusal(sender, member crypto.Address, size int64) addition {
 	if g := p.groups[member]; g != nil && p.hasMembers && !p.memberLimit().takes(g.txs, g.bytes, size) {
 		g.refused = true
@@ -133,7 +137,8 @@ func (p *pendingTable) refusal(sender, member crypto.Address, size int64) additi
 	return p.crowded(size)
 }
 
-// crowded says full where nothing more of a size fits. Needs mu.
+// crowded returns full if a transaction of the given size does not fit in the pool, and
+// added otherwise. The caller must hold mu.
 func (p *pendingTable) crowded(size int64) addition {
 	if p.limits.all.takes(len(p.hashes), p.bytes, size) {
 		return added
@@ -142,15 +147,15 @@ func (p *pendingTable) crowded(size int64) addition {
 	return full
 }
 
-// memberLimit is how much one member may have waiting now: its quota, but no
-// more than is free. So however many members send without end, they leave as
-// much to the others as each of them has. Needs mu.
+// memberLimit returns a member's current limit: its quota, capped at the pool's free
+// space. However many members flood the pool, they leave as much free for others as
+// each of them uses. The caller must hold mu.
 func (p *pendingTable) memberLimit() bound {
 	return p.limits.member.within(p.limits.all.less(len(p.hashes), p.bytes), memberFloor)
 }
 
-// accountLimit is how much one account of a member may have waiting now: its
-// quota, but no more than the member has free. Needs mu.
+// accountLimit returns the current limit for an account in group g: its quota, capped
+// at the member's free space. The caller must hold mu.
 func (p *pendingTable) accountLimit(g *group) bound {
 	free := p.limits.all.less(len(p.hashes), p.bytes)
 	if p.hasMembers {
@@ -159,8 +164,8 @@ func (p *pendingTable) accountLimit(g *group) bound {
 	return p.limits.account.within(free, accountFloor)
 }
 
-// join puts a sender, with all that waits of it, last into its member's group.
-// Needs mu.
+// join appends a sender and its pending transactions to its member's group. The caller
+// must hold mu.
 func (p *pendingTable) join(s *senderPending, member crypto.Address) {
 	g := p.groups[member]
 	if g == nil {
@@ -171,7 +176,8 @@ func (p *pendingTable) join(s *senderPending, member crypto.Address) {
 	g.txs, g.bytes, g.weight = g.txs+len(s.nonces), g.bytes+s.bytes, g.weight+s.weight
 }
 
-// leave takes a sender, with all that waits of it, out of its group. Needs mu.
+// leave removes a sender and its pending transactions from its group. The caller must
+// hold mu.
 func (p *pendingTable) leave(s *senderPending) {
 	g := s.group
 	g.senders.Remove(s.place)
@@ -182,7 +188,8 @@ func (p *pendingTable) leave(s *senderPending) {
 	}
 }
 
-// regroup follows a sender to another member. Needs mu.
+// regroup moves a sender to member's group if its sponsor has changed. The caller must
+// hold mu.
 func (p *pendingTable) regroup(s *senderPending, member crypto.Address) {
 	if s.group.member != member {
 		p.leave(s)
@@ -190,7 +197,8 @@ func (p *pendingTable) regroup(s *senderPending, member crypto.Address) {
 	}
 }
 
-// counted enters into the quotas what came or went of a sender. Needs mu.
+// counted updates quota usage after a sender's transaction is added or removed. The
+// caller must hold mu.
 func (p *pendingTable) counted(s *senderPending, txs int, bytes int64) {
 	s.bytes += bytes
 	s.group.txs, s.group.bytes = s.group.txs+txs, s.group.bytes+bytes
@@ -201,8 +209,8 @@ func (p *pendingTable) counted(s *senderPending, txs int, bytes int64) {
 	p.releaseQuota(s.group)
 }
 
-// releaseQuota notes when a member that was refused has half of its quota free.
-// Needs mu.
+// releaseQuota counts a release if a member that exceeded its quota now has half of it
+// free. The caller must hold mu.
 func (p *pendingTable) releaseQuota(g *group) {
 	if g.refused && p.memberLimit().halfFree(g.txs, g.bytes) {
 		g.refused = false
@@ -210,22 +218,21 @@ func (p *pendingTable) releaseQuota(g *group) {
 	}
 }
 
-// hasRoom reports whether the table takes more: until something finds it full,
-// and again when half of it is free.
+// hasRoom implements Application.HasRoom.
 func (p *pendingTable) hasRoom() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !p.filled
 }
 
-// quotaReleases is how often what was above a quota may have come within.
+// quotaReleases implements Application.QuotaReleases.
 func (p *pendingTable) quotaReleases() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.releases
 }
 
-// largest counts what waits of the member of which the most does.
+// largest returns the highest number of pending transactions of any one member.
 func (p *pendingTable) largest() (txs int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

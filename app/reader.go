@@ -12,8 +12,7 @@ var (
 	errCancelled = errors.New("execution is cancelled")
 )
 
-// paramsReader answers for the parameters, which every judgement reads, from
-// memory.
+// paramsReader serves the parameters from memory, because every validation reads them.
 type paramsReader struct {
 	ledger.Reader
 	params []byte
@@ -30,14 +29,14 @@ func (r paramsReader) Get(key []byte) ([]byte, error) {
 // Warm implements ledger.Warmer.
 func (r paramsReader) Warm(keys [][]byte) { warm(r.Reader, keys) }
 
-// warm passes on what is read next, where r has a use for it.
+// warm forwards a prefetch hint if r supports it.
 func warm(r ledger.Reader, keys [][]byte) {
 	if w, ok := r.(ledger.Warmer); ok {
 		w.Warm(keys)
 	}
 }
 
-// stoppableReader fails once stop is set: so an execution ends early.
+// stoppableReader fails once stop is set, which cancels an execution.
 type stoppableReader struct {
 	below ledger.Reader
 	stop  *atomic.Bool

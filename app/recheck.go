@@ -11,17 +11,19 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Why a transaction waits no more that stood in no block. It can never stand in
-// one, and while the table held it the network would make block after block.
+// Reasons for dropping a pending transaction that was not included in a block. Such a
+// transaction is no longer includable, and keeping it would make the network produce
+// blocks continuously.
 const (
 	droppedSpent         = "nonceSpent" // another transaction of its sender and nonce was committed
 	droppedExpired       = "expired"
-	droppedNotIncludable = "notIncludable" // what it depends on has changed
+	droppedNotIncludable = "notIncludable" // the state that it depends on has changed
 )
 
-// updatePool publishes the state after a block, and lets go what the block has made
-// of the transactions that wait. Both are one step for who adds to them: what
-// was judged on the state before is judged again. before is that state.
+// updatePool publishes now, the state after a block, and removes the pending
+// transactions that the block included or invalidated. Both steps are atomic with
+// respect to admission, so a transaction that was validated against before, the
+// previous state, is validated again before it is added.
 func (a *Application) updatePool(e *execution, before, now *committed) error {
 	p := a.pending
 	p.mu.Lock()
@@ -57,12 +59,14 @@ func (a *Application) dropped(why string, n int) {
 	}
 }
 
-// follow takes the state that all that waits is judged on. Needs mu.
+// follow sets the state against which pending transactions are validated. The caller
+// must hold mu.
 func (p *pendingTable) follow(now *committed) {
 	p.height, p.hasMembers, p.weights = now.height, now.hasMembers, now.weights
 }
 
-// waited says for how long what stood in the block waited. Needs mu.
+// waited measures how long a block's transactions were pending. The caller must hold
+// mu.
 func (p *pendingTable) waited(txs []*ledger.Tx, now time.Time) (w waited) {
 	little := p.pacer.little()
 	for _, tx := range txs {
@@ -80,7 +84,8 @@ func (p *pendingTable) waited(txs []*ledger.Tx, now time.Time) (w waited) {
 	return w
 }
 
-// oldest is when the first of what waits came; the zero time where nothing does.
+// oldest returns the arrival time of the oldest pending transaction, or the zero time
+// if there is none.
 func (p *pendingTable) oldest() (since time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,9 +97,9 @@ func (p *pendingTable) oldest() (since time.Time) {
 	return since
 }
 
-// spend removes what stood in the block, and what has a nonce that the block
-// spent, and counts the latter. Who had something in the block is the last in
-// turn among the accounts of its member. Needs mu.
+// spend removes the block's transactions, and other transactions whose nonce the block
+// spent. It returns the number of the latter. Each sender in the block moves to the
+// back of its member's queue. The caller must hold mu.
 func (p *pendingTable) spend(txs []*ledger.Tx, codes []ledger.Code) (dropped int) {
 	for i, tx := range txs {
 		if s := p.senders[tx.Sender]; s != nil {
@@ -111,7 +116,8 @@ func (p *pendingTable) spend(txs []*ledger.Tx, codes []ledger.Code) (dropped int
 	return dropped
 }
 
-// expire removes what no block after one of this time may hold. Needs mu.
+// expire removes the transactions whose validUntil is before the given block time, and
+// returns their number. The caller must hold mu.
 func (p *pendingTable) expire(time ledger.UnixTime) (dropped int) {
 	for !p.expiring.Empty() {
 		e, _ := p.expiring.Peek()
@@ -124,8 +130,8 @@ func (p *pendingTable) expire(time ledger.UnixTime) (dropped int) {
 	return dropped
 }
 
-// markForRecheck has tx judged again at the next commit: it could not stand in a block
-// that this node made.
+// markForRecheck schedules tx to be rechecked at the next commit, because it was not
+// includable in a block that this node proposed.
 func (p *pendingTable) markForRecheck(tx *ledger.Tx) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,11 +140,12 @@ func (p *pendingTable) markForRecheck(tx *ledger.Tx) {
 	}
 }
 
-// affected are those of which the block's changes leave it open whether they
-// are includable still, each once. On the way senders follow to other members.
-// ledger.Includable depends on accounts and parameters alone, and on the members
-// that answer for accounts: on the sender's nonces, and on who may act for the
-// sender and for others who must agree. Needs mu.
+// affected returns, without duplicates, the pending transactions that the block's
+// changes may have made non-includable. It also regroups senders whose sponsor changed.
+//
+// ledger.Includable depends only on the parameters, accounts and their sponsors: that
+// is, on the sender's nonces and on who can sign for the sender and the other
+// authorising accounts. The caller must hold mu.
 func (p *pendingTable) affected(changes []ledger.Change, before, now *committed) ([]*pendingTx, error) {
 	found, anyMoved := p.toRecheck, false
 	p.toRecheck = nil
@@ -174,10 +181,10 @@ func (p *pendingTable) affected(changes []ledger.Change, before, now *committed)
 	return distinct(found), nil
 }
 
-// concernsAll reports whether a change leaves it open of everything that waits
-// whether it is includable: one of the parameters, and of a member's status. What
-// else a member's record has, its open proposals and its power among it, changes
-// too often, and at the will of one member, to judge all again for it.
+// concernsAll reports whether a change requires every pending transaction to be
+// rechecked. This is true of a change to the parameters or to a member's status. A
+// member's other fields, such as its open proposals and its power, change too often to
+// justify a full recheck, and a single member can trigger such changes at will.
 func concernsAll(before ledger.Reader, c ledger.Change) (bool, error) {
 	if string(c.Key) == ledger.KeyParams {
 		return true, nil
@@ -186,7 +193,7 @@ func concernsAll(before ledger.Reader, c ledger.Change) (bool, error) {
 		return false, nil
 	}
 	was, err := before.Get(c.Key)
-	if err != nil || was == nil { // a member that was not there: nobody's accounts were its
+	if err != nil || was == nil { // a new member sponsored no accounts before
 		return false, err
 	}
 	old, err := ledger.DecodeMember(was)
@@ -197,14 +204,15 @@ func concernsAll(before ledger.Reader, c ledger.Change) (bool, error) {
 	return old.Status != now.Status, err
 }
 
-// distinct drops what is gone and what stands twice, and orders by arrival.
+// distinct removes duplicates and entries that are no longer pending, and sorts the
+// rest by arrival.
 func distinct(found []*pendingTx) []*pendingTx {
 	found = slices.DeleteFunc(found, func(e *pendingTx) bool { return e.gone })
 	slices.SortFunc(found, func(x, y *pendingTx) int { return cmp.Compare(x.seq, y.seq) })
 	return slices.Compact(found)
 }
 
-// all adds everything that waits to found. Needs mu.
+// all appends every pending transaction to found. The caller must hold mu.
 func (p *pendingTable) all(found []*pendingTx) []*pendingTx {
 	for _, e := range p.hashes {
 		found = append(found, e)
@@ -212,7 +220,8 @@ func (p *pendingTable) all(found []*pendingTx) []*pendingTx {
 	return found
 }
 
-// all adds everything of a sender to found, and finds the lowest nonce anew.
+// all appends the sender's pending transactions to found, and recomputes its lowest
+// nonce.
 func (s *senderPending) all(found []*pendingTx) []*pendingTx {
 	first := true
 	for nonce, e := range s.nonces {
@@ -226,10 +235,10 @@ func (s *senderPending) all(found []*pendingTx) []*pendingTx {
 
 var accountKey = ledger.KeyAccount(crypto.Address{})
 
-// memberKey is how the keys of members' records begin.
+// memberKey is the key prefix of member records.
 var memberKey = ledger.KeyMember(crypto.Address{})[:len(ledger.KeyMember(crypto.Address{}))-crypto.AddressSize]
 
-// accountOf is the address of an account whose record has this key.
+// accountOf returns the address in key, if it is the key of an account record.
 func accountOf(key []byte) (address crypto.Address, ok bool) {
 	prefix := accountKey[:len(accountKey)-crypto.AddressSize]
 	if len(key) != len(accountKey) || !bytes.HasPrefix(key, prefix) {
@@ -239,14 +248,14 @@ func accountOf(key []byte) (address crypto.Address, ok bool) {
 	return address, true
 }
 
-// compareAccounts reads an account's record as it was changed. moved says that
-// anything but its nonces is other than before.
+// compareAccounts decodes the account record in c. moved is true if the account's
+// status, sponsor or authority changed.
 func compareAccounts(before ledger.Reader, c ledger.Change) (now ledger.Account, moved bool, err error) {
 	was, err := before.Get(c.Key)
 	if err != nil {
 		return now, false, err
 	}
-	if was == nil { // of an account that was not there, nothing could wait
+	if was == nil { // a new account cannot have pending transactions
 		return now, false, nil
 	}
 	old, err := ledger.DecodeAccount(was)
@@ -260,7 +269,8 @@ func compareAccounts(before ledger.Reader, c ledger.Change) (now ledger.Account,
 	return now, !equalButNonces(&old, &now), nil
 }
 
-// equalButNonces compares two records but for their nonces.
+// equalButNonces reports whether two accounts have the same status, sponsor and
+// authority.
 func equalButNonces(x, y *ledger.Account) bool {
 	return x.Status == y.Status && x.Member == y.Member && x.Authority.Threshold == y.Authority.Threshold &&
 		slices.Equal(x.Authority.Keys, y.Authority.Keys)

@@ -8,8 +8,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// InitGenesis makes the first state as CometBFT has it made of a genesis document, and returns its
-// root.
+// InitGenesis initialises the state from a genesis document, as CometBFT would through
+// InitChain, and returns the state root.
 func (a *Application) InitGenesis(doc *types.GenesisDoc) (root []byte, err error) {
 	listed := make([]abci.ValidatorUpdate, len(doc.Validators))
 	for i, v := range doc.Validators {
@@ -26,9 +26,10 @@ func (a *Application) InitGenesis(doc *types.GenesisDoc) (root []byte, err error
 	return response.AppHash, nil
 }
 
-// ReplayBlock runs and commits the next block of a chain that exists, as CometBFT has it done.
+// ReplayBlock executes and commits the next block of an existing chain, as CometBFT
+// would.
 func (a *Application) ReplayBlock(b *types.Block) (*abci.ResponseFinalizeBlock, error) {
-	ctx := context.Background() // a block that has begun is run to its end
+	ctx := context.Background() // once started, a block runs to completion
 	response, err := a.FinalizeBlock(ctx, &abci.RequestFinalizeBlock{
 		Hash: b.Hash(), NextValidatorsHash: b.NextValidatorsHash, ProposerAddress: b.ProposerAddress, Height: b.Height, Time: b.Time,
 		DecidedLastCommit: abci.CommitInfo{Round: b.LastCommit.Round}, Misbehavior: b.Evidence.Evidence.ToABCI(), Txs: b.Txs.ToSliceOfBytes(),

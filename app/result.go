@@ -14,15 +14,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// EventTx is the type of the first event of every result. Its attributes are
-// hash and bodyHash, in lower-case hex with 0x, and, where the transaction
-// spent its nonce, sender and nonce. Without that the sender has authorised
-// nothing, and is not named.
+// EventTx is the type of the first event of every result. Its attributes are hash and
+// bodyHash, in 0x-prefixed lowercase hex, plus sender and nonce if the transaction
+// spent its nonce. Otherwise the sender is omitted, because it has not authorised
+// anything.
 const EventTx = "tx"
 
-// toResponse makes the ABCI form of what a block did: its own events and its
-// transactions' results. Nothing in it depends on anything but the block and the
-// committed state.
+// toResponse converts a block's block-level events and transaction results to their
+// ABCI form. The response depends only on the block and the committed state.
 func toResponse(txs []*ledger.Tx, result *ledger.BlockResult) *abci.ResponseFinalizeBlock {
 	all := make([]abci.ExecTxResult, len(result.Results))
 	list := make([]*abci.ExecTxResult, len(result.Results))
@@ -59,8 +58,8 @@ func fillResult(out *abci.ExecTxResult, tx *ledger.Tx, r *ledger.TxResult) {
 	out.Events = appendEvents(out.Events, r.Events)
 }
 
-// ProvedResults are the parts of a block's results that the next header's LastResultsHash
-// commits to.
+// ProvedResults returns the parts of a block's results to which the next header's
+// LastResultsHash commits.
 func ProvedResults(results []ledger.TxResult) types.ABCIResults {
 	out := make(types.ABCIResults, len(results))
 	for i := range results {
@@ -70,8 +69,8 @@ func ProvedResults(results []ledger.TxResult) types.ABCIResults {
 	return out
 }
 
-// eventOfTx makes the first event. All its values share one string: a block
-// has many.
+// eventOfTx builds a result's first event. Its values share one string to save
+// allocations, because a block has many of these events.
 func eventOfTx(tx *ledger.Tx, r *ledger.TxResult) abci.Event {
 	const hash, address, digits = 2 + 2*crypto.HashSize, 2 + 2*crypto.AddressSize, 20
 	text := make([]byte, 0, 2*hash+address+digits)
@@ -94,10 +93,10 @@ func eventOfTx(tx *ledger.Tx, r *ledger.TxResult) abci.Event {
 	return abci.Event{Type: EventTx, Attributes: attributes}
 }
 
-// ResultFromABCI is the inverse of what FinalizeBlock answers for one
-// transaction. Everything in the result must be as FinalizeBlock writes it, and
-// Data must be the digest of the outcome that code and events make, so that a
-// result proved by a header's LastResultsHash has proved events.
+// ResultFromABCI converts one transaction result from FinalizeBlock back to a
+// ledger.TxResult. The input must have the form that FinalizeBlock produces, and Data
+// must be the outcome digest of its code and events. Proving a result against a
+// header's LastResultsHash therefore also proves its events.
 func ResultFromABCI(in *abci.ExecTxResult) (ledger.TxResult, error) {
 	r := ledger.TxResult{Code: ledger.Code(in.Code)}
 	wantSpace := ""
@@ -127,7 +126,7 @@ func ResultFromABCI(in *abci.ExecTxResult) (ledger.TxResult, error) {
 	return r, nil
 }
 
-// bodyHashOf checks a first event and takes the body hash from it.
+// bodyHashOf validates a result's first event and returns its body hash.
 func bodyHashOf(e *abci.Event, code ledger.Code) (crypto.Hash, error) {
 	keys := []string{"hash", "bodyHash"}
 	if code.SpendsNonce() {
@@ -151,9 +150,9 @@ func bodyHashOf(e *abci.Event, code ledger.Code) (crypto.Hash, error) {
 	return h, nil
 }
 
-// EventsFromABCI is the inverse of what FinalizeBlock answers as a block's own
-// events. It checks their form alone: what commits to them is the state, with
-// ledger.BlockEventsDigest at ledger.KeyEvents, and a proof of that.
+// EventsFromABCI converts block-level events from FinalizeBlock back to ledger events.
+// It checks only their form. To authenticate them, compare ledger.BlockEventsDigest
+// with a state proof of ledger.KeyEvents.
 func EventsFromABCI(in []abci.Event) (events []ledger.Event, err error) {
 	for i := range in {
 		event, err := eventFromABCI(&in[i])

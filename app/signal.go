@@ -1,19 +1,21 @@
 package app
 
-// Signal keeps CometBFT making blocks while transactions wait. CometBFT does so
-// as long as its mempool is not empty, and that holds one entry at most, Token.
-// No call may block.
+// Signal keeps CometBFT producing blocks while transactions are pending. CometBFT
+// produces blocks as long as its own mempool is not empty, and that mempool contains at
+// most one entry, Token. The methods must not block.
 type Signal interface {
-	// Raise says that something waits: Token is to be offered to the mempool,
-	// from another goroutine, since a commit may hold the mempool's lock.
+	// Raise reports that transactions are pending. The implementation must offer Token
+	// to CometBFT's mempool from another goroutine, because a commit may hold the
+	// mempool's lock.
 	Raise()
-	// Lower says that nothing waits: Token is to leave the mempool. It is called
-	// within Commit, when CometBFT holds that lock.
+	// Lower reports that no transactions are pending. The implementation must remove
+	// Token from CometBFT's mempool. Lower is called during Commit, while CometBFT
+	// holds the mempool's lock.
 	Lower()
 }
 
-// SetSignal connects the application with CometBFT's mempool. Before it nothing
-// may be admitted.
+// SetSignal connects the application to CometBFT's mempool. It must be called before
+// any transaction is admitted.
 func (a *Application) SetSignal(s Signal) { a.signal.Store(&s) }
 
 func (a *Application) raise() {
@@ -22,8 +24,9 @@ func (a *Application) raise() {
 	}
 }
 
-// lower lets CometBFT rest when nothing waits. What comes meanwhile raises the
-// signal again, and CheckTx waits for the end of the commit.
+// lower lets CometBFT idle if no transactions are pending. A transaction that arrives
+// concurrently raises the signal again, and CheckTx then waits for the commit to
+// finish.
 func (a *Application) lower() {
 	if s := a.signal.Load(); s != nil && a.pending.len() == 0 {
 		(*s).Lower()

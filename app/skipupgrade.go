@@ -10,22 +10,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A network can stand before an upgrade's height because no program knows the new
-// rules. Its operators then give that height to their nodes (Options.SkipUpgrades), and
-// the block there is run without the upgrade.
+// A network can halt at an upgrade height because no release supports the new protocol
+// version. Its operators can then add that height to Options.SkipUpgrades, and the
+// block at that height is executed without the upgrade.
 //
-// Whether it is stands in the block and not in anybody's settings: it holds SkipMark and
-// nothing else. Validators with the height propose it, vote for it, and vote for no other
-// block there; those without it do not vote for it. So it takes more than two thirds of
-// the power, nothing forks while only some have the height, and whoever runs the block
-// later does the same as they did, with any settings and with any program.
+// The decision is recorded in the block, not in any node's settings: the block contains
+// SkipMark and nothing else. Validators that are configured to skip propose this block
+// and vote only for it, and other validators vote against it. Skipping therefore needs
+// more than two thirds of the voting power, and the chain cannot fork while only some
+// validators are configured. Any node that replays the block later gets the same
+// result, regardless of its settings and release.
 
-// SkipMark is the one content of a block that is run without the upgrade whose height it
-// is. Anywhere else it is bytes that are no transaction, and its result is that of such
-// bytes here too.
+// SkipMark is the only content of a block that skips the upgrade at its height. In any
+// other block it is simply an invalid transaction, and it gets the result of an invalid
+// transaction in the skipping block too.
 var SkipMark = []byte("tallystick: this block is run without the upgrade")
 
-// due is the upgrade that begins with the block after c; nil for none.
+// due returns the upgrade scheduled for the block after c, or nil.
 func (c *committed) due() *ledger.Upgrade {
 	if c.upgrade == nil || c.upgrade.Height != c.height+1 {
 		return nil
@@ -33,21 +34,21 @@ func (c *committed) due() *ledger.Upgrade {
 	return c.upgrade
 }
 
-// skipped reports whether the block after c, which holds txs, is run without the upgrade
-// that would begin with it.
+// skipped reports whether the block after c, which contains txs, skips the upgrade at
+// its height.
 func (c *committed) skipped(txs [][]byte) bool {
 	return c.due() != nil && len(txs) == 1 && bytes.Equal(txs[0], SkipMark)
 }
 
-// skips reports whether this node is to go on without the upgrade that begins with the
-// block after c.
+// skips reports whether this node is configured to skip an upgrade that is scheduled
+// for the block after c.
 func (a *Application) skips(c *committed) bool {
 	u := c.due()
 	return u != nil && slices.Contains(a.options.SkipUpgrades, u.Height)
 }
 
-// objectSkip is what speaks against a block after c because it goes on with an upgrade
-// and this node does not, or the reverse.
+// objectSkip returns an objection if the block after c and this node's configuration
+// disagree about skipping the upgrade.
 func (a *Application) objectSkip(c *committed, txs [][]byte) *objection {
 	reason := ""
 	switch skipped := c.skipped(txs); {
@@ -61,7 +62,8 @@ func (a *Application) objectSkip(c *committed, txs [][]byte) *objection {
 	return &objection{index: -1, reason: fmt.Sprintf(reason, c.upgrade.Version)}
 }
 
-// tellSkip says what an operator who gave the height is waiting for.
+// tellSkip logs that the node is waiting for enough validators to skip the upgrade, if
+// it is configured to skip it.
 func (a *Application) tellSkip(c *committed) {
 	if a.skips(c) {
 		a.log.Warn("the next block is to go on without the upgrade, as this node was told: it comes when validators with more than two thirds of the power were told the same",
@@ -69,8 +71,8 @@ func (a *Application) tellSkip(c *committed) {
 	}
 }
 
-// announceSkip takes back what CometBFT was told one block before: the headers after c's
-// next block carry the version in force on.
+// announceSkip reverts the version that was announced to CometBFT one block earlier, so
+// that headers after the skipping block continue to carry the active version.
 func announceSkip(response *abci.ResponseFinalizeBlock, c *committed) error {
 	version, err := ledger.ReadProtocol(c.reader)
 	response.ConsensusParamUpdates = versionUpdate(version)

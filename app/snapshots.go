@@ -15,7 +15,8 @@ func (a *Application) ListSnapshots(context.Context, *abci.RequestListSnapshots)
 	return res, nil
 }
 
-// LoadSnapshotChunk gives peers a part of one; nothing where it is gone.
+// LoadSnapshotChunk returns one snapshot chunk for a peer. The chunk is empty if it is
+// no longer available.
 func (a *Application) LoadSnapshotChunk(_ context.Context, req *abci.RequestLoadSnapshotChunk) (*abci.ResponseLoadSnapshotChunk, error) {
 	res := &abci.ResponseLoadSnapshotChunk{}
 	if a.options.SnapshotChunk != nil {

@@ -6,10 +6,11 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 )
 
-// What this application does not take part in. Vote extensions are off, and
-// the embedded BaseApplication answers for them.
+// This file contains the ABCI methods that the application does not support. Vote
+// extensions are disabled too, and are handled by the embedded BaseApplication.
 
-// OfferSnapshot refuses every snapshot: a node begins with one before it has an application.
+// OfferSnapshot rejects every snapshot, because a node restores its snapshot before it
+// creates the application.
 func (*Application) OfferSnapshot(context.Context, *abci.RequestOfferSnapshot) (*abci.ResponseOfferSnapshot, error) {
 	return &abci.ResponseOfferSnapshot{Result: abci.ResponseOfferSnapshot_ABORT}, nil
 }
@@ -19,13 +20,13 @@ func (*Application) ApplySnapshotChunk(context.Context, *abci.RequestApplySnapsh
 	return &abci.ResponseApplySnapshotChunk{Result: abci.ResponseApplySnapshotChunk_ABORT}, nil
 }
 
-// InsertTx belongs to a mempool inside the application. There is none: a
-// transaction that came this way would be lost, so it is refused.
+// InsertTx rejects every transaction. It is part of ABCI's application-side mempool
+// interface, which this application does not use, so the transaction would be lost.
 func (*Application) InsertTx(context.Context, *abci.RequestInsertTx) (*abci.ResponseInsertTx, error) {
 	return &abci.ResponseInsertTx{Code: CodeUnsupported}, nil
 }
 
-// ReapTxs has none to give, as InsertTx takes none.
+// ReapTxs returns no transactions, because InsertTx accepts none.
 func (*Application) ReapTxs(context.Context, *abci.RequestReapTxs) (*abci.ResponseReapTxs, error) {
 	return &abci.ResponseReapTxs{}, nil
 }

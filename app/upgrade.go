@@ -12,18 +12,18 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// OutdatedError says that the members have agreed on rules that this program
-// does not know. What is committed is not touched by it.
+// OutdatedError reports that the members have approved a protocol version that this
+// release does not support. Committed data is not affected.
 type OutdatedError struct {
-	Needs     ledger.Upgrade // the name is empty where the state does not have it any more
-	Committed ledger.Height  // the last block that is committed
-	Known     []uint64       // versions of the rules
-	Release   string         // of this program; may be empty
-	Starting  bool           // the program begins: what it does not serve yet it will not serve
+	Needs     ledger.Upgrade // Name is empty if the state no longer records it
+	Committed ledger.Height  // the last committed block
+	Known     []uint64       // the supported protocol versions
+	Release   string         // this binary's release; may be empty
+	Starting  bool           // the error occurred at startup, so the node will not serve requests
 }
 
-// Error implements error. Who reads it may have been woken by it: it says what is
-// wrong, what is not, and what to do.
+// Error implements error. An on-call operator may be the reader, so the message says
+// what is wrong, what still works and what to do.
 func (e *OutdatedError) Error() string {
 	var t strings.Builder
 	follows := fmt.Sprintf("block %d follows", e.Needs.Height)
@@ -52,7 +52,7 @@ func (e *OutdatedError) Error() string {
 	return t.String()
 }
 
-// versions lists versions of the rules for a person.
+// versions formats protocol versions for a message.
 func versions(known []uint64) string {
 	names := make([]string, len(known))
 	for i, v := range known {
@@ -61,8 +61,7 @@ func versions(known []uint64) string {
 	return "version " + strings.Join(names, ", ")
 }
 
-// outdated answers with an error if the block after c follows rules that are not
-// known here.
+// outdated returns an error if the block after c needs an unsupported protocol version.
 func (a *Application) outdated(c *committed) error {
 	u := c.due()
 	if u == nil || a.knows(u.Version) || a.skips(c) {
@@ -75,8 +74,8 @@ func (a *Application) outdatedBy(needs ledger.Upgrade, c *committed) *OutdatedEr
 	return &OutdatedError{Needs: needs, Committed: c.height, Known: a.options.Protocols, Release: a.options.Version}
 }
 
-// warnOfUpgrade warns once of an upgrade that this program will not follow, while there
-// is time to replace it.
+// warnOfUpgrade warns once about a scheduled upgrade that this release does not
+// support, while there is still time to install a new release.
 func (a *Application) warnOfUpgrade(before, now *committed) {
 	u := now.upgrade
 	if u == nil || a.knows(u.Version) || slices.Contains(a.options.SkipUpgrades, u.Height) || before.upgrade != nil && *before.upgrade == *u {
@@ -86,14 +85,15 @@ func (a *Application) warnOfUpgrade(before, now *committed) {
 		"height", u.Height, "protocol", u.Version, "release", u.Name, "known", a.options.Protocols, "committed", now.height)
 }
 
-// Protocols are the versions of the rules that this program knows.
+// Protocols returns the protocol versions that this release supports.
 func (a *Application) Protocols() []uint64 { return a.options.Protocols }
 
 func (a *Application) knows(version uint64) bool {
 	return slices.Contains(a.options.Protocols, version)
 }
 
-// checkProtocol refuses a state whose rules are not known, or end with it.
+// checkProtocol returns an error if the committed state or the next block needs an
+// unsupported protocol version.
 func (a *Application) checkProtocol() error {
 	c := a.latest.Load()
 	if c.net == nil {
@@ -114,7 +114,7 @@ func (a *Application) checkProtocol() error {
 	return nil
 }
 
-// starting is err as a program that does not start says it.
+// starting marks err as a startup error if it is an OutdatedError.
 func starting(err error) error {
 	if outdated, is := err.(*OutdatedError); is {
 		outdated.Starting = true
@@ -122,8 +122,8 @@ func starting(err error) error {
 	return err
 }
 
-// announce tells CometBFT, one block before, which version the headers carry from
-// the next block on.
+// announce tells CometBFT the new application version, if an upgrade takes effect in
+// the next block.
 func announce(response *abci.ResponseFinalizeBlock, next *ledger.Upgrade, height ledger.Height) {
 	if next != nil && next.Height == height+1 {
 		response.ConsensusParamUpdates = versionUpdate(next.Version)
@@ -134,8 +134,8 @@ func versionUpdate(version uint64) *cmtproto.ConsensusParams {
 	return &cmtproto.ConsensusParams{Version: &cmtproto.VersionParams{App: version}}
 }
 
-// Outdated returns an OutdatedError if this program cannot go on from what is
-// committed, or nil.
+// Outdated returns an OutdatedError if this release cannot execute the next block, and
+// nil otherwise.
 func (a *Application) Outdated() error {
 	if passed := a.passed.Load(); passed != nil {
 		return passed
@@ -146,45 +146,45 @@ func (a *Application) Outdated() error {
 	return nil
 }
 
-// tellOfUpgrade says after a block what an operator should know of the next upgrade.
+// tellOfUpgrade logs the upgrade status that an operator needs to know after a commit.
 func (a *Application) tellOfUpgrade(e *execution, before, now *committed) {
 	a.warnOfUpgrade(before, now)
 	a.tellSkip(now)
 	if e.block.WithoutUpgrade {
 		a.log.Warn("the validators have gone on without an upgrade", "height", now.height, "protocol", before.upgrade.Version, "release", before.upgrade.Name)
 	}
-	if !a.catchingUp() { // then the next block is there, and may be run without the upgrade
+	if !a.catchingUp() { // during block sync, the next block already exists and may skip the upgrade
 		a.tellOutdated()
 	}
 }
 
 func (a *Application) catchingUp() bool { return a.options.CatchingUp != nil && a.options.CatchingUp() }
 
-// tellOutdated says once that this program cannot go on.
+// tellOutdated logs once that this release cannot execute the next block.
 func (a *Application) tellOutdated() {
 	if err := a.Outdated(); err != nil {
 		a.outdatedOnce.Do(func() { a.log.Error("this program is too old for the next block", "err", err) })
 	}
 }
 
-// followDecided is follow for a block that is decided, whatever this node was told of
-// the upgrade that begins with it.
+// followDecided is like follow, for a block that is already decided. The block
+// determines whether the upgrade is skipped, regardless of this node's configuration.
 func (a *Application) followDecided(txs [][]byte) error {
 	c := a.latest.Load()
 	if c.skipped(txs) {
 		return nil
 	}
 	if u := c.due(); u != nil && a.skips(c) && !a.knows(u.Version) {
-		a.passed.Store(a.outdatedBy(*u, c)) // the others did not go on without it
+		a.passed.Store(a.outdatedBy(*u, c)) // the other validators did not skip the upgrade
 	}
 	return a.follow()
 }
 
-// follow judges whether the block after what is committed may be run here. In
-// consensus an error ends consensus and nothing else. A node that is catching up
-// has nobody to take the error: CometBFT would panic, and the process end with it.
-// So the caller waits as if the block had not come, and Release ends its
-// goroutine, which has nothing locked, in place of an answer.
+// follow checks that this release can execute the next block. During consensus,
+// returning an error stops only consensus. During block sync, CometBFT would panic on
+// an error and end the process. In that case follow blocks, as if the block had not
+// arrived, until Release is called. It then terminates the calling goroutine, which
+// holds no locks, instead of returning.
 func (a *Application) follow() error {
 	err := a.Outdated()
 	if err == nil {
@@ -198,6 +198,6 @@ func (a *Application) follow() error {
 	return err
 }
 
-// Release ends what waits in the application. The node calls it when it begins to
-// stop.
+// Release unblocks any call that is waiting in the application. The node calls it when
+// it starts to shut down.
 func (a *Application) Release() { a.releaseOnce.Do(func() { close(a.released) }) }

@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// validatorUpdates is the ABCI form of changed powers.
+// validatorUpdates converts changes in voting power to their ABCI form.
 func validatorUpdates(in []ledger.ValidatorUpdate) []abci.ValidatorUpdate {
 	out := make([]abci.ValidatorUpdate, len(in))
 	for i := range in {
@@ -15,8 +15,8 @@ func validatorUpdates(in []ledger.ValidatorUpdate) []abci.ValidatorUpdate {
 	return out
 }
 
-// evidenceOf names the validators whom CometBFT has caught: they signed two blocks
-// of one height, or two that a light client could take for the chain.
+// evidenceOf returns the addresses of the validators against which CometBFT has
+// evidence of double signing or of a light client attack.
 func evidenceOf(in []abci.Misbehavior) []ledger.ConsensusAddress {
 	out := make([]ledger.ConsensusAddress, len(in))
 	for i := range in {
