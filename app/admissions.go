@@ -15,10 +15,10 @@ const keptAdmissions = 16 << 10
 // the mempool, numbered from 1 in arrival order. Each subscriber reads from its own
 // position at its own pace. Only the last keptAdmissions entries are retained.
 type admissions struct {
-	mu    sync.Mutex // guards the fields below
-	last  uint64     // number of the newest entry
-	kept  []crypto.Hash
-	again chan struct{} // closed by the next add; nil if there are no waiters
+	mu     sync.Mutex // guards the fields below
+	last   uint64     // number of the newest entry
+	kept   []crypto.Hash
+	notify chan struct{} // closed by the next add; nil if there are no waiters
 }
 
 // add appends a hash and wakes any waiters.
@@ -30,9 +30,9 @@ func (a *admissions) add(hash crypto.Hash) {
 	} else {
 		a.kept[(a.last-1)%keptAdmissions] = hash
 	}
-	if a.again != nil {
-		close(a.again)
-		a.again = nil
+	if a.notify != nil {
+		close(a.notify)
+		a.notify = nil
 	}
 }
 
@@ -59,10 +59,10 @@ func (a *admissions) wait(ctx context.Context, number uint64) error {
 			a.mu.Unlock()
 			return nil
 		}
-		if a.again == nil {
-			a.again = make(chan struct{})
+		if a.notify == nil {
+			a.notify = make(chan struct{})
 		}
-		again := a.again
+		again := a.notify
 		a.mu.Unlock()
 		select {
 		case <-again:

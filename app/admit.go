@@ -145,7 +145,7 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 		switch what, v.Holder, first = a.pending.add(v.Tx, member, c.height, from); what {
 		case stale:
 			continue
-		case rival:
+		case nonceConflict:
 			v.Code = ledger.CodeDuplicateNonce
 		}
 		if err := a.quotaError(what); err != nil {

@@ -94,26 +94,26 @@ type Options struct {
 type Application struct {
 	abci.BaseApplication // handles vote extensions, which are disabled
 
-	store      *store.Store
-	options    Options
-	log        *slog.Logger
-	metrics    *metrics
-	cache      *txCache
-	pending    *pendingTable
-	congestion congestion
-	pacer      *blockPacer
-	patience   patience
-	timeGuard  timeGuard
-	recent     recentTable
-	recovery   chan struct{} // semaphore that limits signer recovery during admission
+	store        *store.Store
+	options      Options
+	log          *slog.Logger
+	metrics      *metrics
+	cache        *txCache
+	pending      *pendingTable
+	congestion   congestion
+	pacer        *blockPacer
+	lingerPolicy lingerPolicy
+	timeGuard    timeGuard
+	recent       recentTable
+	recovery     chan struct{} // semaphore that limits signer recovery during admission
 
 	latest atomic.Pointer[committed] // never nil
 	signal atomic.Pointer[Signal]    // nil until SetSignal
 
-	outdatedOnce sync.Once
-	passed       atomic.Pointer[OutdatedError] // set if the network applied an unsupported upgrade that this node was to skip
-	releaseOnce  sync.Once
-	released     chan struct{} // closed by Release
+	outdatedOnce  sync.Once
+	missedUpgrade atomic.Pointer[OutdatedError] // set if the network applied an unsupported upgrade that this node was to skip
+	releaseOnce   sync.Once
+	released      chan struct{} // closed by Release
 
 	failOnce sync.Once
 	failed   chan struct{} // closed once failure is set
@@ -156,7 +156,7 @@ func New(s *store.Store, o Options) (*Application, error) {
 		return nil, fmt.Errorf("open application: %w", err)
 	}
 	a.latest.Store(c)
-	a.pending.follow(c)
+	a.pending.setState(c)
 	if err := a.checkProtocol(); err != nil {
 		return nil, fmt.Errorf("open application: %w", err)
 	}

@@ -37,7 +37,7 @@ const (
 // blocks that this node proposes.
 type blockPacer struct {
 	percent int           // target latency as a percentage of the usual; 0 disables pacing
-	memory  time.Duration // pacingPeriod, except in tests
+	period  time.Duration // pacingPeriod, except in tests
 
 	mu sync.Mutex // guards the fields below
 	measured
@@ -51,8 +51,8 @@ type measured struct {
 	limit uint64        // maximum weight of a paced block
 }
 
-// waited summarises how long a block's transactions were pending.
-type waited struct {
+// blockLatency summarises how long a block's transactions were pending.
+type blockLatency struct {
 	weight uint64 // the block's weight
 	all    waits
 	light  waits // transactions of light members only
@@ -69,35 +69,35 @@ func (w *waits) add(d time.Duration) { w.sum, w.count = w.sum+d, w.count+1 }
 func (w *waits) mean() time.Duration { return w.sum / time.Duration(max(w.count, 1)) }
 
 func newBlockPacer(percent int) *blockPacer {
-	return &blockPacer{percent: percent, memory: pacingPeriod, measured: measured{limit: firstPacedWeight}}
+	return &blockPacer{percent: percent, period: pacingPeriod, measured: measured{limit: firstPacedWeight}}
 }
 
-func (p *blockPacer) now() measured {
+func (p *blockPacer) estimates() measured {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.measured
 }
 
-// little returns the maximum pending weight of a light member.
-func (p *blockPacer) little() uint64 { return p.now().limit / lightPart }
+// lightMemberLimit returns the maximum pending weight of a light member.
+func (p *blockPacer) lightMemberLimit() uint64 { return p.estimates().limit / lightPart }
 
 // committed updates the estimates from a committed block.
-func (p *blockPacer) committed(w waited) {
+func (p *blockPacer) committed(w blockLatency) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if mean := w.all.mean(); mean > 0 {
-		p.learn(mean, w.weight)
+		p.updateUsualLatency(mean, w.weight)
 	}
 	if w.light.count > 0 && w.light.count < w.all.count && p.usual > 0 {
-		p.yield(w.light.mean(), w.weight)
-		p.follow(float64(p.usual)*float64(p.percent)/100/float64(w.light.mean()), w.weight)
+		p.raiseUsualLatency(w.light.mean(), w.weight)
+		p.adjustLimit(float64(p.usual)*float64(p.percent)/100/float64(w.light.mean()), w.weight)
 	}
 }
 
-// learn folds a block's mean latency into the usual latency. A lower value always
-// counts. A higher value counts only for a small block, because overload increases
-// everyone's latency. The caller must hold mu.
-func (p *blockPacer) learn(mean time.Duration, weight uint64) {
+// updateUsualLatency folds a block's mean latency into the usual latency. A lower value
+// always counts. A higher value counts only for a small block, because overload
+// increases everyone's latency. The caller must hold mu.
+func (p *blockPacer) updateUsualLatency(mean time.Duration, weight uint64) {
 	switch {
 	case p.usual == 0:
 		p.usual = mean
@@ -108,21 +108,21 @@ func (p *blockPacer) learn(mean time.Duration, weight uint64) {
 	}
 }
 
-// yield slowly raises the usual latency if light members exceed it even at the minimum
-// block size, in which case block size is not the cause. Otherwise, once a network had
-// become slower, a flood of transactions would keep blocks at the minimum size for as
-// long as it lasted, and delay everything that did not fit. The usual latency takes
-// about 200 such blocks to double. The caller must hold mu.
-func (p *blockPacer) yield(light time.Duration, weight uint64) {
+// raiseUsualLatency slowly raises the usual latency if light members exceed it even at
+// the minimum block size, in which case block size is not the cause. Otherwise, once a
+// network had become slower, a flood of transactions would keep blocks at the minimum
+// size for as long as it lasted, and delay everything that did not fit. The usual
+// latency takes about 200 such blocks to double. The caller must hold mu.
+func (p *blockPacer) raiseUsualLatency(light time.Duration, weight uint64) {
 	if p.limit == minPacedWeight && weight <= 2*minPacedWeight && light > p.usual {
 		p.usual += min(light-p.usual, p.usual) / 256
 	}
 }
 
-// follow adjusts the limit by the ratio of target latency to observed latency. Each
-// step is damped, because a new limit takes a few blocks to show its effect. The limit
-// does not rise while blocks are smaller than it. The caller must hold mu.
-func (p *blockPacer) follow(ratio float64, weight uint64) {
+// adjustLimit adjusts the limit by the ratio of target latency to observed latency.
+// Each step is damped, because a new limit takes a few blocks to show its effect. The
+// limit does not rise while blocks are smaller than it. The caller must hold mu.
+func (p *blockPacer) adjustLimit(ratio float64, weight uint64) {
 	if ratio > 1 && weight < p.limit {
 		return
 	}
@@ -130,9 +130,9 @@ func (p *blockPacer) follow(ratio float64, weight uint64) {
 	p.limit = max(minPacedWeight, min(uint64(float64(p.limit)*factor), maxPacedWeight))
 }
 
-// came records the arrival of a transaction from member, whose pending transactions now
-// have the given total weight.
-func (p *blockPacer) came(now time.Time, member crypto.Address, weight uint64) {
+// recordArrival records the arrival of a transaction from member, whose pending
+// transactions now have the given total weight.
+func (p *blockPacer) recordArrival(now time.Time, member crypto.Address, weight uint64) {
 	if p.percent == 0 {
 		return
 	}
@@ -143,12 +143,13 @@ func (p *blockPacer) came(now time.Time, member crypto.Address, weight uint64) {
 	}
 }
 
-// most returns the weight limit for the next block, or 0 if pacing is inactive. The
-// limit applies only if a member other than light has more than that weight pending.
-func (p *blockPacer) most(now time.Time) (limit uint64, light crypto.Address) {
+// weightLimit returns the weight limit for the next block, or 0 if pacing is inactive.
+// The limit applies only if a member other than light has more than that weight
+// pending.
+func (p *blockPacer) weightLimit(now time.Time) (limit uint64, light crypto.Address) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.percent == 0 || p.usual == 0 || p.at.IsZero() || now.Sub(p.at) > p.memory {
+	if p.percent == 0 || p.usual == 0 || p.at.IsZero() || now.Sub(p.at) > p.period {
 		return 0, light
 	}
 	return p.limit, p.light

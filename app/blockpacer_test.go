@@ -15,11 +15,13 @@ const ms = time.Millisecond
 func mean(d time.Duration, count int) waits { return waits{time.Duration(count) * d, count} }
 
 // smallBlock is a block of which all waited as long as one transaction.
-func smallBlock(d time.Duration) waited { return waited{weight: smallWeight, all: mean(d, 3)} }
+func smallBlock(d time.Duration) blockLatency {
+	return blockLatency{weight: smallWeight, all: mean(d, 3)}
+}
 
 // flooded is a block with some of a member of which little waits.
-func flooded(weight uint64, d time.Duration) waited {
-	return waited{weight: weight, all: mean(time.Second, 1000), light: mean(d, 3)}
+func flooded(weight uint64, d time.Duration) blockLatency {
+	return blockLatency{weight: weight, all: mean(time.Second, 1000), light: mean(d, 3)}
 }
 
 // What is usual follows what small blocks show, and no others, unless they were
@@ -29,29 +31,29 @@ func TestPaceLearnsTheUsual(t *testing.T) {
 	for range 200 {
 		p.committed(smallBlock(50 * ms))
 	}
-	if u := p.now().usual; u != 50*ms {
+	if u := p.estimates().usual; u != 50*ms {
 		t.Fatalf("usual: %s", u)
 	}
 	for range 1000 {
-		p.committed(waited{weight: smallWeight + 1, all: mean(time.Second, 1000)})
+		p.committed(blockLatency{weight: smallWeight + 1, all: mean(time.Second, 1000)})
 	}
-	if u := p.now().usual; u != 50*ms {
+	if u := p.estimates().usual; u != 50*ms {
 		t.Errorf("after large blocks: %s", u)
 	}
 	for range 200 {
-		p.committed(waited{weight: maxPacedWeight, all: mean(40*ms, 1000)})
+		p.committed(blockLatency{weight: maxPacedWeight, all: mean(40*ms, 1000)})
 	}
-	if u := p.now().usual; u > 41*ms {
+	if u := p.estimates().usual; u > 41*ms {
 		t.Errorf("after large blocks that were quicker: %s", u)
 	}
 	for range 200 {
 		p.committed(smallBlock(80 * ms))
 	}
-	if u := p.now().usual; u < 79*ms {
+	if u := p.estimates().usual; u < 79*ms {
 		t.Errorf("on a network that has become slower: %s", u)
 	}
-	p.committed(waited{}) // an empty block
-	if u := p.now().usual; u < 79*ms {
+	p.committed(blockLatency{}) // an empty block
+	if u := p.estimates().usual; u < 79*ms {
 		t.Errorf("after an empty block: %s", u)
 	}
 }
@@ -97,7 +99,7 @@ func TestPaceFindsTheLimit(t *testing.T) {
 		t.Errorf("blocks that were not full let the limit rise to %d", p.limit)
 	}
 	for range 100 {
-		p.committed(waited{weight: firstPacedWeight, all: mean(time.Second, 9), light: mean(time.Second, 9)})
+		p.committed(blockLatency{weight: firstPacedWeight, all: mean(time.Second, 9), light: mean(time.Second, 9)})
 	}
 	if p.limit != firstPacedWeight {
 		t.Errorf("where nobody sends much the limit has come to %d", p.limit)
@@ -135,26 +137,26 @@ func TestPaceWhen(t *testing.T) {
 	bank, other := crypto.Address{1}, crypto.Address{2}
 	now := time.Unix(1_800_000_000, 0)
 	p := newBlockPacer(150)
-	at := func(later time.Duration) uint64 { limit, _ := p.most(now.Add(later)); return limit }
-	p.came(now, bank, 256)
+	at := func(later time.Duration) uint64 { limit, _ := p.weightLimit(now.Add(later)); return limit }
+	p.recordArrival(now, bank, 256)
 	if at(0) != 0 {
 		t.Error("paced before anything is known")
 	}
 	p.committed(smallBlock(50 * ms))
-	if limit, light := p.most(now); limit != firstPacedWeight || light != bank {
+	if limit, light := p.weightLimit(now); limit != firstPacedWeight || light != bank {
 		t.Errorf("limit %d for %s", limit, light)
 	}
 	if at(pacingPeriod) == 0 || at(pacingPeriod+1) != 0 {
 		t.Error("paced for another time than pacingPeriod")
 	}
-	p.came(now.Add(time.Hour), other, firstPacedWeight)
+	p.recordArrival(now.Add(time.Hour), other, firstPacedWeight)
 	if at(time.Hour) != 0 {
 		t.Error("what came of a member of which much waits begins it")
 	}
 	off := newBlockPacer(0)
 	off.committed(smallBlock(50 * ms))
-	off.came(now, bank, 256)
-	if limit, _ := off.most(now); limit != 0 {
+	off.recordArrival(now, bank, 256)
+	if limit, _ := off.weightLimit(now); limit != 0 {
 		t.Error("paced though it is off")
 	}
 }
@@ -176,7 +178,7 @@ func TestFloodIsPaced(t *testing.T) {
 	for nonce := range uint64(3) {
 		raw := c.pay("bob 0", 1+nonce, "bob", 1)
 		wantCode(t, "quiet", c.check(raw), ledger.Applied)
-		limit := c.pacer.now().limit
+		limit := c.pacer.estimates().limit
 		block := c.prepare()
 		weight := uint64(0)
 		for _, raw := range block {
@@ -190,7 +192,7 @@ func TestFloodIsPaced(t *testing.T) {
 		}
 		c.block(block...)
 	}
-	if limit := c.pacer.now().limit; limit <= minPacedWeight {
+	if limit := c.pacer.estimates().limit; limit <= minPacedWeight {
 		t.Errorf("transactions that hardly waited let the limit be %d", limit)
 	}
 }
@@ -214,7 +216,7 @@ func TestLargeIsPacedToo(t *testing.T) {
 	c.flood("alice", 40, 0, 10)
 	quiet := c.pay("bob 0", 0, "bob", 1)
 	wantCode(t, "quiet", c.check(quiet), ledger.Applied)
-	if most, _ := c.pacer.most(time.Now()); uint64(len(large)) < 2*most {
+	if most, _ := c.pacer.weightLimit(time.Now()); uint64(len(large)) < 2*most {
 		t.Fatalf("a large transaction of %d bytes, at a limit of %d", len(large), most)
 	}
 	var had [2]bool

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// roundPatience is how long a block may take before it is assumed to be too large for
-// the network links between validators. A healthy network needs less time, wherever its
-// members are located.
-const roundPatience = 2 * time.Second
+// lateBlockThreshold is how long a block may take before it is assumed to be too large
+// for the network links between validators. A healthy network needs less time, wherever
+// its members are located.
+const lateBlockThreshold = 2 * time.Second
 
 // congestion limits blocks to a size that the links between validators can carry within
 // one round. If a proposal has not arrived by the end of a round, it is proposed again
@@ -17,11 +17,11 @@ const roundPatience = 2 * time.Second
 // decided.
 //
 // When a block is late, the node therefore proposes at most the weight of the last
-// block, and halves that for each further roundPatience. A block that was decided after
-// the first round indicates the links' capacity and becomes the limit, which then grows
-// by half with each block. A block below minPacedWeight is ignored, because no limit
-// made it that small, and an offline validator also causes extra rounds. The limit
-// affects only the blocks that this node proposes.
+// block, and halves that for each further lateBlockThreshold. A block that was decided
+// after the first round indicates the links' capacity and becomes the limit, which then
+// grows by half with each block. A block below minPacedWeight is ignored, because no
+// limit made it that small, and an offline validator also causes extra rounds. The
+// limit affects only the blocks that this node proposes.
 type congestion struct {
 	mu     sync.Mutex // guards the fields below
 	limit  uint64     // maximum block weight; 0 if only the consensus limits apply
@@ -31,7 +31,7 @@ type congestion struct {
 
 // committed updates the limit after a block of the given weight. round is the round in
 // which the previous block was decided.
-func (c *congestion) committed(now time.Time, weight uint64, round int32, most uint64) {
+func (c *congestion) committed(now time.Time, weight uint64, round int32, maxWeight uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -40,21 +40,22 @@ func (c *congestion) committed(now time.Time, weight uint64, round int32, most u
 	case c.limit > 0:
 		c.limit += c.limit / 2
 	}
-	if c.limit >= most {
+	if c.limit >= maxWeight {
 		c.limit = 0
 	}
 	c.weight, c.at = weight, now
 }
 
-// most returns the maximum weight of a block proposed now, or 0 if only the consensus
-// limits apply. waiting is the arrival time of the oldest pending transaction.
-func (c *congestion) most(now, waiting time.Time) uint64 {
+// weightLimit returns the maximum weight of a block proposed now, or 0 if only the
+// consensus limits apply. waiting is the arrival time of the oldest pending
+// transaction.
+func (c *congestion) weightLimit(now, pendingSince time.Time) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.at.After(waiting) {
-		waiting = c.at
+	if c.at.After(pendingSince) {
+		pendingSince = c.at
 	}
-	late := max(now.Sub(waiting), 0) / roundPatience
+	late := max(now.Sub(pendingSince), 0) / lateBlockThreshold
 	if late == 0 {
 		return c.limit
 	}

@@ -17,7 +17,7 @@ func TestCongestionFindsWhatLinesCarry(t *testing.T) {
 		began := now
 		for rounds := int32(0); ; rounds++ {
 			size := waiting
-			if most := c.most(now, began); most > 0 {
+			if most := c.weightLimit(now, began); most > 0 {
 				size = min(size, most)
 			}
 			now = now.Add(round)
@@ -49,26 +49,26 @@ func TestCongestion(t *testing.T) {
 		came time.Duration // the oldest transaction, likewise
 		want uint64        // 0: as much as the rules allow
 	}{
-		{"in time", roundPatience - 1, 0, 0},
-		{"late", roundPatience, 0, 1 << 20},
-		{"later", 5 * roundPatience, 0, 1 << 16},
+		{"in time", lateBlockThreshold - 1, 0, 0},
+		{"late", lateBlockThreshold, 0, 1 << 20},
+		{"later", 5 * lateBlockThreshold, 0, 1 << 16},
 		{"very late", time.Hour, 0, minPacedWeight},
 		{"an idle network", time.Hour, time.Hour - 1, 0},
 		{"a clock set back", -time.Hour, 0, 0},
 	} {
-		if got := c.most(start.Add(test.late), start.Add(test.came)); got != test.want {
+		if got := c.weightLimit(start.Add(test.late), start.Add(test.came)); got != test.want {
 			t.Errorf("%s: %d, want %d", test.name, got, test.want)
 		}
 	}
 	c.committed(start, 1<<18, 0, blockMost)
 	c.committed(start, 1000, 1, blockMost) // a validator was away, or the lines are slow
-	if got := c.most(start, start); got != 1<<18 {
+	if got := c.weightLimit(start, start); got != 1<<18 {
 		t.Errorf("after a later round: %d", got)
 	}
 	for range 7 {
 		c.committed(start, 1000, 0, blockMost)
 	}
-	if got := c.most(start, start); got != 0 {
+	if got := c.weightLimit(start, start); got != 0 {
 		t.Errorf("seven blocks later there is still a limit of %d", got)
 	}
 }
@@ -84,7 +84,7 @@ func TestCongestionOfQuietNetwork(t *testing.T) {
 			round = 1
 		}
 		c.committed(now, 1000, round, blockMost)
-		if got := c.most(now, now); got != 0 {
+		if got := c.weightLimit(now, now); got != 0 {
 			t.Fatalf("height %d: a limit of %d", height, got)
 		}
 	}

@@ -137,7 +137,7 @@ func (a *Application) stage(e *execution, changes []ledger.Change) (*store.Stage
 // execution that ProcessProposal started. Repeated calls return the same results, and
 // nothing is persisted before Commit.
 func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
-	if err := a.followDecided(req.Txs); err != nil {
+	if err := a.checkDecidedBlock(req.Txs); err != nil {
 		return nil, err
 	}
 	defer a.leave()
@@ -172,7 +172,7 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 	}
 	e.lastRound = req.DecidedLastCommit.Round
 	if kind == "late" {
-		a.remember(e)
+		a.cacheIncludable(e)
 	}
 	a.decided = e
 	a.timeGuard.decided(time.Now(), req.ProposerAddress)
@@ -180,9 +180,9 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 	return e.response, nil
 }
 
-// remember caches the includable transactions of a block that did not go through
+// cacheIncludable caches the includable transactions of a block that did not go through
 // ProcessProposal.
-func (a *Application) remember(e *execution) {
+func (a *Application) cacheIncludable(e *execution) {
 	for i, tx := range e.block.Txs {
 		if e.codes[i].SpendsNonce() {
 			a.cache.put(tx)
@@ -213,11 +213,11 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 		return nil, a.fail(fmt.Errorf("read back block %d: %w", e.block.Height, err))
 	}
 	before := a.latest.Load()
-	a.patience.note(now.root != before.root, len(e.block.Txs))
+	a.lingerPolicy.recordCommit(now.root != before.root, len(e.block.Txs))
 	if err := a.updatePool(e, before, now); err != nil {
 		return nil, a.fail(fmt.Errorf("after block %d: %w", e.block.Height, err))
 	}
-	a.tellOfUpgrade(e, before, now)
+	a.logUpgradeStatus(e, before, now)
 	a.lower()
 	a.countResults(e)
 	a.recent.add(e.executed())

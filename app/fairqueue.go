@@ -33,8 +33,9 @@ func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint6
 	return listed
 }
 
-// heavier reports whether any member other than besides has more than weight pending.
-func (p *pendingTable) heavier(weight uint64, besides crypto.Address) bool {
+// hasHeavierMember reports whether any member other than besides has more than weight
+// pending.
+func (p *pendingTable) hasHeavierMember(weight uint64, besides crypto.Address) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for member, g := range p.groups {

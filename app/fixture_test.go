@@ -123,7 +123,7 @@ func openChain(t testing.TB, dir string, o Options) *chain {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.pacer.memory = hang // or who stands still for a while paces no more
+	a.pacer.period = hang // or who stands still for a while paces no more
 	c := &chain{Application: a, t: t, store: s, dir: dir, time: max(int64(s.Time()), genesisTime)}
 	t.Cleanup(c.stop)
 	return c

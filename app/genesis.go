@@ -91,20 +91,20 @@ func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorU
 		}
 		power, known := powers[key]
 		if !known {
-			return nil, fmt.Errorf("validators[%d].pub_key: %s is no consensusKey of a member with power in app_state.members, or is listed twice (%s)", i, key, leaveOut)
+			return nil, fmt.Errorf("validators[%d].pub_key: %s is no consensusKey of a member with power in app_state.members, or is listed twice (%s)", i, key, omitValidatorsHint)
 		}
 		if power != v.Power {
-			return nil, fmt.Errorf("validators[%d].power: is %d, but that of its member in app_state.members is %d (%s)", i, v.Power, power, leaveOut)
+			return nil, fmt.Errorf("validators[%d].power: is %d, but that of its member in app_state.members is %d (%s)", i, v.Power, power, omitValidatorsHint)
 		}
 		delete(powers, key)
 	}
 	if len(powers) > 0 {
-		return nil, fmt.Errorf("validators: %d of the members with power in app_state.members are missing (%s)", len(powers), leaveOut)
+		return nil, fmt.Errorf("validators: %d of the members with power in app_state.members are missing (%s)", len(powers), omitValidatorsHint)
 	}
 	return validators, nil
 }
 
-const leaveOut = "leave validators empty, and the members' are taken"
+const omitValidatorsHint = "leave validators empty, and the members' are taken"
 
 // holdGenesis installs state as the basis for reads and for block 1.
 func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime) error {
@@ -126,7 +126,7 @@ func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime
 	a.genesis = &genesis{changes: state.Changes, root: root}
 	a.latest.Store(c)
 	a.pending.mu.Lock()
-	a.pending.follow(c)
+	a.pending.setState(c)
 	a.pending.mu.Unlock()
 	return nil
 }

@@ -29,18 +29,18 @@ func TestLinger(t *testing.T) {
 
 // Where no second transaction ever comes, a proposer soon waits for none; and when one comes,
 // it waits again.
-func TestPatience(t *testing.T) {
-	waits := func(p *patience, proposals int, came bool) (n int) {
+func TestLingerBackoff(t *testing.T) {
+	waits := func(p *lingerPolicy, proposals int, came bool) (n int) {
 		for range proposals {
-			p.note(true, 1)
-			if p.forSecond(time.Hour) > 0 {
-				p.waited(came)
+			p.recordCommit(true, 1)
+			if p.secondTxTimeout(time.Hour) > 0 {
+				p.recordWait(came)
 				n++
 			}
 		}
 		return n
 	}
-	var p patience
+	var p lingerPolicy
 	if n := waits(&p, 1000, false); n < 10 || n > 25 {
 		t.Errorf("in vain it waited %d times in 1000 proposals", n)
 	}
@@ -48,9 +48,9 @@ func TestPatience(t *testing.T) {
 	if n := waits(&p, 100, true); n != 100 {
 		t.Errorf("it waited %d times in 100 proposals, though a second one came each time", n)
 	}
-	p.note(true, 1)
-	p.committed = p.committed.Add(-time.Hour)
-	if wait := p.forSecond(time.Hour); wait > 0 {
+	p.recordCommit(true, 1)
+	p.committedAt = p.committedAt.Add(-time.Hour)
+	if wait := p.secondTxTimeout(time.Hour); wait > 0 {
 		t.Errorf("it waits %s though the last block is long ago", wait)
 	}
 }

@@ -36,7 +36,7 @@ func (a *Application) Nodes() (nodes map[ledger.NodeID]bool, governed bool, err 
 		}
 		may := m.Status == ledger.MemberActive || m.Power > 0
 		if !may {
-			if may, err = a.votesYet(c, address); err != nil {
+			if may, err = a.stillVotes(c, address); err != nil {
 				return nil, false, err
 			}
 		}
@@ -79,9 +79,9 @@ func (a *Application) Voters() ([]Voter, error) {
 	return voters, nil
 }
 
-// votesYet reports whether a member that has no power in c is still a validator of the
-// next block. It returns true if the state before c is unavailable.
-func (a *Application) votesYet(c *committed, member crypto.Address) (bool, error) {
+// stillVotes reports whether a member that has no power in c is still a validator of
+// the next block. It returns true if the state before c is unavailable.
+func (a *Application) stillVotes(c *committed, member crypto.Address) (bool, error) {
 	if c.height <= 1 { // block 2 uses the genesis validators, and the genesis state is not retained
 		return true, nil
 	}

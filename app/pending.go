@@ -38,7 +38,7 @@ type pendingTable struct {
 	bytes      int64                             // total size, as measured by PendingBytes; guarded by mu
 	filled     bool                              // the pool overflowed and is not yet half empty; guarded by mu
 	releases   uint64                            // see Application.QuotaReleases; guarded by mu
-	reasons    *waitReasons                      // cached result of look, or nil; guarded by mu
+	reasons    *waitReasons                      // cached result of computeWaitReasons, or nil; guarded by mu
 
 	admissions admissions // recent arrivals, whether or not still pending
 
@@ -47,14 +47,14 @@ type pendingTable struct {
 	added chan struct{}
 }
 
-// pendingTx is an entry in the mempool. Only at and gone change after insertion.
+// pendingTx is an entry in the mempool. Only at and removed change after insertion.
 type pendingTx struct {
-	tx    *ledger.Tx
-	seq   uint64    // arrival sequence number, from 1
-	from  string    // the peer that sent it; empty for a client of this node
-	since time.Time // arrival time
-	at    int       // index in the expiry heap, or -1; guarded by mu
-	gone  bool      // removed from the mempool; guarded by mu
+	tx      *ledger.Tx
+	seq     uint64    // arrival sequence number, from 1
+	from    string    // the peer that sent it; empty for a client of this node
+	since   time.Time // arrival time
+	at      int       // index in the expiry heap, or -1; guarded by mu
+	removed bool      // removed from the mempool; guarded by mu
 
 	sender *senderPending
 	weight uint64        // computed on arrival
@@ -86,13 +86,13 @@ func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
 type addition uint8
 
 const (
-	added       addition = iota
-	present              // the same transaction is already pending
-	rival                // another transaction with the same sender and nonce is pending
-	overAccount          // the sender's quota is exhausted
-	overMember           // the quota of the sender's member is exhausted
-	full                 // the pool is full
-	stale                // a block was committed after the transaction was validated
+	added         addition = iota
+	present                // the same transaction is already pending
+	nonceConflict          // another transaction with the same sender and nonce is pending
+	overAccount            // the sender's quota is exhausted
+	overMember             // the quota of the sender's member is exhausted
+	full                   // the pool is full
+	stale                  // a block was committed after the transaction was validated
 )
 
 // add inserts tx, which was found includable at height and whose sender is sponsored by
@@ -108,9 +108,9 @@ func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.H
 		if e.tx.Hash == tx.Hash {
 			return present, nil, false
 		}
-		return rival, e.tx, false
+		return nonceConflict, e.tx, false
 	}
-	if what := p.refusal(tx.Sender, member, pendingSize(tx)); what != added {
+	if what := p.checkQuotas(tx.Sender, member, pendingSize(tx)); what != added {
 		return what, nil, false
 	}
 	p.insert(tx, member, from)
@@ -148,21 +148,21 @@ func (p *pendingTable) insert(tx *ledger.Tx, member crypto.Address, from string)
 	s.lowest = min(s.lowest, tx.Nonce)
 	e.sender, e.place = s, s.arrived.PushBack(e)
 	s.weight, s.group.weight = s.weight+e.weight, s.group.weight+e.weight
-	p.counted(s, 1, pendingSize(tx))
-	p.pacer.came(e.since, s.group.member, s.group.weight)
+	p.updateUsage(s, 1, pendingSize(tx))
+	p.pacer.recordArrival(e.since, s.group.member, s.group.weight)
 	if tx.ValidUntil != 0 {
 		p.expiring.Push(e, -int64(tx.ValidUntil))
 	}
-	if !senderDecides(tx) {
+	if !needsOnlySender(tx) {
 		p.shared[e] = struct{}{}
 	}
 	p.bytes += pendingSize(tx)
 	p.arrived = append(p.arrived, e)
 }
 
-// senderDecides reports whether tx is known to need only its sender's authorisation. It
-// conservatively returns false for every operation other than a transfer.
-func senderDecides(tx *ledger.Tx) bool {
+// needsOnlySender reports whether tx is known to need only its sender's authorisation.
+// It conservatively returns false for every operation other than a transfer.
+func needsOnlySender(tx *ledger.Tx) bool {
 	t, ok := tx.Op.(*ledger.Transfer)
 	if !ok {
 		return false
@@ -183,7 +183,7 @@ func (p *pendingTable) remove(e *pendingTx) {
 	delete(s.nonces, e.tx.Nonce)
 	s.arrived.Remove(e.place)
 	s.weight, s.group.weight = s.weight-e.weight, s.group.weight-e.weight
-	p.counted(s, -1, -pendingSize(e.tx))
+	p.updateUsage(s, -1, -pendingSize(e.tx))
 	if len(s.nonces) == 0 {
 		delete(p.senders, e.tx.Sender)
 		p.leave(s)
@@ -193,7 +193,7 @@ func (p *pendingTable) remove(e *pendingTx) {
 	}
 	p.bytes -= pendingSize(e.tx)
 	p.filled = p.filled && !p.limits.all.halfFree(len(p.hashes), p.bytes)
-	e.gone = true
+	e.removed = true
 	if len(p.arrived) > 2*len(p.hashes)+minSweep {
 		p.sweep()
 	}
@@ -207,7 +207,7 @@ const minSweep = 1024
 func (p *pendingTable) sweep() {
 	kept := make([]*pendingTx, 0, len(p.hashes)+minSweep)
 	for _, e := range p.arrived {
-		if !e.gone {
+		if !e.removed {
 			kept = append(kept, e)
 		}
 	}
@@ -252,14 +252,14 @@ func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledge
 func (p *pendingTable) after(seq uint64, f func(*pendingTx) bool) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.later(seq, f)
+	return p.afterLocked(seq, f)
 }
 
-// later is like after, but the caller must hold mu.
-func (p *pendingTable) later(seq uint64, f func(*pendingTx) bool) uint64 {
+// afterLocked is like after, but the caller must hold mu.
+func (p *pendingTable) afterLocked(seq uint64, f func(*pendingTx) bool) uint64 {
 	at := sort.Search(len(p.arrived), func(i int) bool { return p.arrived[i].seq > seq })
 	for _, e := range p.arrived[at:] {
-		if !e.gone && !f(e) {
+		if !e.removed && !f(e) {
 			return seq
 		}
 		seq = e.seq

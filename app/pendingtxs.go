@@ -153,20 +153,20 @@ func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int
 	if err != nil {
 		return nil, 0, fmt.Errorf("read params: %w", err)
 	}
-	paced, light := a.pacer.most(now)
-	if paced == 0 || !a.pending.heavier(paced, light) {
+	paced, light := a.pacer.weightLimit(now)
+	if paced == 0 || !a.pending.hasHeavierMember(paced, light) {
 		paced = params.MaxBlockBytes
 	}
 	p := a.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	look := p.look(&params, paced, now)
+	queueOrder := p.computeWaitReasons(&params, paced, now)
 	rechecked := make(map[*pendingTx]bool, len(p.toRecheck))
 	for _, e := range p.toRecheck {
 		rechecked[e] = true
 	}
 	p.each(sender, after, func(e *pendingTx) bool {
-		o := PendingTx{e.waiting(), look.reason(e.seq)}
+		o := PendingTx{e.waiting(), queueOrder.reason(e.seq)}
 		if rechecked[e] {
 			o.Reason = WaitsForRecheck
 		}
@@ -181,7 +181,7 @@ func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int
 // The caller must hold mu.
 func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendingTx) bool) {
 	if sender == nil {
-		p.later(after, f)
+		p.afterLocked(after, f)
 		return
 	}
 	s := p.senders[*sender]
@@ -195,9 +195,9 @@ func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendin
 	}
 }
 
-// look computes which transactions would be in the next block, given the weight limit
-// paced. It returns nil if all of them fit. The caller must hold mu.
-func (p *pendingTable) look(params *ledger.Params, paced uint64, now time.Time) *waitReasons {
+// computeWaitReasons computes which transactions would be in the next block, given the
+// weight limit paced. It returns nil if all of them fit. The caller must hold mu.
+func (p *pendingTable) computeWaitReasons(params *ledger.Params, paced uint64, now time.Time) *waitReasons {
 	var weight uint64
 	for _, g := range p.groups {
 		weight += g.weight

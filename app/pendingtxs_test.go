@@ -149,7 +149,7 @@ func TestPacedIsSaid(t *testing.T) {
 	for n := range uint64(100) {
 		p.add(tableTx(1, n, 100, 1), crypto.Address{1}, 0, "")
 	}
-	look := p.look(&params, 20_000, time.Now()) // of 1000 each
+	look := p.computeWaitReasons(&params, 20_000, time.Now()) // of 1000 each
 	count := map[WaitReason]int{}
 	for seq := uint64(1); seq <= 101; seq++ {
 		count[look.reason(seq)]++
@@ -158,7 +158,7 @@ func TestPacedIsSaid(t *testing.T) {
 		t.Errorf("prospects %v", count)
 	}
 	p.reasons = nil
-	if look := p.look(&params, 1<<40, time.Now()); look.reason(64) != WaitsForNextBlock || look.reason(65) != WaitsInQueue {
+	if look := p.computeWaitReasons(&params, 1<<40, time.Now()); look.reason(64) != WaitsForNextBlock || look.reason(65) != WaitsInQueue {
 		t.Errorf("without a pace %v", look.of)
 	}
 }

@@ -25,7 +25,7 @@ const minTxBytes = 64
 // smaller ones after it may still be included. It takes a few microseconds per
 // transaction whose signers are cached.
 func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrepareProposal) (*abci.ResponsePrepareProposal, error) {
-	if err := a.follow(); err != nil {
+	if err := a.checkNextBlock(); err != nil {
 		return nil, err
 	}
 	a.linger(ctx)
@@ -71,28 +71,28 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	}
 	space := &blockSpace{params: &params, wire: req.MaxTxBytes, weights: weightsOf(&params)}
 	now := time.Now()
-	space.most = a.congestion.most(now, a.pending.oldest())
-	if most, light := a.pacer.most(now); most > 0 && a.pending.heavier(most, light) && (space.most == 0 || most < space.most) {
+	space.maxWeight = a.congestion.weightLimit(now, a.pending.oldest())
+	if most, light := a.pacer.weightLimit(now); most > 0 && a.pending.hasHeavierMember(most, light) && (space.maxWeight == 0 || most < space.maxWeight) {
 		a.metrics.paced.Inc()
-		space.most = most
+		space.maxWeight = most
 	}
 	bytes, signatures := params.MaxBlockBytes, params.MaxBlockSignatures
-	if most := space.most; most > 0 {
+	if most := space.maxWeight; most > 0 {
 		bytes, signatures = min(bytes, most), min(signatures, max(most/space.weights.signature, 1))
 	}
 	at, present := blockTime(req.Time), req.Time.Add(a.timeGuard.age(now, req.Time))
-	candidates := inTime(a.pending.candidates(&params, 2*bytes, 2*signatures), now)
+	candidates := withoutExpired(a.pending.candidates(&params, 2*bytes, 2*signatures), now)
 	if candidates, err = withoutMissedDeadlines(c.reader, candidates, at, blockTime(present)); err != nil {
 		return nil, err
 	}
 	return a.pick(c, at, space, candidates)
 }
 
-// inTime removes the transactions that have expired according to this node's clock. The
-// ledger uses block time, and the first block after a halt is dated at the start of the
-// halt. That block could otherwise include a payment that its sender has already given
-// up on and sent again.
-func inTime(from []*pendingTx, now time.Time) []*pendingTx {
+// withoutExpired removes the transactions that have expired according to this node's
+// clock. The ledger uses block time, and the first block after a halt is dated at the
+// start of the halt. That block could otherwise include a payment that its sender has
+// already given up on and sent again.
+func withoutExpired(from []*pendingTx, now time.Time) []*pendingTx {
 	return slices.DeleteFunc(from, func(e *pendingTx) bool {
 		return e.tx.ValidUntil != 0 && uint64(e.tx.ValidUntil) < uint64(now.Unix())
 	})
@@ -163,7 +163,7 @@ type blockSpace struct {
 	params     *ledger.Params
 	wire       int64 // bytes of the block's protobuf message still available for transactions
 	weights    weights
-	most       uint64 // weight at which the block is full; 0 for no limit
+	maxWeight  uint64 // weight at which the block is full; 0 for no limit
 	weight     uint64
 	bytes      uint64
 	signatures uint64
@@ -172,7 +172,7 @@ type blockSpace struct {
 
 // full reports whether no further transaction can fit.
 func (r *blockSpace) full() bool {
-	return r.most > 0 && r.weight >= r.most || r.wire < minTxBytes || r.bytes+minTxBytes > r.params.MaxBlockBytes ||
+	return r.maxWeight > 0 && r.weight >= r.maxWeight || r.wire < minTxBytes || r.bytes+minTxBytes > r.params.MaxBlockBytes ||
 		r.signatures >= r.params.MaxBlockSignatures || r.legs >= r.params.MaxBlockLegs
 }
 

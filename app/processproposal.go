@@ -29,7 +29,7 @@ type objection struct {
 // The exception is an upgrade height, at which Options.SkipUpgrades also applies. If it
 // accepts the block, it starts executing it in the background.
 func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
-	if err := a.follow(); err != nil {
+	if err := a.checkNextBlock(); err != nil {
 		return nil, err
 	}
 	defer a.leave()
@@ -48,7 +48,7 @@ func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProces
 		return nil, a.fail(fmt.Errorf("process proposal %d: %w", req.Height, err))
 	}
 	if against != nil {
-		a.refuse(req, against)
+		a.logRejection(req, against)
 		return reject, nil
 	}
 	block := blockOf(req.Hash, req.Height, blockTime(req.Time), txs, req.Misbehavior)
@@ -68,7 +68,7 @@ func (a *Application) validate(c *committed, req *abci.RequestProcessProposal) (
 	case req.Time.Unix() < 0:
 		return nil, &objection{index: -1, reason: "its time is before 1970"}, nil
 	}
-	if against := a.objectSkip(c, req.Txs); against != nil {
+	if against := a.checkSkip(c, req.Txs); against != nil {
 		return nil, against, nil
 	}
 	if c.skipped(req.Txs) {
@@ -134,8 +134,8 @@ func (a *Application) validateDecoded(c *committed, b *decodedBlock, at ledger.U
 	return b.firstObjection(check.Admit)
 }
 
-// refuse logs and counts the rejection of a proposed block.
-func (a *Application) refuse(req *abci.RequestProcessProposal, o *objection) {
+// logRejection logs and counts the rejection of a proposed block.
+func (a *Application) logRejection(req *abci.RequestProcessProposal, o *objection) {
 	a.metrics.rejected.Inc()
 	attributes := []any{
 		"height", req.Height, "block", hex.EncodeToString(req.Hash), "proposer", hex.EncodeToString(req.ProposerAddress),

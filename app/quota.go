@@ -53,8 +53,8 @@ type bound struct {
 	bytes int64
 }
 
-// takes reports whether one more transaction of the given size fits within b.
-func (b bound) takes(txs int, bytes, size int64) bool {
+// fits reports whether one more transaction of the given size fits within b.
+func (b bound) fits(txs int, bytes, size int64) bool {
 	return txs < b.txs && bytes+size <= b.bytes
 }
 
@@ -63,9 +63,9 @@ func (b bound) halfFree(txs int, bytes int64) bool {
 	return 2*txs <= b.txs && 2*bytes <= b.bytes
 }
 
-// orPart returns b with each unset field replaced by 1/part of whole, but at least
-// floor.
-func (b bound) orPart(whole bound, part int) bound {
+// withDefaults returns b with each unset field replaced by 1/part of whole, but at
+// least floor.
+func (b bound) withDefaults(whole bound, part int) bound {
 	if b.txs <= 0 {
 		b.txs = max(whole.txs/part, floor.txs)
 	}
@@ -75,11 +75,11 @@ func (b bound) orPart(whole bound, part int) bound {
 	return b
 }
 
-// less returns the capacity that remains in b after the given usage.
-func (b bound) less(txs int, bytes int64) bound { return bound{b.txs - txs, b.bytes - bytes} }
+// remaining returns the capacity that remains in b after the given usage.
+func (b bound) remaining(txs int, bytes int64) bound { return bound{b.txs - txs, b.bytes - bytes} }
 
-// within returns b, capped at the larger of free and floor.
-func (b bound) within(free, floor bound) bound {
+// cappedAt returns b, capped at the larger of free and floor.
+func (b bound) cappedAt(free, floor bound) bound {
 	return bound{min(b.txs, max(free.txs, floor.txs)), min(b.bytes, max(free.bytes, floor.bytes))}
 }
 
@@ -92,8 +92,8 @@ func (o *Options) limits() pendingLimits {
 	all := bound{o.PendingTxs, o.PendingBytes}
 	l := pendingLimits{
 		all:     all,
-		account: bound{o.AccountTxs, o.AccountBytes}.orPart(all, accountPart),
-		member:  bound{o.MemberTxs, o.MemberBytes}.orPart(all, memberPart),
+		account: bound{o.AccountTxs, o.AccountBytes}.withDefaults(all, accountPart),
+		member:  bound{o.MemberTxs, o.MemberBytes}.withDefaults(all, memberPart),
 	}
 	largest := PendingBytes(o.MaxTxBytes)
 	l.account.bytes, l.member.bytes = max(l.account.bytes, largest), max(l.member.bytes, largest)
@@ -118,29 +118,29 @@ func (p *pendingTable) precheck(tx *ledger.Tx, member crypto.Address) addition {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if tx.Sender.IsZero() {
-		return p.crowded(pendingSize(tx))
+		return p.checkCapacity(pendingSize(tx))
 	}
-	return p.refusal(tx.Sender, member, pendingSize(tx))
+	return p.checkQuotas(tx.Sender, member, pendingSize(tx))
 }
 
-// refusal returns the limit that one more transaction of the given size from sender and
-// member would exceed, or added if there is none. The caller must hold mu.
-func (p *pendingTable) refusal(sender, member crypto.Address, size int64) addition {
-	if g := p.groups[member]; g != nil && p.hasMembers && !p.memberLimit().takes(g.txs, g.bytes, size) {
+// checkQuotas returns the limit that one more transaction of the given size from sender
+// and member would exceed, or added if there is none. The caller must hold mu.
+func (p *pendingTable) checkQuotas(sender, member crypto.Address, size int64) addition {
+	if g := p.groups[member]; g != nil && p.hasMembers && !p.memberLimit().fits(g.txs, g.bytes, size) {
 		g.refused = true
 		return overMember
 	}
-	if s := p.senders[sender]; s != nil && !p.accountLimit(s.group).takes(len(s.nonces), s.bytes, size) {
+	if s := p.senders[sender]; s != nil && !p.accountLimit(s.group).fits(len(s.nonces), s.bytes, size) {
 		s.refused = true
 		return overAccount
 	}
-	return p.crowded(size)
+	return p.checkCapacity(size)
 }
 
-// crowded returns full if a transaction of the given size does not fit in the pool, and
-// added otherwise. The caller must hold mu.
-func (p *pendingTable) crowded(size int64) addition {
-	if p.limits.all.takes(len(p.hashes), p.bytes, size) {
+// checkCapacity returns full if a transaction of the given size does not fit in the
+// pool, and added otherwise. The caller must hold mu.
+func (p *pendingTable) checkCapacity(size int64) addition {
+	if p.limits.all.fits(len(p.hashes), p.bytes, size) {
 		return added
 	}
 	p.filled = true
@@ -151,17 +151,17 @@ func (p *pendingTable) crowded(size int64) addition {
 // space. However many members flood the pool, they leave as much free for others as
 // each of them uses. The caller must hold mu.
 func (p *pendingTable) memberLimit() bound {
-	return p.limits.member.within(p.limits.all.less(len(p.hashes), p.bytes), memberFloor)
+	return p.limits.member.cappedAt(p.limits.all.remaining(len(p.hashes), p.bytes), memberFloor)
 }
 
 // accountLimit returns the current limit for an account in group g: its quota, capped
 // at the member's free space. The caller must hold mu.
 func (p *pendingTable) accountLimit(g *group) bound {
-	free := p.limits.all.less(len(p.hashes), p.bytes)
+	free := p.limits.all.remaining(len(p.hashes), p.bytes)
 	if p.hasMembers {
-		free = p.memberLimit().less(g.txs, g.bytes)
+		free = p.memberLimit().remaining(g.txs, g.bytes)
 	}
-	return p.limits.account.within(free, accountFloor)
+	return p.limits.account.cappedAt(free, accountFloor)
 }
 
 // join appends a sender and its pending transactions to its member's group. The caller
@@ -197,9 +197,9 @@ func (p *pendingTable) regroup(s *senderPending, member crypto.Address) {
 	}
 }
 
-// counted updates quota usage after a sender's transaction is added or removed. The
+// updateUsage updates quota usage after a sender's transaction is added or removed. The
 // caller must hold mu.
-func (p *pendingTable) counted(s *senderPending, txs int, bytes int64) {
+func (p *pendingTable) updateUsage(s *senderPending, txs int, bytes int64) {
 	s.bytes += bytes
 	s.group.txs, s.group.bytes = s.group.txs+txs, s.group.bytes+bytes
 	if s.refused && p.accountLimit(s.group).halfFree(len(s.nonces), s.bytes) {

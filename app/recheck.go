@@ -29,8 +29,8 @@ func (a *Application) updatePool(e *execution, before, now *committed) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a.latest.Store(now)
-	p.follow(now)
-	waited := p.waited(e.block.Txs, time.Now())
+	p.setState(now)
+	waited := p.measureLatency(e.block.Txs, time.Now())
 	a.dropped(droppedSpent, p.spend(e.block.Txs, e.codes))
 	a.pacer.committed(waited)
 	a.congestion.committed(time.Now(), waited.weight, e.lastRound, now.maxBytes)
@@ -59,16 +59,16 @@ func (a *Application) dropped(why string, n int) {
 	}
 }
 
-// follow sets the state against which pending transactions are validated. The caller
+// setState sets the state against which pending transactions are validated. The caller
 // must hold mu.
-func (p *pendingTable) follow(now *committed) {
+func (p *pendingTable) setState(now *committed) {
 	p.height, p.hasMembers, p.weights = now.height, now.hasMembers, now.weights
 }
 
-// waited measures how long a block's transactions were pending. The caller must hold
-// mu.
-func (p *pendingTable) waited(txs []*ledger.Tx, now time.Time) (w waited) {
-	little := p.pacer.little()
+// measureLatency measures how long a block's transactions were pending. The caller must
+// hold mu.
+func (p *pendingTable) measureLatency(txs []*ledger.Tx, now time.Time) (w blockLatency) {
+	lightLimit := p.pacer.lightMemberLimit()
 	for _, tx := range txs {
 		w.weight += p.weights.of(tx)
 		e := p.hashes[tx.Hash]
@@ -77,7 +77,7 @@ func (p *pendingTable) waited(txs []*ledger.Tx, now time.Time) (w waited) {
 		}
 		wait := now.Sub(e.since)
 		w.all.add(wait)
-		if e.sender.group.weight <= little {
+		if e.sender.group.weight <= lightLimit {
 			w.light.add(wait)
 		}
 	}
@@ -90,7 +90,7 @@ func (p *pendingTable) oldest() (since time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, e := range p.arrived {
-		if !e.gone {
+		if !e.removed {
 			return e.since
 		}
 	}
@@ -150,7 +150,7 @@ func (p *pendingTable) affected(changes []ledger.Change, before, now *committed)
 	found, anyMoved := p.toRecheck, false
 	p.toRecheck = nil
 	for _, c := range changes {
-		if all, err := concernsAll(before.reader, c); err != nil {
+		if all, err := needsFullRecheck(before.reader, c); err != nil {
 			return nil, err
 		} else if all {
 			found = p.all(found)
@@ -181,11 +181,11 @@ func (p *pendingTable) affected(changes []ledger.Change, before, now *committed)
 	return distinct(found), nil
 }
 
-// concernsAll reports whether a change requires every pending transaction to be
+// needsFullRecheck reports whether a change requires every pending transaction to be
 // rechecked. This is true of a change to the parameters or to a member's status. A
 // member's other fields, such as its open proposals and its power, change too often to
 // justify a full recheck, and a single member can trigger such changes at will.
-func concernsAll(before ledger.Reader, c ledger.Change) (bool, error) {
+func needsFullRecheck(before ledger.Reader, c ledger.Change) (bool, error) {
 	if string(c.Key) == ledger.KeyParams {
 		return true, nil
 	}
@@ -207,7 +207,7 @@ func concernsAll(before ledger.Reader, c ledger.Change) (bool, error) {
 // distinct removes duplicates and entries that are no longer pending, and sorts the
 // rest by arrival.
 func distinct(found []*pendingTx) []*pendingTx {
-	found = slices.DeleteFunc(found, func(e *pendingTx) bool { return e.gone })
+	found = slices.DeleteFunc(found, func(e *pendingTx) bool { return e.removed })
 	slices.SortFunc(found, func(x, y *pendingTx) int { return cmp.Compare(x.seq, y.seq) })
 	return slices.Compact(found)
 }
@@ -266,12 +266,12 @@ func compareAccounts(before ledger.Reader, c ledger.Change) (now ledger.Account,
 	if err != nil {
 		return now, false, err
 	}
-	return now, !equalButNonces(&old, &now), nil
+	return now, !sameAuthorisation(&old, &now), nil
 }
 
-// equalButNonces reports whether two accounts have the same status, sponsor and
+// sameAuthorisation reports whether two accounts have the same status, sponsor and
 // authority.
-func equalButNonces(x, y *ledger.Account) bool {
+func sameAuthorisation(x, y *ledger.Account) bool {
 	return x.Status == y.Status && x.Member == y.Member && x.Authority.Threshold == y.Authority.Threshold &&
 		slices.Equal(x.Authority.Keys, y.Authority.Keys)
 }

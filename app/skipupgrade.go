@@ -47,9 +47,9 @@ func (a *Application) skips(c *committed) bool {
 	return u != nil && slices.Contains(a.options.SkipUpgrades, u.Height)
 }
 
-// objectSkip returns an objection if the block after c and this node's configuration
+// checkSkip returns an objection if the block after c and this node's configuration
 // disagree about skipping the upgrade.
-func (a *Application) objectSkip(c *committed, txs [][]byte) *objection {
+func (a *Application) checkSkip(c *committed, txs [][]byte) *objection {
 	reason := ""
 	switch skipped := c.skipped(txs); {
 	case skipped && !a.skips(c):
@@ -62,9 +62,9 @@ func (a *Application) objectSkip(c *committed, txs [][]byte) *objection {
 	return &objection{index: -1, reason: fmt.Sprintf(reason, c.upgrade.Version)}
 }
 
-// tellSkip logs that the node is waiting for enough validators to skip the upgrade, if
-// it is configured to skip it.
-func (a *Application) tellSkip(c *committed) {
+// logPendingSkip logs that the node is waiting for enough validators to skip the
+// upgrade, if it is configured to skip it.
+func (a *Application) logPendingSkip(c *committed) {
 	if a.skips(c) {
 		a.log.Warn("the next block is to go on without the upgrade, as this node was told: it comes when validators with more than two thirds of the power were told the same",
 			"height", c.upgrade.Height, "protocol", c.upgrade.Version, "release", c.upgrade.Name)

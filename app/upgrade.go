@@ -64,7 +64,7 @@ func versions(known []uint64) string {
 // outdated returns an error if the block after c needs an unsupported protocol version.
 func (a *Application) outdated(c *committed) error {
 	u := c.due()
-	if u == nil || a.knows(u.Version) || a.skips(c) {
+	if u == nil || a.supportsProtocol(u.Version) || a.skips(c) {
 		return nil
 	}
 	return a.outdatedBy(*u, c)
@@ -74,11 +74,11 @@ func (a *Application) outdatedBy(needs ledger.Upgrade, c *committed) *OutdatedEr
 	return &OutdatedError{Needs: needs, Committed: c.height, Known: a.options.Protocols, Release: a.options.Version}
 }
 
-// warnOfUpgrade warns once about a scheduled upgrade that this release does not
-// support, while there is still time to install a new release.
-func (a *Application) warnOfUpgrade(before, now *committed) {
+// warnUnsupportedUpgrade warns once about a scheduled upgrade that this release does
+// not support, while there is still time to install a new release.
+func (a *Application) warnUnsupportedUpgrade(before, now *committed) {
 	u := now.upgrade
-	if u == nil || a.knows(u.Version) || slices.Contains(a.options.SkipUpgrades, u.Height) || before.upgrade != nil && *before.upgrade == *u {
+	if u == nil || a.supportsProtocol(u.Version) || slices.Contains(a.options.SkipUpgrades, u.Height) || before.upgrade != nil && *before.upgrade == *u {
 		return
 	}
 	a.log.Warn("the members have agreed on rules that this program does not know: it stops before the first block that follows them; install the release before then",
@@ -88,7 +88,7 @@ func (a *Application) warnOfUpgrade(before, now *committed) {
 // Protocols returns the protocol versions that this release supports.
 func (a *Application) Protocols() []uint64 { return a.options.Protocols }
 
-func (a *Application) knows(version uint64) bool {
+func (a *Application) supportsProtocol(version uint64) bool {
 	return slices.Contains(a.options.Protocols, version)
 }
 
@@ -103,14 +103,14 @@ func (a *Application) checkProtocol() error {
 	if err != nil {
 		return err
 	}
-	if !a.knows(version) {
+	if !a.supportsProtocol(version) {
 		return starting(a.outdatedBy(ledger.Upgrade{Version: version, Height: c.height}, c))
 	}
 	if err := a.outdated(c); err != nil {
 		return starting(err)
 	}
-	a.warnOfUpgrade(&committed{}, c)
-	a.tellSkip(c)
+	a.warnUnsupportedUpgrade(&committed{}, c)
+	a.logPendingSkip(c)
 	return nil
 }
 
@@ -137,7 +137,7 @@ func versionUpdate(version uint64) *cmtproto.ConsensusParams {
 // Outdated returns an OutdatedError if this release cannot execute the next block, and
 // nil otherwise.
 func (a *Application) Outdated() error {
-	if passed := a.passed.Load(); passed != nil {
+	if passed := a.missedUpgrade.Load(); passed != nil {
 		return passed
 	}
 	if c := a.latest.Load(); c.net != nil {
@@ -146,51 +146,53 @@ func (a *Application) Outdated() error {
 	return nil
 }
 
-// tellOfUpgrade logs the upgrade status that an operator needs to know after a commit.
-func (a *Application) tellOfUpgrade(e *execution, before, now *committed) {
-	a.warnOfUpgrade(before, now)
-	a.tellSkip(now)
+// logUpgradeStatus logs the upgrade status that an operator needs to know after a
+// commit.
+func (a *Application) logUpgradeStatus(e *execution, before, now *committed) {
+	a.warnUnsupportedUpgrade(before, now)
+	a.logPendingSkip(now)
 	if e.block.WithoutUpgrade {
 		a.log.Warn("the validators have gone on without an upgrade", "height", now.height, "protocol", before.upgrade.Version, "release", before.upgrade.Name)
 	}
 	if !a.catchingUp() { // during block sync, the next block already exists and may skip the upgrade
-		a.tellOutdated()
+		a.logOutdated()
 	}
 }
 
 func (a *Application) catchingUp() bool { return a.options.CatchingUp != nil && a.options.CatchingUp() }
 
-// tellOutdated logs once that this release cannot execute the next block.
-func (a *Application) tellOutdated() {
+// logOutdated logs once that this release cannot execute the next block.
+func (a *Application) logOutdated() {
 	if err := a.Outdated(); err != nil {
 		a.outdatedOnce.Do(func() { a.log.Error("this program is too old for the next block", "err", err) })
 	}
 }
 
-// followDecided is like follow, for a block that is already decided. The block
-// determines whether the upgrade is skipped, regardless of this node's configuration.
-func (a *Application) followDecided(txs [][]byte) error {
+// checkDecidedBlock is like checkNextBlock, for a block that is already decided. The
+// block determines whether the upgrade is skipped, regardless of this node's
+// configuration.
+func (a *Application) checkDecidedBlock(txs [][]byte) error {
 	c := a.latest.Load()
 	if c.skipped(txs) {
 		return nil
 	}
-	if u := c.due(); u != nil && a.skips(c) && !a.knows(u.Version) {
-		a.passed.Store(a.outdatedBy(*u, c)) // the other validators did not skip the upgrade
+	if u := c.due(); u != nil && a.skips(c) && !a.supportsProtocol(u.Version) {
+		a.missedUpgrade.Store(a.outdatedBy(*u, c)) // the other validators did not skip the upgrade
 	}
-	return a.follow()
+	return a.checkNextBlock()
 }
 
-// follow checks that this release can execute the next block. During consensus,
+// checkNextBlock checks that this release can execute the next block. During consensus,
 // returning an error stops only consensus. During block sync, CometBFT would panic on
-// an error and end the process. In that case follow blocks, as if the block had not
-// arrived, until Release is called. It then terminates the calling goroutine, which
+// an error and end the process. In that case checkNextBlock blocks, as if the block had
+// not arrived, until Release is called. It then terminates the calling goroutine, which
 // holds no locks, instead of returning.
-func (a *Application) follow() error {
+func (a *Application) checkNextBlock() error {
 	err := a.Outdated()
 	if err == nil {
 		return nil
 	}
-	a.tellOutdated()
+	a.logOutdated()
 	if a.catchingUp() {
 		<-a.released
 		runtime.Goexit()
