@@ -82,8 +82,8 @@ func Keccak256(parts ...[]byte) Hash {
 	return sum
 }
 
-// sponge is the part of x/crypto's Keccak that this package uses. Read extracts the
-// hash without copying the state, as Sum would.
+// sponge is the part of x/crypto's Keccak that this package uses. Unlike Sum, Read
+// extracts the hash without copying the state.
 type sponge interface {
 	hash.Hash
 	io.Reader
