@@ -164,8 +164,8 @@ func (tx *Tx) fromEthereum(f *ethFields, parity byte) Code {
 	return Applied
 }
 
-// movement translates value or a token call into a leg. Its From is filled
-// when the signer is known.
+// movement converts a value transfer or a token call to a leg. The leg's From is set
+// later, once the signer is known.
 func (f *ethFields) movement(net *Network) (Leg, Code) {
 	if len(f.to) == 0 {
 		return Leg{}, CodeUnsupportedCall

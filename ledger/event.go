@@ -60,7 +60,7 @@ const (
 // fields that each type uses; the others are zero.
 type Event struct {
 	Type      EventType
-	Account   crypto.Address // accountCreated; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
+	Account   crypto.Address // the account; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
 	From      crypto.Address
 	To        crypto.Address
 	Asset     crypto.Address

@@ -25,7 +25,7 @@ type Leg struct {
 	From      crypto.Address `json:"from"`
 	To        crypto.Address `json:"to"`
 	Asset     crypto.Address `json:"asset"`
-	Amount    Amount         `json:"amount"`              // above 0, but see CodeZeroAmount
+	Amount    Amount         `json:"amount"`              // above 0, except in a cancellation (see isCancel)
 	Reference string         `json:"reference,omitempty"` // at most MaxReferenceBytes of text
 }
 

@@ -58,7 +58,7 @@ func (n *Network) TypedData(body *Body) TypedData {
 
 // message is a typed-data struct under construction.
 type message struct {
-	words  []byte         // typeHash, then 32 bytes a field
+	words  []byte         // typeHash, then 32 bytes per field
 	values map[string]any // by field name; nil if only the hash is needed
 	typ    *structType    // collects the field definitions; nil if they are already known
 }
