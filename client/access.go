@@ -19,25 +19,28 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Options are how a client shows itself to nodes, and how it knows them. The zero
-// value is without a key, and trusts whom the system trusts.
+// Options configure how a client authenticates to nodes and how it verifies
+// them. The zero value sends no API key and trusts the system's root
+// certificates.
 type Options struct {
-	// APIKey is sent to every node whose address has none of its own. An address
-	// has one where its path is /key/KEY; it is sent as a header then, and shown in
-	// no error.
+	// APIKey is sent to every node whose URL does not contain a key. A URL
+	// contains a key if its path is /key/KEY; that key is sent as a header and
+	// never appears in errors.
 	APIKey string
-	// Authorities are whom to trust with the certificates of https and wss; nil is
-	// whom the system trusts. A consortium's own authority goes here.
+	// Authorities are the certificate authorities to trust for https and wss,
+	// such as a consortium's private CA. If nil, the system's roots are used.
 	Authorities *x509.CertPool
-	// Network, where it is known already, is what the nodes must be of. Then DialWith needs
-	// none of them to answer: they are asked for their network when they are needed.
+	// Network, if set, is the network that the nodes must belong to. DialWith
+	// then succeeds even if no node is reachable, and each node's network is
+	// checked on first use.
 	Network *ledger.Network
 }
 
-// keyPath begins the path of an address that has a key in it.
+// keyPath is the path prefix of a URL that contains an API key.
 const keyPath = "/key/"
 
-// SplitKey takes the key out of a node's address; "" where there is none.
+// SplitKey separates the API key from a node's URL. The key is "" if the URL
+// contains none.
 func SplitKey(address string) (without, key string) {
 	u, err := neturl.Parse(address)
 	if err != nil {
@@ -51,9 +54,8 @@ func SplitKey(address string) (without, key string) {
 	return u.String(), key
 }
 
-// withoutSecrets is an address, or what somebody took for one, without what nobody
-// should read in an error or a log: a key in the path, wherever that begins, and a
-// password before the host.
+// withoutSecrets redacts a URL, which may be malformed, for errors and logs. It
+// removes an API key anywhere in the path, and credentials before the host.
 func withoutSecrets(address string) string {
 	if at := strings.Index(address, keyPath); at >= 0 && len(address) > at+len(keyPath) {
 		address = address[:at+len(keyPath)] + "…"
@@ -74,12 +76,13 @@ func withoutSecrets(address string) string {
 	return scheme + host + path
 }
 
-// TLS is the client's side of TLS.
+// TLS returns the client's TLS configuration.
 func (o Options) TLS() *tls.Config {
 	return &tls.Config{RootCAs: o.Authorities, MinVersion: tls.VersionTLS12}
 }
 
-// Header carries a key; empty for none.
+// Header returns the HTTP header that carries an API key. It is empty if key is
+// "".
 func Header(key string) http.Header {
 	if key == "" {
 		return http.Header{}
@@ -87,17 +90,18 @@ func Header(key string) http.Header {
 	return http.Header{"Authorization": {"Bearer " + key}}
 }
 
-// idleConns is how many connections to a node are kept for the next calls: calls that
-// are made at once again and again do not connect again.
+// idleConns is the number of idle connections kept per node, so that repeated
+// bursts of concurrent calls do not reconnect.
 const idleConns = 32
 
-// handshakeWithin is how long a node may take to open a WebSocket. Tests shorten it.
+// handshakeWithin is the timeout for a WebSocket handshake. Tests shorten it.
 var handshakeWithin = patience
 
-// dialOptions are those of go-ethereum's client. Where a program has put a transport of
-// its own in the place of Go's, that is called, unless the node has authorities of its own.
+// dialOptions returns the options for go-ethereum's client. If the application
+// has replaced http.DefaultTransport with a custom type, that transport is
+// used, unless the node has custom certificate authorities.
 func (n *node) dialOptions() []rpc.ClientOption {
-	// The handshake of a WebSocket does not end with its context.
+	// Cancelling the context does not interrupt a WebSocket handshake.
 	dialer := websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeWithin}
 	if n.authorities != nil {
 		dialer.TLSClientConfig = Options{Authorities: n.authorities}.TLS()
@@ -120,8 +124,9 @@ func (n *node) dialOptions() []rpc.ClientOption {
 	return append(options, rpc.WithHTTPClient(n.http))
 }
 
-// refusedKey reads the answer of a node to a request whose key it does not take;
-// nil for any other error. That of a WebSocket's handshake is not to be had.
+// refusedKey returns the error for a request whose API key the node rejected,
+// or nil if err is any other error. The response body of a failed WebSocket
+// handshake is not available, so that error is reconstructed from the status.
 func refusedKey(url string, keyed bool, err error) *Error {
 	var status rpc.HTTPError
 	if errors.As(err, &status) {
@@ -150,15 +155,17 @@ func refusedKey(url string, keyed bool, err error) *Error {
 	return e
 }
 
-// maxRateWait bounds a pause that a node asks for, and rateRounds how often a
-// read is tried again after one.
+// maxRateWait is the longest Retry-After delay that the client honours, and
+// rateRounds is the maximum number of times that it retries a rate-limited
+// read.
 const (
 	maxRateWait = 5 * time.Second
 	rateRounds  = 3
 )
 
-// waitRetryAfter waits as long as a node that was called too often has asked for; false
-// where err is another error, or there is no such time left.
+// waitRetryAfter waits for the delay that a rate-limiting node requested. It
+// returns false if err is another error, the delay exceeds maxRateWait, or ctx
+// would end first.
 func waitRetryAfter(ctx context.Context, err error) bool {
 	var e *Error
 	if !errors.As(err, &e) || e.RetryAfter <= 0 || e.RetryAfter > maxRateWait {

@@ -21,10 +21,11 @@ type BuildOptions struct {
 	Memo     string // up to ledger.MaxMemoBytes
 }
 
-// Build makes an unsigned transaction for Sign, and runs the checks that need no
-// state. Unless a nonce is given, it reserves one until the transaction expires, so
-// every call on one Client builds a separate payment. Identical bodies from different
-// Clients are one payment; Pay does not have this limit. The error is an *Error.
+// Build creates an unsigned transaction for Sign, and runs the checks that need
+// no state. Unless a nonce is given, it reserves one until the transaction
+// expires, so every call on one Client builds a separate payment. Identical
+// bodies from different Clients are one payment; Pay does not have this limit.
+// The error is an *Error.
 func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Operation, o BuildOptions) (ledger.Body, error) {
 	body := ledger.Body{Sender: sender, Memo: o.Memo, Op: op, ValidUntil: validUntil(o.ValidFor)}
 	if o.Nonce != nil {

@@ -23,15 +23,14 @@ type Client struct {
 	paymentSlots chan struct{} // one element for each running call of Pay
 }
 
-// patience bounds one attempt to read from one node, so that a node that
-// accepts connections and never answers does not hold up a client that has
-// others to ask.
+// patience is the timeout for one read from one node, so that a node that
+// accepts connections but never responds does not prevent failover.
 const patience = 10 * time.Second
 
 // Dial connects to the nodes at urls (http, https, ws or wss). At least one
-// must answer, and all that answer must be of the same network; those that do
-// not are tried again when they are needed, and asked for their network before
-// anything else is believed of them. The error is an *Error.
+// node must respond, and all that respond must belong to the same network.
+// Unreachable nodes are retried when needed, and their network is checked
+// before any other response from them is used. The error is an *Error.
 func Dial(ctx context.Context, urls ...string) (*Client, error) {
 	return DialWith(ctx, Options{}, urls...)
 }
@@ -59,7 +58,7 @@ func DialWith(ctx context.Context, o Options, urls ...string) (*Client, error) {
 	return c, nil
 }
 
-// identify asks every node which network it is of.
+// identify asks every node which network it belongs to.
 func (c *Client) identify(ctx context.Context) error {
 	type answer struct {
 		status wire.Status
@@ -120,11 +119,12 @@ func (c *Client) setNetwork(ctx context.Context, s *wire.Status) error {
 	return nil
 }
 
-// Network is the identity of the network, which every signature is bound to.
+// Network returns the identity of the network, which every signature is bound
+// to.
 func (c *Client) Network() *ledger.Network { return c.network }
 
-// URLs returns the addresses of the nodes, as Dial was given them, but without
-// the keys that they had.
+// URLs returns the node URLs that were passed to Dial, without their API keys
+// or credentials.
 func (c *Client) URLs() []string {
 	urls := make([]string, len(c.nodes))
 	for i, n := range c.nodes {
@@ -133,8 +133,8 @@ func (c *Client) URLs() []string {
 	return urls
 }
 
-// At returns a client of the node at index i of URLs alone. It shares c's
-// connections: closing either closes them for both.
+// At returns a client that uses only the node at index i of URLs. It shares c's
+// connections: closing either client closes them for both.
 func (c *Client) At(i int) *Client {
 	return &Client{nodes: c.nodes[i : i+1], network: c.network, nonces: c.nonces, paymentSlots: c.paymentSlots}
 }
@@ -148,15 +148,15 @@ func (c *Client) order() []int {
 	return order
 }
 
-// Close closes the connections. Calls under way fail.
+// Close closes the connections. Calls in progress fail.
 func (c *Client) Close() {
 	for _, n := range c.nodes {
 		n.close()
 	}
 }
 
-// attempt calls a method of one node, once it is known to be of this network: a
-// node that was away when the client was made may be of any.
+// attempt calls a method on one node. It first checks the node's network if
+// that has not been done, because the node was unreachable during Dial.
 func (c *Client) attempt(ctx context.Context, at int, limit time.Duration, result any, method string, args ...any) error {
 	n := c.nodes[at]
 	if c.network != nil && !n.identified.Load() {
@@ -175,7 +175,8 @@ func (c *Client) attempt(ctx context.Context, at int, limit time.Duration, resul
 	return n.attempt(ctx, limit, result, method, args...)
 }
 
-// sameNetwork refuses a node that is of another network than the client's, where that is known.
+// sameNetwork returns an error if the client's network is known and the node
+// belongs to a different one.
 func (c *Client) sameNetwork(node string, s *wire.Status) error {
 	own := c.network
 	if own == nil || s.NetworkID == own.ID && s.ChainID == own.ChainID {
@@ -185,9 +186,8 @@ func (c *Client) sameNetwork(node string, s *wire.Status) error {
 		node, s.NetworkID, s.ChainID, own.ID, own.ChainID), Hint: "name only nodes of one network"}
 }
 
-// read calls a method that changes nothing on one node after the other until
-// one gives a definite answer.
-// It waits, a few times, for nodes that say that it has called too often.
+// read calls a read-only method on each node in turn until one gives a definite
+// answer. If it is rate limited, it waits and retries up to rateRounds times.
 func (c *Client) read(ctx context.Context, result any, method string, args ...any) error {
 	for round := 1; ; round++ {
 		err := c.readRound(ctx, result, method, args...)

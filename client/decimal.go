@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// ParseDecimal reads an amount as a person writes it, such as "12.34", and
-// returns it in the smallest unit of an asset with the given decimals (0..18).
-// Digits and one point only; more decimals than the asset has are an error,
+// ParseDecimal parses a decimal amount such as "12.34", and returns it in the
+// smallest unit of an asset with the given decimals (0..18). It accepts only
+// digits and one decimal point. More decimals than the asset has are an error,
 // because the amount would have to be rounded.
 func ParseDecimal(text string, decimals uint8) (ledger.Amount, error) {
 	whole, fraction, point := strings.Cut(text, ".")
@@ -42,8 +42,8 @@ func ParseDecimal(text string, decimals uint8) (ledger.Amount, error) {
 	return amount, nil
 }
 
-// FormatDecimal writes an amount as a person does: with a point before the
-// last decimals digits, and without zeros at the end.
+// FormatDecimal formats an amount in smallest units as a decimal number with up
+// to decimals fractional digits, omitting trailing zeros.
 func FormatDecimal(amount ledger.Amount, decimals uint8) string {
 	text := describe.PlainDecimal(amount, decimals)
 	if decimals == 0 {

@@ -18,45 +18,49 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Names of the client's own errors; the others are the node's.
+// Names of the errors that the client generates. All other names come from the
+// node.
 const (
 	NameUnreachable = "unreachable" // no node answered
 	NameTimeout     = "timeout"     // the context, or the node's own limit, ended the wait
-	NameNetwork     = "network"     // the nodes are not of one network, or not of this kind
-	NameNotFound    = "notFound"    // what was asked for is not on the ledger
-	NameAnswer      = "answer"      // the node's answer is not what the method returns
+	NameNetwork     = "network"     // the nodes belong to different networks, or to an invalid one
+	NameNotFound    = "notFound"    // the requested object is not on the ledger
+	NameAnswer      = "answer"      // the node's response is not valid for the method
 	NameSigner      = "signer"      // a signer failed, or signed something else
-	NameAddress     = "address"     // the address of a node is no URL that can be called
-	NamePruned      = "blockPruned" // no node keeps the block any more; a node says so, too
+	NameAddress     = "address"     // a node's address is not a usable URL
+	NamePruned      = "blockPruned" // every node has pruned the block; nodes use this name too
 	NameRecord      = "record"      // PayOptions.Record failed
 
 	NameTooManyDrafts = "tooManyDrafts" // Build has no nonce left to reserve
 )
 
-// nameForeign is the name of a JSON-RPC error that has none, such as a gateway's.
+// nameForeign is the name given to a JSON-RPC error without a name, such as a
+// gateway's.
 const nameForeign = "error"
 
 const codeMethodNotFound = -32601
 
-// nameHalted is what a node says that runs no further block until its operator acts.
-// Another may go on; where none does, waiting helps nobody.
+// nameHalted is the error of a node that executes no more blocks until its
+// operator intervenes. Another node may still be running; if none is, waiting
+// does not help.
 const nameHalted = "halted"
 
-// Error says why a call failed.
+// Error describes why a call failed.
 type Error struct {
-	// Code is the JSON-RPC code, one of wire.Code…, or 0 where no node answered.
+	// Code is the JSON-RPC code, one of wire.Code…, or 0 if no node answered.
 	Code int
-	// Name is stable and for programs: the node's name for the error, the
-	// ledger's name for a code, or one of Name….
+	// Name is a stable identifier for programs: the node's name for the error,
+	// the name of a ledger result code, or one of the Name… constants.
 	Name    string
 	Message string // what was wrong
 	Hint    string // what to do next; may be empty
-	// LedgerCode is the verdict, where Code is wire.CodeRejected.
+	// LedgerCode is the ledger's result code if Code is wire.CodeRejected.
 	LedgerCode ledger.Code
-	// Hash is of the transaction that the error is about. For nonceSpent and
-	// duplicateNonce it is the one that has the nonce, and so is BodyHash.
+	// Hash identifies the transaction that the error is about. For nonceSpent and
+	// duplicateNonce, Hash and BodyHash identify the transaction that has the
+	// nonce.
 	Hash, BodyHash *crypto.Hash
-	// Submitted is the hash of the bytes that were submitted, where there were any.
+	// Submitted is the hash of the submitted bytes, if any.
 	Submitted *crypto.Hash
 	// Outcome is set by the calls that pay or submit. wire.OutcomeFailed means that
 	// the payment was not made and never will be; only then is it safe to sign it
@@ -70,9 +74,10 @@ type Error struct {
 	// account, asset or hold that caused the rejection. Each is nil if unknown.
 	Leg     *int
 	Address *crypto.Address
-	// RetryAfter is when the node will take another call; 0 where it did not say.
+	// RetryAfter is how long to wait before calling the node again, or 0 if the
+	// node did not specify it.
 	RetryAfter time.Duration
-	// Node is the address of the node that answered, or did not.
+	// Node is the URL of the node that returned the error or failed to respond.
 	Node string
 
 	raw    string // see Raw; a string keeps Error comparable
@@ -80,7 +85,7 @@ type Error struct {
 	unsent bool // the request did not reach the node
 }
 
-// Error returns the message, then what to do.
+// Error returns the message, followed by the hint.
 func (e *Error) Error() string {
 	text := e.Message
 	if e.Submitted != nil && (e.Pending || e.Outcome == wire.OutcomeUnknown) {
@@ -96,11 +101,11 @@ func (e *Error) Error() string {
 // For other errors it is empty.
 func (e *Error) Raw() []byte { return []byte(e.raw) }
 
-// Unwrap returns the cause, such as a context's error, where there is one.
+// Unwrap returns the underlying cause, such as a context's error, or nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-// Temporary reports whether the same call may succeed later or on another
-// node: no node answered, or one said that it cannot for now.
+// Temporary reports whether the same call may succeed later or on another node:
+// no node answered, or a node reported that it is temporarily unavailable.
 func (e *Error) Temporary() bool { return e.Code == wire.CodeUnavailable || e.Name == NameUnreachable }
 
 // final reports whether asking another node is pointless: a node understood the call
@@ -136,14 +141,14 @@ func (e *Error) invalidAsSigned() bool {
 	return ledger.Applied < code && code < ledger.CodeUnknownSender || ledger.CodeTooManySignatures <= code && code <= ledger.CodeLifetimeRequired
 }
 
-// Rejected returns the error for a verdict about a transaction, as a node
-// would give it. code must not be ledger.Applied.
+// Rejected returns the error that a node would return for a transaction with
+// the given result code. code must not be ledger.Applied.
 func Rejected(code ledger.Code) *Error {
 	info := code.Info()
 	return &Error{Code: wire.CodeRejected, Name: info.Name, Message: info.Meaning, LedgerCode: code}
 }
 
-// asError turns what go-ethereum's client returns into an Error.
+// asError converts an error from go-ethereum's client to an Error.
 func asError(ctx context.Context, url string, err error) *Error {
 	var ours *Error
 	if errors.As(err, &ours) {
@@ -177,8 +182,8 @@ func asError(ctx context.Context, url string, err error) *Error {
 	return e
 }
 
-// reason is an error without the address that it happened at, which is named
-// already.
+// reason returns the text of err without the URL, which the caller already
+// reports.
 func reason(err error) string {
 	if number, ok := errors.AsType[syscall.Errno](err); ok {
 		return number.Error()
@@ -194,7 +199,7 @@ func badAnswer(url string, err error) *Error {
 		Hint: "check that the address is that of a Tallystick node, and that its version fits", cause: err}
 }
 
-// fromNode reads an error that the node gave.
+// fromNode converts a JSON-RPC error returned by a node.
 func fromNode(url string, called rpc.Error) *Error {
 	e := &Error{Code: called.ErrorCode(), Name: nameForeign, Message: called.Error(), Node: url}
 	with, ok := called.(rpc.DataError)

@@ -11,34 +11,35 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// What Follow can follow.
+// Subscription kinds for Follow.
 const (
 	NewBlocks = "newBlocks" // every block
-	Receipts  = "receipts"  // receipts, and the events of blocks themselves
+	Receipts  = "receipts"  // receipts and block-level events
 )
 
-// Times of Follow.
+// Reconnection delays of Follow.
 const (
-	// firstRest is how long to wait after all nodes failed once; it doubles up to
+	// firstRest is the delay after all nodes have failed once. It doubles up to
 	// lastRest.
 	firstRest = 100 * time.Millisecond
 	lastRest  = 10 * time.Second
 )
 
-// Follow follows the ledger from options.Cursor, or from the newest block, for as
-// long as ctx lives and the caller asks on. It yields every notice once, in order,
-// whatever connections and nodes are lost on the way: it goes on from the cursor
-// of what it has yielded last, on the same node or the next. A program that keeps
-// that cursor with what it makes of the notice can end at any point and go on
-// there later, on any node.
+// Follow streams the ledger from options.Cursor, or from the latest block,
+// until ctx ends or the caller stops iterating. It yields every notice exactly
+// once and in order, even if connections or nodes are lost: it resumes from the
+// cursor of the last yielded notice, on the same node or the next. A program
+// that stores that cursor with the effects of the notice can stop at any point
+// and resume later on any node.
 //
-// kind is NewBlocks or Receipts; only Receipts takes conditions. Notices with
-// nothing but a cursor are yielded too: the first, which says where it begins, and
-// later ones that say up to where there was nothing that fits.
+// kind is NewBlocks or Receipts; only Receipts accepts filters. Follow also
+// yields notices that contain only a cursor: the first gives the starting
+// position, and later ones report progress through blocks with no matches.
 //
-// The caller may take its time with a notice: nothing more is read meanwhile, and
-// a node that gives up waiting is asked again. Errors are *Error and end the
-// sequence: ctx has ended, no node takes the options, or none keeps blocks that old.
+// The caller may process notices slowly: nothing more is read in the meantime,
+// and Follow resubscribes if the node drops the subscription. An error is an
+// *Error and ends the sequence. It means that ctx has ended, that no node
+// accepts the options, or that every node has pruned the requested blocks.
 func (c *Client) Follow(ctx context.Context, kind string, options wire.SubscribeOptions) iter.Seq2[wire.Notice, error] {
 	return func(yield func(wire.Notice, error) bool) {
 		f := &follower{client: c, kind: kind, options: options, yield: yield}
@@ -51,22 +52,23 @@ func (c *Client) Follow(ctx context.Context, kind string, options wire.Subscribe
 	}
 }
 
-// follower is one Follow.
+// follower is the state of one call of Follow.
 type follower struct {
 	client  *Client
 	kind    string
-	options wire.SubscribeOptions // with the cursor of what was yielded last
-	seen    wire.Cursor           // that cursor, once there is one
+	options wire.SubscribeOptions // holds the cursor of the last yielded notice
+	seen    wire.Cursor           // the same cursor, once it is set
 	yield   func(wire.Notice, error) bool
-	began   bool // something was yielded
-	done    bool // yield wants no more
+	began   bool // a notice has been yielded
+	done    bool // yield returned false
 }
 
-// run goes from node to node until the end. It returns nil when yield wants no more.
+// run follows one node after another until it hits a permanent error. It
+// returns nil if the caller stops iterating.
 func (f *follower) run(ctx context.Context) error {
 	nodes := f.client.nodes
 	next, rest := int(f.client.current.Load()), firstRest
-	tried, refused := 0, 0 // nodes in this round, and those of them that would say the same again
+	tried, refused := 0, 0 // nodes tried in this round, and how many returned a permanent error
 	for {
 		before, began := f.seen, f.began
 		err := f.on(ctx, nodes[next])
@@ -78,7 +80,7 @@ func (f *follower) run(ctx context.Context) error {
 		}
 		if f.seen != before || f.began != began {
 			tried, refused, rest = 0, 0, firstRest
-			continue // the same node: others may be behind it
+			continue // retry the same node: the others may be lagging
 		}
 		if e, is := errors.AsType[*Error](err); is && !e.Temporary() {
 			if !e.elsewhere() {
@@ -101,12 +103,13 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
-// elsewhere reports whether another node may well say something else.
+// elsewhere reports whether another node might respond differently.
 func (e *Error) elsewhere() bool {
 	return e.Code == wire.CodeNotFound || e.Name == NameAnswer || e.Name == NameNetwork
 }
 
-// on follows by one connection to a node, until that is lost.
+// on follows the ledger over one connection to a node, until the connection is
+// lost.
 func (f *follower) on(ctx context.Context, n *node) error {
 	socket, err := n.openSocket(ctx)
 	if err != nil {
@@ -151,8 +154,8 @@ func (f *follower) begin(w *socket) error {
 	return w.call(&id, "ledger_subscribe", f.kind, f.options)
 }
 
-// take yields a notice, unless it tells nothing that was not yielded before: each
-// connection begins with a notice of where it does, of which only the first is news.
+// take yields a notice unless it is a duplicate. Every connection starts with a
+// notice of its starting position, and only the first of those is new.
 func (f *follower) take(n wire.Notice) {
 	if f.began && n.Cursor.Compare(f.seen) <= 0 {
 		return

@@ -16,19 +16,19 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 )
 
-// node is one address. It connects when it is first used, and again after a
-// connection is lost.
+// node is the connection to one URL. It connects on first use, and reconnects
+// after the connection is lost.
 type node struct {
-	url         string // for people: without the key, and without a password
-	dialled     string // the same, as it is called
-	key         string // for its API; "" for none
+	url         string // for display: without API key or password
+	dialled     string // the URL to dial, including any password
+	key         string // API key; "" if none
 	authorities *x509.CertPool
 
-	identified atomic.Bool // it has said that it is of the client's network
+	identified atomic.Bool // the node has confirmed that it belongs to the client's network
 
-	mu   sync.Mutex // guards what follows
+	mu   sync.Mutex // guards the fields below
 	conn *rpc.Client
-	http *http.Client // that conn calls by; nil for Go's own
+	http *http.Client // used by conn; nil for the default client
 }
 
 // newNode checks the address; it does not connect.
@@ -50,15 +50,15 @@ func newNode(address string, o Options) (*node, error) {
 		Hint: "write it as http://127.0.0.1:8545 or ws://127.0.0.1:8545"}
 }
 
-// CheckAddress reports whether a node's address is a URL that can be called. It
-// connects with nothing; the error is an *Error.
+// CheckAddress returns an *Error if address is not a usable node URL. It does
+// not connect.
 func CheckAddress(address string) error {
 	_, err := newNode(address, Options{})
 	return err
 }
 
-// connect returns the connection. go-ethereum's client renews a broken
-// WebSocket by itself at the next call.
+// connect returns the connection. go-ethereum's client automatically reconnects
+// a broken WebSocket on the next call.
 func (n *node) connect(ctx context.Context) (*rpc.Client, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -72,12 +72,12 @@ func (n *node) connect(ctx context.Context) (*rpc.Client, error) {
 	return n.conn, nil
 }
 
-// maxAnswerBytes bounds an answer over WebSocket: a receipt with 4096 legs has
-// about 2 MiB.
+// maxAnswerBytes is the maximum size of a WebSocket response. A receipt with
+// 4096 legs is about 2 MiB.
 const maxAnswerBytes = 32 << 20
 
-// attempt calls a method of this node and gives it limit to answer. A node that
-// does not is as good as unreachable, unless ctx itself has ended.
+// attempt calls a method on this node with the timeout limit. A node that times
+// out is reported as unreachable, unless ctx itself has ended.
 func (n *node) attempt(ctx context.Context, limit time.Duration, result any, method string, args ...any) error {
 	within, cancel := awake.WithTimeout(ctx, limit)
 	defer cancel()
@@ -89,7 +89,7 @@ func (n *node) attempt(ctx context.Context, limit time.Duration, result any, met
 	return err
 }
 
-// call calls a method of this node. The error is an *Error.
+// call calls a method on this node. The error is an *Error.
 func (n *node) call(ctx context.Context, result any, method string, args ...any) error {
 	conn, err := n.connect(ctx)
 	if err != nil {

@@ -105,8 +105,9 @@ func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outco
 	return wire.OutcomeOf(tx.BodyHash, spender), nil
 }
 
-// twinOutcome decides the outcome of tx after its body was committed under another
-// hash. It fetches that transaction first, so that a garbled hash is not taken for one.
+// twinOutcome decides the outcome of tx after its body was committed under
+// another hash. It fetches that transaction first, so that a corrupted hash is
+// not mistaken for another transaction.
 func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o *wire.Outcome) (*wire.Outcome, error) {
 	found, err := required[wire.Transaction](ctx, c, "transaction "+o.Receipt.Hash.String(), "ledger_getTransaction", o.Receipt.Hash)
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Status describes the node that reads go to.
+// Status returns the status of the node that currently serves reads.
 func (c *Client) Status(ctx context.Context) (*wire.Status, error) {
 	return answer[wire.Status](ctx, c, "ledger_status")
 }
 
-// TypedData asks a node for what a wallet signs for body. Network.Digest
-// computes the same without a node.
+// TypedData asks a node for the EIP-712 typed data that a wallet signs for
+// body. Network.Digest computes the same digest without a node.
 func (c *Client) TypedData(ctx context.Context, body ledger.Body) (*wire.TypedData, error) {
 	return answer[wire.TypedData](ctx, c, "ledger_typedData", body)
 }
@@ -41,7 +41,7 @@ func (c *Client) Transaction(ctx context.Context, hash crypto.Hash) (*wire.Trans
 	return findOnAny[wire.Transaction](ctx, c, "ledger_getTransaction", hash)
 }
 
-// LatestBlock returns the newest block.
+// LatestBlock returns the latest block.
 func (c *Client) LatestBlock(ctx context.Context) (*wire.Block, error) { return c.block(ctx, "latest") }
 
 // BlockAt returns the block at a height.
@@ -49,7 +49,7 @@ func (c *Client) BlockAt(ctx context.Context, height ledger.Height) (*wire.Block
 	return c.block(ctx, uint64(height))
 }
 
-// BlockByHash returns the block with a hash.
+// BlockByHash returns the block with the given hash.
 func (c *Client) BlockByHash(ctx context.Context, hash crypto.Hash) (*wire.Block, error) {
 	return c.block(ctx, hash)
 }
@@ -58,38 +58,41 @@ func (c *Client) block(ctx context.Context, which any) (*wire.Block, error) {
 	return required[wire.Block](ctx, c, fmt.Sprintf("block %v", which), "ledger_getBlock", which)
 }
 
-// Account returns an account with its balances, as it was after the block at
-// height, or as it is where height is nil. An account that is not there is an
-// error with NameNotFound.
+// Account returns an account with its balances as of the block at height, or as
+// of the latest block if height is nil. If the account does not exist, the
+// error has the name NameNotFound.
 func (c *Client) Account(ctx context.Context, address crypto.Address, height *ledger.Height) (*wire.Account, error) {
 	return required[wire.Account](ctx, c, fmt.Sprintf("account %s", address), "ledger_getAccount", at(height, address)...)
 }
 
-// Balance returns an account's balance of one asset, zero where it has none.
+// Balance returns an account's balance of one asset, which is zero if it has
+// none.
 func (c *Client) Balance(ctx context.Context, account, asset crypto.Address, height *ledger.Height) (*wire.Balance, error) {
 	return answer[wire.Balance](ctx, c, "ledger_getBalance", at(height, account, asset)...)
 }
 
-// Asset finds an asset by its address or its symbol. One that is not there is
-// an error with NameNotFound.
+// Asset returns the asset with the given address or symbol. If it does not
+// exist, the error has the name NameNotFound.
 func (c *Client) Asset(ctx context.Context, addressOrSymbol string) (*wire.Asset, error) {
 	return required[wire.Asset](ctx, c, fmt.Sprintf("asset %s", strconv.Quote(addressOrSymbol)), "ledger_getAsset", addressOrSymbol)
 }
 
-// Assets lists assets, ascending by address. The zero Page asks for the first.
+// Assets returns a page of assets in ascending order of address. The zero Page
+// requests the first page.
 func (c *Client) Assets(ctx context.Context, page wire.Page) (*wire.AssetPage, error) {
 	return answer[wire.AssetPage](ctx, c, "ledger_listAssets", page)
 }
 
-// AllAssets lists every asset, page by page.
+// AllAssets returns every asset, fetching as many pages as needed.
 func (c *Client) AllAssets(ctx context.Context) ([]wire.Asset, error) {
 	return everyPage(ctx, c, "ledger_listAssets", func(p *wire.AssetPage) ([]wire.Asset, *string) { return p.Items, p.Next })
 }
 
-// errEndless is what a list ends with that would never end.
+// errEndless is returned if pagination makes no progress.
 var errEndless = &Error{Name: NameAnswer, Message: "the list does not end: the node gave the same cursor twice"}
 
-// everyPage reads a list to its end; parts are a page's items and the cursor of the next.
+// everyPage fetches all pages of a list. parts returns a page's items and the
+// cursor of the next page.
 func everyPage[P, T any](ctx context.Context, c *Client, method string, parts func(*P) (items []T, next *string)) ([]T, error) {
 	all := []T{}
 	page := wire.Page{Limit: 1000}
@@ -110,7 +113,7 @@ func everyPage[P, T any](ctx context.Context, c *Client, method string, parts fu
 	}
 }
 
-// at appends a height to a method's parameters, where there is one.
+// at appends height to a method's parameters, unless it is nil.
 func at(height *ledger.Height, args ...any) []any {
 	if height == nil {
 		return args
@@ -118,7 +121,7 @@ func at(height *ledger.Height, args ...any) []any {
 	return append(args, uint64(*height))
 }
 
-// answer reads what is never null.
+// answer calls a method whose result is never null.
 func answer[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	v := new(T)
 	if err := c.read(ctx, v, method, args...); err != nil {
@@ -127,7 +130,7 @@ func answer[T any](ctx context.Context, c *Client, method string, args ...any) (
 	return v, nil
 }
 
-// optional reads what may be null.
+// optional calls a method whose result may be null.
 func optional[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	var v *T
 	if err := c.read(ctx, &v, method, args...); err != nil {
@@ -136,8 +139,9 @@ func optional[T any](ctx context.Context, c *Client, method string, args ...any)
 	return v, nil
 }
 
-// findOnAny is optional for history, which a pruned or lagging node may lack: it asks
-// every node until one has the value. Later reads go to that node.
+// findOnAny is like optional, for history that a pruned or lagging node may
+// lack: it asks every node until one has the value. Later reads go to that
+// node.
 func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	var failure, mayExist error
 	absent := false
@@ -163,7 +167,8 @@ func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any
 	return nil, failure
 }
 
-// required reads what is called what, and must be there.
+// required is like optional, but turns a null result into a NameNotFound error
+// that names the object as what.
 func required[T any](ctx context.Context, c *Client, what, method string, args ...any) (*T, error) {
 	v, err := optional[T](ctx, c, method, args...)
 	if err == nil && v == nil {
@@ -175,68 +180,69 @@ func required[T any](ctx context.Context, c *Client, what, method string, args .
 	return v, nil
 }
 
-// Authority says whose signatures an account's transactions need. An account
-// that is not there is an error with NameNotFound.
+// Authority returns the keys that must sign an account's transactions. If the
+// account does not exist, the error has the name NameNotFound.
 func (c *Client) Authority(ctx context.Context, account crypto.Address) (*wire.Authority, error) {
 	return required[wire.Authority](ctx, c, fmt.Sprintf("account %s", account), "ledger_getAuthority", account)
 }
 
-// Hold finds a hold that has not ended. One that has, or never was, is an error
-// with NameNotFound.
+// Hold returns an open hold. If the hold has ended or never existed, the error
+// has the name NameNotFound.
 func (c *Client) Hold(ctx context.Context, hold crypto.Address) (*wire.OpenHold, error) {
 	return required[wire.OpenHold](ctx, c, fmt.Sprintf("hold %s", hold), "ledger_getHold", hold)
 }
 
-// Holder says what an asset's issuer has said about an account.
+// Holder returns the controls that an asset's issuer has set on an account.
 func (c *Client) Holder(ctx context.Context, asset, account crypto.Address) (*wire.Holder, error) {
 	return answer[wire.Holder](ctx, c, "ledger_getHolder", asset, account)
 }
 
-// Metadata says where an asset's terms stand.
+// Metadata returns the URI and hash of an asset's terms.
 func (c *Client) Metadata(ctx context.Context, asset crypto.Address) (*wire.Metadata, error) {
 	return answer[wire.Metadata](ctx, c, "ledger_getMetadata", asset)
 }
 
-// Member finds a member by its admin account. One that is not there is an error
-// with NameNotFound.
+// Member returns the member with the given admin account. If it does not exist,
+// the error has the name NameNotFound.
 func (c *Client) Member(ctx context.Context, member crypto.Address) (*wire.Member, error) {
 	return required[wire.Member](ctx, c, fmt.Sprintf("member %s", member), "ledger_getMember", member)
 }
 
-// AllMembers lists every member, removed ones included, ascending by address.
+// AllMembers returns every member, including removed ones, in ascending order
+// of address.
 func (c *Client) AllMembers(ctx context.Context) ([]wire.Member, error) {
 	return everyPage(ctx, c, "ledger_listMembers", func(p *wire.MemberPage) ([]wire.Member, *string) { return p.Items, p.Next })
 }
 
-// Validators lists who votes on the next block.
+// Validators returns the validators that vote on the next block.
 func (c *Client) Validators(ctx context.Context) (*wire.Validators, error) {
 	return answer[wire.Validators](ctx, c, "ledger_listValidators")
 }
 
-// Proposal finds a proposal by its number. One that is not there is an error
-// with NameNotFound.
+// Proposal returns the proposal with the given number. If it does not exist,
+// the error has the name NameNotFound.
 func (c *Client) Proposal(ctx context.Context, proposal ledger.ProposalID) (*wire.Proposal, error) {
 	return required[wire.Proposal](ctx, c, fmt.Sprintf("proposal %d", proposal), "ledger_getProposal", uint64(proposal))
 }
 
-// AllProposals lists every proposal, the newest first.
+// AllProposals returns every proposal, newest first.
 func (c *Client) AllProposals(ctx context.Context) ([]wire.Proposal, error) {
 	return everyPage(ctx, c, "ledger_listProposals", func(p *wire.ProposalPage) ([]wire.Proposal, *string) { return p.Items, p.Next })
 }
 
-// Params says what members can change by vote.
+// Params returns the network parameters, which members can change by vote.
 func (c *Client) Params(ctx context.Context) (*wire.Params, error) {
 	return answer[wire.Params](ctx, c, "ledger_getParams")
 }
 
-// History reads a page of what concerns a subject, the newest first. A page may
-// have fewer items than its limit; the last one has no Next.
+// History returns a page of a subject's history, newest first. A page may have
+// fewer items than its limit; the last page has no Next.
 func (c *Client) History(ctx context.Context, of wire.Subject, page wire.Page) (*wire.HistoryPage, error) {
 	return answer[wire.HistoryPage](ctx, c, "ledger_getHistory", of, page)
 }
 
-// WholeHistory reads everything that concerns a subject, the newest first, a page
-// at a time as it is asked for. After an error there is nothing more.
+// WholeHistory iterates over a subject's entire history, newest first, fetching
+// pages on demand. An error ends the sequence.
 func (c *Client) WholeHistory(ctx context.Context, of wire.Subject) iter.Seq2[*wire.HistoryItem, error] {
 	return func(yield func(*wire.HistoryItem, error) bool) {
 		var page wire.Page
@@ -262,20 +268,21 @@ func (c *Client) WholeHistory(ctx context.Context, of wire.Subject) iter.Seq2[*w
 	}
 }
 
-// Pending reads a page of what waits for a block on the node that answers, in the
-// order in which it came there. Other nodes may have other transactions waiting.
+// Pending returns a page of the pending transactions of the node that answers,
+// in order of arrival. Other nodes may have different pending transactions.
 func (c *Client) Pending(ctx context.Context, of wire.PendingFilter, page wire.Page) (*wire.PendingPage, error) {
 	return answer[wire.PendingPage](ctx, c, "ledger_pending", of, page)
 }
 
-// Peers lists the nodes that the node which answers is connected with.
+// Peers returns the peers of the node that answers.
 func (c *Client) Peers(ctx context.Context) (*wire.Peers, error) {
 	return answer[wire.Peers](ctx, c, "ledger_peers")
 }
 
-// Contents is a block with all that it did, gathered from all its parts; height 0 is
-// what the network began with. A height that the node does not have, or no longer
-// keeps, is an error with NameNotFound.
+// Contents returns a block with all its transactions and events, fetching as
+// many parts as needed. Height 0 is the genesis state. If the node has not
+// reached the height or has pruned it, the error has the code
+// wire.CodeNotFound.
 func (c *Client) Contents(ctx context.Context, height ledger.Height) (*wire.BlockContents, error) {
 	var whole *wire.BlockContents
 	for from := uint64(0); ; {
@@ -299,8 +306,9 @@ func (c *Client) Contents(ctx context.Context, height ledger.Height) (*wire.Bloc
 	}
 }
 
-// SignedBlock is a block as the validators signed it, gathered from all its parts. A height that
-// the node does not have, or no longer keeps, is an error with NameNotFound.
+// SignedBlock returns a block as the validators signed it, fetching as many
+// parts as needed. If the node has not reached the height or has pruned it, the
+// error has the code wire.CodeNotFound.
 func (c *Client) SignedBlock(ctx context.Context, height ledger.Height) (*wire.SignedBlock, error) {
 	var whole wire.Bytes
 	for from := uint64(0); ; {
@@ -320,9 +328,10 @@ func (c *Client) SignedBlock(ctx context.Context, height ledger.Height) (*wire.S
 	}
 }
 
-// ContentsOfAny is Contents of whichever node has the block: one may be behind the others, or
-// keep less. What is read next is asked of that node first. It is nil where no node has come so
-// far, and an error with NamePruned where every node has left the block behind.
+// ContentsOfAny is like Contents, but uses whichever node has the block,
+// because nodes may lag or retain less history. Later reads go to that node
+// first. It returns nil if no node has reached the height, and an error with
+// the name NamePruned if every node has pruned the block.
 func (c *Client) ContentsOfAny(ctx context.Context, height ledger.Height) (*wire.BlockContents, error) {
 	contents, err := c.Contents(ctx, height)
 	if !notFound(err) {
@@ -332,7 +341,7 @@ func (c *Client) ContentsOfAny(ctx context.Context, height ledger.Height) (*wire
 	behind, pruned := 0, 0
 	for i := range c.nodes {
 		one := c.At(i)
-		status, err := one.Status(ctx) // before the block: it may come in between
+		status, err := one.Status(ctx) // read first, because the block may be committed between the calls
 		if err != nil {
 			failure = err
 			continue
@@ -359,27 +368,29 @@ func (c *Client) ContentsOfAny(ctx context.Context, height ledger.Height) (*wire
 	return nil, nil
 }
 
-// notFound reports whether a node has said that it does not have something.
+// notFound reports whether err is a node's "not found" error.
 func notFound(err error) bool {
 	e, is := errors.AsType[*Error](err)
 	return is && e.Code == wire.CodeNotFound
 }
 
-// StateProof is a value of the committed state with its proof, which is not checked
-// here: its root is the appHash of the next block.
+// StateProof returns a value from the committed state with its proof. It does
+// not verify the proof, whose root is the appHash of the next block.
 func (c *Client) StateProof(ctx context.Context, key []byte) (*wire.StateProof, error) {
 	return answer[wire.StateProof](ctx, c, "ledger_getStateProof", wire.Bytes(key))
 }
 
-// ReceiptProof is what became of a transaction, with a proof that package client/proof
-// checks; nil where no committed transaction has this hash. Until the block after the
-// transaction's is there the error is Temporary, with the name notYetProvable.
+// ReceiptProof returns a transaction's outcome with a proof that package
+// client/proof can verify, or nil if no committed transaction has this hash.
+// Until the block after the transaction's is committed, the error is Temporary
+// and has the name notYetProvable.
 func (c *Client) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
 	return findOnAny[wire.ReceiptProof](ctx, c, "ledger_getReceiptProof", hash)
 }
 
-// FullReceiptProof is ReceiptProof's with the way from the genesis document to who signed it:
-// proof.VerifyFull checks it with the genesis hash alone. Errors are those of ReceiptProof.
+// FullReceiptProof is like ReceiptProof, but also links the signing validators
+// to the genesis document, so that proof.VerifyFull needs only the genesis
+// hash. It returns the same errors as ReceiptProof.
 func (c *Client) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
 	return findOnAny[wire.FullReceiptProof](ctx, c, "ledger_getFullReceiptProof", hash)
 }

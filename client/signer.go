@@ -13,23 +13,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Signer signs for one address. A key in memory (LocalSigner), a key file
-// (KeystoreSigner) and a hardware module or key service (ExternalSigner) are
-// signers, and so is whatever else implements it.
+// Signer signs for one address. This package provides signers for a key in
+// memory (LocalSigner), a key file (KeystoreSigner) and an HSM or key service
+// (ExternalSigner). Applications can implement their own.
 type Signer interface {
-	// Address is the address whose key signs. It is always the same.
+	// Address returns the address of the signing key. It never changes.
 	Address() crypto.Address
-	// SignDigest signs 32 bytes and returns r ‖ s ‖ v: s in the lower half of the
-	// curve's order, v 0 or 1. It may take as long as it needs, a person may have
-	// to agree; it returns early, with an error, when ctx ends. It may be called
-	// by many goroutines.
+	// SignDigest signs 32 bytes and returns r ‖ s ‖ v, with s in the lower half
+	// of the curve order and v equal to 0 or 1. It may block indefinitely, for
+	// example on human approval, but returns an error when ctx ends. It must be
+	// safe for concurrent use.
 	SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error)
 }
 
-// LocalSigner is a key in memory.
+// LocalSigner signs with a key in memory.
 type LocalSigner struct{ key *crypto.PrivateKey }
 
-// NewLocalSigner makes a signer of a key.
+// NewLocalSigner returns a signer for key.
 func NewLocalSigner(key *crypto.PrivateKey) LocalSigner { return LocalSigner{key} }
 
 // Address implements Signer.
@@ -50,11 +50,11 @@ func (s LocalSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto
 	return s.key.Sign(digest), nil
 }
 
-// Sign has every signer sign body under scheme, one after the other, and builds
-// the transaction. What a signer answers with is checked: it must be a
-// signature of this very body by the signer's own address. The error is an
-// *Error, with NameSigner where a signer failed, and that of Rejected where no
-// signature could make body right; nobody is asked to sign it then.
+// Sign asks each signer in turn to sign body under scheme, and builds the
+// transaction. It verifies each signature against the body and the signer's
+// address. The error is an *Error: NameSigner if a signer failed, or the result
+// of Rejected if the body is invalid regardless of signatures, in which case no
+// signer is called.
 func (c *Client) Sign(ctx context.Context, body ledger.Body, scheme ledger.Scheme, signers ...Signer) (*ledger.Tx, error) {
 	if e := c.checkBody(&body); e != nil {
 		return nil, e
@@ -78,8 +78,8 @@ func (c *Client) Sign(ctx context.Context, body ledger.Body, scheme ledger.Schem
 	return tx, nil
 }
 
-// SignDigest has one signer sign, and checks what it answers with. The error is
-// an *Error with NameSigner.
+// SignDigest asks one signer for a signature and verifies it. The error is an
+// *Error with the name NameSigner.
 func SignDigest(ctx context.Context, s Signer, digest crypto.Hash) (crypto.Signature, error) {
 	signature, err := s.SignDigest(ctx, digest)
 	if err != nil {
@@ -108,10 +108,11 @@ func signerError(s Signer, err error) *Error {
 	return e
 }
 
-// SignatureForm says how a hardware module or key service writes a signature.
+// SignatureForm is the signature encoding that an HSM or key service uses.
 type SignatureForm uint8
 
-// The forms. Neither says who signed, so the ExternalSigner finds that out.
+// Signature encodings. Neither includes the recovery ID, so ExternalSigner
+// computes it.
 const (
 	// FormDER is SEQUENCE { r INTEGER, s INTEGER }: AWS KMS, Google Cloud KMS.
 	FormDER SignatureForm = iota
@@ -119,30 +120,32 @@ const (
 	FormRS
 )
 
-// SignFunc asks a module or service for the ECDSA signature of a digest, which
-// it must sign as it stands and not hash again (CKM_ECDSA; MessageType DIGEST).
+// SignFunc asks an HSM or key service for the ECDSA signature of a digest. The
+// service must sign the digest as is, without hashing it again (CKM_ECDSA;
+// MessageType DIGEST).
 type SignFunc func(ctx context.Context, digest crypto.Hash) ([]byte, error)
 
-// ExternalSigner makes a Signer of a hardware module or key service that signs
-// with a secp256k1 key and knows nothing of Ethereum.
+// ExternalSigner is a Signer for an HSM or key service that signs with a
+// secp256k1 key. The service needs no Ethereum support.
 type ExternalSigner struct {
 	address crypto.Address
 	form    SignatureForm
 	sign    SignFunc
 }
 
-// NewExternalSigner makes a signer for the address of the service's key, which
-// crypto.AddressFromPKIX tells from its public key. sign may be called by many
-// goroutines, and should end with its context; where it does not, the signer
-// returns all the same, and what sign says later is dropped.
+// NewExternalSigner returns a signer for the address of the service's key,
+// which crypto.AddressFromPKIX derives from the public key. sign must be safe
+// for concurrent use and should return when its context ends. If it does not,
+// the signer still returns and discards the late result.
 func NewExternalSigner(address crypto.Address, form SignatureForm, sign SignFunc) *ExternalSigner {
 	return &ExternalSigner{address, form, sign}
 }
 
 func (s *ExternalSigner) Address() crypto.Address { return s.address }
 
-// SignDigest implements Signer. An answer that is no signature, or one by
-// another key or over another digest, is an error; s in the upper half is not.
+// SignDigest implements Signer. It returns an error if the service's signature
+// is malformed, made by another key or made over another digest. It accepts and
+// normalises a high s value.
 func (s *ExternalSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error) {
 	type answer struct {
 		bytes []byte
@@ -177,26 +180,25 @@ func (s *ExternalSigner) complete(answer []byte, digest crypto.Hash) (crypto.Sig
 	return crypto.Signature{}, fmt.Errorf("signature: no form has the number %d", s.form)
 }
 
-// PassphraseFunc gives the passphrase of the key file for an address, perhaps
-// by asking a person, who is told what for. It ends with ctx.
+// PassphraseFunc returns the passphrase of the key file for an address, for
+// example by prompting the user with that address. It returns when ctx ends.
 type PassphraseFunc func(ctx context.Context, address crypto.Address) (string, error)
 
-// KeystoreSigner signs with the key in an encrypted key file. The file is
-// decrypted when something is first to be signed, and the key is kept in memory
-// until Lock.
+// KeystoreSigner signs with the key in an encrypted key file. It decrypts the
+// file on first use, and keeps the key in memory until Lock is called.
 type KeystoreSigner struct {
 	path    string
 	data    []byte
 	address crypto.Address
 	ask     PassphraseFunc
 
-	mu  sync.Mutex         // one goroutine at a time asks; guards key
+	mu  sync.Mutex         // serialises passphrase prompts; guards key
 	key *crypto.PrivateKey // nil while locked
 }
 
-// OpenKeystore reads a key file and does not decrypt it. The file must name its
-// address, as those of every wallet do, unless address gives it; both must be
-// the same where both are given.
+// OpenKeystore reads a key file without decrypting it. If address is zero, the
+// file must contain its address, as wallet key files do. If both specify an
+// address, they must match.
 func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*KeystoreSigner, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -221,12 +223,12 @@ func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*Key
 	return &KeystoreSigner{path: path, data: data, address: address, ask: ask}, nil
 }
 
-// Address implements Signer. Until the file is decrypted it is what the file
-// says, which only the passphrase proves.
+// Address implements Signer. Until the file is decrypted, the address is only
+// what the file claims; decryption verifies it.
 func (s *KeystoreSigner) Address() crypto.Address { return s.address }
 
 // SignDigest implements Signer. The first call asks for the passphrase and
-// decrypts, which takes about a second.
+// decrypts the key, which takes about a second.
 func (s *KeystoreSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error) {
 	key, err := s.unlocked(ctx)
 	if err != nil {
@@ -235,7 +237,8 @@ func (s *KeystoreSigner) SignDigest(ctx context.Context, digest crypto.Hash) (cr
 	return LocalSigner{key}.SignDigest(ctx, digest)
 }
 
-// Unlock asks for the passphrase and decrypts, if that has not been done yet.
+// Unlock asks for the passphrase and decrypts the key, unless it is already
+// unlocked.
 func (s *KeystoreSigner) Unlock(ctx context.Context) error {
 	_, err := s.unlocked(ctx)
 	return err
@@ -262,7 +265,8 @@ func (s *KeystoreSigner) unlocked(ctx context.Context) (*crypto.PrivateKey, erro
 	return key, nil
 }
 
-// Lock forgets the key. The next signature asks for the passphrase again.
+// Lock discards the decrypted key. The next signature asks for the passphrase
+// again.
 func (s *KeystoreSigner) Lock() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

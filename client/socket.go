@@ -14,19 +14,20 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// socket is a WebSocket that is read as fast as its user takes what comes, which
-// go-ethereum's client does not do: it reads on and queues.
+// socket is a WebSocket that is read only as fast as the caller consumes
+// messages. go-ethereum's client has no such backpressure: it keeps reading
+// into a queue.
 type socket struct {
 	conn *websocket.Conn
-	node string // its address
-	id   int    // of the last call
+	node string // the node's URL
+	id   int    // ID of the last call
 }
 
-// silence is how long a node may say nothing at all: it pings every 30 s.
+// silence is the read timeout of an idle connection. Nodes ping every 30 s.
 const silence = 75 * time.Second
 
-// openSocket opens a WebSocket of its own to the node, at http addresses too: they
-// serve both.
+// openSocket opens a dedicated WebSocket to the node. This also works for http
+// URLs, because nodes serve both protocols on one address.
 func (n *node) openSocket(ctx context.Context) (*socket, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -39,7 +40,7 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 	}
 	conn, response, err := dialer.DialContext(ctx, address, Header(n.key))
 	if errors.Is(err, websocket.ErrBadHandshake) {
-		body, _ := io.ReadAll(response.Body) // the dialer has read it, as far as it goes
+		body, _ := io.ReadAll(response.Body) // already buffered by the dialer, possibly truncated
 		if refused := refusedKey(n.url, n.key != "", rpc.HTTPError{StatusCode: response.StatusCode, Status: response.Status, Body: body}); refused != nil {
 			return nil, refused
 		}
@@ -63,12 +64,12 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 	return s, nil
 }
 
-// Close ends the connection, whoever is reading.
+// Close closes the connection, interrupting any read.
 func (s *socket) Close() {
-	_ = s.conn.Close() // there is nothing to do about a socket that fails to close
+	_ = s.conn.Close() // a failure to close cannot be handled
 }
 
-// message is what a node sends: the answer to a call, or a notification.
+// message is a response or a notification from a node.
 type message struct {
 	ID     json.RawMessage `json:"id"`
 	Method string          `json:"method"`
@@ -79,7 +80,7 @@ type message struct {
 	Error  *callFailure    `json:"error"`
 }
 
-// callFailure is an error that a node answered with. It is a rpc.DataError.
+// callFailure is an error response from a node. It implements rpc.DataError.
 type callFailure struct {
 	Code    int    `json:"code"`
 	Message string `json:"message"`
@@ -101,7 +102,7 @@ func (s *socket) readWithin(limit time.Duration) (*message, error) {
 		return nil, err
 	}
 	_, raw, err := s.conn.ReadMessage()
-	if errors.Is(err, websocket.ErrReadLimit) { // and would be again, however often it is asked for
+	if errors.Is(err, websocket.ErrReadLimit) { // retrying would hit the same limit
 		return nil, badAnswer(s.node, fmt.Errorf("a message of it has more than %d bytes", maxAnswerBytes))
 	}
 	if err != nil {
@@ -114,8 +115,8 @@ func (s *socket) readWithin(limit time.Duration) (*message, error) {
 	return m, nil
 }
 
-// call calls a method and reads its answer, which comes before anything that the
-// call brings about.
+// call calls a method and reads its response, which precedes any notification
+// that the call causes.
 func (s *socket) call(result any, method string, params ...any) error {
 	s.id++
 	if params == nil {
