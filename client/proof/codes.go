@@ -10,18 +10,19 @@ import (
 	"strings"
 )
 
-// A proof on paper is a few texts, each for a QR code: TALLYSTICK:1/3: and a part of the file,
-// compressed (RFC 1951) and in base32 (RFC 4648, without padding). QR codes have an alphabet of
-// capital letters and digits that takes less room.
+// A printed proof is a series of QR codes. Each contains a prefix such as
+// TALLYSTICK:1/3: and one part of the file, compressed (RFC 1951) and encoded
+// in base32 (RFC 4648, without padding). Upper-case letters and digits allow
+// the more compact alphanumeric mode of QR codes.
 const (
 	codePrefix = "TALLYSTICK:"
-	codeChars  = 2000 // of base32 in one; a printer and a telephone can do it
+	codeChars  = 2000 // base32 characters per code; few enough to print and to scan with a phone
 	maxCodes   = 10_000
 )
 
 var codeAlphabet = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// Codes are the texts for a proof's file.
+// Codes encodes a proof file as the texts of its QR codes.
 func Codes(file []byte) []string {
 	var packed bytes.Buffer
 	w, err := flate.NewWriter(&packed, flate.BestCompression)
@@ -43,11 +44,11 @@ func Codes(file []byte) []string {
 	return codes
 }
 
-// AreCodes reports whether text begins with what a QR code of a proof has.
+// AreCodes reports whether text starts with the prefix of a proof's QR code.
 func AreCodes(text []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(text), []byte(codePrefix)) }
 
-// FromCodes is the file that codes were made of, in whatever order they were scanned, with space
-// between.
+// FromCodes reassembles a proof file from the texts of its QR codes, which are
+// separated by white space and may be in any order.
 func FromCodes(text []byte) ([]byte, error) {
 	var parts []string
 	for _, code := range strings.Fields(string(text)) {

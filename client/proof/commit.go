@@ -19,12 +19,12 @@ import (
 // Signer is a validator and its vote.
 type Signer struct {
 	PublicKey [ed25519.PubKeySize]byte
-	Address   [20]byte // of the key, as blocks name validators
+	Address   [20]byte // derived from the key; identifies the validator in blocks
 	Power     uint64
 	Vote      string // "signed", "nil" (for no block) or "missing"
 }
 
-// headerOf reads a header. Its hash is never empty.
+// headerOf converts and validates a header. The result's hash is never empty.
 func headerOf(name string, w *wire.ProofHeader) (*types.Header, error) {
 	at, err := timeOf(w.Time)
 	if err != nil {
@@ -49,7 +49,7 @@ func headerOf(name string, w *wire.ProofHeader) (*types.Header, error) {
 	return h, nil
 }
 
-// unlessEmpty is nil for no bytes, as CometBFT has them.
+// unlessEmpty converts an empty slice to nil, as CometBFT represents it.
 func unlessEmpty(b wire.Bytes) []byte {
 	if len(b) == 0 {
 		return nil
@@ -61,8 +61,9 @@ func partsOf(w wire.ProofParts) types.PartSetHeader {
 	return types.PartSetHeader{Total: w.Total, Hash: unlessEmpty(w.Hash)}
 }
 
-// timeOf reads a time in the one form that it has. A validator can vote with any time that
-// CometBFT's encoding takes, and the encoding panics on the others.
+// timeOf parses a time in its canonical form. A vote can carry any time that
+// CometBFT can encode; other times are rejected because the encoder panics on
+// them.
 func timeOf(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.UTC().Format(time.RFC3339Nano) != text || t.Year() < 1 {
@@ -95,7 +96,7 @@ func (out *Proven) commit(c wire.ProofCommit, validators []wire.ProofValidator, 
 			out.Signed += v.Power
 		}
 	}
-	if err := errors.Join(commit.BlockID.ValidateBasic(), commit.ValidateBasic()); err != nil { // each leaves out what CometBFT panics on
+	if err := errors.Join(commit.BlockID.ValidateBasic(), commit.ValidateBasic()); err != nil { // both are needed to exclude inputs that make CometBFT panic
 		return fmt.Errorf("commit: %w", err)
 	}
 	if err := types.VerifyCommit(header.ChainID, set, commit.BlockID, header.Height, commit); err != nil {
@@ -105,7 +106,7 @@ func (out *Proven) commit(c wire.ProofCommit, validators []wire.ProofValidator, 
 	return nil
 }
 
-// signatureOf is a validator's vote as CometBFT has it.
+// signatureOf converts a validator's vote to CometBFT's representation.
 func signatureOf(v wire.ProofValidator, address types.Address) (types.CommitSig, error) {
 	flag := map[string]types.BlockIDFlag{"signed": types.BlockIDFlagCommit, "nil": types.BlockIDFlagNil, "missing": types.BlockIDFlagAbsent}[v.Vote]
 	switch flag {
@@ -124,8 +125,8 @@ func signatureOf(v wire.ProofValidator, address types.Address) (types.CommitSig,
 	return types.CommitSig{BlockIDFlag: flag, ValidatorAddress: address, Timestamp: at, Signature: v.Signature}, err
 }
 
-// validators reads the set, which is not to be trusted yet: CometBFT panics on one that
-// no network can have.
+// validators converts and validates the untrusted validator set. CometBFT
+// panics on an invalid set.
 func (out *Proven) validators(list []wire.ProofValidator) (*types.ValidatorSet, error) {
 	if len(list) == 0 || len(list) > maxValidators {
 		return nil, fmt.Errorf("%d validators: want 1 to %d", len(list), maxValidators)

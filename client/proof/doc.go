@@ -1,21 +1,22 @@
-// Package proof checks a receipt proof: that a transaction is in a network's chain,
-// and what became of it, for who trusts neither the node nor the explorer that gave
-// the proof.
+// Package proof verifies receipt proofs. A receipt proof shows that a
+// transaction is in a network's blockchain, and what its outcome was, without
+// requiring trust in the node or explorer that supplied the proof.
 //
-// Verify follows the chain of hashes and signatures, with CometBFT's own rules:
+// Verify checks a chain of hashes and signatures, using CometBFT's own rules:
 //
 //  1. The transaction is a leaf under the DataHash of its block's header.
-//  2. Its outcome (code, body hash, events) is, by its SHA-256, in the result that is
-//     the leaf at the same place under the LastResultsHash of the next header.
-//  3. The next header names the first by its hash.
-//  4. More than two thirds of the power of the next header's validators signed it.
+//  2. The SHA-256 of its outcome (code, body hash, events) is in the result that is
+//     the leaf at the same position under the LastResultsHash of the next header.
+//  3. The next header refers to the first by its hash.
+//  4. The next header is signed by more than two thirds of its validators' voting power.
 //
-// What is left to trust is who these validators are. A Trust says what is known of that:
-// the genesis document, or the hash of a set of validators from elsewhere. Proven says
-// how far it reaches. Two things are never shown: that the chain did not go on another
-// way for somebody else (more than a third of the power would have had to sign twice),
-// and what became of the transaction's effects later.
+// The caller must still establish that these are the right validators. A Trust
+// holds what the caller knows about them: the genesis document, or a validator
+// set hash from an independent source. Proven reports how the signers relate to
+// it. A proof never shows that the chain has not forked (which would require
+// more than a third of the voting power to double-sign), or what happened to
+// the transaction's effects later.
 //
-// The package reads no network and no clock. It takes any bytes without panicking, and
-// refuses a proof in which a single value was changed.
+// The package does not access the network or the clock. It never panics on any
+// input, and rejects a proof in which any single value was changed.
 package proof

@@ -16,17 +16,17 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// maxLinks bounds how many links are looked at.
+// maxLinks is the maximum number of links in a proof.
 const maxLinks = 100_000
 
 var fullBeginning = regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"` + wire.FullReceiptProofFormat + `"`)
 
-// IsFull reports whether data begins as a full receipt proof does, or did before somebody laid
-// it out anew.
+// IsFull reports whether data starts like a full receipt proof, ignoring white
+// space added by reformatting.
 func IsFull(data []byte) bool { return fullBeginning.Match(data) }
 
-// ReadFull reads a full receipt proof. It takes the one form alone in which they are written,
-// with or without a line break at the end.
+// ReadFull parses a full receipt proof. It accepts only the canonical encoding,
+// with or without a trailing newline.
 func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 	if len(data) > MaxBytes {
 		return nil, fmt.Errorf("full receipt proof: %d bytes, more than %d", len(data), MaxBytes)
@@ -43,7 +43,7 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}
 	end := []byte("\n")
-	if bytes.HasSuffix(data, []byte("\r\n")) { // as Windows ends lines
+	if bytes.HasSuffix(data, []byte("\r\n")) { // Windows line ending
 		end = []byte("\r\n")
 	}
 	if !bytes.Equal(bytes.TrimSuffix(data, end), own) {
@@ -52,13 +52,15 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 	return &p, nil
 }
 
-// VerifyFull checks a full proof with the genesis hash alone: the SHA-256 of the genesis
-// document, which `tally genesis verify` prints. From the founding validators on, each link
-// must be signed by more than two thirds of the power of its own validators, and these must
-// be those that the link before names as the next, or more than two thirds of the power of
-// the validators before must have signed the link too. So must the receipt's.
+// VerifyFull verifies a full proof using only the genesis hash: the SHA-256 of
+// the genesis document, which `tally genesis verify` prints. Starting from the
+// founding validators, each link must be signed by more than two thirds of the
+// voting power of its own validator set. That set must be the one that the
+// previous link names as next, unless more than two thirds of the previous
+// set's voting power also signed the link. The same rule applies to the
+// receipt's validators.
 //
-// Cost: as Verify's, and a signature check for each validator of each link.
+// The cost is that of Verify, plus one signature check per validator per link.
 func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Proven, error) {
 	if p.Format != wire.FullReceiptProofFormat {
 		return nil, fmt.Errorf("the format is %q, and this program knows %q", p.Format, wire.FullReceiptProofFormat)
@@ -103,20 +105,20 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 	return out, nil
 }
 
-// knowing is the trust in a network's identity, and in no validators.
+// knowing returns a Trust with only the network's identity, and no validators.
 func (t Trust) knowing() Trust { return Trust{Network: t.Network} }
 
-// place is how far the links have been followed.
+// place is the verification state after the links checked so far.
 type place struct {
 	height int64
-	// next is the hash of the validators that are known to come next; those of which the
-	// keys are known have power.
+	// next is the hash of the expected next validator set. power and total
+	// describe the latest verified set.
 	next  crypto.Hash
 	power map[[ed25519.PubKeySize]byte]uint64
 	total uint64
 }
 
-// begin is before the first block.
+// begin returns the state before the first block.
 func begin(founders []Validator) *place {
 	at := &place{power: map[[ed25519.PubKeySize]byte]uint64{}}
 	set := &types.ValidatorSet{}
@@ -130,7 +132,7 @@ func begin(founders []Validator) *place {
 	return at
 }
 
-// step goes on to the validators of a later block, which they have signed.
+// step advances to the validator set that signed a later block.
 func (at *place) step(height int64, signed *Proven) error {
 	if height <= at.height {
 		return fmt.Errorf("block %d does not come after block %d", height, at.height)

@@ -2,18 +2,20 @@ package proof
 
 import "fmt"
 
-// An item of a list takes some hundred bytes of memory, and in a proof not much less of the file.
-// Empty items would take a hundred times the file's length.
+// Minimum sizes of list items, and the maximum nesting. A decoded item uses a
+// few hundred bytes of memory, and a genuine item is not much smaller in the
+// file. A file of empty items would need a hundred times its size in memory.
 const (
-	leastLink = 500 // bytes of one of a full proof's links, which are in its outermost object
-	leastItem = 32  // of what other lists have
-	maxNested = 16  // more than the levels of any proof
+	leastLink = 500 // bytes per link of a full proof; the links are in the outermost object
+	leastItem = 32  // bytes per item of any other list
+	maxNested = 16  // deeper than any genuine proof
 )
 
-// checkLists refuses JSON that has lists of shorter items, before anything is made of it. outer is
-// for lists in the outermost object. What else is wrong with the text, a decoder finds.
+// checkLists rejects JSON with list items below the minimum size, before it is
+// decoded. outer is the minimum for lists in the outermost object. All other
+// errors are left to the decoder.
 func checkLists(data []byte, outer int) error {
-	var began []int // where the item at hand begins, for each open list; 0 for an object
+	var began []int // offset of the current item in each open list; 0 for an object
 	for i := 0; i < len(data); i++ {
 		switch data[i] {
 		case '"':

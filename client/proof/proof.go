@@ -17,16 +17,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Limits of what is looked at. A proof that a node makes is far within them.
+// Input limits. Proofs that nodes produce are far below them.
 const (
-	// MaxBytes bounds a proof's JSON: a transaction and its effects in hex, and those in
-	// JSON.
+	// MaxBytes is the maximum size of a proof's JSON, which contains a
+	// transaction and its effects in hex, and the effects again as JSON.
 	MaxBytes      = 16 << 20
-	maxSteps      = 40 // more than any block has transactions
+	maxSteps      = 40 // a Merkle path this long covers more transactions than any block has
 	maxValidators = 10_000
 )
 
-// Proven is what a proof shows.
+// Proven holds the facts that a proof establishes.
 type Proven struct {
 	Hash      crypto.Hash // of the transaction
 	Raw       []byte
@@ -38,22 +38,24 @@ type Proven struct {
 	Code     ledger.Code // Applied, or why it was refused
 	BodyHash crypto.Hash
 	Events   []ledger.Event
-	// Tx is the transaction with its signers. It is nil where its bytes cannot be
-	// read; then it did nothing.
+	// Tx is the transaction with its signers. It is nil if the bytes do not
+	// decode, in which case the transaction had no effect.
 	Tx *ledger.Tx
 
-	// Signers are the validators of the next block, whose header shows all this, and
-	// how each of them voted for it.
+	// Signers are the validators of the next block, whose header commits to the
+	// outcome, with their votes on that block.
 	Signers []Signer
-	// ValidatorsHash is CometBFT's hash of their set. Power is what all of them have
-	// together, and Signed that of those who signed: more than two thirds.
+	// ValidatorsHash is CometBFT's hash of that validator set. Power is its total
+	// voting power, and Signed is the power that signed: more than two thirds.
 	ValidatorsHash crypto.Hash
 	Power, Signed  uint64
-	// Trusted says how the signers hang together with those whom the caller trusts.
+	// Trusted describes how the signers relate to the validators that the caller
+	// trusts.
 	Trusted Trusted
 }
 
-// Read reads a proof from JSON: one object, with no field that is not known.
+// Read parses a proof from JSON. The input must be one object with no unknown
+// fields.
 func Read(data []byte) (*wire.ReceiptProof, error) {
 	if len(data) > MaxBytes {
 		return nil, fmt.Errorf("receipt proof: %d bytes, more than %d", len(data), MaxBytes)
@@ -78,9 +80,9 @@ func Read(data []byte) (*wire.ReceiptProof, error) {
 	return &p, nil
 }
 
-// written reports whether data is p and nothing besides, in any order and spacing: of
-// two fields of one name, or of names that differ in case, the decoder takes the last,
-// and a person may read the first.
+// written reports whether data contains exactly p, ignoring field order and
+// white space. If two fields have the same name, or names that differ only in
+// case, the decoder uses the last while a person may read the first.
 func written(data []byte, p *wire.ReceiptProof) bool {
 	own, err := json.Marshal(p)
 	if err != nil {
@@ -105,9 +107,9 @@ func values(data []byte) (v any, tokens int) {
 	}
 }
 
-// Verify checks a proof and says what it shows. The error names the first link that
-// does not hold. Cost: a signature check for each validator, about 0.1 ms, and one for
-// each of the transaction's.
+// Verify verifies a proof and returns what it establishes. The error names the
+// first check that fails. The cost is one signature check (about 0.1 ms) per
+// validator and per transaction signature.
 func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if p.Format != wire.ReceiptProofFormat {
 		return nil, fmt.Errorf("the format is %q, and this program knows %q", p.Format, wire.ReceiptProofFormat)
@@ -148,7 +150,8 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	return out, trust.checkSigners(out)
 }
 
-// outcome checks the parts that show what became of the transaction against each other.
+// outcome checks that the fields describing the transaction's outcome are
+// consistent.
 func outcome(p *wire.ReceiptProof) (*Proven, *ledger.TxResult, error) {
 	if len(p.Raw) > ledger.MaxTxBytes {
 		return nil, nil, fmt.Errorf("raw has %d bytes, more than the %d of any transaction", len(p.Raw), ledger.MaxTxBytes)
@@ -165,7 +168,7 @@ func outcome(p *wire.ReceiptProof) (*Proven, *ledger.TxResult, error) {
 		if e.Type.Name() == "unknown" {
 			return nil, nil, fmt.Errorf("event %d is of no known type", i)
 		}
-		if plain, ok := ledger.ParseEvent(e.Type.Name(), e.Attributes()); !ok || plain != e { // JSON makes no such one
+		if plain, ok := ledger.ParseEvent(e.Type.Name(), e.Attributes()); !ok || plain != e { // cannot happen for an event decoded from JSON
 			return nil, nil, fmt.Errorf("event %d has a value that no %s has", i, e.Type.Name())
 		}
 		r.Events[i] = e
@@ -179,8 +182,9 @@ func outcome(p *wire.ReceiptProof) (*Proven, *ledger.TxResult, error) {
 	return &Proven{Hash: p.Hash, Raw: p.Raw, Code: r.Code, BodyHash: r.BodyHash, Events: r.Events}, r, nil
 }
 
-// resultLeaf is what CometBFT commits to of a result: an ExecTxResult in protobuf of
-// code (1) and data (2) alone, as the ledger's have no gas.
+// resultLeaf returns the part of a result that CometBFT commits to: a protobuf
+// ExecTxResult with only code (1) and data (2), because the ledger's results
+// have no gas.
 func resultLeaf(r *ledger.TxResult) []byte {
 	var leaf []byte
 	if r.Code != 0 {
@@ -191,9 +195,10 @@ func resultLeaf(r *ledger.TxResult) []byte {
 	return append(leaf, digest[:]...)
 }
 
-// follow checks a path from a leaf to a root. CometBFT's proofs name a leaf by its
-// number among all; how many there are, a root does not bind, so the path is followed
-// as in a full tree of its depth, where each turn is a bit of the number.
+// follow verifies a Merkle path from a leaf to a root. CometBFT's proofs
+// identify a leaf by its index and the leaf count, but the root does not commit
+// to the count. The path is therefore verified as in a full tree of its depth,
+// with each step giving one bit of the index.
 func follow(path []wire.MerkleStep, root, leaf []byte) error {
 	if len(path) > maxSteps {
 		return fmt.Errorf("a path of %d steps, more than %d", len(path), maxSteps)
@@ -216,8 +221,8 @@ func follow(path []wire.MerkleStep, root, leaf []byte) error {
 	return p.Verify(root, leaf)
 }
 
-// samePlace reports whether two paths come from the same place in two trees of one
-// shape, as those of a block's transactions and of their results are.
+// samePlace reports whether two paths start at the same position in two trees
+// of the same shape, such as a block's transaction tree and result tree.
 func samePlace(a, b []wire.MerkleStep) bool {
 	if len(a) != len(b) {
 		return false
@@ -230,8 +235,9 @@ func samePlace(a, b []wire.MerkleStep) bool {
 	return true
 }
 
-// read decodes the transaction. What the proof says of the network must be just what
-// that needs: the body hash, which is proved, commits to it.
+// read decodes the transaction. The proof must contain exactly the network
+// parameters that decoding needs, because the proven body hash commits to those
+// and no others.
 func (out *Proven) read(n *wire.ProofNetwork) error {
 	if n == nil || out.BodyHash == (crypto.Hash{}) {
 		if n != nil || out.BodyHash != (crypto.Hash{}) {
@@ -263,7 +269,7 @@ func decode(out *Proven, chainID uint64, s wire.ProofSettlement) (*ledger.Tx, er
 	if err != nil {
 		return nil, fmt.Errorf("network: %w", err)
 	}
-	tx, _ := ledger.Decode(network, out.Raw) // what is wrong with it, the outcome says
+	tx, _ := ledger.Decode(network, out.Raw) // the outcome already reports any decoding error
 	tx.RecoverSigners()
 	return tx, nil
 }

@@ -16,46 +16,52 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Trust is what the caller knows of a network from elsewhere. All of it is optional: the
-// zero Trust knows nothing, and Proven then says whose signatures there are, and no more.
+// Trust is what the caller knows about a network from an independent source.
+// All fields are optional. With the zero Trust, Proven only reports which
+// validators signed.
 type Trust struct {
-	// Network is the network's identity; nil: not known.
+	// Network is the network's identity, or nil if unknown.
 	Network *ledger.Network
-	// Validators are whom the caller trusts, such as the founding ones. More than a
-	// third of their power must have signed.
+	// Validators are the validators that the caller trusts, such as the founding
+	// ones. More than a third of their voting power must have signed, unless
+	// ValidatorsHash is set and matches.
 	Validators []Validator
-	// ValidatorsHash is CometBFT's hash of the set that must have signed; zero for any.
+	// ValidatorsHash is CometBFT's hash of the set that must have signed. Zero
+	// accepts any set.
 	ValidatorsHash crypto.Hash
-	// GenesisHash is the SHA-256 of the document that Genesis read; else zero.
+	// GenesisHash is the SHA-256 of the document passed to Genesis, and otherwise
+	// zero.
 	GenesisHash [sha256.Size]byte
 }
 
-// Validator is a validator and its power.
+// Validator is a validator's public key and voting power.
 type Validator struct {
 	PublicKey [ed25519.PubKeySize]byte
 	Power     uint64
 }
 
-// Trusted says how those who signed hang together with those whom the caller trusts.
+// Trusted describes how the signers relate to the validators that the caller
+// trusts.
 type Trusted struct {
-	// Set: the hash of the validators is the one that the caller gave.
+	// Set reports that the validator set's hash equals Trust.ValidatorsHash.
 	Set bool
-	// Same: the validators and their powers are those of Trust.Validators.
+	// Same reports that the validators and their powers equal Trust.Validators.
 	Same bool
-	// Power is what those of Trust.Validators have together there, and Signed the power
-	// there of those who signed.
+	// Power is the total voting power of Trust.Validators, and Signed is the part
+	// that signed. Both use the powers in Trust.Validators.
 	Power, Signed uint64
-	// Followed: the validators follow from the founding ones by changes that the ones before
-	// signed (VerifyFull), over so many Links.
+	// Followed reports that VerifyFull traced the validators back to the founding
+	// ones, with each change signed by the previous set. Links is the number of
+	// links that it verified.
 	Followed bool
 	Links    int
 }
 
-// ErrNotTrusted: the proof holds, but nothing connects those who signed it with those
-// whom the caller trusts. The text says more.
+// ErrNotTrusted means that nothing connects the proof's signers with the
+// validators that the caller trusts. The wrapping error gives details.
 var ErrNotTrusted = errors.New("not signed by whom you trust")
 
-// checkSigners compares those who signed with those whom the caller trusts.
+// checkSigners compares the signers with the validators that the caller trusts.
 func (t *Trust) checkSigners(out *Proven) error {
 	if err := t.sameNetwork(out); err != nil {
 		return err
@@ -89,7 +95,7 @@ func (t *Trust) checkSigners(out *Proven) error {
 	return nil
 }
 
-// sameNetwork compares what the proof says of the network with what is known of it.
+// sameNetwork checks that the proof is for the trusted network, if one is set.
 func (t *Trust) sameNetwork(out *Proven) error {
 	switch {
 	case t.Network == nil:
@@ -105,10 +111,10 @@ func (t *Trust) sameNetwork(out *Proven) error {
 	return nil
 }
 
-// Genesis is the trust in a network's genesis document: in its founding validators, who
-// may have been replaced since. Nothing in it is checked but what is used here: a node,
-// and `tally genesis verify`, check it all. Who gives a wrong document gets a wrong
-// answer, so compare GenesisHash with the other members'.
+// Genesis returns a Trust in the founding validators of a genesis document, who
+// may since have been replaced. It validates only the fields that it uses; a
+// node and `tally genesis verify` validate the whole document. The wrong
+// document gives a wrong result, so compare GenesisHash with other members.
 func Genesis(document []byte) (Trust, error) {
 	trust := Trust{GenesisHash: sha256.Sum256(document)}
 	var fields struct {
@@ -148,7 +154,8 @@ func Genesis(document []byte) (Trust, error) {
 	return trust, nil
 }
 
-// listed are the validators of a document whose network began without members.
+// listed returns the validators in the genesis document of a network that
+// started without members.
 func listed(document []byte, raw json.RawMessage) (out []Validator, err error) {
 	if len(raw) == 0 || bytes.Equal(raw, []byte("null")) {
 		return nil, nil
