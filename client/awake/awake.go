@@ -1,6 +1,7 @@
-// Package awake limits work by the time in which this machine is awake. A computer that
-// sleeps, or a virtual machine that is paused, in the middle of a call would wake up to
-// find its limit exceeded and blame whom it had called, although the answer has come.
+// Package awake provides timeouts that count only the time during which the
+// machine is running. With an ordinary timeout, a computer that sleeps or a
+// virtual machine that is paused during a call would wake up past its deadline
+// and blame the server, even though the response has arrived.
 package awake
 
 import (
@@ -8,11 +9,12 @@ import (
 	"time"
 )
 
-// steps is in how many steps a limit is counted.
+// steps is the number of ticks into which a timeout is divided.
 const steps = 10
 
-// WithTimeout is context.WithTimeout for time awake: it counts steps, and a sleep,
-// however long it is, is one of them. The context has no deadline to ask for.
+// WithTimeout is like context.WithTimeout, but counts ticks, so that a
+// suspension of any length counts as one tick. The returned context does not
+// report the timeout as a deadline.
 func WithTimeout(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	go func() {
@@ -20,7 +22,7 @@ func WithTimeout(parent context.Context, limit time.Duration) (context.Context, 
 		defer step.Stop()
 		for range steps {
 			select {
-			case <-step.C: // which drops the ticks that nobody was awake to take
+			case <-step.C: // the ticker drops ticks missed during a suspension
 			case <-ctx.Done():
 				return
 			}
@@ -30,8 +32,8 @@ func WithTimeout(parent context.Context, limit time.Duration) (context.Context, 
 	return limited{ctx}, func() { cancel(context.Canceled) }
 }
 
-// limited tells the end of its time from a cancellation, whose own cause, which may be
-// any error, stays what context.Cause says.
+// limited makes Err distinguish a timeout from a cancellation. context.Cause
+// still returns a cancellation's cause, which may be any error.
 type limited struct{ context.Context }
 
 func (c limited) Err() error {
