@@ -10,54 +10,55 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Scheme says how transactions are signed.
+// Scheme selects how transactions are signed.
 type Scheme uint8
 
-// The schemes.
+// Signing schemes.
 const (
 	SchemeTypedData Scheme = iota // native envelope, EIP-712 typed data
 	SchemeBodyHash                // native envelope, the body hash
 	SchemeEthereum                // Ethereum's type 0x02, one leg
 )
 
-// Bounds of a Config.
+// Limits on the fields of a Config.
 const (
 	MinAccounts = 2
 	MaxAccounts = 100_000
 	MaxRate     = 100_000
 	MaxInflight = 100_000
 	MaxDuration = 24 * time.Hour
-	// maxPresigned bounds the memory for signed bytes, some 400 bytes each.
+	// maxPresigned limits the memory for presigned transactions, which are about
+	// 400 bytes each.
 	maxPresigned = 2_000_000
 )
 
-// Config says what to do. All fields without a default in their comment must
-// be set.
+// Config describes a run. Fields are required unless their comment gives a
+// default.
 type Config struct {
-	URLs     []string       // the nodes to drive, http(s) or ws(s)
-	Client   client.Options // how to show oneself to them; may be zero
-	Rate     float64        // transactions a second; 0: Inflight says how many
-	Inflight int            // transactions in flight, where Rate is 0
-	Legs     int            // of each transfer; 1 for SchemeEthereum
+	URLs     []string       // the nodes to send load to, http(s) or ws(s)
+	Client   client.Options // API key and TLS options; may be zero
+	Rate     float64        // transactions per second; 0 uses Inflight instead
+	Inflight int            // transactions in flight, if Rate is 0
+	Legs     int            // legs per transfer; 1 for SchemeEthereum
 	Accounts int            // MinAccounts..MaxAccounts
-	Duration time.Duration  // of driving, without funding and signing
+	Duration time.Duration  // duration of the load, excluding funding and signing
 	Scheme   Scheme         //
 	Asset    string         // symbol or address; empty: the settlement asset
-	Funder   client.Signer  // of the account that pays for the others
-	// Registrar is of a registrar's admin account, whose member the accounts
-	// become; nil where receiving creates accounts.
+	Funder   client.Signer  // signs for the account that funds the others
+	// Registrar signs for the admin account of the registrar that admits the
+	// accounts. It is nil if receiving a payment creates an account.
 	Registrar client.Signer
-	Seed      string        // the accounts follow from it: the same seed, the same accounts
-	Grace     time.Duration // how long to wait for answers after the last sending; 0: 30 s
+	Seed      string        // determines the accounts: the same seed gives the same accounts
+	Grace     time.Duration // how long to wait for responses after the last send; 0: 30 s
 	Verify    bool          // compare every balance on every node at the end
-	// Stage, if set, hears what the run is doing before and after it drives:
-	// done of total, or 0 of 0.
+	// Stage, if set, receives the progress of the stages before and after the
+	// load: done out of total, or 0 out of 0.
 	Stage func(name string, done, total int)
-	// Live, if set, hears once a second how the driving goes.
+	// Live, if set, receives statistics once per second during the load.
 	Live func(Live)
 }
 
-// Check reports the first field with a value that cannot be run.
+// Check returns an error for the first invalid field.
 func (c *Config) Check() error {
 	switch {
 	case len(c.URLs) == 0:
@@ -100,24 +101,25 @@ type Result struct {
 	Lost               uint64    `json:"lost"`      // without a definite answer
 	TransfersPerSecond float64   `json:"transfersPerSecond"`
 	LatencyMs          LatencyMs `json:"latencyMs"`          // of the committed ones
-	NotTaken           uint64    `json:"notTaken,omitempty"` // due besides, and no node has them
+	NotTaken           uint64    `json:"notTaken,omitempty"` // were due but reached no mempool; not counted in Submitted
 
 	// Not part of the JSON form.
-	Elapsed      time.Duration     `json:"-"` // from the first due time to the last receipt, or to the end of the grace where some came later
-	Late         uint64            `json:"-"` // committed, but found only by a look-up at the end; without a latency
-	Cores        float64           `json:"-"` // processor time of this process while driving, a second; 0 if unknown
-	SignedLate   uint64            `json:"-"` // signed while driving, because more went through than was foreseen
+	Elapsed      time.Duration     `json:"-"` // from the first due time to the last receipt, or to the end of the grace period if some came later
+	Late         uint64            `json:"-"` // committed, but found only by the final lookup; no latency is recorded
+	Cores        float64           `json:"-"` // CPU seconds that this process used per second of load; 0 if unknown
+	SignedLate   uint64            `json:"-"` // signed during the load, because the presigned transactions ran out
 	Reasons      map[string]uint64 `json:"-"` // why transactions were refused
-	Retries      map[string]uint64 `json:"-"` // sendings beyond the first, by their reason
+	Retries      map[string]uint64 `json:"-"` // number of resends, by reason
 	LostHashes   []crypto.Hash     `json:"-"` // of the first lost transactions
 	Verified     bool              `json:"-"`
 	Differences  []Difference      `json:"-"`
 	VerifyHeight ledger.Height     `json:"-"`
 }
 
-// Run does what cfg says. It returns an error where the run could not be made
-// or its outcome not be judged; what the network did wrong is in the Result.
-// When ctx ends while driving, the run ends early and is reported.
+// Run runs the benchmark that cfg describes. It returns an error if the run
+// could not be performed or verified; failures of the network are reported in
+// the Result. If ctx ends during the load, Run stops early and still returns a
+// result.
 func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err := cfg.Check(); err != nil {
 		return nil, err
@@ -143,7 +145,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	}
 	e := newEngine(&cfg, p)
 	e.drive(ctx)
-	// An interrupted run is still reported, and that takes a live context.
+	// An interrupted run is still reported, which needs an uncancelled context.
 	ctx = context.WithoutCancel(ctx)
 	e.settle(ctx, c, 0)
 	if !cfg.Verify {

@@ -4,5 +4,5 @@ package bench
 
 import "time"
 
-// processTime is 0: this system does not tell.
+// processTime returns 0, because CPU time is not available on this system.
 func processTime() time.Duration { return 0 }

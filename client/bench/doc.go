@@ -2,40 +2,40 @@
 //
 // # What a run does
 //
-//  1. It derives accounts from a seed, has a registrar admit them where one is
-//     given, and funds them from one account that has the asset, in transfers of
-//     many legs.
+//  1. It derives accounts from a seed, has the registrar admit them if one is
+//     given, and funds them from one account that holds the asset, using
+//     multi-leg transfers.
 //  2. It signs every transaction before the clock starts. Each is a transfer
-//     from one of the accounts to others of them; which one, with which nonce
-//     and amounts, follows from its number alone (plan.go).
-//  3. It drives the nodes (drive.go), at a fixed rate or with a fixed number
-//     in flight. Over one WebSocket a node, each transaction is one call that
-//     answers with the receipt (link.go).
-//  4. What got no answer is looked up by its hash. What then is neither
-//     committed nor refused is lost.
-//  5. If asked, it compares every account's every balance on every node with
-//     what the receipts say it must be, and the nodes' blocks with each other
+//     from one of the accounts to others. Its sender, nonce and amounts are
+//     determined by its index (plan.go).
+//  3. It sends the load (drive.go), at a fixed rate or with a fixed number in
+//     flight. It opens one WebSocket per node, and each transaction is one call
+//     that returns the receipt (link.go).
+//  4. It looks up unanswered transactions by hash. Any that are neither
+//     committed nor refused count as lost.
+//  5. Optionally, it compares every balance of every account on every node with
+//     the balance that the receipts imply, and the nodes' blocks with each other
 //     (verify.go).
 //
 // # What it shares with the client
 //
-// Funding and admitting are the client's: its Build, Sign with any Signer,
-// Pay. The load is not: its transactions are encoded and signed here,
-// sent over a WebSocket with thousands of calls under way and read without a
-// JSON library, so that what is measured is the network and not its client.
+// Funding and admission use client.Pay, with any Signer. The load does not:
+// this package encodes and signs those transactions, sends them over a
+// WebSocket with thousands of calls in flight, and parses receipts without a
+// JSON library, so that it measures the network and not the client.
 //
 // # Latency
 //
-// The clock of a transaction starts when it was due, not when it was sent. At
-// a fixed rate the transactions are due at even intervals, whatever the
-// network does; when it stalls, everything that was due meanwhile counts as
-// waiting. So a stall shows in the percentiles with its whole weight
-// (otherwise known as avoiding coordinated omission). With a fixed number in
-// flight a transaction is due when the place for it becomes free.
+// A transaction's latency is measured from when it was due, not from when it
+// was sent. At a fixed rate, transactions are due at even intervals whatever
+// the network does, so every transaction that falls due during a stall counts
+// as waiting. The percentiles therefore reflect the whole stall, which avoids
+// coordinated omission. With a fixed number in flight, a transaction is due
+// when a slot becomes free.
 //
 // # Retries
 //
-// The bytes of a transaction can be committed once, so a node that dies, is
-// busy or is silent loses nothing: the same bytes go to another. Nothing is
-// signed twice.
+// A transaction can be committed only once, so if a node crashes, is busy or
+// does not respond, the same bytes are safely sent to another. No transaction
+// is signed twice.
 package bench

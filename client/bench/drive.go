@@ -12,38 +12,39 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// engine drives a plan through the links.
+// engine sends a plan's transactions over the links.
 type engine struct {
 	cfg  *Config
 	plan *plan
 	book *recorder
 	router
-	slots chan struct{} // in flight; nil at a fixed rate
+	slots chan struct{} // one element per transaction in flight; nil at a fixed rate
 	lost  []crypto.Hash // set by settle
 
 	start time.Time
-	cpu   time.Duration // of the process: at the start, then while driving
+	cpu   time.Duration // process CPU time: at the start, and afterwards the time used by drive
 	drove time.Duration // how long drive took
-	late  uint64        // signed while driving; owned by feed
+	late  uint64        // transactions signed during the load; owned by feed
 
-	jobs  sync.Mutex      // guards what follows
-	open  map[uint64]*job // not answered
-	doubt []*job          // refused, after a sending that may have been taken
+	jobs  sync.Mutex      // guards the fields below
+	open  map[uint64]*job // jobs without a response
+	doubt []*job          // rejected jobs, of which an earlier send may have been accepted
 	unfed bool            // feed has ended
 	done  chan struct{}   // closed when feed has ended and open is empty
 }
 
-// Pauses before a job that a node would not take is sent again: the first, and
-// the longest; each is twice the one before.
+// The delay before resending a job that a node did not accept starts at
+// firstPause and doubles up to lastPause.
 const (
 	firstPause = 20 * time.Millisecond
 	lastPause  = time.Second
-	// interrupted is the longest grace after the user has ended the run.
+	// interrupted is the maximum grace period after the user interrupts the run.
 	interrupted = 3 * time.Second
-	// maxLost bounds how many lost transactions are named.
+	// maxLost is the maximum number of lost transaction hashes to report.
 	maxLost = 10
-	// company is how long a transaction that is due waits for the next ones: at
-	// a high rate one timer serves many. It counts as latency.
+	// company is how long a due transaction waits to be batched with the
+	// following ones, so that one timer serves many at a high rate. It counts as
+	// latency.
 	company = 2 * time.Millisecond
 )
 
@@ -56,13 +57,13 @@ func newEngine(cfg *Config, p *plan) *engine {
 	return e
 }
 
-// drive sends the plan's transactions when they are due, and returns when all
-// are answered, or when the grace after the last is over.
+// drive sends the plan's transactions when they are due. It returns when all
+// have been answered, or when the grace period after the last one ends.
 func (e *engine) drive(ctx context.Context) {
 	linked, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	for _, u := range e.cfg.URLs {
-		// The address has been dialled before, so it is well formed.
+		// The URL has already been dialled, so it is well formed.
 		if l, err := newLink(u, e); err == nil {
 			e.links = append(e.links, l)
 		}
@@ -86,14 +87,14 @@ func (e *engine) drive(ctx context.Context) {
 	cancel()
 	running.Wait()
 	e.cpu, e.drove = processTime()-e.cpu, time.Since(e.start)
-	// What no node can have taken need not be looked for.
+	// Transactions that no node can have accepted need no lookup.
 	unanswered := len(e.open)
 	maps.DeleteFunc(e.open, func(_ uint64, j *job) bool { return !j.doubt })
 	e.book.notTaken(unanswered - len(e.open))
 }
 
-// feed hands out jobs until the duration is over. At a fixed rate that is when
-// the last is due, and then it goes out even if the feeder is late.
+// feed queues jobs until the duration is over. At a fixed rate it queues every
+// planned transaction, even if it falls behind schedule.
 func (e *engine) feed(ctx context.Context) {
 	if e.cfg.Rate == 0 {
 		var cancel context.CancelFunc
@@ -124,8 +125,9 @@ func (e *engine) feed(ctx context.Context) {
 	}
 }
 
-// nextDue waits until transaction i is due. At a fixed rate that is a time laid
-// down before the run; otherwise it is when an earlier one makes room.
+// nextDue waits until transaction i is due. At a fixed rate, that time is
+// determined before the run; otherwise it is when an earlier transaction frees
+// a slot.
 func (e *engine) nextDue(ctx context.Context, i uint64) (due time.Time, ok bool) {
 	if e.cfg.Rate == 0 {
 		select {
@@ -146,7 +148,8 @@ func (e *engine) nextDue(ctx context.Context, i uint64) (due time.Time, ok bool)
 	return due, ctx.Err() == nil
 }
 
-// reroute sends what a broken link was waiting for elsewhere. It may have been taken.
+// reroute requeues the unanswered jobs of a broken link. The node may already
+// have accepted them.
 func (e *engine) reroute(waiting map[uint64]*job) {
 	jobs := slices.SortedFunc(maps.Values(waiting), func(a, b *job) int { return a.due.Compare(b.due) })
 	for _, j := range jobs {
@@ -156,7 +159,7 @@ func (e *engine) reroute(waiting map[uint64]*job) {
 	}
 }
 
-// answered takes a node's answer to a job.
+// answered handles a node's response to a job.
 func (e *engine) answered(j *job, a answer) {
 	switch {
 	case !a.failed:
@@ -166,7 +169,7 @@ func (e *engine) answered(j *job, a answer) {
 	case a.temporary() || a.code == ledger.CodeNonceTooHigh:
 		e.again(j, a)
 	case j.doubt:
-		// It may be committed or pending elsewhere: settle finds out.
+		// The job may be committed or pending on another node; settle checks.
 		if e.finish(j) {
 			e.jobs.Lock()
 			e.doubt = append(e.doubt, j)
@@ -179,7 +182,7 @@ func (e *engine) answered(j *job, a answer) {
 	}
 }
 
-// reason names a refusal.
+// reason returns the label under which an error response is counted.
 func reason(a answer) string {
 	if a.name != "" {
 		return a.name
@@ -187,10 +190,10 @@ func reason(a answer) string {
 	return a.text
 }
 
-// again sends a job once more, after a pause that grows. Where the wait for
-// the receipt has timed out, the node has the transaction and is asked again
-// once: another node would have to admit it anew, which helps nobody under
-// load. Otherwise, and after that, it goes to the next node.
+// again resends a job with exponential backoff. If the wait for the receipt
+// timed out, the node already has the transaction and is asked once more,
+// because another node would have to validate it again, adding load. In all
+// other cases, and after a second timeout, the job goes to the next node.
 func (e *engine) again(j *job, a answer) {
 	e.book.retry(reason(a))
 	switch a.name {
@@ -209,7 +212,7 @@ func (e *engine) again(j *job, a answer) {
 	time.AfterFunc(pause, func() { e.push(j, j.home+j.strikes) })
 }
 
-// finish closes a job. ok is false when it was closed before.
+// finish closes a job. It returns false if the job was already closed.
 func (e *engine) finish(j *job) (ok bool) {
 	e.jobs.Lock()
 	_, ok = e.open[j.index]
@@ -224,7 +227,7 @@ func (e *engine) finish(j *job) (ok bool) {
 	return ok
 }
 
-// release makes room for another job.
+// release frees a slot for another job.
 func (e *engine) release() {
 	if e.slots != nil {
 		<-e.slots
@@ -249,9 +252,10 @@ func (e *engine) report(ctx context.Context) {
 	}
 }
 
-// settle looks up what got no definite answer, on every node. It may be called
-// again; what was lost before may be found then. Receipts above height, if it
-// is not 0, count, but not for the balances.
+// settle looks up, on every node, the jobs that got no definite response. It
+// can be called again, and may then find transactions that were counted as
+// lost. If height is not 0, receipts above it are counted but excluded from the
+// expected balances.
 func (e *engine) settle(ctx context.Context, c *client.Client, height ledger.Height) {
 	for _, j := range e.open {
 		e.doubt = append(e.doubt, j)

@@ -11,8 +11,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// The generator shares its machine with the nodes that it measures, so it
-// writes its one kind of request and reads the usual answer by hand.
+// The load generator shares a machine with the nodes that it measures, so it
+// encodes its one request type and parses the usual response by hand to save
+// CPU.
 
 // appendRequest appends the JSON-RPC call that submits raw and waits for its
 // receipt.
@@ -26,12 +27,12 @@ func appendRequest(dst []byte, id uint64, raw []byte, waitMs int64) []byte {
 	return append(dst, "]}"...)
 }
 
-// answer is what the run needs of a response.
+// answer holds the fields of a response that the run needs.
 type answer struct {
 	id     uint64
 	height ledger.Height // of the receipt
 	code   ledger.Code   // of the receipt
-	failed bool          // the answer is an error, and the fields below say which
+	failed bool          // the response is an error, described by the fields below
 	rpc    int
 	name   string
 	text   string
@@ -83,9 +84,10 @@ var (
 	eventsMember = []byte(`,"events":`)
 )
 
-// scanReceipt reads a receipt in the order of members in which nodes write it.
-// Before the events no member holds text that a user chose, so the first
-// match of a member's name is that member. Anything else is not ok.
+// scanReceipt parses a receipt whose fields are in the order in which nodes
+// write them. No field before the events contains user-supplied text, so the
+// first match of a field name is that field. It returns false for any other
+// message.
 func scanReceipt(message []byte) (a answer, ok bool) {
 	rest, ok := bytes.CutPrefix(message, answerHead)
 	if !ok {
@@ -123,7 +125,7 @@ func scanMember(from, name []byte) (v uint64, rest []byte, ok bool) {
 // maxDigits keeps a scanned number below 2^64.
 const maxDigits = 18
 
-// scanNumber reads decimal digits and stops at what follows them.
+// scanNumber parses leading decimal digits and returns the remaining bytes.
 func scanNumber(from []byte) (v uint64, rest []byte, ok bool) {
 	n := 0
 	for n < len(from) && from[n] >= '0' && from[n] <= '9' {

@@ -17,20 +17,20 @@ import (
 const (
 	// fundingLegs is how many accounts one transaction funds.
 	fundingLegs = 500
-	// admittedAtOnce is how many accounts are admitted at a time: as many nonces
-	// may be under way.
+	// admittedAtOnce is the number of accounts admitted concurrently, and so the
+	// number of nonces in flight.
 	admittedAtOnce = 64
-	// fundingWait bounds the wait for one such transaction, or part.
+	// fundingWait is the timeout for one funding or admission transaction.
 	fundingWait = time.Minute
-	// fundingTries bounds how often one is made again under another nonce,
-	// after a refusal that another nonce cures.
+	// fundingTries is the maximum number of attempts at such a transaction, if
+	// blocks refuse it because of their limit on new accounts.
 	fundingTries = 5
-	// fastest is how many transactions a second a run without a rate is funded
-	// for.
+	// fastest is the rate, in transactions per second, for which a run without a
+	// fixed rate is funded.
 	fastest = 50_000
 )
 
-// fund reads what the accounts have and gives each what it may come to need.
+// fund reads the accounts' balances and funds those that could run out.
 func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 	absent, err := p.open(ctx, c, cfg)
 	if err != nil {
@@ -69,7 +69,8 @@ func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 	return nil
 }
 
-// need is what an account may have to pay in all, if it received nothing.
+// need returns the most that an account can pay during the run, assuming that
+// it receives nothing.
 func (p *plan) need(cfg *Config) ledger.Amount {
 	transactions := p.total
 	if transactions == 0 {
@@ -85,7 +86,8 @@ func divide(a ledger.Amount, n uint64) ledger.Amount {
 	return out
 }
 
-// open reads the accounts' balances and nonces, and tells which do not exist.
+// open reads the accounts' balances and nonces, and returns the accounts that
+// do not exist.
 func (p *plan) open(ctx context.Context, c *client.Client, cfg *Config) (absent []crypto.Address, err error) {
 	for i := range p.accounts {
 		if i%1000 == 0 {
@@ -113,8 +115,8 @@ func (p *plan) open(ctx context.Context, c *client.Client, cfg *Config) (absent 
 	return absent, nil
 }
 
-// admit makes the accounts the registrar's member's, a part after the other, all
-// of a part at a time.
+// admit has the registrar admit the absent accounts, in batches of concurrent
+// transactions.
 func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent []crypto.Address) error {
 	if cfg.Registrar == nil {
 		return nil
@@ -139,7 +141,7 @@ func admitAll(ctx context.Context, c *client.Client, registrar client.Signer, pa
 	return group.Wait()
 }
 
-// pay gives each account of part amount more, in one transaction.
+// pay transfers amount to each account in part, in one transaction.
 func (p *plan) pay(ctx context.Context, c *client.Client, signer client.Signer, part []int, amount ledger.Amount) error {
 	legs := make([]ledger.Leg, len(part))
 	for i, at := range part {

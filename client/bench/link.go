@@ -15,31 +15,32 @@ import (
 	"github.com/tallystick/tallystick/client"
 )
 
-// job is one transaction on its way.
+// job is one transaction in flight.
 type job struct {
 	index    uint64
 	raw      []byte
 	due      time.Time // when it should have been sent
 	home     int       // the link that it goes to first
-	strikes  int       // how many nodes have not taken or answered it
-	timeouts int       // of waits for its receipt
+	strikes  int       // how many nodes have declined it or not responded
+	timeouts int       // how many waits for its receipt timed out
 	sendings int
-	doubt    bool // a sending may have been taken although it was not answered
+	doubt    bool // a send may have been accepted even though no receipt came back
 }
 
-// Limits and times of a link.
+// Limits and timeouts of a link.
 const (
-	// windowSize bounds the calls that wait for their answer on one link. It
-	// stays well below what a node lets wait at once.
+	// windowSize is the maximum number of unanswered calls on one link. It is
+	// well below a node's limit on concurrent waiting calls.
 	windowSize = 2000
 	// callWait is how long a node is asked to wait for a receipt.
 	callWait = 10 * time.Second
-	// pingEvery and silence: a node that has said nothing for so long, not even
-	// to a ping, is taken for dead. One that was killed shows at once; this is
-	// for one that hangs, and must be longer than an overloaded one takes.
+	// A node is pinged every pingEvery, and is considered dead if it sends
+	// nothing, not even a pong, for silence. A killed node is detected at once;
+	// this timeout detects a hung node, and must exceed an overloaded node's
+	// response time.
 	pingEvery = 5 * time.Second
 	silence   = 30 * time.Second
-	// handshake bounds the opening of a connection.
+	// handshake is the timeout for opening a connection.
 	handshake = 10 * time.Second
 	// firstRedial is the pause before a lost node is dialled again; it doubles
 	// up to lastRedial.
@@ -48,8 +49,8 @@ const (
 	maxAnswer   = 32 << 20
 )
 
-// link is the way to one node: a queue, and one WebSocket with many calls. router.mu guards
-// what changes.
+// link is the connection to one node: a queue, and one WebSocket with many
+// concurrent calls. router.mu guards the mutable fields.
 type link struct {
 	*engine
 	url     string
@@ -60,11 +61,11 @@ type link struct {
 	waiting map[uint64]*job // sent and not answered
 }
 
-// router hands jobs to links. A job is queued for one of them, and while that is down any
-// other takes it.
+// router distributes jobs to links. A job is queued for one link, and any other
+// link can take it while that link is down.
 type router struct {
 	mu    sync.Mutex // guards all links
-	ready *sync.Cond // of mu: signals every change that a link may wait for
+	ready *sync.Cond // uses mu; signals every change that a link may be waiting for
 	links []*link
 }
 
@@ -77,8 +78,8 @@ func (r *router) push(j *job, at int) {
 	r.ready.Broadcast()
 }
 
-// next takes a job for a link when its window has room for one, or answers nil when its
-// connection is gone.
+// next waits until a job is available and the link's window has space, and
+// returns the job. It returns nil once the link is disconnected.
 func (r *router) next(l *link) *job {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +98,8 @@ func (r *router) next(l *link) *job {
 	return nil
 }
 
-// take ends the wait of a call.
+// take removes and returns the job that is waiting for the response with this
+// id.
 func (r *router) take(l *link, id uint64) *job {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -107,7 +109,7 @@ func (r *router) take(l *link, id uint64) *job {
 	return j
 }
 
-// connect says whether a link has a connection.
+// connect records whether a link is connected.
 func (r *router) connect(l *link, up bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +117,7 @@ func (r *router) connect(l *link, up bool) {
 	r.ready.Broadcast()
 }
 
-// newLink turns a node's address into a link; it does not connect.
+// newLink creates a link for a node's URL. It does not connect.
 func newLink(address string, e *engine) (*link, error) {
 	address, key := client.SplitKey(address)
 	if key == "" {
@@ -139,7 +141,7 @@ func (l *link) run(ctx context.Context) {
 	pause := firstRedial
 	for ctx.Err() == nil {
 		dialer := websocket.Dialer{HandshakeTimeout: handshake, ReadBufferSize: 64 << 10, WriteBufferSize: 16 << 10, TLSClientConfig: l.secure}
-		if transport, ok := http.DefaultTransport.(*http.Transport); ok { // the same way as the client's calls
+		if transport, ok := http.DefaultTransport.(*http.Transport); ok { // dial the same way as the client does
 			dialer.NetDialContext = transport.DialContext
 		}
 		if conn, _, err := dialer.DialContext(ctx, l.url, l.header); err == nil {
@@ -173,7 +175,7 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
 	end()
 	close(quit)
 	others.Wait()
-	l.reroute(l.waiting) // which nobody else touches while the link is down
+	l.reroute(l.waiting) // no other goroutine uses waiting while the link is down
 	clear(l.waiting)
 }
 
@@ -211,7 +213,7 @@ func (l *link) read(conn *websocket.Conn) {
 	}
 }
 
-// keepAlive pings until quit.
+// keepAlive sends pings until quit is closed.
 func keepAlive(conn *websocket.Conn, quit <-chan struct{}) {
 	tick := time.NewTicker(pingEvery)
 	defer tick.Stop()

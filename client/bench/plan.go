@@ -25,13 +25,13 @@ import (
 type account struct {
 	key     *crypto.PrivateKey
 	address crypto.Address
-	base    ledger.Nonce  // of its first transaction
+	base    ledger.Nonce  // nonce of its first transaction
 	opening ledger.Amount // its balance before the run
 	others  []wire.AssetBalance
 }
 
-// plan says what each transaction of the run is. Transaction i is sent by
-// account i mod len(accounts), its legs pay the accounts that follow.
+// plan defines every transaction of the run. Transaction i is sent by account i
+// mod len(accounts), and its legs pay the accounts that follow.
 type plan struct {
 	network  *ledger.Network
 	asset    *wire.Asset
@@ -39,8 +39,8 @@ type plan struct {
 	accounts []account
 	legs     int
 	scheme   Scheme
-	total    uint64   // transactions of the run; 0: as many as go through
-	signed   [][]byte // of the first transactions
+	total    uint64   // number of transactions; 0: as many as the network accepts
+	signed   [][]byte // the first transactions, presigned
 }
 
 // maxUnits is the largest amount of a leg, in the asset's smallest unit.
@@ -74,8 +74,8 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 	return p, nil
 }
 
-// deriveKey makes the key of account i of a seed. Anybody who knows the seed
-// has the key: what is left on the accounts is not safe there.
+// deriveKey derives the key of account i from a seed. Anyone who knows the seed
+// has the key, so funds left in these accounts are not safe.
 func deriveKey(seed string, i int) (*crypto.PrivateKey, error) {
 	var number [8]byte
 	binary.BigEndian.PutUint64(number[:], uint64(i))
@@ -87,7 +87,7 @@ func deriveKey(seed string, i int) (*crypto.PrivateKey, error) {
 	return key, nil
 }
 
-// sender is the account that sends transaction i.
+// sender returns the index of the account that sends transaction i.
 func (p *plan) sender(i uint64) int { return int(i % uint64(len(p.accounts))) }
 
 // eachLeg calls f with every leg of transaction i.
@@ -110,7 +110,8 @@ func (p *plan) body(i uint64) ledger.Body {
 	return ledger.Body{Sender: from.address, Nonce: nonce, Op: &ledger.Transfer{Legs: legs}}
 }
 
-// sign makes the bytes of transaction i. It costs one signature, some 100 µs.
+// sign returns the signed bytes of transaction i. It costs one signature, about
+// 100 µs.
 func (p *plan) sign(i uint64) []byte {
 	body := p.body(i)
 	key := p.accounts[p.sender(i)].key
@@ -125,7 +126,7 @@ func (p *plan) sign(i uint64) []byte {
 	return ledger.EncodeNative(p.network, &body, []ledger.Signature{signature})
 }
 
-// raw returns the bytes of transaction i, and whether they were ready.
+// raw returns the bytes of transaction i, and whether they were presigned.
 func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	if i < uint64(len(p.signed)) {
 		return p.signed[i], true
@@ -133,8 +134,8 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// foreseen is how many transactions a second a run without a rate signs in
-// advance.
+// foreseen is the rate, in transactions per second, for which a run without a
+// fixed rate presigns transactions.
 const foreseen = 3000
 
 // presign signs the run's transactions on all cores.
@@ -175,8 +176,9 @@ func (p *plan) presign(ctx context.Context, cfg *Config) error {
 // transferSelector is the first four bytes of keccak256("transfer(address,uint256)").
 var transferSelector = []byte{0xa9, 0x05, 0x9c, 0xbb}
 
-// signEthereum makes the transaction that a wallet's Send button makes: plain
-// value for the settlement asset, transfer(address,uint256) for any other.
+// signEthereum creates the transaction that a wallet's Send button would: a
+// plain value transfer for the settlement asset, and transfer(address,uint256)
+// for any other.
 func (p *plan) signEthereum(key *crypto.PrivateKey, body *ledger.Body) []byte {
 	leg := body.Op.(*ledger.Transfer).Legs[0]
 	fields := &types.DynamicFeeTx{

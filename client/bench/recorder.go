@@ -16,24 +16,24 @@ const (
 	significant = 3
 )
 
-// recorder keeps the account of a run: what became of each transaction, how long
-// it took, and what every balance must be by the receipts.
+// recorder collects the results of a run: each transaction's outcome and
+// latency, and the balance changes that the receipts imply.
 type recorder struct {
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	plan      *plan
 	submitted uint64
 	committed uint64
 	refused   uint64
 	lost      uint64
-	untaken   uint64            // not among the submitted ones
-	late      uint64            // committed ones that were found only when the run was over
-	reasons   map[string]uint64 // of refusals
-	retries   map[string]uint64 // sendings beyond the first, by their reason
+	untaken   uint64            // not counted in submitted
+	late      uint64            // committed, but found only after the run
+	reasons   map[string]uint64 // number of refusals, by reason
+	retries   map[string]uint64 // number of resends, by reason
 	latency   *hdrhistogram.Histogram
 	interval  *hdrhistogram.Histogram // since the last call of live
-	change    []int64                 // by account, in smallest units
-	last      time.Time               // of the last receipt
-	height    ledger.Height           // the highest of a receipt
+	change    []int64                 // balance change by account, in smallest units
+	last      time.Time               // time of the last receipt
+	height    ledger.Height           // highest height of any receipt
 	before    uint64                  // committed at the last call of live
 }
 
@@ -53,7 +53,7 @@ func (b *recorder) sent() {
 	b.mu.Unlock()
 }
 
-// receipt enters a committed transaction. now is when the receipt was seen.
+// receipt records a committed transaction. now is when the receipt arrived.
 func (b *recorder) receipt(j *job, code ledger.Code, height ledger.Height, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -71,9 +71,9 @@ func (b *recorder) receipt(j *job, code ledger.Code, height ledger.Height, now t
 	_ = b.interval.RecordValue(took)
 }
 
-// found enters a committed transaction that was found when the run was over.
-// It has no latency that means anything. moved says whether balances that will
-// be compared have it.
+// found records a committed transaction that was found after the run, and so
+// has no meaningful latency. moved reports whether the balances to be verified
+// include it.
 func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -89,7 +89,8 @@ func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved b
 	}
 }
 
-// count enters a receipt's code and reports whether it is that of success.
+// count records a receipt's code and reports whether the transaction was
+// applied.
 func (b *recorder) count(code ledger.Code) (applied bool) {
 	if code == ledger.Applied {
 		b.committed++
@@ -100,7 +101,7 @@ func (b *recorder) count(code ledger.Code) (applied bool) {
 	return false
 }
 
-// move enters what an applied transaction did to the balances.
+// move records the balance changes of an applied transaction.
 func (b *recorder) move(j *job) {
 	b.plan.eachLeg(j.index, func(from, to int, units uint64) {
 		b.change[from] -= int64(units)
@@ -127,7 +128,8 @@ func (b *recorder) setLost(count int) {
 	b.lost = uint64(count)
 }
 
-// notTaken sets so many aside that were due and that no node has.
+// notTaken records count transactions that were due but that no node accepted,
+// and removes them from submitted.
 func (b *recorder) notTaken(count int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,18 +137,19 @@ func (b *recorder) notTaken(count int) {
 	b.submitted -= b.untaken
 }
 
-// Live is how a run goes.
+// Live holds the statistics of a run in progress.
 type Live struct {
 	Elapsed            time.Duration
 	Submitted          uint64
 	Committed          uint64
 	Refused            uint64
 	Waiting            uint64    // due and not answered
-	TransfersPerSecond float64   // since the call before
-	LatencyMs          LatencyMs // since the call before
+	TransfersPerSecond float64   // since the previous report
+	LatencyMs          LatencyMs // since the previous report
 }
 
-// live sums up, and begins a new interval, which lasted for since.
+// live returns the current statistics and starts a new interval. since is the
+// length of the interval that just ended.
 func (b *recorder) live(elapsed, since time.Duration) Live {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -17,34 +17,34 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Difference is one thing that a node has otherwise than it must.
+// Difference is a value on a node that differs from the expected value.
 type Difference struct {
-	Node string // its address
-	What string // which thing
-	Have string // what the node says
-	Want string // what the receipts say, or another node
+	Node string // the node's URL
+	What string // which value differs
+	Have string // the node's value
+	Want string // the value according to the receipts or another node
 }
 
-// Bounds of a verification.
+// Limits of a verification.
 const (
 	// catchUp is how long nodes may take to reach the height of the last receipt.
 	catchUp = 2 * time.Minute
-	// poll is the time between two looks at their heights.
+	// poll is the interval between checks of their heights.
 	poll = 100 * time.Millisecond
 	// readers is how many accounts are read from one node at a time.
 	readers = 8
-	// maxBlocks bounds the blocks that are compared; of more, the newest.
+	// maxBlocks limits how many blocks are compared; the newest are chosen.
 	maxBlocks = 5000
 	// maxDifferences bounds the list of differences.
 	maxDifferences = 100
 )
 
-// verifier compares all nodes with the book at one height.
+// verifier compares every node with the recorded results at one height.
 type verifier struct {
 	client *client.Client
 	plan   *plan
 	book   *recorder
-	from   ledger.Height // compare blocks from here
+	from   ledger.Height // first block to compare
 	settle func(context.Context, ledger.Height)
 	stage  func(string, int, int)
 	height ledger.Height // at which balances are compared
@@ -73,8 +73,9 @@ func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 	return v.differences, nil
 }
 
-// reach waits until every node is at or past the highest receipt, and sets the
-// height: that of the node that is furthest behind then, so that all have it.
+// reach waits until every node has reached the height of the highest receipt.
+// It then sets v.height to the lowest of the nodes' heights, so that all nodes
+// have that block.
 func (v *verifier) reach(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUp)
 	defer cancel()
@@ -153,7 +154,8 @@ func (v *verifier) account(ctx context.Context, node, i int) error {
 	return nil
 }
 
-// expected is what account i must have, by the receipts.
+// expected returns the balances that account i must have according to the
+// receipts.
 func (v *verifier) expected(i int) (map[crypto.Address]wire.AssetBalance, error) {
 	a := &v.plan.accounts[i]
 	want := map[crypto.Address]wire.AssetBalance{}
@@ -191,8 +193,8 @@ func (v *verifier) differ(node int, what, have, want string) {
 	}
 }
 
-// blocks compares every block of the run between the nodes that have it: its hash, which
-// covers the root of the state before it, and its transactions.
+// blocks compares every block of the run across the nodes that have it: its
+// hash, which covers the previous state root, and its transactions.
 func (v *verifier) blocks(ctx context.Context) error {
 	first := max(v.from, 1)
 	if v.height > first+maxBlocks {
@@ -205,7 +207,7 @@ func (v *verifier) blocks(ctx context.Context) error {
 				v.stage("verify blocks", int(h-first), int(v.height-first))
 			}
 			block, err := v.client.At(node).BlockAt(ctx, h)
-			if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" { // it removes old blocks
+			if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" { // the node has pruned the block
 				block, err = nil, nil
 			}
 			if err != nil {
