@@ -6,8 +6,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// events are the sentences about what happened. A name in braces stands for what eventFields
-// has under it.
+// events holds the sentence template for each event type. A name in braces is a
+// key of eventFields.
 var events = map[ledger.EventType]string{
 	ledger.EventTransfer: "{from} paid {money} to {to}{reference}",
 	ledger.EventIssue:    "{money} was issued to {to}{reference}",
@@ -64,7 +64,7 @@ var events = map[ledger.EventType]string{
 	ledger.EventResolution:       "The members resolved {text}{document}",
 }
 
-// eventFields are the parts of those sentences.
+// eventFields renders the placeholders in those templates.
 var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"from":    func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.From)} },
 	"to":      func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.To)} },
@@ -80,7 +80,7 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"height":  func(_ Describer, e *ledger.Event) Sentence { return Sentence{height(uint64(e.Until))} },
 	"name":    func(_ Describer, e *ledger.Event) Sentence { return Sentence{quote(e.Name)} },
 	"text":    func(_ Describer, e *ledger.Event) Sentence { return Sentence{quote(e.Reference)} },
-	"status":  func(_ Describer, e *ledger.Event) Sentence { return Sentence{plain(e.Name)} }, // a name of the ledger's own
+	"status":  func(_ Describer, e *ledger.Event) Sentence { return Sentence{plain(e.Name)} }, // defined by the ledger, so it needs no quoting
 	"roles":   func(_ Describer, e *ledger.Event) Sentence { return Sentence{plain(roleNames(ledger.Roles(e.Flags)))} },
 	"setting": func(_ Describer, e *ledger.Event) Sentence { return Sentence{plain(Setting(e.Name, e.Number))} },
 	"choice": func(_ Describer, e *ledger.Event) Sentence {
@@ -137,7 +137,7 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	},
 }
 
-// Event says what happened.
+// Event describes an event.
 func (d Describer) Event(e *ledger.Event) (s Sentence) {
 	rest := events[e.Type]
 	switch {
@@ -164,10 +164,11 @@ func (d Describer) Event(e *ledger.Event) (s Sentence) {
 	return s
 }
 
-// maxProposed is how many actions of a proposal a sentence has; its page has all.
+// maxProposed is the maximum number of a proposal's actions in one sentence.
+// The proposal's page lists them all.
 const maxProposed = 3
 
-// proposed says what the actions of a proposal do.
+// proposed describes the actions of a proposal.
 func (d Describer) proposed(encoded string) (s Sentence) {
 	actions, err := ledger.ParseActions(encoded)
 	if err != nil {

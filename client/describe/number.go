@@ -9,7 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// PlainDecimal writes an amount for programs: all of its decimals, nothing else.
+// PlainDecimal formats an amount for programs, with all its decimals and no
+// separators.
 func PlainDecimal(amount ledger.Amount, decimals uint8) string {
 	digits := amount.String()
 	if decimals == 0 {
@@ -22,9 +23,9 @@ func PlainDecimal(amount ledger.Amount, decimals uint8) string {
 	return digits[:at] + "." + digits[at:]
 }
 
-// Decimal writes an amount of smallest units as a person does: the thousands
-// apart, a point before the last decimals digits. All decimals are written, so that
-// a column of amounts lines up, unless there are more than two zeros to spare.
+// Decimal formats an amount in smallest units for people, with thousands
+// separators and a decimal point. It removes trailing zeros only beyond the
+// second decimal, so that a column of typical amounts lines up.
 func Decimal(amount ledger.Amount, decimals uint8) string {
 	whole, fraction, point := strings.Cut(PlainDecimal(amount, decimals), ".")
 	if !point {
@@ -36,7 +37,7 @@ func Decimal(amount ledger.Amount, decimals uint8) string {
 	return Thousands(whole) + "." + fraction
 }
 
-// Thousands sets the thousands of a whole number apart.
+// Thousands inserts thousands separators into a string of digits.
 func Thousands(digits string) string {
 	for at := len(digits) - 3; at > 0; at -= 3 {
 		digits = digits[:at] + "," + digits[at:]
@@ -46,7 +47,7 @@ func Thousands(digits string) string {
 
 func whole(n uint64) string { return Thousands(strconv.FormatUint(n, 10)) }
 
-// Count writes a number of things: one block, 2 blocks.
+// Count formats a number with a singular or plural noun: 1 block, 2 blocks.
 func Count(n uint64, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -54,10 +55,10 @@ func Count(n uint64, one, many string) string {
 	return whole(n) + " " + many
 }
 
-// latest is the last time that time.Time writes with four digits of year.
+// latest is the last Unix time that has a four-digit year.
 const latest = 253402300799
 
-// UTC writes a time of the ledger.
+// UTC formats a ledger time, given in Unix seconds.
 func UTC(seconds uint64) string {
 	if seconds > latest {
 		return fmt.Sprintf("second %d", seconds)
@@ -65,10 +66,10 @@ func UTC(seconds uint64) string {
 	return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
-// Duration writes a length of time exactly.
+// Duration formats a duration exactly.
 func Duration(seconds uint64) string { return inUnits(seconds, 4) }
 
-// Lasting writes a length of time in its two greatest units.
+// Lasting formats a duration using only its two largest units.
 func Lasting(seconds uint64) string { return inUnits(seconds, 2) }
 
 func inUnits(seconds uint64, most int) string {
@@ -95,7 +96,7 @@ func inUnits(seconds uint64, most int) string {
 	return strings.Join(parts, " ")
 }
 
-// Setting writes the value of a parameter of the network as what it means.
+// Setting formats the value of a network parameter according to its meaning.
 func Setting(name string, value uint64) string {
 	switch name {
 	case "accountPolicy":

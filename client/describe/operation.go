@@ -5,11 +5,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// MaxSentences bounds what Operation says: a transfer may have thousands of legs.
+// MaxSentences limits the output of Operation, because a transfer may have
+// thousands of legs.
 const MaxSentences = 100
 
-// Operation says what a sender asked for, a sentence for each part of it, at most
-// MaxSentences; more is how many were left out.
+// Operation describes an operation with one sentence per part, up to
+// MaxSentences. more is the number of sentences omitted.
 func (d Describer) Operation(sender crypto.Address, op ledger.Operation) (list []Sentence, more int) {
 	if op == nil {
 		return []Sentence{say("the bytes say nothing that can be read")}, 0
@@ -22,12 +23,14 @@ func (d Describer) Operation(sender crypto.Address, op ledger.Operation) (list [
 	return list[:said], len(list) - said
 }
 
-// Whole is Operation without an end. It is nil for what there are no words for.
+// Whole is like Operation, but has no limit. It returns nil for an operation
+// that it cannot describe.
 func (d Describer) Whole(sender crypto.Address, op ledger.Operation) []Sentence {
 	return d.operation(sender, op, ledger.MaxTxBytes)
 }
 
-// operation says the first sentences; those behind most are there, and empty.
+// operation returns one element per sentence. Elements after the first most are
+// nil.
 func (d Describer) operation(sender crypto.Address, op ledger.Operation, most int) (list []Sentence) {
 	each := func(parts int, say func(i int) Sentence) {
 		for i := range parts {
@@ -82,7 +85,7 @@ func (d Describer) propose(sender crypto.Address, o *ledger.Propose) Sentence {
 	return s.and(":")
 }
 
-// moneyOperation speaks of what moves, makes and destroys amounts.
+// moneyOperation describes the operations that move, create or destroy amounts.
 func (d Describer) moneyOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.Issue:
@@ -103,7 +106,7 @@ func (d Describer) moneyOperation(sender Part, op ledger.Operation) Sentence {
 	return nil
 }
 
-// assetOperation speaks of an asset, and of who may have it.
+// assetOperation describes the operations on an asset and its holders.
 func (d Describer) assetOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.CreateAsset:
@@ -130,7 +133,8 @@ func (d Describer) assetOperation(sender Part, op ledger.Operation) Sentence {
 	return nil
 }
 
-// accountOperation speaks of accounts, and of what a member changes and votes.
+// accountOperation describes the operations on accounts, and members' settings
+// and votes.
 func (d Describer) accountOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.AdmitAccount:
@@ -158,7 +162,7 @@ func (d Describer) accountOperation(sender Part, op ledger.Operation) Sentence {
 	return nil
 }
 
-// Action says what a proposal does if it passes.
+// Action describes what a proposal's action does if the proposal passes.
 func (d Describer) Action(action ledger.Action) Sentence {
 	switch a := action.(type) {
 	case *ledger.AdmitMemberAction:

@@ -1,14 +1,15 @@
-// Package describe puts the ledger's operations, actions and events into sentences that a
-// person reads without knowing the ledger. Signers read them before they sign, and readers
-// of an explorer afterwards.
+// Package describe renders the ledger's operations, actions and events as
+// sentences that need no knowledge of the ledger. Signers read them before
+// signing, and explorer users read them afterwards.
 //
-// A sentence is a list of parts: plain text, and things that a page can link to (an
-// account, an asset, a hold, a proposal) or must set apart (what somebody else wrote). It
-// holds no markup, and what others wrote is never in the plain text, so that whoever shows
-// it escapes each part once and cannot be fooled by a reference that looks like a sentence.
+// A sentence is a list of parts: plain text, objects that a page can link to
+// (an account, an asset, a hold, a proposal), and user-supplied text that must
+// be displayed distinctly. It contains no markup, and user-supplied text never
+// appears in a plain text part. A renderer therefore escapes each part once,
+// and a payment reference cannot pass for part of the sentence.
 //
-// Every field of an operation or an action is said, so that who signs a sentence knows all
-// that was signed.
+// A description includes every field of the operation or action, so a signer
+// who reads it knows everything that is being signed.
 package describe
 
 import (
@@ -20,10 +21,11 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Kind says what a part of a sentence is.
+// Kind is the type of a part of a sentence.
 type Kind string
 
-// The kinds of parts. Of all but Text, ID is what the thing is asked for by.
+// The kinds of parts. For a part that refers to an object, ID is the key for
+// looking it up.
 const (
 	Text     Kind = ""         // the sentence's own words
 	Account  Kind = "account"  // an address
@@ -34,7 +36,7 @@ const (
 	Height   Kind = "height"   // a number
 	Hash     Kind = "hash"     // hex
 	Time     Kind = "time"     // Unix seconds, in ID
-	Quote    Kind = "quote"    // what somebody else wrote; show it as theirs
+	Quote    Kind = "quote"    // user-supplied text; display it as a quotation
 )
 
 // Part is a piece of a sentence.
@@ -45,10 +47,10 @@ type Part struct {
 	Amount ledger.Amount // of Money, in smallest units
 }
 
-// Sentence is what is said, in order.
+// Sentence is a sequence of parts.
 type Sentence []Part
 
-// String is the sentence without any marks, for text alternatives.
+// String returns the sentence as plain text, for example for text alternatives.
 func (s Sentence) String() string {
 	var t strings.Builder
 	for _, p := range s {
@@ -61,26 +63,27 @@ func (s Sentence) String() string {
 	return t.String()
 }
 
-// AssetName is what an amount needs to be read.
+// AssetName holds what is needed to display an amount of an asset.
 type AssetName struct {
 	Symbol   string
 	Decimals uint8
 }
 
-// Names tells what addresses are called. All methods may know nothing.
+// Names resolves addresses for display. Any method may report that an address
+// is unknown.
 type Names interface {
 	Asset(crypto.Address) (AssetName, bool)
-	// Account is the name of the member whose admin account it is, or "".
+	// Account returns the name of the member with this admin account, or "".
 	Account(crypto.Address) string
-	// Hold is the asset of a hold.
+	// Hold returns the asset of a hold.
 	Hold(crypto.Address) (asset crypto.Address, ok bool)
 }
 
-// Describer makes sentences.
+// Describer builds sentences.
 type Describer struct{ Names Names }
 
-// say fills each % of a format with the next part. Formats are this package's own, and a
-// test counts their parts.
+// say replaces each % in format with the next part. All formats are defined in
+// this package, and a test checks their part counts.
 func say(format string, parts ...Part) Sentence {
 	var s Sentence
 	pieces := strings.Split(format, "%")
@@ -98,12 +101,12 @@ func say(format string, parts ...Part) Sentence {
 	return s
 }
 
-// and goes on with another sentence.
+// and appends more text to a sentence, formatted as by say.
 func (s Sentence) and(format string, parts ...Part) Sentence {
 	return append(s, say(format, parts...)...)
 }
 
-// referring adds the reference that somebody gave.
+// referring appends a user-supplied reference, if there is one.
 func (s Sentence) referring(reference string) Sentence {
 	if reference == "" {
 		return s
@@ -139,7 +142,8 @@ func (d Describer) money(amount ledger.Amount, asset crypto.Address) Part {
 	return p
 }
 
-// captured is an amount of a hold, whose asset an operation does not name.
+// captured formats an amount captured from a hold. The operation does not name
+// the asset, so it is looked up.
 func (d Describer) captured(amount ledger.Amount, hold crypto.Address) Part {
 	if asset, ok := d.Names.Hold(hold); ok {
 		return d.money(amount, asset)
@@ -163,7 +167,7 @@ func when(at ledger.UnixTime) Part {
 	return Part{Kind: Time, Text: UTC(uint64(at)), ID: fmt.Sprint(uint64(at))}
 }
 
-// list writes parts with commas between them; none is "none".
+// list joins parts with commas. An empty list is "none".
 func list(parts []Part) Sentence {
 	if len(parts) == 0 {
 		return say("none")
@@ -179,7 +183,7 @@ func nodes(ids []ledger.NodeID) Sentence {
 	return list(parts)
 }
 
-// keys are those that act for an account, with their weights.
+// keys lists an account's keys with their weights.
 func keys(of []ledger.Key) (s Sentence) {
 	for i, k := range of {
 		if i > 0 {
@@ -190,7 +194,8 @@ func keys(of []ledger.Key) (s Sentence) {
 	return s
 }
 
-// membership is what a new member has.
+// membership describes a new member's roles, voting power, consensus key and
+// nodes.
 func membership(roles ledger.Roles, power uint64, key string, ids []ledger.NodeID) Sentence {
 	s := say("the roles %, the voting power %, ", plain(roleNames(roles)), plain(whole(power)))
 	if key == "" {
@@ -211,7 +216,7 @@ func roleNames(r ledger.Roles) string {
 	return "none"
 }
 
-// terms say how much of a new asset there may be, and what its issuer may do.
+// terms describes a new asset's decimals, supply cap and issuer controls.
 func terms(decimals uint8, most ledger.Amount, flags ledger.AssetFlags) Sentence {
 	s := say(", with % decimals", plain(decimals))
 	if !most.IsZero() {
@@ -223,10 +228,12 @@ func terms(decimals uint8, most ledger.Amount, flags ledger.AssetFlags) Sentence
 	return s
 }
 
-// AssetFlags are the controls that an issuer may have, by their names, from the lowest bit.
+// AssetFlags holds the names of the issuer controls, starting from the lowest
+// bit.
 var AssetFlags = []string{"freezable", "clawback", "restricted"}
 
-// FlagNames are the names of an asset's controls. One that has none is a number.
+// FlagNames returns the names of an asset's controls. Unknown bits are returned
+// as a number.
 func FlagNames(flags ledger.AssetFlags) []string {
 	names := []string{}
 	for i, name := range AssetFlags {
@@ -240,7 +247,7 @@ func FlagNames(flags ledger.AssetFlags) []string {
 	return names
 }
 
-// description is where an asset's terms stand, with their hash.
+// description describes the URI and hash of an asset's terms.
 func description(uri string, h crypto.Hash) Sentence {
 	switch {
 	case h == (crypto.Hash{}) && uri == "":
@@ -253,7 +260,7 @@ func description(uri string, h crypto.Hash) Sentence {
 	return say("% with the hash %", quote(uri), hash(h))
 }
 
-// document adds the hash of what members resolve.
+// document describes the document hash of a resolution, if it has one.
 func document(h crypto.Hash) Sentence {
 	if h == (crypto.Hash{}) {
 		return nil
@@ -261,7 +268,7 @@ func document(h crypto.Hash) Sentence {
 	return say(", with the document of the hash %", hash(h))
 }
 
-// Choice is the name of a vote.
+// Choice returns the name of a vote.
 func Choice(n ledger.Choice) string {
 	switch n {
 	case ledger.ChoiceYes:
@@ -274,7 +281,8 @@ func Choice(n ledger.Choice) string {
 	return fmt.Sprint(uint8(n))
 }
 
-// Spaced writes a lowerCamelCase name in words: holdCreated is hold created.
+// Spaced splits a lowerCamelCase name into words: holdCreated becomes "hold
+// created".
 func Spaced(name string) string {
 	var out strings.Builder
 	for _, r := range name {
