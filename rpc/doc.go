@@ -1,17 +1,17 @@
-// Package rpc serves wallets and back offices: the JSON-RPC of a node. It puts together
-// what the packages below it do:
+// Package rpc is a node's JSON-RPC server, for wallets and back-office systems.
+// It assembles these subpackages:
 //
 //	jsonrpc    the protocol over HTTP and WebSocket: messages, access, limits, errors, subscriptions
 //	native     the ledger_* methods
 //	eth        the eth_*, net_* and web3_* methods, for Ethereum's tools
 //	openrpc    the document that describes every method
-//	feed       the ledger as one stream, which subscriptions and webhooks read
-//	wire       the JSON of the native methods, shared with every client
-//	apikey     the keys of callers, and their file
-//	ratelimit  who calls, and how often
+//	feed       the ledger as one stream, for subscriptions and webhooks
+//	wire       the JSON types of the native methods, shared with clients
+//	apikey     API keys and their file
+//	ratelimit  client addresses and rate limits
 //
-// To add a method, write its row and its handler in native or eth, and run
-// go test ./rpc -update.
+// To add a method, add its table entry and handler in native or eth. Then
+// regenerate the documents with go test ./rpc -update.
 //
 // The package never reads the chain or the state itself: the node supplies a
 // Backend.

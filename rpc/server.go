@@ -14,24 +14,24 @@ import (
 	"github.com/tallystick/tallystick/rpc/openrpc"
 )
 
-// Backend is the node as all methods together see it.
+// Backend is the interface to the node that all methods together need.
 type Backend interface {
 	native.Backend
 	eth.Backend
 
-	// WaitHeight waits until Height is at least height, or for ctx.
+	// WaitHeight waits until Height is at least height, or until ctx ends.
 	WaitHeight(ctx context.Context, height ledger.Height) error
 }
 
-// Server serves the JSON-RPC of a node.
+// Server is a node's JSON-RPC server.
 type Server struct {
 	*jsonrpc.Server
 	native   *native.API
 	ethereum *eth.API
 }
 
-// NewServer makes a server over a node. It errs when an option is out of range or the
-// metrics cannot be registered.
+// NewServer creates a server for a node. It returns an error if an option is
+// out of range or the metrics cannot be registered.
 func NewServer(b Backend, o jsonrpc.Options) (*Server, error) {
 	server, err := jsonrpc.NewServer(o)
 	if err != nil {
@@ -48,7 +48,7 @@ func NewServer(b Backend, o jsonrpc.Options) (*Server, error) {
 	return &Server{server, native, ethereum}, nil
 }
 
-// withDocument adds the method that describes all of them, itself too.
+// withDocument adds rpc_discover, which describes all methods including itself.
 func withDocument(methods []*jsonrpc.Method, version string) (all []*jsonrpc.Method, document []byte, err error) {
 	methods = append(methods, &jsonrpc.Method{
 		Name: "rpc_discover", Summary: "This document.",
@@ -64,11 +64,11 @@ func withDocument(methods []*jsonrpc.Method, version string) (all []*jsonrpc.Met
 	return methods, document, err
 }
 
-// Feed is the chain as one stream, for other readers in the same process. It ends
-// when Shutdown begins.
+// Feed returns the chain as one stream, for other readers in the same process.
+// The stream ends when Shutdown begins.
 func (s *Server) Feed() *feed.Feed { return s.native.Feed }
 
-// feedSource is a Backend as the feed reads it.
+// feedSource adapts a Backend to feed.Source.
 type feedSource struct{ Backend }
 
 func (s feedSource) Member(height ledger.Height, account crypto.Address) (crypto.Address, error) {
@@ -79,8 +79,8 @@ func (s feedSource) Member(height ledger.Height, account crypto.Address) (crypto
 	return view.Member(account)
 }
 
-// Seek implements feed.Source by the most selective of the conditions that the
-// history knows.
+// Seek implements feed.Source using the most selective filter condition that
+// the history index supports.
 func (s feedSource) Seek(f *feed.Filter, from ledger.Height) (ledger.Height, error) {
 	top := s.Height()
 	q := native.PlaceQuery{From: ledger.FirstPlace(from), To: ledger.LastPlace(top), Limit: 1}
