@@ -1,15 +1,16 @@
-// Package apikey is the file that says who may call a node, and the secrets
-// that callers prove it with.
+// Package apikey implements the API key file, which lists who may call a node,
+// and the secrets with which callers authenticate.
 //
 // # Secrets
 //
-// A secret is "tally_" and 43 characters of URL-safe base64: 32 random bytes.
-// The file has only its SHA-256. As the secret is random and long, nothing slower
-// than one hash is needed, and whoever reads the file can call nothing with it.
+// A secret is "tally_" followed by 32 random bytes in URL-safe base64 (43
+// characters). The file stores only its SHA-256, so reading the file gives no
+// access. The secret is long and random, so a slow password hash is
+// unnecessary.
 //
 // # The file
 //
-// It is TOML, one table a key:
+// The file is TOML, with one table per key:
 //
 //	[[key]]
 //	name = "bank-a-backoffice"
@@ -18,12 +19,12 @@
 //	rate = 200
 //	burst = 400
 //
-// name is for people and logs, scopes say what the key may do, and rate and burst
-// bound its calls a second and at once. The last two may be left out: then the
-// calls count for the address that they come from. It is read strictly, as the
-// node's configuration is: an unknown field, an unknown scope, a name or a hash
-// that stands twice is an error. A file without a key is in order: nobody may
-// call.
+// name identifies the key to people and in logs, and scopes lists its
+// permissions. rate limits its calls per second, and burst the calls in one
+// burst. Both are optional; without them, calls count against the limit of the
+// client's address. The file is parsed strictly, like the node's configuration:
+// an unknown field or scope, or a duplicate name or hash, is an error. A file
+// with no keys is valid and allows no calls.
 package apikey
 
 import (
@@ -45,15 +46,15 @@ type Scopes uint8
 
 // The scopes.
 const (
-	Read   Scopes = 1 << iota // ask what is on the ledger, and wait for it
+	Read   Scopes = 1 << iota // read the ledger and wait for receipts
 	Submit                    // send transactions
-	Admin                     // be the operator's own: bound by no rate, and told of the node's machines
+	Admin                     // for the operator: exempt from rate limits, and may list the node's peers
 )
 
 // All is every scope.
 const All = Read | Submit | Admin
 
-// scopeNames are the scopes' names, in the order of their bits.
+// scopeNames holds the scopes' names in bit order.
 var scopeNames = []string{"read", "submit", "admin"}
 
 // Has reports whether every scope of want is in s.
@@ -70,10 +71,11 @@ func (s Scopes) Names() []string {
 	return names
 }
 
-// String lists the names with commas.
+// String returns the names separated by commas.
 func (s Scopes) String() string { return strings.Join(s.Names(), ",") }
 
-// ParseScopes reads names of scopes. There must be one at least, and none twice.
+// ParseScopes parses scope names. It requires at least one, and rejects
+// duplicates.
 func ParseScopes(names []string) (Scopes, error) {
 	var s Scopes
 	for _, name := range names {
@@ -98,23 +100,23 @@ type Hash [sha256.Size]byte
 // HashOf hashes a secret as callers send it.
 func HashOf(secret string) Hash { return sha256.Sum256([]byte(secret)) }
 
-// String is the hash as the file has it: 64 hexadecimal digits.
+// String returns the hash as it appears in the file: 64 hexadecimal digits.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
 
-// Prefix begins every secret, so that people and scanners know one when they see
-// it where it should not be.
+// Prefix starts every secret, so that people and secret scanners can recognise
+// a leaked one.
 const Prefix = "tally_"
 
 // secretBytes is the length of a secret's random part.
 const secretBytes = 32
 
-// MaxSecretBytes bounds what is worth hashing: no secret is longer.
+// MaxSecretBytes limits how much input is hashed. No valid secret is longer.
 const MaxSecretBytes = 128
 
-// NewSecret draws a secret.
+// NewSecret generates a random secret.
 func NewSecret() string {
 	var b [secretBytes]byte
-	rand.Read(b[:]) // never errs
+	rand.Read(b[:]) // never fails
 	return Prefix + base64.RawURLEncoding.EncodeToString(b[:])
 }
 
@@ -123,8 +125,9 @@ type Key struct {
 	Name   string // 1 to 64 of a-z, A-Z, 0-9, ".", "_" and "-"
 	Scopes Scopes
 	Hash   Hash
-	// Rate is how many calls a second the key may make, wherever they come from,
-	// and Burst how many at once. Rate 0: its calls count for their address.
+	// Rate is the number of calls per second allowed for the key from all
+	// addresses together, and Burst is the maximum burst. If Rate is 0, calls
+	// count against the limit of the client's address.
 	Rate, Burst int
 }
 
@@ -135,7 +138,7 @@ const (
 	maxRate      = 1_000_000
 )
 
-// entry is a key as it stands in the file.
+// entry is the TOML form of a key.
 type entry struct {
 	Name   string   `toml:"name"`
 	Scopes []string `toml:"scopes"`
@@ -150,7 +153,7 @@ type file struct {
 
 var goodName = regexp.MustCompile(`^[0-9A-Za-z._-]{1,64}$`)
 
-// CheckName refuses what is no name of a key.
+// CheckName returns an error if name is not a valid key name.
 func CheckName(name string) error {
 	if strings.HasPrefix(name, Prefix) {
 		return errors.New("a secret stands where the name should: keep it secret, and give the key a name")
@@ -161,8 +164,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Parse reads the text of a file. The error names every entry that is wrong, a
-// line each, and never a hash: somebody may have put the secret in its place.
+// Parse parses a key file. The error lists every invalid entry, one per line.
+// It never includes a hash, because the field may contain a secret by mistake.
 func Parse(text []byte) ([]Key, error) {
 	if len(text) > MaxFileBytes {
 		return nil, fmt.Errorf("larger than %d bytes; is it a file of keys?", MaxFileBytes)
@@ -198,7 +201,7 @@ func Parse(text []byte) ([]Key, error) {
 	return keys, nil
 }
 
-// key judges an entry.
+// key validates an entry and converts it to a Key.
 func (e entry) key() (Key, error) {
 	if err := CheckName(e.Name); err != nil {
 		return Key{}, err
@@ -228,7 +231,7 @@ func (e entry) key() (Key, error) {
 	return k, nil
 }
 
-// number is an optional field; 0 where it is left out.
+// number validates an optional field. It returns 0 if the field is omitted.
 func number(name string, given *int64) (int, error) {
 	if given == nil {
 		return 0, nil
@@ -239,7 +242,7 @@ func number(name string, given *int64) (int, error) {
 	return int(*given), nil
 }
 
-// Entry writes the key as it stands in a file.
+// Entry formats the key as an entry of the file.
 func (k Key) Entry() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[[key]]\nname = %q\nscopes = [\"%s\"]\nsha256 = %q\n", k.Name, strings.Join(k.Scopes.Names(), `", "`), k.Hash)
@@ -249,10 +252,10 @@ func (k Key) Entry() string {
 	return b.String()
 }
 
-// quoted is text of the file for a message.
+// quoted quotes text from the file for an error message, redacting secrets.
 func quoted(s string) string {
 	if strings.HasPrefix(s, Prefix) {
-		return `"` + Prefix + `…"` // a secret, in the wrong place
+		return `"` + Prefix + `…"` // a secret in the wrong field
 	}
 	const most = 64
 	if len(s) > most {
