@@ -13,36 +13,39 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// Backend is the node as Ethereum's methods see it, beside what the native ones do for
-// them.
+// Backend is the interface to the node that the Ethereum methods need, in
+// addition to the native API.
 type Backend interface {
 	native.Chain
 	native.State
 	native.Pool
 	native.Peers
 
-	// Admitted are the hashes of transactions that came to wait on this node, from
-	// clients or peers, behind a number, at most limit, with the number of the last
-	// returned. They may wait no more by now. Those long past are passed over; a
-	// number above all means the newest.
+	// Admitted returns the hashes of up to limit transactions that entered this
+	// node's mempool, from clients or peers, after the sequence number behind.
+	// upTo is the number of the last one returned. They may no longer be pending.
+	// Very old entries are skipped, and a number beyond the newest means the
+	// newest.
 	Admitted(behind uint64, limit int) (hashes []crypto.Hash, upTo uint64)
-	// AwaitAdmission waits until something has come behind a number, or for ctx.
+	// AwaitAdmission waits until a transaction is admitted after the sequence
+	// number behind, or until ctx ends.
 	AwaitAdmission(ctx context.Context, behind uint64) error
 }
 
-// API has the methods.
+// API implements the Ethereum methods.
 type API struct {
 	node        Backend
 	native      *native.API
 	blocks      *blockCache
 	filters     *polledFilters
-	patient     jsonrpc.Semaphore // calls that wait a little for the receipt of what is pending
-	startHeight ledger.Height     // when the node began to serve
-	program     string            // this one's version
+	patient     jsonrpc.Semaphore // calls that wait briefly for a pending transaction's receipt
+	startHeight ledger.Height     // the height when the node started serving
+	program     string            // the version of this binary
 }
 
-// New makes the methods beside the native ones. So many calls at most wait for the
-// receipts of what is pending, and filters end by the clock now.
+// New returns the Ethereum API, built on the native one. At most patient calls
+// wait for the receipts of pending transactions at a time. now is the clock for
+// filter expiry.
 func New(node Backend, native *native.API, version string, patient int, now func() time.Time) *API {
 	return &API{
 		node: node, native: native, blocks: newBlockCache(), filters: newPolledFilters(now),
@@ -58,7 +61,7 @@ func (a *API) chainId(_ context.Context, _ *jsonrpc.Request) (any, error) {
 type SyncProgress struct {
 	StartingBlock hexutil.Uint64 `json:"startingBlock"`
 	CurrentBlock  hexutil.Uint64 `json:"currentBlock"`
-	HighestBlock  hexutil.Uint64 `json:"highestBlock"` // that a peer is known to have
+	HighestBlock  hexutil.Uint64 `json:"highestBlock"` // the highest that a peer is known to have
 }
 
 func (a *API) syncing(ctx context.Context, _ *jsonrpc.Request) (any, error) {

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// blockNamed finds a block; nil where there is none.
+// blockNamed returns the block that id identifies, or nil if it does not exist.
 func (a *API) blockNamed(id BlockID) (*Block, ledger.Height, error) {
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
@@ -48,7 +48,7 @@ func (a *API) countUncles(id BlockID) (any, error) {
 	return a.count(id, func(*Block) int { return 0 })
 }
 
-// count answers with a number about a block; null where there is no such block.
+// count returns a count for a block, or null if the block does not exist.
 func (a *API) count(id BlockID, what func(*Block) int) (any, error) {
 	b, _, err := a.blockNamed(id)
 	if err != nil || b == nil {
@@ -124,7 +124,8 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 	return out, nil
 }
 
-// receiptsOf are the receipts of a block that is there, with that of block 0.
+// receiptsOf returns the receipts of an existing block, including the synthetic
+// receipt of block 0.
 func (a *API) receiptsOf(height ledger.Height) ([]*wire.Receipt, error) {
 	if height == 0 {
 		c, err := a.content(0)

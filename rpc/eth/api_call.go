@@ -13,7 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// call answers eth_call: an asset's functions, and what a movement would come to.
+// call implements eth_call. It runs an asset's read-only functions, or
+// simulates a transfer.
 func (a *API) call(_ context.Context, req *jsonrpc.Request) (any, error) {
 	c, height, err := a.callParams(req)
 	if err != nil {
@@ -23,8 +24,8 @@ func (a *API) call(_ context.Context, req *jsonrpc.Request) (any, error) {
 	return wire.Bytes(answer), err
 }
 
-// estimateGas is eth_estimateGas: a fixed figure, if the transaction would be
-// applied.
+// estimateGas implements eth_estimateGas. It returns a fixed figure if the
+// transaction would be applied.
 func (a *API) estimateGas(_ context.Context, req *jsonrpc.Request) (any, error) {
 	c, height, err := a.callParams(req)
 	if err != nil {
@@ -50,8 +51,8 @@ func (a *API) callParams(req *jsonrpc.Request) (*Call, ledger.Height, error) {
 	return c, height, err
 }
 
-// tryCall answers a call. What has no code takes any call and does nothing, as on
-// Ethereum; value is moved first.
+// tryCall executes a call. As on Ethereum, an address without code accepts any
+// call and does nothing, except that any value must be transferable.
 func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 	if c.To == nil {
 		return nil, reverted(ledger.CodeUnsupportedCall.Info().Meaning)
@@ -73,10 +74,10 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 	return a.callToken(token, c, height)
 }
 
-// callToken answers a call of an asset.
+// callToken executes a call to an asset.
 func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, error) {
 	if !c.Value.IsZero() {
-		return nil, a.wouldMove(c, height) // refused, whatever it is
+		return nil, a.wouldMove(c, height) // always rejected; wouldMove supplies the reason
 	}
 	if reason := Refusal(c.Data); reason != "" {
 		return nil, reverted(reason)
@@ -93,10 +94,11 @@ func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, er
 	return True(), a.wouldMove(c, height)
 }
 
-// estimable judges what a wallet asks an estimate for. That is not always what it sends:
-// before an amount is typed it is 0, and to find what "Max" may be MetaMask asks about nine
-// tenths of the balance, which are rounded down here to what the coin's decimals can say.
-// Any other amount must be exact, so that the wallet can warn before it signs.
+// estimable validates the transaction for which a wallet requests an estimate.
+// That is not always what the wallet sends. The amount is 0 until the user
+// types one, and MetaMask computes "Max" by asking about nine tenths of the
+// balance, which is rounded down here to the asset's precision. Any other
+// amount must be exact, so that the wallet can warn before signing.
 func (a *API) estimable(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) > 0 {
 		return a.wouldMove(c, height)
@@ -141,8 +143,8 @@ func (a *API) checkRecipient(state ledger.Reader, to crypto.Address) error {
 	return reverted(code.Info().Meaning)
 }
 
-// noTransaction is why a call of an asset can be asked but not sent, in words that
-// say more than the ledger's code would.
+// noTransaction returns an error if a call to an asset names an unsupported
+// function. Its message is more specific than the ledger's code would be.
 func (a *API) noTransaction(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) == 0 || IsTransfer(c.Data) {
 		return nil
@@ -161,17 +163,17 @@ func (a *API) noTransaction(c *Call, height ledger.Height) error {
 	return nil
 }
 
-// wouldMove judges what a call would be as a transaction, by the ledger's own
-// rules: nil when it would be applied.
+// wouldMove simulates a call as a transaction under the ledger's rules. It
+// returns nil if the transaction would be applied.
 func (a *API) wouldMove(c *Call, height ledger.Height) error {
 	net := a.node.Network()
 	leg, code := ledger.EthereumLeg(net, (*crypto.Address)(c.To), c.Value, c.Data)
-	coin := code == ledger.CodeAmountOutOfRange && len(c.Data) == 0 // more than anybody can have
+	coin := code == ledger.CodeAmountOutOfRange && len(c.Data) == 0 // more than any account can hold
 	if code != ledger.Applied && !coin {
 		return reverted(code.Info().Meaning)
 	}
 	leg.From = crypto.Address(c.From)
-	if leg.From.IsZero() { // left out, in the way of go-ethereum
+	if leg.From.IsZero() { // omitted, which go-ethereum sends as the zero address
 		return reverted(ledger.CodeUnknownSender.Info().Meaning)
 	}
 	state, time, err := a.node.StateAt(height)
@@ -202,7 +204,7 @@ func (a *API) wouldMove(c *Call, height ledger.Height) error {
 	return a.refusedCall(result.Code, c, leg, state)
 }
 
-// nextOf is a nonce that an account can use, where there is the account.
+// nextOf returns an account's next nonce, or 0 if the account does not exist.
 func nextOf(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
 	raw, err := state.Get(ledger.KeyAccount(address))
 	if err != nil || raw == nil {
@@ -212,9 +214,9 @@ func nextOf(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
 	return account.Window.Next, err
 }
 
-// refusedCall is how a refusal is told to a wallet: as a revert with its reason,
-// but for coin that the sender does not have, for which wallets know go-ethereum's
-// words.
+// refusedCall reports a refusal to a wallet as a revert with a reason. The
+// exception is insufficient native coin, for which wallets recognise
+// go-ethereum's message.
 func (a *API) refusedCall(code ledger.Code, c *Call, leg ledger.Leg, state ledger.Reader) error {
 	if !c.Value.IsZero() && leg.Asset == a.node.Network().Settlement && (code == ledger.CodeInsufficientBalance || code == ledger.CodeUnknownSender) {
 		return a.shortOf(code, c, leg.From, state)
@@ -222,8 +224,9 @@ func (a *API) refusedCall(code ledger.Code, c *Call, leg ledger.Leg, state ledge
 	return reverted(code.Info().Meaning)
 }
 
-// shortOf is the refusal of coin that the sender cannot send: go-ethereum's where it
-// does not have as much, and the ledger's where a part of what it has is held.
+// shortOf returns the error for native coin that the sender cannot send:
+// go-ethereum's if the total balance is too low, and the ledger's if part of it
+// is held.
 func (a *API) shortOf(code ledger.Code, c *Call, from crypto.Address, state ledger.Reader) error {
 	net := a.node.Network()
 	sum, err := holdingIn(state, from, net.Settlement)

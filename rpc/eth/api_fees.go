@@ -6,18 +6,19 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Nothing is ever charged. docs/decisions/0019-ethereum-facade.md says why wallets
-// are shown a base fee of zero and not none.
+// No fees are charged. docs/decisions/0019-ethereum-facade.md explains why the
+// base fee is reported as zero instead of omitted.
 
 // FeeHistory is the result of eth_feeHistory.
 type FeeHistory struct {
 	OldestBlock   hexutil.Uint64     `json:"oldestBlock"`
-	BaseFeePerGas []hexutil.Uint64   `json:"baseFeePerGas"` // one more than there are blocks
+	BaseFeePerGas []hexutil.Uint64   `json:"baseFeePerGas"` // one more than the number of blocks
 	GasUsedRatio  []float64          `json:"gasUsedRatio"`
-	Reward        [][]hexutil.Uint64 `json:"reward,omitempty"` // of each block one for each percentile
+	Reward        [][]hexutil.Uint64 `json:"reward,omitempty"` // one per block and percentile
 }
 
-// maxFeeHistory is how many blocks eth_feeHistory answers for, as in go-ethereum.
+// maxFeeHistory is the maximum number of blocks in eth_feeHistory, as in
+// go-ethereum.
 const maxFeeHistory = 1024
 
 func (a *API) feeHistory(count uint64, newest BlockID, percentiles []float64) (*FeeHistory, error) {
@@ -28,8 +29,8 @@ func (a *API) feeHistory(count uint64, newest BlockID, percentiles []float64) (*
 	return newFeeHistory(min(count, maxFeeHistory, uint64(last)+1), last, len(percentiles)), nil
 }
 
-// newFeeHistory is the history of so many blocks. Blocks are not filled by gas, so
-// no share of it is used.
+// newFeeHistory returns the history of count blocks. Gas does not limit blocks,
+// so every gasUsedRatio is 0.
 func newFeeHistory(count uint64, last ledger.Height, percentiles int) *FeeHistory {
 	h := &FeeHistory{BaseFeePerGas: []hexutil.Uint64{}, GasUsedRatio: make([]float64, count)}
 	if count == 0 {

@@ -12,33 +12,33 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// Limits of filters. A filter holds what it asks for and how far it was told, and
-// nothing of what it tells.
+// Filter limits. A filter stores only its criteria and its position, never its
+// results.
 const (
 	MaxFilters      = 10_000
 	MaxFilterWords  = 200_000         // addresses and topics of all filters and subscriptions together
-	FilterPatience  = 5 * time.Minute // without being asked
-	FilterBlocks    = 1000            // looked through in one answer
+	FilterPatience  = 5 * time.Minute // a filter that is not polled for this long expires
+	FilterBlocks    = 1000            // blocks scanned per poll
 	filterSweepRest = 10 * time.Second
 )
 
-// polledFilter is a filter that eth_getFilterChanges asks.
+// polledFilter is a filter that clients poll with eth_getFilterChanges.
 type polledFilter struct {
-	logs    *Filter // nil: not of logs
-	pending bool    // of transactions that wait; otherwise of blocks
-	full    bool    // whole transactions
+	logs    *Filter // nil unless it is a log filter
+	pending bool    // it reports pending transactions instead of blocks
+	full    bool    // it reports whole transactions instead of hashes
 	words   int
 
-	mu     sync.Mutex    // held while it is asked; guards what follows
-	height ledger.Height // of the block to be told next
-	number uint64        // of the admission told last
+	mu     sync.Mutex    // held during a poll; guards the two fields below
+	height ledger.Height // the next block to report
+	number uint64        // sequence number of the last admission reported
 
 	asked time.Time // guarded by polledFilters.mu
 }
 
-// polledFilters are all filters, whoever made them.
+// polledFilters holds the filters of all clients.
 type polledFilters struct {
-	mu    sync.Mutex // guards what follows
+	mu    sync.Mutex // guards the fields below
 	byID  map[string]*polledFilter
 	words int
 	swept time.Time
@@ -49,7 +49,7 @@ func newPolledFilters(now func() time.Time) *polledFilters {
 	return &polledFilters{byID: map[string]*polledFilter{}, now: now}
 }
 
-// add keeps a filter and returns its id.
+// add stores a filter and returns its id.
 func (f *polledFilters) add(filter *polledFilter) (id string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -64,7 +64,8 @@ func (f *polledFilters) add(filter *polledFilter) (id string, err error) {
 	return id, nil
 }
 
-// lend sets aside what a subscription's filter takes; call what it returns at the end.
+// lend reserves capacity for a subscription's filter. Call giveBack when the
+// subscription ends.
 func (f *polledFilters) lend(words int) (giveBack func(), err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,7 +81,7 @@ func (f *polledFilters) lend(words int) (giveBack func(), err error) {
 	}, nil
 }
 
-// sweep ends those that nobody has asked for long. Needs mu.
+// sweep removes expired filters. The caller holds mu.
 func (f *polledFilters) sweep() {
 	now := f.now()
 	if now.Sub(f.swept) < filterSweepRest {
@@ -94,7 +95,8 @@ func (f *polledFilters) sweep() {
 	}
 }
 
-// drop ends a filter; false where there is none. Needs mu.
+// drop removes a filter, and returns false if it does not exist. The caller
+// holds mu.
 func (f *polledFilters) drop(id string) bool {
 	filter := f.byID[id]
 	if filter == nil {
@@ -105,7 +107,7 @@ func (f *polledFilters) drop(id string) bool {
 	return true
 }
 
-// ask finds a filter that is to be asked.
+// ask returns the filter to poll, and resets its expiry.
 func (f *polledFilters) ask(id string) (*polledFilter, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -152,7 +154,8 @@ func (a *API) getFilterChanges(ctx context.Context, _ *jsonrpc.Request, id strin
 	return a.changes(ctx, filter)
 }
 
-// changes are what is new to a filter, which counts as told then.
+// changes returns the results since the last poll, and advances the filter past
+// them.
 func (a *API) changes(ctx context.Context, f *polledFilter) (any, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -12,21 +12,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// How much one eth_getLogs covers.
+// Limits of one eth_getLogs call.
 const (
-	maxLogs        = 10_000  // in an answer
-	maxLogReceipts = 100_000 // looked through
-	maxLogBlocks   = 10_000  // looked through
-	maxLogSubjects = 16      // assets or holders that are looked up
-	maxLogPlaces   = 10_000  // of one subject
-	placesAtOnce   = 1_000   // of these asked for together
+	maxLogs        = 10_000  // logs returned
+	maxLogReceipts = 100_000 // receipts scanned
+	maxLogBlocks   = 10_000  // blocks scanned
+	maxLogSubjects = 16      // assets or holders looked up in the history index
+	maxLogPlaces   = 10_000  // index entries per subject
+	placesAtOnce   = 1_000   // index entries per query
 )
 
 func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, error) {
 	return a.logs(ctx, f)
 }
 
-// logs finds the logs that a filter asks for, in the order of the chain.
+// logs returns the logs that match a filter, in chain order.
 func (a *API) logs(ctx context.Context, f *Filter) ([]*Log, error) {
 	from, to, err := a.logRange(f)
 	if err != nil || f.Never() {
@@ -44,9 +44,10 @@ func (a *API) logs(ctx context.Context, f *Filter) ([]*Log, error) {
 	return search.found, err
 }
 
-// logRange is the range of heights that a filter means. One that names a block above the
-// newest is an error, in the words of Ethereum's execution-apis: whoever has the height
-// from another node, which is ahead, would take an empty list for the block's logs.
+// logRange resolves a filter's range of heights. A block above the latest is an
+// error, worded as in Ethereum's execution-apis. Otherwise a client that got
+// the height from a more advanced node would conclude that the block has no
+// logs.
 func (a *API) logRange(f *Filter) (from, to ledger.Height, err error) {
 	if f.Block != nil {
 		from, err = a.needHeight(BlockID{Hash: f.Block})
@@ -77,7 +78,7 @@ type logSearch struct {
 	f        *Filter
 	from, to ledger.Height
 	found    []*Log
-	receipts int // looked through
+	receipts int // receipts scanned so far
 }
 
 // every calls look with each height of the range, in order.
@@ -89,9 +90,10 @@ func (l *logSearch) every(look func(ledger.Height) bool) {
 	}
 }
 
-// candidates are the heights in which something concerns the assets or the holders
-// that the filter names, ascending. ok is false when it names none, or too many, or
-// means a single block: then every block of the range must be looked at.
+// candidates returns, in ascending order, the heights with activity for the
+// assets or holders that the filter names. ok is false if it names none or too
+// many, or covers a single block; every block in the range must then be
+// scanned.
 func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
 	if l.from == l.to {
 		return nil, false, nil
@@ -120,8 +122,8 @@ func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
 	return slices.Compact(heights), true, nil
 }
 
-// heightsOf are the heights of a query's places, in order. More than one answer
-// covers are an error.
+// heightsOf returns the heights that match a query, in order. It returns an
+// error if the query reaches maxLogPlaces entries.
 func (l *logSearch) heightsOf(q native.PlaceQuery) (heights []ledger.Height, err error) {
 	for range maxLogPlaces / placesAtOnce {
 		places, err := l.a.node.Places(q)
@@ -141,7 +143,7 @@ func (l *logSearch) heightsOf(q native.PlaceQuery) (heights []ledger.Height, err
 	return nil, l.tooMany(heights[len(heights)-1])
 }
 
-// lookAt adds what the filter asks for of blocks at ascending heights.
+// lookAt collects the matching logs from blocks at ascending heights.
 func (l *logSearch) lookAt(ctx context.Context, heights iter.Seq[ledger.Height]) error {
 	blocks := 0
 	for height := range heights {
@@ -158,11 +160,11 @@ func (l *logSearch) lookAt(ctx context.Context, heights iter.Seq[ledger.Height])
 				l.found = append(l.found, log)
 			}
 		}
-		// A single block is answered for however much it holds: nothing smaller
-		// could be asked for.
+		// The limits do not apply to a single block, because no smaller range can
+		// be requested.
 		if l.from < l.to && (len(l.found) > maxLogs || height < l.to && (blocks >= maxLogBlocks || l.receipts >= maxLogReceipts)) {
 			if len(l.found) <= maxLogs {
-				height++ // this one still fitted
+				height++ // this block was still within the limits
 			}
 			return l.tooMany(height)
 		}
@@ -170,8 +172,8 @@ func (l *logSearch) lookAt(ctx context.Context, heights iter.Seq[ledger.Height])
 	return nil
 }
 
-// tooMany says which range can be asked for, where the one that was asked for could
-// be answered up to before first.
+// tooMany returns an error that suggests a smaller range. first is the first
+// height that exceeded the limits.
 func (l *logSearch) tooMany(first ledger.Height) *jsonrpc.Error {
 	last := max(first-1, l.from)
 	return jsonrpc.KindManyLogs.With("query returned more than %d results, or looks through more blocks than one answer covers. Try with this block range [%#x, %#x].", maxLogs, uint64(l.from), uint64(last))

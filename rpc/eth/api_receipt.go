@@ -10,18 +10,19 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// ReceiptPatience is how long eth_getTransactionReceipt waits, of a transaction
-// that is pending on this node when it is asked, before it answers; the calls of a
-// batch wait no longer together. There are two reasons, both in libraries that were
-// made for slower chains:
+// ReceiptPatience is how long eth_getTransactionReceipt waits before responding
+// if the transaction is pending on this node. The calls of a batch share one
+// such wait. It accommodates two behaviours of libraries designed for slower
+// chains.
 //
-// They look for a receipt once, and after that when a new block comes. Where it is
-// the next block that they just missed, an idle network has none for them until its
-// heartbeat, many seconds later.
+// First, they check for a receipt once, and then on each new block. If they
+// just miss the block with the transaction, an idle network produces no other
+// until its heartbeat, many seconds later.
 //
-// And ethers remembers what it read for 250 ms, the sender's nonce too: it was read
-// before the transaction was sent, and must be forgotten when wait() is over, or the
-// next transaction takes the same nonce. So a receipt that comes sooner waits too.
+// Second, ethers caches reads for 250 ms, including the sender's nonce, which
+// it read before sending. That entry must expire before wait() returns, or the
+// next transaction reuses the nonce. The full delay therefore applies even if
+// the receipt arrives sooner.
 const ReceiptPatience = 250 * time.Millisecond
 
 func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
@@ -34,8 +35,9 @@ func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, h
 	return a.receipt(ctx, req, hash)
 }
 
-// awaitPending waits receiptPatience where a transaction is pending here. It comes back
-// at once for any other one, and where half of the calls that may run wait so already.
+// awaitPending waits for ReceiptPatience if the transaction is pending on this
+// node. It returns immediately for any other transaction, or if half of the
+// concurrency slots are already used by such waits.
 func (a *API) awaitPending(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) error {
 	known, err := a.native.FindTransaction(ctx, hash)
 	if err != nil || known == nil || known.Height != 0 || !a.patient.TryAcquire() {
@@ -52,7 +54,7 @@ func (a *API) awaitPending(ctx context.Context, req *jsonrpc.Request, hash crypt
 	return nil
 }
 
-// receipt is a transaction's receipt; nil where the chain does not have it.
+// receipt returns a transaction's receipt, or nil if it is not in the chain.
 func (a *API) receipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	receipt, err := a.node.Receipt(hash)
 	if err != nil {
@@ -72,9 +74,9 @@ func (a *API) receipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Has
 	return shown, nil
 }
 
-// genesisReceipt is the receipt of block 0's transaction; nil for another hash. It has a log
-// for every balance that the network began with, and is made, and written, in one of the few
-// places of heavy calls.
+// genesisReceipt returns the receipt of block 0's transaction, or nil for any
+// other hash. It has a log for every genesis balance, so it is built and
+// encoded while holding a heavy-call slot.
 func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	done, err := a.node.BlockResults(0)
 	if err != nil || done.Hash != hash {

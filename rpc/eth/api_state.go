@@ -34,8 +34,8 @@ func (a *API) getBalance(address crypto.Address, id BlockID) (balance hexutil.U2
 	return hexutil.U256(*Wei(net, has)), err
 }
 
-// holding is what an account has of an asset, available and held together. No
-// asset's supply is above what an amount can be, so the sum never is.
+// holding returns an account's available plus held balance of an asset. The sum
+// cannot overflow, because an asset's whole supply fits in an Amount.
 func holding(view native.View, account, asset crypto.Address) (ledger.Amount, error) {
 	b, err := view.Balance(account, asset)
 	if err != nil {
@@ -45,7 +45,7 @@ func holding(view native.View, account, asset crypto.Address) (ledger.Amount, er
 	return sum, nil
 }
 
-// holdingIn is holding in a state that has no view.
+// holdingIn is like holding, but reads a ledger.Reader instead of a View.
 func holdingIn(state ledger.Reader, account, asset crypto.Address) (ledger.Amount, error) {
 	raw, err := state.Get(ledger.KeyBalance(account, asset))
 	if err != nil {
@@ -56,9 +56,10 @@ func holdingIn(state ledger.Reader, account, asset crypto.Address) (ledger.Amoun
 	return sum, err
 }
 
-// getTransactionCount is eth_getTransactionCount: the next nonce that a wallet
-// should take. Nonces may be spent in any order, so it is one above the highest
-// spent, and with "pending" the first from there on with which nothing waits here.
+// getTransactionCount implements eth_getTransactionCount, which returns the
+// next nonce that a wallet should use. Nonces can be spent in any order, so
+// this is one above the highest spent. With "pending", it also skips the nonces
+// of transactions pending on this node.
 func (a *API) getTransactionCount(ctx context.Context, _ *jsonrpc.Request, address crypto.Address, id BlockID) (any, error) {
 	height, err := a.needHeight(id)
 	if err != nil {
@@ -72,8 +73,8 @@ func (a *API) getTransactionCount(ctx context.Context, _ *jsonrpc.Request, addre
 	return hexutil.Uint64(next), err
 }
 
-// nextNonce is one above an account's highest spent nonce. The newest state is read
-// without the account's balances.
+// nextNonce returns one above an account's highest spent nonce. For the latest
+// state it avoids loading the account's balances.
 func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID) (uint64, error) {
 	if id.Latest && height > 0 {
 		state, err := a.node.State()
@@ -94,13 +95,13 @@ func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID
 	return account.NextNonce, nil
 }
 
-// mostPending is more than can wait of one account: usable nonces lie within so
-// many.
+// mostPending bounds the number of pending transactions of one account: it is
+// the size of the nonce window.
 const mostPending = ledger.WindowAbove + ledger.WindowBelow
 
-// nextUnused is the first nonce, from one above an account's highest spent, with
-// which nothing waits on this node. What waits is looked at first: what a block
-// takes from it in the meantime is spent by then, and so never missed.
+// nextUnused returns the first nonce above an account's highest spent one that
+// no pending transaction on this node uses. It reads the mempool before the
+// state, so that a transaction committed in between is never missed.
 func (a *API) nextUnused(ctx context.Context, sender crypto.Address) (uint64, error) {
 	waiting, err := a.node.Pending(native.PendingQuery{Sender: &sender, Limit: mostPending})
 	if err != nil {
@@ -133,19 +134,19 @@ func (a *API) getCode(address crypto.Address, id BlockID) (wire.Bytes, error) {
 	return Code, nil
 }
 
-// getStorageAt finds no contract anywhere, so every word is zero.
+// getStorageAt always returns a zero word, because there are no contracts.
 func (a *API) getStorageAt(_ crypto.Address, _ string, id BlockID) (word crypto.Hash, err error) {
 	_, err = a.needHeight(id)
 	return word, err
 }
 
-// erc20 is an asset of a view as an ERC-20.
+// erc20 presents an asset in a view as an ERC-20 token.
 type erc20 struct {
 	*wire.Asset
 	view native.View
 }
 
-// tokenAt is the asset at an address; nil where there is none.
+// tokenAt returns the asset at an address, or nil if there is none.
 func tokenAt(view native.View, address crypto.Address) (*erc20, error) {
 	asset, err := view.Asset(address)
 	if err != nil || asset == nil {

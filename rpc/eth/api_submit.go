@@ -15,7 +15,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// sendRawTransaction is eth_sendRawTransaction. It takes native envelopes too.
+// sendRawTransaction implements eth_sendRawTransaction. It also accepts native
+// envelopes.
 func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (any, error) {
 	hash := crypto.Keccak256(raw)
 	known, err := a.node.Transaction(hash)
@@ -30,8 +31,9 @@ func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw 
 	return hash, a.submit(ctx, req, raw)
 }
 
-// sendRawTransactionSync is eth_sendRawTransactionSync (EIP-7966). Bytes that wait
-// or are committed already are waited for: a call again does no harm.
+// sendRawTransactionSync implements eth_sendRawTransactionSync (EIP-7966). If
+// the bytes are already pending or committed, it waits for their receipt, so it
+// is safe to retry.
 func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (any, error) {
 	if err := a.submit(ctx, req, raw); err != nil {
 		return nil, err
@@ -39,8 +41,7 @@ func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, 
 	return a.awaitReceipt(ctx, req, crypto.Keccak256(raw), timeout)
 }
 
-// submit hands raw to admission, and words what speaks against it as go-ethereum
-// would.
+// submit passes raw to admission, and words any rejection as go-ethereum would.
 func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) error {
 	verdict, err := a.native.Admit(ctx, req, raw)
 	if err != nil {
@@ -68,9 +69,9 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 	return e
 }
 
-// seesEnough reports whether the sender of a payment in the settlement asset sees as
-// much in its balance, of which a part is not available: to speak of insufficient
-// funds would belie what it sees.
+// seesEnough reports whether the balance that a wallet shows, which includes
+// unavailable funds, covers a payment in the settlement asset. "Insufficient
+// funds" would then contradict what the sender sees.
 func (a *API) seesEnough(tx *ledger.Tx) (bool, error) {
 	settlement := a.node.Network().Settlement
 	t, ok := tx.Op.(*ledger.Transfer)
@@ -85,13 +86,13 @@ func (a *API) seesEnough(tx *ledger.Tx) (bool, error) {
 	return sum.Cmp(t.Legs[0].Amount) >= 0, err
 }
 
-// lookAt takes a refused transaction apart, as far as the wording of its refusal
-// needs it, and finds its sender's next nonce where that matters.
+// lookAt decodes as much of a rejected transaction as its error message needs.
+// For nonce errors it also returns the sender's next nonce.
 func (a *API) lookAt(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, err error) {
 	tx, _ = ledger.DecodeHashed(a.node.Network(), raw, v.Hash)
 	switch v.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeNonceTooHigh:
-		tx.RecoverSigners() // it has been: the code says so
+		tx.RecoverSigners() // cannot fail: a nonce error implies valid signatures
 		next, err = a.nextNonce(tx.Sender, a.node.Height(), Latest)
 	case ledger.CodeInsufficientBalance:
 		tx.RecoverSigners()
@@ -99,7 +100,7 @@ func (a *API) lookAt(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, 
 	return tx, next, err
 }
 
-// spentBySame answers for bytes that are in the chain already.
+// spentBySame returns the error for bytes that are already committed.
 func (a *API) spentBySame(hash crypto.Hash, raw []byte, height ledger.Height) error {
 	v := native.Verdict{Hash: hash, Code: ledger.CodeNonceSpent, HolderHash: &hash}
 	tx, next, err := a.lookAt(v, raw)
@@ -112,7 +113,8 @@ func (a *API) spentBySame(hash crypto.Hash, raw []byte, height ledger.Height) er
 	return e
 }
 
-// wrongNetwork words what is wrong with a transaction for another chain.
+// wrongNetwork returns the error message for a transaction that is not signed
+// for this chain.
 func wrongNetwork(raw []byte, net *ledger.Network, meaning string) string {
 	var tx types.Transaction
 	if tx.UnmarshalBinary(raw) != nil {
@@ -124,8 +126,8 @@ func wrongNetwork(raw []byte, net *ledger.Network, meaning string) string {
 	return fmt.Sprintf("invalid chain id for signer: have %s want %d: %s", tx.ChainId(), net.ChainID, meaning)
 }
 
-// awaitReceipt waits for a receipt. When it does not come in time, the error has
-// the code and the data of EIP-7966.
+// awaitReceipt waits for a receipt. On a timeout, the error has the code and
+// data that EIP-7966 specifies.
 func (a *API) awaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
 	_, err := a.native.AwaitReceipt(ctx, hash, timeout)
 	var e *jsonrpc.Error

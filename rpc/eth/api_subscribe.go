@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// What eth_subscribe follows.
+// Subscription kinds of eth_subscribe.
 const (
 	FollowHeads   = "newHeads"
 	FollowLogs    = "logs"
@@ -37,7 +37,8 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 		pick = a.pickHead
 	case FollowPending:
 		full := takeFlag(req)
-		// Before the answer: whoever has it is told of what comes after.
+		// Read the position before responding, so that the client is notified of
+		// everything after the response.
 		_, newest := a.node.Admitted(math.MaxUint64, 1)
 		what.Run = func(ctx context.Context, to *jsonrpc.Subscriber) error { return a.tellPending(ctx, newest, full, to) }
 	}
@@ -62,7 +63,8 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 	return req.Subscribe(what)
 }
 
-// takeLiveFilter takes a filter of logs to come, which cannot mean one block.
+// takeLiveFilter takes a filter for future logs, which must not have a
+// blockHash.
 func takeLiveFilter(req *jsonrpc.Request) *Filter {
 	f := takeFilter(req)
 	if f != nil && f.Block != nil {
@@ -84,7 +86,7 @@ func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (a
 	return ended, err
 }
 
-// pickHead is a block's header.
+// pickHead selects a block's header.
 func (a *API) pickHead(b *feed.Block, after int64) ([]feed.Item, error) {
 	if b.Height == 0 || after >= b.End().Index {
 		return nil, nil
@@ -109,14 +111,14 @@ func (a *API) headJSON(height ledger.Height) ([]byte, error) {
 	return json.Marshal(block.Header)
 }
 
-// blockLogs are a block's logs with what makes them quick to choose from.
+// blockLogs holds a block's logs, with an index for fast filtering.
 type blockLogs struct {
 	logs  []*Log
 	texts []feed.Fragment
-	of    map[common.Address]bool // the assets that have some
+	of    map[common.Address]bool // the assets that have logs
 }
 
-// logsOfBlock are made once a block.
+// logsOfBlock returns a block's logs, which are computed once per block.
 func logsOfBlock(b *feed.Block) (*blockLogs, error) {
 	made, err := b.Memo("logs", func() (any, error) {
 		l := &blockLogs{of: map[common.Address]bool{}}
@@ -168,24 +170,25 @@ func (a *API) pickLogs(b *feed.Block, f *Filter, after int64) ([]feed.Item, erro
 	return items, nil
 }
 
-// outside reports whether a height is not within the ends of a filter.
+// outside reports whether a height is outside a filter's range.
 func outside(f *Filter, height ledger.Height) bool {
 	return f.FromGiven && !f.From.Latest && height < f.From.Height || above(f, height)
 }
 
-// above reports whether a height is behind the end of a filter.
+// above reports whether a height is past the end of a filter's range.
 func above(f *Filter, height ledger.Height) bool {
 	return f.ToGiven && !f.To.Latest && height > f.To.Height
 }
 
-// What comes to wait is told in bunches, so that a thousand who follow it are not
-// woken for each.
+// Pending transactions are reported in batches, so that each one does not wake
+// every subscriber.
 const (
 	pendingPause = 50 * time.Millisecond
 	pendingBunch = 1000
 )
 
-// tellPending tells of the transactions that come to wait on this node after number.
+// tellPending sends a notification for each transaction that this node admits
+// after the sequence number.
 func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jsonrpc.Subscriber) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -206,7 +209,7 @@ func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jso
 			}
 		}
 		pause := max(pendingPause, to.Pause())
-		if len(hashes) == pendingBunch { // or more would come than is told
+		if len(hashes) == pendingBunch { // use the shortest pause, or the subscription would fall behind
 			pause = pendingPause
 		}
 		select {
@@ -217,7 +220,8 @@ func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jso
 	}
 }
 
-// pendingTexts are hashes as JSON, or the transactions where full.
+// pendingTexts encodes the hashes as JSON, or the whole transactions if full is
+// set.
 func (a *API) pendingTexts(hashes []crypto.Hash, full bool) ([]json.RawMessage, error) {
 	out := make([]json.RawMessage, 0, len(hashes))
 	for _, hash := range hashes {
@@ -228,7 +232,7 @@ func (a *API) pendingTexts(hashes []crypto.Hash, full bool) ([]json.RawMessage, 
 				return nil, err
 			}
 			if found == nil {
-				continue // it came and will never be included
+				continue // it left the mempool and will never be included
 			}
 			what = NewTransaction(a.node.Network(), found.Raw, hash, nil)
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Header is a block's header as a subscriber to newHeads gets it.
+// Header is a block header as sent to newHeads subscribers.
 type Header struct {
 	Number           hexutil.Uint64   `json:"number"`
-	Hash             common.Hash      `json:"hash"` // CometBFT's
+	Hash             common.Hash      `json:"hash"` // CometBFT's block hash
 	ParentHash       common.Hash      `json:"parentHash"`
 	Timestamp        hexutil.Uint64   `json:"timestamp"`
 	Miner            common.Address   `json:"miner"`     // the proposer's consensus address; zero in block 0
@@ -32,9 +32,9 @@ type Header struct {
 	Sha3Uncles       common.Hash      `json:"sha3Uncles"`
 }
 
-// Block is what of a block is worth keeping: its header, its transactions'
-// hashes, and what places each of its receipts among the others. It does not
-// change, and takes some 100 bytes a transaction.
+// Block is the cacheable part of a block: its header, its transaction hashes,
+// and the data that each receipt needs from the rest of the block. It is
+// immutable and uses about 100 bytes per transaction.
 type Block struct {
 	Header Header
 	Size   uint64
@@ -42,9 +42,9 @@ type Block struct {
 	places []place
 }
 
-// place is what a receipt must know of its block and its transaction.
+// place holds the data that a receipt needs from its block and transaction.
 type place struct {
-	cumulative uint64 // gas up to and with it
+	cumulative uint64 // gas used up to and including this transaction
 	firstLog   uint32
 	kind       byte
 	to         *common.Address
@@ -59,8 +59,8 @@ type RPCBlock struct {
 	Uncles          []common.Hash  `json:"uncles"`
 }
 
-// NewBlock translates a block. It errs when the parts of c are not of one block.
-// Cost: some 10 µs a transaction.
+// NewBlock converts a block to Ethereum's form. It returns an error if the
+// parts of c do not belong to one block. It takes about 10 µs per transaction.
 func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -90,17 +90,17 @@ func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 	return b, nil
 }
 
-// WithHashes shows the block with its transactions' hashes.
+// WithHashes returns the block with its transaction hashes.
 func (b *Block) WithHashes() *RPCBlock { return b.shown(b.Hashes) }
 
-// WithTransactions shows the block with these, which must be its transactions.
+// WithTransactions returns the block with txs, which must be its transactions.
 func (b *Block) WithTransactions(txs []*Transaction) *RPCBlock { return b.shown(txs) }
 
 func (b *Block) shown(transactions any) *RPCBlock {
 	return &RPCBlock{Header: &b.Header, Size: hexutil.Uint64(b.Size), Transactions: transactions, Uncles: []common.Hash{}}
 }
 
-// Transactions are those of a block, in order. No signer is recovered.
+// Transactions returns a block's transactions in order. It recovers no signers.
 func Transactions(net *ledger.Network, c *Content) ([]*Transaction, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func Transactions(net *ledger.Network, c *Content) ([]*Transaction, error) {
 	return out, nil
 }
 
-// PlaceOf is the place of the transaction that has this receipt.
+// PlaceOf returns the position of the transaction that has this receipt.
 func PlaceOf(r *wire.Receipt) *Place {
 	return &Place{ledger.Height(r.Height), r.BlockHash, ledger.UnixTime(r.BlockTime), r.Index, r.Sender}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// content is everything that is known of a block; nil above the newest.
+// content returns all data of a block, or nil if height is above the latest.
 func (a *API) content(height ledger.Height) (*Content, error) {
 	done, err := a.node.BlockResults(height)
 	if err != nil || done == nil {
@@ -41,8 +41,8 @@ func (a *API) content(height ledger.Height) (*Content, error) {
 	return c, err
 }
 
-// transactions is content for who shows transactions alone: block 0 comes without its
-// events, which may be those of a million accounts.
+// transactions is like content, for callers that need only the transactions. It
+// omits the events of block 0, which may cover a million accounts.
 func (a *API) transactions(height ledger.Height) (*Content, error) {
 	if height > 0 {
 		return a.content(height)
@@ -54,15 +54,15 @@ func (a *API) transactions(height ledger.Height) (*Content, error) {
 	return Genesis(done.Hash, done.Time, nil), nil
 }
 
-// block is a block as Ethereum's tools see it; nil above the newest. Those asked
-// for last are kept.
+// block returns a block in Ethereum's form, or nil if height is above the
+// latest. Recently requested blocks are cached.
 func (a *API) block(height ledger.Height) (*Block, error) {
 	if b := a.blocks.get(height); b != nil {
 		return b, nil
 	}
 	made, err, _ := a.blocks.making.Do(fmt.Sprint(height), func() (any, error) {
 		if b := a.blocks.get(height); b != nil {
-			return b, nil // made since the look above
+			return b, nil // cached since the check above
 		}
 		c, err := a.content(height)
 		if err != nil || c == nil {
@@ -80,20 +80,20 @@ func (a *API) block(height ledger.Height) (*Block, error) {
 	return made.(*Block), nil
 }
 
-// The blocks that are kept are these many, of together so many transactions: some
-// 10 MB.
+// The cache is limited by the number of blocks and their total number of
+// transactions, to about 10 MB.
 const (
 	maxCachedBlocks       = 256
 	maxCachedTransactions = 100_000
 )
 
-// blockCache keeps translated blocks, which never change.
+// blockCache is an LRU cache of converted blocks, which are immutable.
 type blockCache struct {
-	making singleflight.Group // of the same block once
+	making singleflight.Group // deduplicates concurrent conversions of a block
 
 	mu           sync.Mutex
-	blocks       lru.BasicLRU[ledger.Height, *Block] // mu
-	transactions int                                 // of all blocks; mu
+	blocks       lru.BasicLRU[ledger.Height, *Block] // guarded by mu
+	transactions int                                 // total of all cached blocks; guarded by mu
 }
 
 func newBlockCache() *blockCache {
@@ -121,8 +121,8 @@ func (c *blockCache) put(height ledger.Height, b *Block) {
 	c.transactions += len(b.Hashes)
 }
 
-// heightOf finds the height that a block's name stands for; ok is false where there
-// is no such block.
+// heightOf resolves a BlockID to a height. ok is false if the block does not
+// exist.
 func (a *API) heightOf(id BlockID) (height ledger.Height, ok bool, err error) {
 	top := a.node.Height()
 	switch {
@@ -149,7 +149,8 @@ func (a *API) heightOfHash(hash crypto.Hash) (ledger.Height, bool, error) {
 	return ledger.Height(block.Height), true, nil
 }
 
-// needHeight is heightOf where there must be such a block.
+// needHeight is like heightOf, but returns an error if the block does not
+// exist.
 func (a *API) needHeight(id BlockID) (ledger.Height, error) {
 	height, ok, err := a.heightOf(id)
 	switch {

@@ -14,21 +14,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// BlockID names a block: by a hash, a height, or as the newest. Blocks are final
-// once they are committed, so "pending", "safe" and "finalized" are the newest
-// too, and the state that is pending is that of the newest block.
+// BlockID identifies a block by hash, by height, or as the latest. Blocks are
+// final once committed, so "pending", "safe" and "finalized" also mean the
+// latest block, and the pending state is the latest state.
 type BlockID struct {
-	Hash    *crypto.Hash // nil where it is named otherwise
+	Hash    *crypto.Hash // nil unless identified by hash
 	Latest  bool
-	Pending bool // "pending"; Latest is true then
+	Pending bool // "pending"; implies Latest
 	Height  ledger.Height
 }
 
-// Latest is the newest block.
+// Latest identifies the latest block.
 var Latest = BlockID{Latest: true}
 
-// ParseBlockID reads what Ethereum's methods take for a block, as JSON: a tag, a
-// number in hex, a hash, or an object with blockNumber or blockHash (EIP-1898).
+// ParseBlockID parses the JSON block parameter of Ethereum methods: a tag, a
+// hex number, a hash, or an object with blockNumber or blockHash (EIP-1898).
 func ParseBlockID(raw []byte) (BlockID, error) {
 	if len(raw) > 0 && raw[0] == '{' {
 		return parseBlockObject(raw)

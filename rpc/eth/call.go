@@ -11,18 +11,18 @@ import (
 	"github.com/holiman/uint256"
 )
 
-// Call is the transaction that eth_call and eth_estimateGas are asked about. Gas
-// and fees are not kept: they change nothing here.
+// Call is the transaction parameter of eth_call and eth_estimateGas. Gas and
+// fees are dropped, because they have no effect.
 type Call struct {
 	From  common.Address
-	To    *common.Address // nil: it would create a contract
+	To    *common.Address // nil means contract creation
 	Value *uint256.Int
 	Data  []byte
 }
 
-// ParseCall reads a transaction object. Fields that it does not know are passed
-// over, as go-ethereum does; those that would make it another transaction than
-// the ledger can carry are refused. An error completes the sentence "the call …".
+// ParseCall parses a transaction object. Like go-ethereum, it ignores unknown
+// fields. It rejects fields that describe a transaction that the ledger does
+// not support. An error completes the sentence "the call …".
 func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 	var given struct {
 		From     *json.RawMessage  `json:"from"`

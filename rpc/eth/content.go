@@ -12,17 +12,17 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Content is everything that is known of one block.
+// Content holds all data of one block.
 type Content struct {
 	feed.BlockResults
-	Parent    crypto.Hash // of block 1: the hash of block 0; of block 0: zero
+	Parent    crypto.Hash // for block 1, the hash of block 0; for block 0, zero
 	Proposer  []byte      // address of the consensus key, 20 bytes; empty for block 0
-	AppHash   crypto.Hash // of the header: the state's root after the block before
+	AppHash   crypto.Hash // from the header: the state root after the previous block
 	SizeBytes uint64
 	Raw       [][]byte // the transactions' bytes, in order
 }
 
-// check refuses a content whose parts are not of one block.
+// check returns an error if the parts of c do not belong to one block.
 func (c *Content) check() error {
 	if len(c.Receipts) != len(c.Raw) {
 		return fmt.Errorf("block %d: %d receipts for %d transactions", c.Height, len(c.Receipts), len(c.Raw))
@@ -35,9 +35,10 @@ func (c *Content) check() error {
 	return nil
 }
 
-// Block 0 has logs, of what the network began with, and nobody sent a transaction that
-// made them. Indexers stop at a log whose transaction is not there. So block 0 is shown
-// with one: from nobody to nobody, without a signature, and with the block's hash as its own.
+// Block 0 has logs for the genesis balances, but no real transaction created
+// them, and indexers fail on a log whose transaction is missing. Block 0 is
+// therefore shown with a synthetic transaction: unsigned, from and to the zero
+// address, and with the block's hash as its hash.
 
 // genesisTx is that transaction, and genesisRaw its bytes, which no ledger accepts.
 var (
@@ -51,7 +52,8 @@ var (
 	}()
 )
 
-// Genesis is the content of block 0: its events are those of its one transaction.
+// Genesis returns the content of block 0, whose events belong to its synthetic
+// transaction.
 func Genesis(hash crypto.Hash, time ledger.UnixTime, events []ledger.Event) *Content {
 	r := &wire.Receipt{Hash: hash, BlockHash: hash, BlockTime: uint64(time), Events: make([]wire.Event, len(events))}
 	for i := range events {

@@ -1,28 +1,29 @@
-// Package eth has the methods of Ethereum's tools: eth_*, net_* and web3_*. Their table is
-// in methods.go, and their handlers are in the files api*.go, by subject. Whatever they say,
-// the native methods say too.
+// Package eth implements the Ethereum JSON-RPC methods: eth_*, net_* and
+// web3_*. The method table is in methods.go, and the handlers are in api*.go,
+// by subject. Everything that they return is also available from the native
+// methods.
 //
-// The other files translate, and read no chain: what the ledger has (values of package wire,
-// events and raw bytes) into Ethereum's blocks, transactions, receipts and logs, and calls of
-// an ERC-20 into the ledger's terms.
+// The other files only translate, and do not read the chain. They convert
+// ledger data (package wire's values, events and raw bytes) to Ethereum blocks,
+// transactions, receipts and logs, and ERC-20 calls to ledger operations.
 //
-// # What becomes what
+// # Mapping to Ethereum
 //
-// A block is the ledger's block under the same height and hash. Its hash is
-// CometBFT's, so who computes the hash of an Ethereum header from its fields
-// finds another. Block 0 is the genesis: the balances that the network began with
-// are its logs, and those of one transaction that nobody sent: see Genesis.
+// A block has the same height and hash as the ledger's block. The hash is
+// CometBFT's, so hashing the Ethereum header fields gives a different value.
+// Block 0 is the genesis: the initial balances are the logs of one synthetic
+// transaction. See Genesis.
 //
-// An Ethereum envelope is shown as it was signed. A native transaction is shown
-// as a legacy one whose signature is all zeros, because no Ethereum signature
-// stands in it: see NewTransaction. The hash of every transaction is the
+// An Ethereum envelope is shown as it was signed. A native transaction has no
+// Ethereum signature, so it is shown as a legacy transaction with an all-zero
+// signature; see NewTransaction. The hash of every transaction is the
 // Keccak-256 of its raw bytes.
 //
-// Every movement of an asset is a log Transfer(from, to, value) at the asset's
-// address: see NewLogs. The logs of an asset and a holder, added up from block 0
-// on, are what the holder has, available and held together.
+// Every movement of an asset is a Transfer(from, to, value) log at the asset's
+// address; see NewLogs. The sum of a holder's logs for an asset, from block 0
+// on, equals the holder's available plus held balance.
 //
-// Gas is a figure that wallets must see and that nobody pays: see GasOf.
+// Gas is reported because wallets require it, but is never charged; see GasOf.
 //
-// docs/ETHEREUM.md tells users the same, method by method.
+// docs/ETHEREUM.md describes this mapping for users, method by method.
 package eth

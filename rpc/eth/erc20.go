@@ -11,12 +11,12 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Code is what stands at every asset's address as a contract's code: PUSH1 0,
-// DUP1, REVERT. So wallets take the address for a contract's, and who runs it gets
-// nowhere: what an asset does is the ledger's rule and not code.
+// Code is the contract code reported at every asset's address: PUSH1 0, DUP1,
+// REVERT. It makes wallets treat the address as a contract, and only reverts if
+// executed, because ledger rules, not code, define an asset's behaviour.
 var Code = []byte{0x60, 0x00, 0x80, 0xfd}
 
-// selector is the first four bytes of call data: of the Keccak-256 of a
+// selector is the first four bytes of call data, taken from the Keccak-256 of a
 // function's signature.
 type selector [4]byte
 
@@ -31,15 +31,15 @@ var (
 	selectorError    = selectorOf("Error(string)")
 )
 
-// function is a function of an asset that only reads.
+// function is a read-only function of an asset.
 type function struct {
 	signature string
-	words     int // of its parameters, each of 32 bytes
-	addresses int // that so many of these, the first ones, are
+	words     int // number of 32-byte parameters
+	addresses int // number of leading parameters that are addresses
 	answer    func(*erc20, []byte) ([]byte, error)
 }
 
-// functions are those of ERC-20 and ERC-165 that only read.
+// functions holds the read-only functions of ERC-20 and ERC-165.
 var functions = func() map[selector]*function {
 	out := map[selector]*function{}
 	for _, f := range []*function{
@@ -61,11 +61,11 @@ var functions = func() map[selector]*function {
 	return out
 }()
 
-// interfaces are those that ERC-165 is told of: its own, and ERC-20.
+// interfaces lists the IDs that supportsInterface accepts: ERC-165 and ERC-20.
 var interfaces = []selector{{0x01, 0xff, 0xc9, 0xa7}, {0x36, 0x37, 0x2b, 0x07}}
 
-// refused are functions that wallets know of tokens and that no asset has, with
-// the reason.
+// refused maps well-known token functions that assets do not support to the
+// reason.
 var refused = func() map[selector]string {
 	const allowances = "an asset knows no allowances: the holder signs each movement; a ledger_* transfer or hold serves where somebody else is to begin it"
 	out := map[selector]string{}
@@ -81,11 +81,11 @@ var refused = func() map[selector]string {
 // IsTransfer reports whether data calls transfer, well formed or not.
 func IsTransfer(data []byte) bool { return bytes.HasPrefix(data, selectorTransfer[:]) }
 
-// True is the answer of transfer.
+// True returns the ABI-encoded result of a successful transfer.
 func True() []byte { return abiBool(true) }
 
-// Refusal is why a function that data calls is no asset's; empty for those that
-// are.
+// Refusal returns the reason why assets do not support the function that data
+// calls, or "" if they do.
 func Refusal(data []byte) string {
 	if len(data) < len(selector{}) {
 		return fmt.Sprintf("an asset takes no call of %d bytes: a function begins with a selector of 4", len(data))
@@ -100,8 +100,8 @@ func Refusal(data []byte) string {
 	return ""
 }
 
-// Read answers a call of a function that only reads; ok is false for every other
-// one. What is wrong with the call is a reason to revert.
+// Read executes a call to a read-only function; ok is false for any other
+// function. For a malformed call it returns a revert reason.
 func Read(t *erc20, data []byte) (answer []byte, reason string, ok bool, err error) {
 	if len(data) < len(selector{}) {
 		return nil, "", false, nil
@@ -132,8 +132,8 @@ func zero(b []byte) bool {
 	return true
 }
 
-// Revert is the call data of Error(reason), which a contract that reverts with a
-// reason returns.
+// Revert returns the ABI encoding of Error(reason), which is what a contract
+// returns when it reverts with a reason.
 func Revert(reason string) []byte {
 	return append(slices.Clone(selectorError[:]), abiString(reason)...)
 }
@@ -151,8 +151,8 @@ func abiBool(b bool) []byte {
 	return out
 }
 
-// abiString is a single string in the ABI: where it begins, its length, its bytes,
-// and zeros up to a whole word.
+// abiString ABI-encodes a single string: its offset, its length, and its bytes
+// padded with zeros to a whole word.
 func abiString(s string) []byte {
 	out := make([]byte, 64+(len(s)+31)/32*32)
 	out[31] = 32

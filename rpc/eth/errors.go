@@ -13,24 +13,24 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// reverted is a refusal as a contract's revert with a reason, which every wallet
-// and library shows.
+// reverted reports a refusal as a contract revert with a reason, which every
+// wallet and library displays.
 func reverted(reason string) *jsonrpc.Error {
 	e := jsonrpc.KindReverted.With("execution reverted: %s", reason)
 	e.PlainData = hexutil.Encode(Revert(reason))
 	return e
 }
 
-// refusalOf is the ledger's refusal under go-ethereum's code, in words that its
-// clients know.
+// refusalOf reports the ledger's refusal with go-ethereum's error code and a
+// message that its clients recognise.
 func refusalOf(code ledger.Code, format string, args ...any) *jsonrpc.Error {
 	e := native.Refusal(code)
 	e.Code, e.Message = wire.CodeInvalidInput, fmt.Sprintf(format, args...)
 	return e
 }
 
-// sendRefusal is why a transaction was not taken, as go-ethereum would word it. next
-// is its sender's next nonce, where the code is about nonces.
+// sendRefusal returns the error for a rejected transaction, worded as
+// go-ethereum would. For nonce errors, next is the sender's next nonce.
 func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint64) *jsonrpc.Error {
 	e := native.RefusalAt(v.Code, v.Location)
 	e.Code = wire.CodeInvalidInput
@@ -68,8 +68,8 @@ func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint
 	return e
 }
 
-// movesValue reports whether a transaction moves the settlement asset, were it as
-// much as nobody can have.
+// movesValue reports whether a transaction moves the settlement asset, even if
+// its amount is out of range.
 func movesValue(tx *ledger.Tx, net *ledger.Network) bool {
 	if t, ok := tx.Op.(*ledger.Transfer); ok {
 		return len(t.Legs) > 0 && t.Legs[0].Asset == net.Settlement

@@ -13,24 +13,24 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// The most that a filter may name, as go-ethereum has it.
+// Limits on a filter's size, as in go-ethereum.
 const (
 	maxTopics       = 4    // positions; a log here has three
 	maxAlternatives = 1000 // addresses, and topics at one position
 )
 
-// Filter says which logs are asked for.
+// Filter selects logs.
 type Filter struct {
-	Block     *crypto.Hash // the one block; nil for the range From..To
-	From, To  BlockID      // the newest where they are left out
+	Block     *crypto.Hash // a single block; nil for the range From..To
+	From, To  BlockID      // default to the latest block
 	FromGiven bool
 	ToGiven   bool
-	Addresses []common.Address // any of these, ascending; none: every one
-	Topics    [][]common.Hash  // at each position any of these, ascending; none: every one
+	Addresses []common.Address // matches any of these, sorted; empty matches all
+	Topics    [][]common.Hash  // per position: matches any of these, sorted; empty matches all
 }
 
-// ParseFilter reads the object that eth_getLogs, eth_newFilter and the
-// subscription logs take. An error completes the sentence "the filter …".
+// ParseFilter parses the filter object of eth_getLogs, eth_newFilter and the
+// logs subscription. An error completes the sentence "the filter …".
 func ParseFilter(raw []byte) (*Filter, error) {
 	var given struct {
 		BlockHash *json.RawMessage   `json:"blockHash"`
@@ -81,8 +81,9 @@ func ParseFilter(raw []byte) (*Filter, error) {
 	return f, nil
 }
 
-// sort makes a filter of thousands of addresses and topics as quick to ask as one of
-// a few: each log of the chain is held against each filter that somebody follows.
+// sort sorts the addresses and topics for binary search. Matching must be fast
+// even with thousands of them, because every log is tested against every active
+// filter.
 func (f *Filter) sort() {
 	slices.SortFunc(f.Addresses, common.Address.Cmp)
 	f.Addresses = slices.Compact(f.Addresses)
@@ -92,7 +93,8 @@ func (f *Filter) sort() {
 	}
 }
 
-// Words is how many addresses and topics the filter names: what it costs to keep.
+// Words returns the number of addresses and topics in the filter, as a measure
+// of its memory use.
 func (f *Filter) Words() int {
 	words := len(f.Addresses)
 	for _, topics := range f.Topics {
@@ -132,7 +134,7 @@ func (f *Filter) parseTopics(given []*json.RawMessage) error {
 			}
 			for _, item := range list {
 				if string(item) == "null" {
-					any = nil // every topic will do
+					any = nil // null matches any topic
 					break
 				}
 				text, err := stringOf(item)
@@ -148,7 +150,7 @@ func (f *Filter) parseTopics(given []*json.RawMessage) error {
 	return nil
 }
 
-// oneOrMany is a list, or a single value as a list of one.
+// oneOrMany parses a list, or a single value as a list of one.
 func oneOrMany(raw []byte) (list []json.RawMessage, err error) {
 	if raw[0] != '[' {
 		return []json.RawMessage{raw}, nil
@@ -162,8 +164,8 @@ func oneOrMany(raw []byte) (list []json.RawMessage, err error) {
 	return list, nil
 }
 
-// ParseAddress reads an address as JSON: 0x and 40 hex digits in any case, since
-// Ethereum's nodes do not judge the case. An error completes a sentence.
+// ParseAddress parses a JSON address: 0x and 40 hex digits in any case, because
+// Ethereum nodes do not verify the checksum. An error completes a sentence.
 func ParseAddress(raw []byte) (common.Address, error) {
 	text, err := stringOf(raw)
 	if err != nil {
@@ -176,15 +178,15 @@ func ParseAddress(raw []byte) (common.Address, error) {
 	return common.Address(b), nil
 }
 
-// Matches reports whether the filter asks for l. Where blocks begin and end is
-// not its concern.
+// Matches reports whether l matches the filter's addresses and topics. It
+// ignores the block range.
 func (f *Filter) Matches(l *Log) bool {
 	if _, found := slices.BinarySearchFunc(f.Addresses, l.Address, common.Address.Cmp); !found && len(f.Addresses) > 0 {
 		return false
 	}
 	for at, any := range f.Topics {
 		if at >= len(l.Topics) {
-			return false // a position that no log has, whatever is asked of it
+			return false // the log has no topic here, so even a wildcard fails
 		}
 		if _, found := slices.BinarySearchFunc(any, l.Topics[at], common.Hash.Cmp); !found && len(any) > 0 {
 			return false
@@ -193,15 +195,16 @@ func (f *Filter) Matches(l *Log) bool {
 	return true
 }
 
-// Never reports whether no log at all can match: each is a Transfer with three
-// topics.
+// Never reports whether the filter can never match, given that every log is a
+// Transfer with three topics.
 func (f *Filter) Never() bool {
 	return len(f.Topics) > 3 || len(f.Topics) > 0 && len(f.Topics[0]) > 0 && !slices.Contains(f.Topics[0], TransferTopic)
 }
 
-// Parties are the holders at topic 1 or 2, where the filter names some there: every
-// log that it asks for concerns one of them. ok is false when it names none. The
-// zero address is no holder, so a position that names it does not count.
+// Parties returns the holders that the filter names at topic 1 or 2; every
+// matching log involves one of them. ok is false if it names none. A position
+// that includes the zero address is ignored, because that address is not a
+// holder.
 func (f *Filter) Parties() (parties []crypto.Address, ok bool) {
 	for at := 1; at < min(len(f.Topics), 3); at++ {
 		n := len(f.Topics[at])

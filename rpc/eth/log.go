@@ -15,13 +15,13 @@ import (
 // topic of every log.
 var TransferTopic = common.Hash(crypto.Keccak256([]byte("Transfer(address,address,uint256)")))
 
-// Log is a movement of an asset as the log of an ERC-20.
+// Log is a movement of an asset, represented as an ERC-20 log.
 type Log struct {
 	Address          common.Address `json:"address"` // the asset
 	Topics           []common.Hash  `json:"topics"`  // TransferTopic, from, to
 	Data             hexutil.Bytes  `json:"data"`    // the amount in the asset's smallest unit, 32 bytes
 	BlockNumber      hexutil.Uint64 `json:"blockNumber"`
-	TransactionHash  common.Hash    `json:"transactionHash"` // of what the block did by itself: the block's hash
+	TransactionHash  common.Hash    `json:"transactionHash"` // the block's hash for a block-level event
 	TransactionIndex hexutil.Uint64 `json:"transactionIndex"`
 	BlockHash        common.Hash    `json:"blockHash"`
 	BlockTimestamp   hexutil.Uint64 `json:"blockTimestamp"`
@@ -29,15 +29,16 @@ type Log struct {
 	Removed          bool           `json:"removed"`  // always false: blocks are final
 }
 
-// Movement is an amount of an asset that changes hands. From is zero where it
-// comes into being, To where it ceases to be.
+// Movement is an amount of an asset that changes owner. From is zero for an
+// issue, and To is zero for a redemption.
 type Movement struct {
 	Asset, From, To crypto.Address
 	Amount          ledger.Amount
 }
 
-// MovementOf says what an event moves; ok is false when nothing. Setting aside
-// and releasing a hold move nothing: what is held still is the payer's.
+// MovementOf returns the movement that an event represents; ok is false if
+// there is none. Creating or releasing a hold is not a movement, because held
+// funds still belong to the payer.
 func MovementOf(e *ledger.Event) (m Movement, ok bool) {
 	switch e.Type {
 	case ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback, ledger.EventHoldCaptured:
@@ -46,7 +47,7 @@ func MovementOf(e *ledger.Event) (m Movement, ok bool) {
 	return Movement{}, false
 }
 
-// logPosition is the part of a log that its transaction decides.
+// logPosition holds the log fields that depend on the transaction.
 type logPosition struct {
 	height ledger.Height
 	block  crypto.Hash
@@ -65,16 +66,15 @@ func (w *logPosition) log(m Movement, logIndex uint32) *Log {
 	}
 }
 
-// topicOf is an address as a topic: 32 bytes, zeros first.
+// topicOf left-pads an address with zeros to a 32-byte topic.
 func topicOf(a crypto.Address) (h common.Hash) {
 	copy(h[common.HashLength-len(a):], a[:])
 	return h
 }
 
-// NewLogs are the logs of a block in order. It needs no raw bytes, and of the
-// receipts their events. What the block did by itself (of block 0: what the
-// network began with) comes first, under the block's hash in place of a
-// transaction's.
+// NewLogs returns a block's logs in order. It needs only the events, not the
+// raw transactions. Block-level events (in block 0, the genesis balances) come
+// first, with the block's hash in place of a transaction hash.
 func NewLogs(c *feed.BlockResults) []*Log {
 	logs := []*Log{}
 	own := logPosition{c.Height, c.Hash, uint64(c.Time), c.Hash, 0}
@@ -89,7 +89,7 @@ func NewLogs(c *feed.BlockResults) []*Log {
 	return logs
 }
 
-// logsOf are the logs of one transaction; first is the index of the first.
+// logsOf returns the logs of one transaction, numbered from first.
 func logsOf(r *wire.Receipt, first uint32) []*Log {
 	logs := []*Log{}
 	at := logPosition{ledger.Height(r.Height), r.BlockHash, r.BlockTime, r.Hash, r.Index}
@@ -101,7 +101,7 @@ func logsOf(r *wire.Receipt, first uint32) []*Log {
 	return logs
 }
 
-// movements counts the logs that events make.
+// movements returns the number of logs that events produce.
 func movements(events []wire.Event) (n uint32) {
 	for i := range events {
 		if _, ok := MovementOf(&events[i].Event); ok {
@@ -111,7 +111,7 @@ func movements(events []wire.Event) (n uint32) {
 	return n
 }
 
-// bloomOf is the filter in which a log's address and topics can be looked up.
+// bloomOf returns the Bloom filter of the logs' addresses and topics.
 func bloomOf(logs []*Log) (b types.Bloom) {
 	for _, l := range logs {
 		b.Add(l.Address[:])

@@ -58,11 +58,12 @@ var (
 	resultEnded       = jsonrpc.Returns("ended", jsonrpc.SchemaNamed("Flag"))
 )
 
-// noSuchHeight are the errors of what reads the state after a block.
+// noSuchHeight lists the error codes of methods that read the state at a
+// height.
 var noSuchHeight = []int{wire.CodeNotFound}
 
-// Methods lists the methods in the order of the documents. What is exact, adapted or refused
-// docs/ETHEREUM.md says.
+// Methods returns the methods in documentation order. docs/ETHEREUM.md says
+// which are exact, adapted or unsupported.
 func (a *API) Methods() []*jsonrpc.Method {
 	return []*jsonrpc.Method{
 		{Name: "eth_chainId", Handle: a.chainId, Summary: "The number of the chain (EIP-155).", Result: resultQuantity},
@@ -201,7 +202,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 	}
 }
 
-// constant answers with what is always the same.
+// constant returns a handler that always returns value.
 func constant(value any) jsonrpc.Handler {
 	return func(context.Context, *jsonrpc.Request) (any, error) { return value, nil }
 }

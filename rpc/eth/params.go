@@ -16,11 +16,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// The parameters of eth_* methods are in Ethereum's forms, and are read as
-// leniently as go-ethereum reads them.
+// The parameters of eth_* methods use Ethereum's formats, and are parsed as
+// leniently as in go-ethereum.
 
-// taking makes the reader of a parameter of what parses its JSON, whose error completes a
-// sentence. A parameter that is left out is absent.
+// taking builds a parameter reader from a JSON parser, whose error must
+// complete a sentence. The reader returns absent if the parameter is omitted.
 func taking[T any](absent T, parse func(raw []byte) (T, error)) func(*jsonrpc.Request) T {
 	return func(req *jsonrpc.Request) T {
 		raw := req.Take()
@@ -75,7 +75,7 @@ func takeQuantity(req *jsonrpc.Request) uint64 {
 	return n
 }
 
-// takeFlag takes true or false; false where it is left out.
+// takeFlag takes a boolean, which defaults to false.
 func takeFlag(req *jsonrpc.Request) (set bool) {
 	raw := req.Take()
 	if raw != nil && json.Unmarshal(raw, &set) != nil {
@@ -88,9 +88,9 @@ func takeCall(req *jsonrpc.Request, net *ledger.Network) *Call {
 	return taking(nil, func(raw []byte) (*Call, error) { return ParseCall(raw, net.ChainID) })(req)
 }
 
-// takeNoOverrides takes an object by which go-ethereum changes the state or the block
-// that a call sees. One that changes anything is refused: the answer would be
-// another than was asked for.
+// takeNoOverrides takes go-ethereum's state or block override object. It
+// rejects a non-empty one, because ignoring it would answer a different
+// question.
 func takeNoOverrides(req *jsonrpc.Request) {
 	raw := req.Take()
 	if raw == nil {
@@ -104,8 +104,8 @@ func takeNoOverrides(req *jsonrpc.Request) {
 	}
 }
 
-// takeTimeout takes milliseconds, as a number or in hex (EIP-7966): the node's own
-// where it is left out or 0.
+// takeTimeout takes milliseconds, as a number or in hex (EIP-7966). If it is
+// omitted or 0, the node's default applies.
 func takeTimeout(req *jsonrpc.Request) time.Duration {
 	ms := takeQuantity(req)
 	if ms == 0 {
@@ -114,7 +114,7 @@ func takeTimeout(req *jsonrpc.Request) time.Duration {
 	return req.Wait(time.Duration(min(ms, 1<<32)) * time.Millisecond)
 }
 
-// takeSlot takes the place of a word in a contract's storage: at most 32 bytes in hex.
+// takeSlot takes a contract storage slot: at most 32 bytes in hex.
 func takeSlot(req *jsonrpc.Request) string {
 	text, ok := req.Text()
 	digits, hex := strings.CutPrefix(text, "0x")

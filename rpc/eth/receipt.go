@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Receipt is a receipt in the form of Ethereum's. Status is 0x1 for applied and
-// 0x0 for refused; why, ledger_getReceipt tells.
+// Receipt is a receipt in Ethereum's form. Status is 0x1 for applied and 0x0
+// for refused; ledger_getReceipt gives the reason.
 type Receipt struct {
 	BlockHash         common.Hash     `json:"blockHash"`
 	BlockNumber       hexutil.Uint64  `json:"blockNumber"`
@@ -30,8 +30,8 @@ type Receipt struct {
 	LogsBloom         types.Bloom     `json:"logsBloom"`
 }
 
-// Receipt is the receipt r, which must be one of this block's, in its place. ok is
-// false when the block has no such place.
+// Receipt converts r, which must be one of this block's receipts. ok is false
+// if its index is out of range.
 func (b *Block) Receipt(r *wire.Receipt) (out *Receipt, ok bool) {
 	if int(r.Index) >= len(b.places) {
 		return nil, false
@@ -55,18 +55,19 @@ func (b *Block) Receipt(r *wire.Receipt) (out *Receipt, ok bool) {
 	return out, true
 }
 
-// The roots of transactions and receipts are derived as Ethereum derives them,
-// from what this package shows; the native envelope counts as one of EIP-2718's
-// typed ones. So an empty block, and only one, has the empty root. Nothing that
-// validators sign commits to these roots.
+// The transaction and receipt roots are derived as in Ethereum, from the data
+// that this package presents, with the native envelope treated as an EIP-2718
+// typed transaction. A block therefore has the empty root exactly if it is
+// empty. Validators do not sign these roots.
 
-// rawList is the bytes of a block's transactions, as types.DeriveSha wants them.
+// rawList adapts a block's raw transactions for types.DeriveSha.
 type rawList [][]byte
 
 func (l rawList) Len() int { return len(l) }
 
-// EncodeIndex implements types.DerivableList. A trie takes no empty values; that
-// only dishonest validators could put such bytes into a block does not matter here.
+// EncodeIndex implements types.DerivableList. A trie cannot hold empty values,
+// so empty bytes are handled here, although only dishonest validators could
+// include them in a block.
 func (l rawList) EncodeIndex(i int, w *bytes.Buffer) {
 	if len(l[i]) == 0 {
 		w.WriteByte(0x80) // the empty string in RLP
@@ -75,7 +76,8 @@ func (l rawList) EncodeIndex(i int, w *bytes.Buffer) {
 	w.Write(l[i])
 }
 
-// consensusReceipt has of a receipt what its encoding in Ethereum has.
+// consensusReceipt returns the fields of a receipt that Ethereum's consensus
+// encoding includes.
 func consensusReceipt(at *place, r *wire.Receipt) *types.Receipt {
 	logs := logsOf(r, at.firstLog)
 	out := &types.Receipt{

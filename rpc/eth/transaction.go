@@ -13,10 +13,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Transaction is a transaction in the form of Ethereum's. Fields of other types
-// than its own are absent.
+// Transaction is a transaction in Ethereum's form. Fields that do not apply to
+// its type are omitted.
 type Transaction struct {
-	BlockHash            *common.Hash      `json:"blockHash"` // null while it is pending, as the two below
+	BlockHash            *common.Hash      `json:"blockHash"` // null while pending, like the three fields below
 	BlockNumber          *hexutil.Uint64   `json:"blockNumber"`
 	BlockTimestamp       *hexutil.Uint64   `json:"blockTimestamp"`
 	TransactionIndex     *hexutil.Uint64   `json:"transactionIndex"`
@@ -28,7 +28,7 @@ type Transaction struct {
 	Value                hexutil.U256      `json:"value"`
 	Input                hexutil.Bytes     `json:"input"`
 	Gas                  hexutil.Uint64    `json:"gas"`
-	GasPrice             hexutil.U256      `json:"gasPrice"` // of type 0x2: what is paid, which is nothing
+	GasPrice             hexutil.U256      `json:"gasPrice"` // for type 0x2, the effective price, which is zero
 	MaxFeePerGas         *hexutil.U256     `json:"maxFeePerGas,omitempty"`
 	MaxPriorityFeePerGas *hexutil.U256     `json:"maxPriorityFeePerGas,omitempty"`
 	AccessList           *types.AccessList `json:"accessList,omitempty"`
@@ -39,25 +39,26 @@ type Transaction struct {
 	YParity              *hexutil.Uint64   `json:"yParity,omitempty"`
 }
 
-// Place is where a transaction stands in the chain.
+// Place is a transaction's position in the chain.
 type Place struct {
 	Height ledger.Height
 	Block  crypto.Hash
 	Time   ledger.UnixTime
 	Index  uint32
-	Sender crypto.Address // as its receipt has it, so that nothing need be recovered
+	Sender crypto.Address // from the receipt, which avoids signature recovery
 }
 
-// NewTransaction shows the transaction with these bytes and this hash. at is nil
-// while it is pending; then its signers are recovered (30 to 120 µs each).
+// NewTransaction converts the transaction with these bytes and this hash. at is
+// nil for a pending transaction, whose signers are then recovered (30 to 120 µs
+// each).
 //
-// An Ethereum envelope is shown exactly as it was signed. Of a native one, which
-// Ethereum does not know, is made a legacy transaction with v, r and s all zero:
-// go-ethereum, ethers, viem and web3.js read that without judging a signature
-// that is not there, and take the sender from "from". One leg of the sender's own
-// becomes what a wallet would have sent: value, or a call of transfer. Every
-// other operation is shown as a call of the network's own address (that of the
-// EIP-712 domain), with the whole envelope as input.
+// An Ethereum envelope is shown exactly as it was signed. A native transaction
+// is shown as a legacy transaction with v, r and s all zero: go-ethereum,
+// ethers, viem and web3.js accept that without verifying the signature, and
+// take the sender from "from". A single-leg transfer from the sender is shown
+// as a wallet would have sent it: as value, or as a call to transfer. Every
+// other operation is shown as a call to the network's address (from the EIP-712
+// domain), with the whole envelope as input.
 func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place) *Transaction {
 	f := fieldsOf(net, raw, hash)
 	out := &Transaction{
@@ -68,7 +69,7 @@ func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place
 		out.addSigned(f.signed)
 	}
 	if at == nil {
-		f.tx.RecoverSigners() // where it fails the sender stays unknown
+		f.tx.RecoverSigners() // on failure the sender stays unknown
 		out.From = common.Address(f.tx.Sender)
 		return out
 	}
@@ -78,7 +79,7 @@ func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place
 	return out
 }
 
-// addSigned adds what only an Ethereum envelope has.
+// addSigned adds the fields that only an Ethereum envelope has.
 func (t *Transaction) addSigned(signed *types.Transaction) {
 	v, r, s := signed.RawSignatureValues()
 	t.V, t.R, t.S = bigQuantity(v), bigQuantity(r), bigQuantity(s)
@@ -92,11 +93,12 @@ func (t *Transaction) addSigned(signed *types.Transaction) {
 }
 
 func bigQuantity(v *big.Int) hexutil.U256 {
-	u, _ := uint256.FromBig(v) // RLP has bounded it to 256 bits
+	u, _ := uint256.FromBig(v) // RLP decoding limits it to 256 bits
 	return quantity(u)
 }
 
-// fields are what blocks, transactions and receipts show of a transaction.
+// fields holds the transaction data that blocks, transactions and receipts
+// display.
 type fields struct {
 	tx     *ledger.Tx
 	signed *types.Transaction // nil for a native envelope
@@ -109,7 +111,7 @@ type fields struct {
 	used   uint64
 }
 
-// fieldsOf takes raw apart. It recovers no signer.
+// fieldsOf decodes raw. It recovers no signers.
 func fieldsOf(net *ledger.Network, raw []byte, hash crypto.Hash) *fields {
 	tx, code := ledger.DecodeHashed(net, raw, hash)
 	f := &fields{tx: tx, value: new(uint256.Int)}
@@ -135,8 +137,8 @@ func (f *fields) fromSigned(signed *types.Transaction) {
 	f.used = min(GasOf(f.input), f.gas)
 }
 
-// fromNative adapts a native transaction, or bytes that are none: these have no
-// effect and can stand in a block only if dishonest validators agreed on it.
+// fromNative adapts a native transaction, or undecodable bytes. Such bytes have
+// no effect, and appear in a block only if dishonest validators agreed on it.
 func (f *fields) fromNative(net *ledger.Network, valid bool) {
 	f.to, f.input = addressOf(net.VerifyingContract()), f.tx.Raw
 	if valid {
@@ -147,7 +149,8 @@ func (f *fields) fromNative(net *ledger.Network, valid bool) {
 	f.gas = f.used
 }
 
-// ownLeg shows a transfer of one leg from the sender as a wallet's own.
+// ownLeg presents a single-leg transfer from the sender as a wallet would have
+// sent it.
 func (f *fields) ownLeg(net *ledger.Network) {
 	t, ok := f.tx.Op.(*ledger.Transfer)
 	if !ok || len(t.Legs) != 1 || t.Legs[0].From != f.tx.Sender {
@@ -161,7 +164,7 @@ func (f *fields) ownLeg(net *ledger.Network) {
 	f.to, f.input = addressOf(leg.Asset), transferCall(leg.To, leg.Amount)
 }
 
-// transferCall is the call data of transfer(to, amount).
+// transferCall returns the call data of transfer(to, amount).
 func transferCall(to crypto.Address, amount ledger.Amount) []byte {
 	recipient, value := topicOf(to), amount.Bytes32()
 	return append(append(append([]byte{}, selectorTransfer[:]...), recipient[:]...), value[:]...)
