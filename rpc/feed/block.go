@@ -14,34 +14,36 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// BlockResults is what a block did, as the RPC shows it: a ledger.ExecutedBlock with receipts.
+// BlockResults holds the results of a block as the RPC presents them: a
+// ledger.ExecutedBlock with receipts.
 type BlockResults struct {
 	Height   ledger.Height
 	Hash     crypto.Hash
 	Time     ledger.UnixTime
 	Receipts []*wire.Receipt // of its transactions, in order
-	Events   []ledger.Event  // of the block itself; they come before its transactions
+	Events   []ledger.Event  // block-level events, which precede the transactions
 }
 
-// Block is a block as many readers see it: what they ask is made once. It may be
-// read by many goroutines.
+// Block is a block shared by many readers. Derived data is computed once, on
+// demand. It is safe for concurrent use.
 type Block struct {
 	BlockResults
 	source Source
 
-	receipts []Fragment // JSON of the notices of receipts
-	events   []Fragment // JSON of the own events, each
-	own      Fragment   // JSON of the notice of all own events
-	whole    Fragment   // JSON of the notice of the block
+	receipts []Fragment // JSON of each receipt's notice
+	events   []Fragment // JSON of each block-level event
+	own      Fragment   // JSON of the notice with all block-level events
+	whole    Fragment   // JSON of the block's notice
 
 	mentions func() *mentions
 	members  func() (*members, error)
 
-	mu    sync.Mutex     // guards memos, and is held while one is made
+	mu    sync.Mutex     // guards memos, and is held while one is computed
 	memos map[string]any // see Memo
 }
 
-// Memo returns what make has made of the block under a name, for all who need it.
+// Memo returns the value cached in the block under name, calling make to
+// compute it on first use.
 func (b *Block) Memo(name string, make func() (any, error)) (any, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -55,11 +57,11 @@ func (b *Block) Memo(name string, make func() (any, error)) (any, error) {
 	return made, err
 }
 
-// Fragment is a piece of JSON that is rendered when it is first needed. Two that
-// need it first at the same time both render it, to the same bytes.
+// Fragment is a piece of JSON that is rendered on first use. Concurrent first
+// users may each render it, to the same bytes.
 type Fragment struct{ text atomic.Pointer[[]byte] }
 
-// Get renders the JSON, or returns what was rendered before.
+// Get returns the cached JSON, calling render if there is none.
 func (f *Fragment) Get(render func() ([]byte, error)) ([]byte, error) {
 	if text := f.text.Load(); text != nil {
 		return *text, nil
@@ -78,7 +80,7 @@ func newBlock(source Source, done *BlockResults) *Block {
 	return b
 }
 
-// weight is about how many bytes the block takes, all JSON included.
+// weight estimates the block's memory use in bytes, including all JSON.
 func (b *Block) weight() int {
 	const fixed, receipt, event = 4 << 10, 2 << 10, 2 << 10
 	total := fixed + event*len(b.Events)
@@ -88,20 +90,20 @@ func (b *Block) weight() int {
 	return total
 }
 
-// End is the cursor behind everything in the block.
+// End returns the cursor after everything in the block.
 func (b *Block) End() wire.Cursor {
 	return wire.Cursor{Height: uint64(b.Height), Index: int64(len(b.Receipts)) - 1}
 }
 
-// Item is one notice of a block. Its JSON is made when it is asked for.
+// Item is one notice of a block. Its JSON is rendered on demand.
 type Item struct {
 	Cursor wire.Cursor
 	JSON   func() ([]byte, error)
 }
 
-// Notices are the block's own events and its receipts that filter chooses, those
-// behind index after, in order. Cost: O(1) where the filter chooses nothing, once
-// the first filtered reader has been there.
+// Notices returns, in order, the block-level events and receipts that match
+// filter and follow the index after. Once the first filtered reader has indexed
+// the block, a filter that matches nothing costs O(1).
 func (b *Block) Notices(filter *Filter, after int64) ([]Item, error) {
 	if filter.everything() {
 		return b.everyNotice(after), nil
@@ -152,7 +154,7 @@ func (b *Block) receiptItem(i int) Item {
 	})
 }
 
-// Whole is the notice of the block as such. The genesis has none.
+// Whole returns the notice for the block itself. The genesis has none.
 func (b *Block) Whole(after int64) ([]Item, error) {
 	end := b.End()
 	if b.Height == 0 || after >= end.Index {
@@ -185,14 +187,16 @@ func (b *Block) ownEvents() wire.BlockEvents {
 	return own
 }
 
-// receiptNotice is a wire.Notice, as encoding/json writes it, at less cost.
+// receiptNotice encodes a wire.Notice exactly as encoding/json would, but
+// faster.
 func (b *Block) receiptNotice(i int) ([]byte, error) {
 	out := appendCursor(make([]byte, 0, 1024), wire.Cursor{Height: uint64(b.Height), Index: int64(i)})
 	out, err := b.Receipts[i].AppendJSON(append(out, `,"receipt":`...))
 	return append(out, '}'), err
 }
 
-// ownNotice has the own events at the places chosen, or all where that is nil.
+// ownNotice encodes the notice with the block-level events at the indexes in
+// chosen, or with all of them if chosen is nil.
 func (b *Block) ownNotice(chosen []int) ([]byte, error) {
 	out := appendCursor(nil, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
 	hash, err := b.Hash.MarshalText()
@@ -221,19 +225,19 @@ func (b *Block) ownNotice(chosen []int) ([]byte, error) {
 	return append(out, `]}}`...), nil
 }
 
-// appendCursor begins a notice.
+// appendCursor appends the start of a notice, up to and including its cursor.
 func appendCursor(out []byte, c wire.Cursor) []byte {
 	out = strconv.AppendUint(append(out, `{"cursor":{"height":`...), c.Height, 10)
 	return append(strconv.AppendInt(append(out, `,"index":`...), c.Index, 10), '}')
 }
 
-// Progress is the notice that says only how far everything has been told.
+// Progress returns a notice that contains only a cursor.
 func Progress(c wire.Cursor) []byte { return append(appendCursor(nil, c), '}') }
 
-// ownPlace stands for the block's own events among the places of receipts.
+// ownPlace represents the block-level events in a list of receipt indexes.
 const ownPlace = wire.IndexOwnEvents
 
-// places are in the order of the block, each once.
+// places is a list of receipt indexes in block order, without duplicates.
 type places []int32
 
 func (p places) with(place int32) places {
@@ -243,7 +247,7 @@ func (p places) with(place int32) places {
 	return append(p, place)
 }
 
-// mentions says where in the block something is named.
+// mentions indexes the block's receipts by party, asset and reference.
 type mentions struct {
 	parties, assets map[crypto.Address]places
 	references      map[string]places
@@ -273,17 +277,17 @@ func (t *mentions) event(place int32, e *ledger.Event) {
 	}
 }
 
-// members says whose the block's accounts are.
+// members indexes the block's accounts by sponsoring member.
 type members struct {
-	of map[crypto.Address]crypto.Address // of each account that has one
-	at map[crypto.Address]places         // where a member is concerned
+	of map[crypto.Address]crypto.Address // the member of each account that has one
+	at map[crypto.Address]places         // the receipts that involve each member
 }
 
 func (b *Block) findMembers() (*members, error) {
 	t := b.mentions()
 	m := &members{of: map[crypto.Address]crypto.Address{}, at: map[crypto.Address]places{}}
 	for party, at := range t.parties {
-		m.at[party] = append(m.at[party], at...) // it may be a member itself
+		m.at[party] = append(m.at[party], at...) // the party may itself be a member
 		member, err := b.source.Member(b.Height, party)
 		if err != nil {
 			return nil, fmt.Errorf("the member of account %s at height %d: %w", party, b.Height, err)
@@ -300,8 +304,8 @@ func (b *Block) findMembers() (*members, error) {
 	return m, nil
 }
 
-// places are where all of filter's conditions hold; for the own events, where
-// each holds of some.
+// places returns the receipts that meet all of the filter's conditions. It
+// includes ownPlace if each condition is met by at least one block-level event.
 func (b *Block) places(f *Filter) (places, error) {
 	var lists []places
 	t := b.mentions()
@@ -316,7 +320,7 @@ func (b *Block) places(f *Filter) (places, error) {
 	}
 	for _, list := range lists {
 		if len(list) == 0 {
-			return nil, nil // before members, which cost reads
+			return nil, nil // return before loading members, which needs state reads
 		}
 	}
 	if f.Member != nil {
@@ -343,7 +347,8 @@ func intersect(a, b places) places {
 	return out
 }
 
-// chosen are the own events for which all of filter's conditions hold.
+// chosen returns the indexes of the block-level events that meet all of the
+// filter's conditions.
 func (b *Block) chosen(f *Filter) ([]int, error) {
 	var m *members
 	if f.Member != nil {
@@ -361,5 +366,5 @@ func (b *Block) chosen(f *Filter) ([]int, error) {
 	return out, nil
 }
 
-// ErrNotKept: the node does not have the block any more.
+// ErrNotKept means that the node has pruned the block.
 var ErrNotKept = errors.New("the node no longer keeps this block")

@@ -12,53 +12,52 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Source is the chain as the feed reads it: a part of rpc.Backend. Methods may
-// be called from many goroutines.
+// Source is the feed's interface to the chain, a subset of rpc.Backend. Its
+// methods must be safe for concurrent use.
 type Source interface {
-	// Height is the highest height that can be read.
+	// Height returns the highest height that can be read.
 	Height() ledger.Height
-	// WaitHeight waits until Height is at least height, or for ctx.
+	// WaitHeight waits until Height is at least height, or until ctx ends.
 	WaitHeight(ctx context.Context, height ledger.Height) error
-	// BlockResults is what a block did; nil for a block that is not kept. Height 0 is
-	// the genesis.
+	// BlockResults returns a block's results, or nil if the block is pruned.
+	// Height 0 is the genesis.
 	BlockResults(height ledger.Height) (*BlockResults, error)
-	// Block describes the block itself; nil where it is not kept.
+	// Block returns the block itself, or nil if it is pruned.
 	Block(height ledger.Height) (*wire.Block, error)
-	// Member answers for an account, as it was after the block at height; zero
-	// where none does.
+	// Member returns the member that sponsors an account after the block at
+	// height, or zero if there is none.
 	Member(height ledger.Height, account crypto.Address) (crypto.Address, error)
-	// Seek is the first height from which on there may be something that filter
-	// chooses: from itself where that is not known, and any height above Height
-	// where there is nothing yet.
+	// Seek returns the first height, starting at from, that may match filter. It
+	// returns from if that is unknown, and any height above Height if nothing
+	// matches yet.
 	Seek(filter *Filter, from ledger.Height) (ledger.Height, error)
 }
 
-// Feed gives a chain's blocks to many readers. Its methods may be called from
-// many goroutines.
+// Feed serves a chain's blocks to many readers. It is safe for concurrent use.
 type Feed struct {
 	source  Source
-	ctx     context.Context // ends all waiting
-	reading chan struct{}   // a place for each block being read that is not among the newest
-	newest  chan struct{}   // a place for each of those, which wait for no older one
-	looking chan struct{}   // a place for each reader that is far behind and looks at a block
+	ctx     context.Context // cancels all waits
+	reading chan struct{}   // semaphore for loading older blocks
+	newest  chan struct{}   // semaphore for loading the newest blocks, so that they never wait for older ones
+	looking chan struct{}   // semaphore for readers that are far behind
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	waiting   map[*waiter]struct{}
 	following bool
-	failure   error // of following
+	failure   error // the error that stopped follow
 	kept      map[ledger.Height]*list.Element
-	order     *list.List // of *entry, last used first
+	order     *list.List // LRU list of *entry, most recently used first
 	weight    int
 }
 
-// Bounds of what is kept, and of what is done at once.
+// Limits on the cache and on concurrency.
 const (
 	maxKept     = 128      // blocks
-	maxWeight   = 64 << 20 // bytes, about; one block is kept however large
+	maxWeight   = 64 << 20 // approximate bytes; one block is always cached, however large
 	wakenAtOnce = 8        // readers
 )
 
-// New returns a feed of source. Whatever waits ends with ctx.
+// New returns a feed of source. All waits end when ctx ends.
 func New(ctx context.Context, source Source) *Feed {
 	some := max(1, runtime.GOMAXPROCS(0)/2)
 	return &Feed{
@@ -68,10 +67,11 @@ func New(ctx context.Context, source Source) *Feed {
 	}
 }
 
-// Height is the highest height that can be read.
+// Height returns the highest height that can be read.
 func (f *Feed) Height() ledger.Height { return f.source.Height() }
 
-// Waiting is how many readers have read everything up to a height and wait for more.
+// Waiting returns the number of readers that have read up to height and are
+// waiting for more.
 func (f *Feed) Waiting(height ledger.Height) (count int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -86,11 +86,11 @@ func (f *Feed) Waiting(height ledger.Height) (count int) {
 // waiter waits for a height.
 type waiter struct {
 	height ledger.Height
-	ready  chan struct{} // closed when it is there, or following has failed
+	ready  chan struct{} // closed when the height is reached, or follow has failed
 }
 
-// Wait waits for a height. It errs when ctx or the feed's own has ended, or the
-// source has failed.
+// Wait waits until the chain reaches height. It returns an error if ctx or the
+// feed's context ends, or the source fails.
 func (f *Feed) Wait(ctx context.Context, height ledger.Height) error {
 	if f.source.Height() >= height {
 		return nil
@@ -102,7 +102,8 @@ func (f *Feed) Wait(ctx context.Context, height ledger.Height) error {
 		return f.failure
 	}
 	f.waiting[w] = struct{}{}
-	// The block may have come since, and who had waited for it been woken.
+	// The block may have arrived since the first check, and its waiters may
+	// already have been woken.
 	if f.source.Height() >= height {
 		delete(f.waiting, w)
 		f.mu.Unlock()
@@ -132,7 +133,7 @@ func (f *Feed) forget(w *waiter) {
 	delete(f.waiting, w)
 }
 
-// follow wakes who waits, for as long as somebody does.
+// follow wakes waiters as blocks arrive, and exits when there are none left.
 func (f *Feed) follow() {
 	seen := f.source.Height()
 	for {
@@ -152,7 +153,7 @@ func (f *Feed) follow() {
 	}
 }
 
-// ready takes those out whose height is there.
+// ready removes and returns the waiters whose height has been reached.
 func (f *Feed) ready(top ledger.Height) []*waiter {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -166,8 +167,8 @@ func (f *Feed) ready(top ledger.Height) []*waiter {
 	return out
 }
 
-// wake lets a few readers run at a time: whatever else has become ready meanwhile,
-// such as consensus, comes before the next few.
+// wake wakes readers a few at a time, yielding in between so that other
+// runnable goroutines, such as consensus, go first.
 func (f *Feed) wake(ready []*waiter) {
 	for i, w := range ready {
 		if i%wakenAtOnce == wakenAtOnce-1 {
@@ -177,7 +178,7 @@ func (f *Feed) wake(ready []*waiter) {
 	}
 }
 
-// fail ends all waiting.
+// fail ends all waits with err.
 func (f *Feed) fail(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -188,17 +189,18 @@ func (f *Feed) fail(err error) {
 	clear(f.waiting)
 }
 
-// entry is a block that is kept, or being read.
+// entry is a block that is cached or being loaded.
 type entry struct {
 	height ledger.Height
-	ready  chan struct{} // closed when the rest is set
+	ready  chan struct{} // closed when the fields below are set
 	block  *Block
 	err    error
 	weight int // guarded by Feed.mu
 }
 
-// Block returns the block at a height that is there. Errors: ErrNotKept, ctx's.
-// Those who ask for the same block at the same time wait for one reading of it.
+// Block returns the block at a height that the chain has reached. Errors
+// include ErrNotKept and ctx's error. Concurrent requests for one block share a
+// single read.
 func (f *Feed) Block(ctx context.Context, height ledger.Height) (*Block, error) {
 	f.mu.Lock()
 	element := f.kept[height]
@@ -219,7 +221,7 @@ func (f *Feed) Block(ctx context.Context, height ledger.Height) (*Block, error) 
 	}
 }
 
-// read fills an entry, and makes room for it.
+// read loads an entry's block, and evicts others to stay within the limits.
 func (f *Feed) read(element *list.Element) {
 	e := element.Value.(*entry)
 	places := f.reading
@@ -255,7 +257,7 @@ func (f *Feed) read(element *list.Element) {
 	}
 }
 
-// oldest is what was used least recently and has been read, but for one.
+// oldest returns the least recently used loaded entry, excluding but.
 func (f *Feed) oldest(but *list.Element) *list.Element {
 	for e := f.order.Back(); e != nil; e = e.Prev() {
 		if e != but && e.Value.(*entry).weight > 0 {

@@ -6,31 +6,34 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Filter chooses receipts and events of blocks. A condition that is nil holds
-// for all; those that are given must all hold. The zero Filter chooses everything.
+// Filter selects receipts and block-level events. A nil condition matches
+// everything, and all other conditions must match. The zero Filter selects
+// everything.
 //
-// Of a receipt each condition is asked on its own: some event may name the account
-// and another the asset. Of a block's own events each event is asked for itself.
+// Within a receipt, the conditions match independently: one event may name the
+// account and another the asset. A block-level event must meet all conditions
+// on its own.
 type Filter struct {
-	// Account is the sender, or a party of an event (ledger.Event.Parties): an
-	// account, a member or a hold.
+	// Account matches the sender, or a party to an event (ledger.Event.Parties):
+	// an account, a member or a hold.
 	Account *crypto.Address
-	// Asset is named by an event.
+	// Asset matches the asset of an event.
 	Asset *crypto.Address
-	// Member is a party itself, or answers, after the block, for an account that
-	// Account would find.
+	// Member matches a party that is this member, or an account that this member
+	// sponsors after the block.
 	Member *crypto.Address
-	// Reference is one that a sender gave to an event's effect (wire.SameReference).
+	// Reference matches the sender-supplied reference of an event
+	// (wire.SameReference).
 	Reference *string
 }
 
-// everything reports whether nothing is left out.
+// everything reports whether the filter has no conditions.
 func (f *Filter) everything() bool {
 	return f.Account == nil && f.Asset == nil && f.Member == nil && f.Reference == nil
 }
 
-// partiesOf calls yield with the accounts, members and holds that an event is
-// about, perhaps twice.
+// partiesOf calls yield with the accounts, members and holds that an event
+// involves, possibly with duplicates.
 func partiesOf(e *ledger.Event, yield func(crypto.Address)) {
 	for _, a := range e.Parties() {
 		if !a.IsZero() {
@@ -39,7 +42,8 @@ func partiesOf(e *ledger.Event, yield func(crypto.Address)) {
 	}
 }
 
-// chooses judges one event. m is needed where the filter names a member.
+// chooses reports whether one event matches. m is required if the filter names
+// a member.
 func (f *Filter) chooses(e *ledger.Event, m *members) bool {
 	var account, member bool
 	partiesOf(e, func(a crypto.Address) {

@@ -7,21 +7,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Pick takes from a block what a reader is to see, behind an index of it
-// (Block.Notices, Block.Whole).
+// Pick selects the items of a block that a reader receives, starting after an
+// index (see Block.Notices and Block.Whole).
 type Pick func(b *Block, after int64) ([]Item, error)
 
-// Reader reads the stream from a cursor on. It is for one goroutine.
+// Reader reads the stream from a cursor. It is not safe for concurrent use.
 type Reader struct {
 	feed   *Feed
 	pick   Pick
-	filter *Filter       // nil: every block is looked at
-	height ledger.Height // of the block that comes next
-	after  int64         // the index in it behind which to begin
+	filter *Filter       // nil: no blocks are skipped
+	height ledger.Height // the next block to read
+	after  int64         // the index in that block after which to start
 	seen   wire.Cursor   // everything up to here has been returned
 }
 
-// Read returns a reader of what comes behind a cursor.
+// Read returns a reader that starts after a cursor.
 func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
 	r := &Reader{feed: f, pick: pick, height: ledger.Height(behind.Height), after: behind.Index, seen: behind}
 	if behind.Index >= wire.IndexBlockEnd {
@@ -30,25 +30,25 @@ func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
 	return r
 }
 
-// ReadNotices returns a reader of the notices that filter chooses. Where it is far
-// behind it passes over blocks that have none without a look at them.
+// ReadNotices returns a reader of the notices that match filter. While it is
+// far behind, it skips blocks without matches instead of loading them.
 func (f *Feed) ReadNotices(filter *Filter, behind wire.Cursor) *Reader {
 	r := f.Read(func(b *Block, after int64) ([]Item, error) { return b.Notices(filter, after) }, behind)
 	r.filter = filter
 	return r
 }
 
-// farBehind is from how many blocks behind a reader asks for the next that it
-// needs: fewer are cheaper to look at. Those that are farther behind than this look
-// at blocks a few at a time, so that who follows the newest block stands behind none
-// of them, however many there are and however little they find.
+// farBehind is the lag, in blocks, above which a reader seeks to the next
+// matching block; for a smaller lag, scanning is cheaper. Such readers also
+// share a concurrency limit, so that they never delay readers of the latest
+// block, however many there are and however little they match.
 const farBehind = 16
 
-// FarBehind reports whether the reader has so much to read that it has to wait for
-// others who have.
+// FarBehind reports whether the reader lags enough to be subject to the
+// concurrency limit for lagging readers.
 func (r *Reader) FarBehind() bool { return r.Behind() > farBehind }
 
-// place waits for the reader's turn to look at a block; call what it returns then.
+// place waits for the reader's turn to read a block. Call leave afterwards.
 func (r *Reader) place(ctx context.Context) (leave func(), err error) {
 	if !r.FarBehind() {
 		return func() {}, nil
@@ -63,7 +63,7 @@ func (r *Reader) place(ctx context.Context) (leave func(), err error) {
 	}
 }
 
-// seek goes to the next block that may have something, or else to the newest.
+// seek advances to the next block that may match, or else to the latest.
 func (r *Reader) seek() error {
 	if r.filter == nil || r.after != wire.IndexBlockBegin || !r.FarBehind() {
 		return nil
@@ -74,8 +74,8 @@ func (r *Reader) seek() error {
 	return err
 }
 
-// Next waits for the next block and returns what the reader is to see of it, and
-// the cursor behind it. Items may be empty.
+// Next waits for the next block, and returns the reader's items from it and the
+// cursor after it. items may be empty.
 func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err error) {
 	if err := r.feed.Wait(ctx, r.height); err != nil {
 		return nil, r.seen, err
@@ -97,19 +97,20 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 	}
 	r.height, r.after = r.height+1, wire.IndexBlockBegin
 	if end = block.End(); r.seen.Compare(end) > 0 {
-		end = r.seen // a cursor behind more than the block has
+		end = r.seen // the starting cursor was beyond the block's last item
 	}
 	r.seen = end
 	return items, end, nil
 }
 
-// Return goes back to a cursor that was returned: what stands behind it is returned
-// again. So who cannot take all items at once need not keep them, and their block.
+// Return rewinds the reader to a cursor that it returned, so that the items
+// after it are returned again. A caller that cannot handle all items at once
+// therefore need not retain them or their block.
 func (r *Reader) Return(to wire.Cursor) {
 	r.height, r.after, r.seen = ledger.Height(to.Height), to.Index, to
 }
 
-// Behind is how many blocks the reader has still to read.
+// Behind returns the number of blocks that the reader has yet to read.
 func (r *Reader) Behind() uint64 {
 	top := r.feed.Height()
 	if top < r.height {
