@@ -13,47 +13,48 @@ import (
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// Access says who may call a server, what, and how often. The zero value lets
-// everybody call everything, without a key and without a limit, but no web page.
+// Access defines who may call a server, which methods, and how often. The zero
+// value allows every call without a key or rate limit, except calls from web
+// pages.
 type Access struct {
-	// AllowedOrigins are the web pages (scheme://host[:port], or "*" for
-	// every one) whose scripts may call the node from a browser. Programs, and
-	// wallets' own extensions, send no Origin or are not bound by it.
+	// AllowedOrigins lists the origins (scheme://host[:port], or "*" for all)
+	// whose scripts may call the node from a browser. It does not apply to
+	// programs, which send no Origin, or to browser extensions such as wallets.
 	AllowedOrigins []string
-	// LocalPages lets the scripts of pages call that come from the reader's own
-	// machine, whatever their port.
+	// LocalPages allows calls from pages served by the user's own machine, on any
+	// port.
 	LocalPages bool
-	// KeysRequired says that nobody may call but with one of Keys.
+	// KeysRequired makes every call require one of Keys.
 	KeysRequired bool
 	Keys         []apikey.Key
-	// Rate is how many calls a second one address may make, and Burst how many at
-	// once; 0 for Rate is no limit, and for Burst as many as Rate. The callers with
-	// a key that has a rate are bound by that alone, those with the scope admin by
-	// neither. Of IPv6, a /64 is one address.
+	// Rate is the number of calls per second allowed per address, or 0 for no
+	// limit. Burst is the maximum burst, and defaults to Rate. A key with its own
+	// rate is subject only to that rate, and a key with the admin scope to
+	// neither. An IPv6 /64 counts as one address.
 	Rate, Burst int
-	// TrustedProxies are the networks whose X-Forwarded-For is believed.
+	// TrustedProxies lists the networks whose X-Forwarded-For header is trusted.
 	TrustedProxies []netip.Prefix
 }
 
-// access is an Access made ready to be asked. It does not change, but for what
-// has been spent of its limits.
+// access is an Access prepared for lookups. It is immutable, except for the
+// state of its rate limiters.
 type access struct {
 	origins   origins
-	keys      map[apikey.Hash]*keyHolder // nil: nobody is asked for a key
+	keys      map[apikey.Hash]*keyHolder // nil: no key is required
 	addresses *ratelimit.Limits          // nil: no limit
 	proxies   []netip.Prefix
 	now       func() time.Time
 }
 
-// keyHolder is who has a key.
+// keyHolder is an API key with its rate limiter.
 type keyHolder struct {
 	apikey.Key
-	limit *rate.Limiter // nil: the calls count for their address
+	limit *rate.Limiter // nil: calls count against the address's limit
 }
 
-// SetAccess changes who may call, from the next call on. A WebSocket whose peer
-// has lost any right that it had when it was opened is closed (status 1008). What
-// has been spent of a limit that stays as it is stays spent.
+// SetAccess replaces the access rules, starting with the next call. A WebSocket
+// whose peer has lost any permission that it had when it connected is closed
+// (status 1008). Rate limiters whose settings are unchanged keep their state.
 func (s *Server) SetAccess(a Access) {
 	before := s.access.Load()
 	after := &access{origins: newOrigins(a.AllowedOrigins, a.LocalPages), proxies: a.TrustedProxies, now: s.options.Now}
@@ -92,19 +93,19 @@ func newHolder(k apikey.Key, before *access) *keyHolder {
 	return h
 }
 
-// sender is what a request says of who sent it.
+// sender is the identity that a request presents.
 type sender struct {
-	hash    apikey.Hash // of the key; zero for none
-	given   bool        // there is a key
-	address netip.Addr  // that limits count for; zero where it is not known
-	origin  string      // of the web page; empty for none
+	hash    apikey.Hash // hash of the API key; zero if none
+	given   bool        // the request has a key
+	address netip.Addr  // address for rate limiting; zero if unknown
+	origin  string      // origin of the web page; empty if none
 }
 
-// caller is who makes a call, and what it may.
+// caller is an authenticated sender with its permissions and rate limit.
 type caller struct {
 	scopes  apikey.Scopes
-	limit   *rate.Limiter     // the key's own; or nil
-	shared  *ratelimit.Limits // those of address, where limit is nil; or nil for none
+	limit   *rate.Limiter     // the key's limiter, or nil
+	shared  *ratelimit.Limits // per-address limiters, used if limit is nil; nil for no limit
 	address netip.Addr
 	now     func() time.Time
 	socket  bool // the call comes over a WebSocket
@@ -118,12 +119,12 @@ func (a *access) identify(r *http.Request) sender {
 	return id
 }
 
-// admit finds what a sender may do now. The error is for a key that is missing
-// or not known.
+// admit returns a sender's current permissions, or an error if its key is
+// missing or unknown.
 //
-// Looking a hash up takes a time that may depend on the hash, but not on the
-// secret in a way that anybody can steer: whoever tries secrets learns, at best,
-// something about the hash of what they sent.
+// The lookup time may depend on the hash, but an attacker cannot control how it
+// depends on the secret: trying secrets reveals at most something about the
+// hashes of the guesses.
 func (a *access) admit(id sender) (caller, *Error) {
 	who := caller{scopes: apikey.All, shared: a.addresses, address: id.address, now: a.now}
 	if a.keys == nil {
@@ -146,7 +147,7 @@ func (a *access) admit(id sender) (caller, *Error) {
 	return who, nil
 }
 
-// may refuses a method that the caller has not the scope for.
+// may returns an error if the caller lacks the scope that the method needs.
 func (c caller) may(m *Method) *Error {
 	if c.scopes.Has(m.NeededScope()) {
 		return nil
@@ -156,8 +157,8 @@ func (c caller) may(m *Method) *Error {
 
 func (c caller) limited() bool { return c.limit != nil || c.shared != nil }
 
-// charge counts calls that are made together, and refuses them all when there were too
-// many.
+// charge counts a group of calls against the rate limit, and rejects all of
+// them if they exceed it.
 func (c caller) charge(calls int) *Error {
 	if !c.limited() {
 		return nil
@@ -176,8 +177,8 @@ func (c caller) charge(calls int) *Error {
 	return e
 }
 
-// refuse refuses a message that is no call at all. It counts as one, or else whoever is
-// above the limit would send those.
+// refuse rejects a message that is not a valid call. It still counts as one
+// call, so that invalid messages cannot bypass the rate limit.
 func (c caller) refuse(e *Error) *message {
 	if late := c.charge(1); late != nil {
 		e = late
@@ -185,7 +186,7 @@ func (c caller) refuse(e *Error) *message {
 	return refusal(e)
 }
 
-// worded is a refusal for the caller's limit as who calls a method knows it.
+// worded gives a rate limit error the code that callers of the method expect.
 func (e *Error) worded(method string) *Error {
 	if IsEthereum(method) {
 		e.Code = KindEthRate.Code
@@ -193,18 +194,18 @@ func (e *Error) worded(method string) *Error {
 	return e
 }
 
-// refuseKey answers a request that has no key that is known: status 401, which no
-// client takes for a reason to try again.
+// refuseKey responds to a request with a missing or unknown key. It uses status
+// 401, which no client retries.
 func (s *Server) refuseKey(w http.ResponseWriter, r *http.Request, problem *Error) {
 	w.Header().Set("WWW-Authenticate", "Bearer")
-	// The http.Server reads the rest of a body that nobody has read, and that must
-	// end. A writer without deadlines is a test's.
+	// http.Server drains an unread body, so that read needs a deadline. Only test
+	// writers lack deadlines.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
 	s.refuseHTTP(w, r, http.StatusUnauthorized, problem)
 }
 
-// keyPath begins the path of a client that cannot send headers, such as a wallet
-// that takes nothing but a URL. The key is the rest of it.
+// keyPath is the path prefix for clients that cannot send headers, such as a
+// wallet that accepts only a URL. The rest of the path is the key.
 const keyPath = "/key/"
 
 // served reports whether JSON-RPC is served on a path.
@@ -213,8 +214,8 @@ func served(path string) bool {
 	return path == "/" || path == "" || is && key != "" && !strings.Contains(key, "/")
 }
 
-// secretOf finds the key of a request: in the Authorization header, or else in
-// the path; empty for none. What cannot be a key is as good as one not known.
+// secretOf returns the request's API key from the Authorization header or else
+// the path, or "" if it has none. A malformed key is treated as an unknown one.
 func secretOf(r *http.Request) string {
 	secret, _ := strings.CutPrefix(r.URL.Path, keyPath)
 	if !strings.HasPrefix(r.URL.Path, keyPath) {
@@ -226,10 +227,10 @@ func secretOf(r *http.Request) string {
 	return secret[:min(len(secret), apikey.MaxSecretBytes)]
 }
 
-// origins are the web pages whose scripts may call.
+// origins is the set of web origins whose scripts may call the server.
 type origins struct {
 	all     bool
-	local   bool            // pages of the reader's own machine
+	local   bool            // allow pages served by the user's own machine
 	allowed map[string]bool // lower case
 }
 
@@ -242,9 +243,9 @@ func newOrigins(list []string, local bool) origins {
 	return o
 }
 
-// admit refuses what a web page sends, unless its origin is allowed: whoever
-// opens a strange page must not lend it their place in the network. Browser
-// extensions (wallets) may call. Programs send no Origin.
+// admit rejects a request from a web page unless its origin is allowed, so that
+// an untrusted page cannot use a visitor's network access to reach the node.
+// Browser extensions (wallets) are allowed. Programs send no Origin.
 func (o origins) admit(w http.ResponseWriter, r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	if origin == "" {
@@ -261,13 +262,14 @@ func (o origins) admit(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// allow reports whether scripts of origin may call; the empty one stands for none.
+// allow reports whether scripts from origin may call. An empty origin means
+// that the request had none.
 func (o origins) allow(origin string) bool {
 	origin = strings.ToLower(origin)
 	return origin == "" || o.all || o.allowed[origin] || isExtension(origin) || o.local && isLocal(origin)
 }
 
-// isLocal reports whether a page comes from the machine on which it is read.
+// isLocal reports whether an origin is on the user's own machine.
 func isLocal(origin string) bool {
 	u, err := url.Parse(origin)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {

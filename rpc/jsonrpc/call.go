@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// answer makes the calls of a message, one after another, and writes what is sent back:
-// nothing where no call wants an answer. Call release once that has gone out.
+// answer runs the calls of a message in order and returns the response, which
+// is empty if all calls are notifications. Call release after sending it.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
 	if !m.batch {
@@ -20,7 +20,8 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 	}
 	out := []byte{'['}
 	for i := range m.calls {
-		// The caller has gone, or may no more. One that has only closed its side reads on.
+		// The caller has disconnected or lost access. A caller that only
+		// half-closed its connection is still reading, so it gets a response.
 		if c := &m.calls[i]; ctx.Err() != nil && c.refused == nil {
 			c.refuse(KindCancelled.Plain())
 		}
@@ -39,7 +40,8 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 	return append(out, ']')
 }
 
-// appendAnswer makes a call and adds its answer, if it wants one.
+// appendAnswer runs a call and appends its response, unless it is a
+// notification.
 func (s *Server) appendAnswer(ctx context.Context, out []byte, m *message, c *call) []byte {
 	result, e := s.call(ctx, m, c)
 	if c.id == nil {
@@ -54,9 +56,9 @@ func (s *Server) appendAnswer(ctx context.Context, out []byte, m *message, c *ca
 	return append(append(append(out, member...), result...), '}')
 }
 
-// call makes one call: it takes the call's place among the others, has the method answer,
-// and makes the result or the one kind of error. Whatever fails inside the node is logged
-// here, and the client learns only that it failed.
+// call acquires a concurrency slot, runs the method's handler, and returns its
+// result or an *Error. Internal failures are logged here; the client learns
+// only that the call failed.
 func (s *Server) call(ctx context.Context, m *message, c *call) (result json.RawMessage, e *Error) {
 	if c.refused != nil {
 		s.metrics.observe("invalid", 0, c.refused)
@@ -65,7 +67,7 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (result json.Raw
 	started, method := time.Now(), c.method
 	defer func() {
 		if e != nil {
-			own := *e // the backend has errors that many calls get
+			own := *e // copy, because the backend shares error values between calls
 			own.bare, e = method.NoErrorData, &own
 		}
 		s.metrics.observe(method.Name, time.Since(started), e)
@@ -101,11 +103,12 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (result json.Raw
 	return result, nil
 }
 
-// Began is when the first call of the message was made that this one is of.
+// Began returns the time at which the first call of this call's message
+// started.
 func (req *Request) Began() time.Time { return req.message.began }
 
-// AcquireSearch takes a place among the heavy calls, for one that turns out to be one; call what
-// it returns at the end.
+// AcquireSearch acquires a heavy-call slot for a call that turns out to be
+// expensive. Call leave when the work is done.
 func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error) {
 	s := req.server
 	if !s.Searches.AcquireWithin(ctx, s.options.Timeouts.Queue) {
@@ -116,11 +119,12 @@ func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error)
 
 const noHeavyPlace = "the node is searching its history for as many calls as it may"
 
-// acquire takes a call's place among those that run; call what it returns at the end.
-// Searches of the history have few places of their own: as many of them as may run of
-// other calls would keep the processors from everything else.
-// Whoever is being admitted needs none but among those that wait for receipts: the places
-// for admission are few, and calls that have the others may all be waiting for one.
+// acquire acquires a concurrency slot for a call. Call leave when it is done.
+// History searches have a separate, small pool, because at the limit for
+// ordinary calls they would starve everything else of CPU. A call that already
+// holds an admission slot needs no other, unless it waits for a receipt:
+// admission slots are few, and all ordinary slots may be held by calls that are
+// waiting for one.
 func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave func(), e *Error) {
 	switch {
 	case method.Waits:
@@ -150,13 +154,14 @@ func render(value any) (json.RawMessage, error) {
 	return json.Marshal(value)
 }
 
-// RawResult is a result that its method has written itself: compact, valid JSON.
+// RawResult is a result that the method has already encoded as compact, valid
+// JSON.
 type RawResult []byte
 
-// receiptBytes is more than most receipts take.
+// receiptBytes is a buffer size that fits most receipts.
 const receiptBytes = 1024
 
-// explain turns an error into what the client is told.
+// explain converts an error to the one that the client receives.
 func (s *Server) explain(method string, err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
@@ -168,19 +173,21 @@ func (s *Server) explain(method string, err error) *Error {
 	return KindInternal.Plain()
 }
 
-// Answers stay in memory until their clients have taken them, which a client can put
-// off until the write times out. What all of them may take together is bounded,
-// however many connections there are.
+// Responses stay in memory until clients read them, which a client can delay
+// until the write times out. These limits bound their total size, regardless of
+// the number of connections.
 const (
-	// maxUnsentBytes is how many bytes of results may wait to be sent. Writing them takes
-	// up to three times as much.
+	// maxUnsentBytes is the maximum total size of unsent results. Writing them
+	// uses up to three times as much memory.
 	maxUnsentBytes = 256 << 20
-	// alwaysSentBytes is the length up to which a result is made whatever waits: the
-	// balances, headers, hashes and receipts of one transfer that wallets live on.
+	// alwaysSentBytes is the size up to which a result is exempt from that limit.
+	// It covers what wallets depend on: balances, headers, hashes and
+	// single-transfer receipts.
 	alwaysSentBytes = 4 << 10
 )
 
-// countUnsent counts a result of so many bytes; false when too much waits already.
+// countUnsent adds a result's size to the unsent total. It returns false if
+// that would exceed the limit.
 func (s *Server) countUnsent(m *message, bytes int) bool {
 	n := int64(bytes)
 	if s.unsent.Add(n) > maxUnsentBytes && n > alwaysSentBytes {
@@ -191,16 +198,17 @@ func (s *Server) countUnsent(m *message, bytes int) bool {
 	return true
 }
 
-// release lets go of what was counted for a message.
+// release removes a message's results from the unsent total.
 func (s *Server) release(m *message) { s.unsent.Add(-m.unsent) }
 
-// Admitting a transaction keeps a processor busy for some tens of microseconds,
-// and a client may send any number. So few are admitted at a time, on half of the
-// processors or the only one, and consensus does not stand behind all that could run.
-// Until its place is free no further message is read from a WebSocket: connections
-// take turns, and a client that sends too much finds that it cannot send.
+// Admitting a transaction takes tens of microseconds of CPU, and a client can
+// send any number of them. Admission is therefore limited to half of the
+// processors (at least one), so that it cannot starve consensus. A WebSocket is
+// not read while its message waits for an admission slot, so connections take
+// turns, and a client that sends too much experiences backpressure.
 
-// Admit runs submit, which brings the node a transaction, when there is a place for it.
+// Admit waits for an admission slot and then runs submit, which passes a
+// transaction to the node.
 func (req *Request) Admit(ctx context.Context, submit func() error) error {
 	places := req.server.Admissions
 	if !req.message.admitting && !places.Acquire(ctx) {

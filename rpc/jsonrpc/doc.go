@@ -1,31 +1,31 @@
-// Package jsonrpc serves JSON-RPC 2.0 over HTTP POST and over WebSocket on the same
-// address, single calls and batches. What is called is given to it: a table of methods,
-// each with its handler. Of a ledger it knows the names of errors alone, so that one table has
-// them all.
+// Package jsonrpc serves JSON-RPC 2.0, both single calls and batches, over HTTP
+// POST and WebSocket on the same address. The caller supplies a table of
+// methods with their handlers. The package knows nothing about the ledger
+// except error names, so that all errors are in one table.
 //
 // # How a message is answered
 //
-//  1. The transport (http.go, websocket.go) takes a whole message within its
-//     limit and deadline.
-//  2. Access (access.go) says who sent it, by its key and address, and what that
-//     may. A request without a key that is needed ends here.
-//  3. The envelope is read (message.go): UTF-8, syntax, batch length, version, id,
-//     method, the caller's limit and scopes, and number of parameters. What speaks
-//     against a call stands in that call, in its place in the batch.
-//  4. The calls of the message are made one after another, and their answers written
-//     (call.go). Over a WebSocket many messages are answered at the same time.
-//  5. Each call waits until one more may run. Then its method's handler takes the
-//     parameters (request.go) and answers. Panics are caught, errors turned into
-//     the one error type, and all is counted.
+//  1. The transport (http.go, websocket.go) reads a whole message within its
+//     size limit and deadline.
+//  2. Access control (access.go) identifies the sender by key and address, and
+//     finds its permissions. A request that lacks a required key ends here.
+//  3. The envelope is validated (message.go): UTF-8, syntax, batch length, version,
+//     id, method, the caller's rate limit and scopes, and number of parameters. An
+//     error is recorded in the call that it concerns, which keeps its batch position.
+//  4. The calls of the message run in order, and their responses are written
+//     (call.go). A WebSocket processes many messages concurrently.
+//  5. Each call waits for a concurrency slot. Its handler then parses the parameters
+//     (request.go) and returns a result. Panics are recovered, errors are converted
+//     to Error, and metrics are recorded.
 //
-// A call may begin a subscription (subscription.go), whose notifications follow the
-// call's answer over the same WebSocket.
+// A call may start a subscription (subscription.go), whose notifications follow
+// the call's response on the same WebSocket.
 //
 // # Errors
 //
 // Every error has a code, a message that says what was wrong and what to do,
-// and data (wire.ErrorData) with a stable name. docs/RPC.md has the table.
-// Only wire.CodeUnavailable is worth sending the same bytes again. Codes and
-// HTTP statuses that client libraries retry by themselves are never used for
-// what a retry cannot cure.
+// and data (wire.ErrorData) with a stable name. docs/RPC.md lists them. Only
+// wire.CodeUnavailable means that resending the same request may succeed. Codes
+// and HTTP statuses that client libraries retry automatically are never used
+// for permanent errors.
 package jsonrpc

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Error codes of JSON-RPC 2.0 itself; the native ones are in wire.
+// Standard JSON-RPC 2.0 error codes. The native codes are in package wire.
 const (
 	CodeParseError     = -32700
 	CodeInvalidRequest = -32600
@@ -16,17 +16,17 @@ const (
 	CodeInvalidParams  = -32602
 )
 
-// Error is every error that a client sees.
+// Error is the type of every error that a client receives.
 type Error struct {
 	Code    int
 	Message string
 	Data    wire.ErrorData
 
-	// PlainData, where it is set, is sent as data in place of an object: Ethereum's
-	// tools expect hex there. Data has the name still, for counting.
+	// PlainData, if set, is sent as data instead of an object, because Ethereum
+	// tools expect hex there. Data still holds the name, for metrics.
 	PlainData string
 
-	// bare says that no data is sent at all: see Method.NoErrorData.
+	// bare omits the data object; see Method.NoErrorData.
 	bare bool
 }
 
@@ -51,7 +51,7 @@ func (e *Error) json() []byte {
 	return out
 }
 
-// ErrorKind is one row of the table of errors: a name stands for one code.
+// ErrorKind is one entry of the error table. It maps a name to a code.
 type ErrorKind struct {
 	Name    string // wire.ErrorData.Name
 	Code    int
@@ -59,8 +59,8 @@ type ErrorKind struct {
 	Hint    string
 }
 
-// The errors of the server and of the methods. For wire.CodeRejected the ledger's table
-// (ledger.Codes) gives names and meanings.
+// The errors of the server and the methods. For wire.CodeRejected, the names
+// and meanings come from ledger.Codes.
 var (
 	KindParse         = ErrorKind{"parseError", CodeParseError, "the message is not JSON, or not UTF-8", "send one JSON-RPC 2.0 request object, or an array of them, in UTF-8"}
 	KindRequest       = ErrorKind{"invalidRequest", CodeInvalidRequest, "the message is JSON but not a JSON-RPC 2.0 request, or the HTTP request is not one that carries it", `send {"jsonrpc":"2.0","id":1,"method":"ledger_status","params":[]} by POST with content-type application/json`}
@@ -98,10 +98,10 @@ var (
 	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node no longer keeps the block that has the transaction, or the one after it", "ask a node that keeps all blocks"}
 )
 
-// Codes that Ethereum's tools know.
+// Error codes that Ethereum tools recognise.
 const (
-	CodeReverted      = 3      // with data: what the call reverted with
-	CodeSyncTimeout   = 4      // of eth_sendRawTransactionSync (EIP-7966), with data: the hash
+	CodeReverted      = 3      // data is the revert reason
+	CodeSyncTimeout   = 4      // for eth_sendRawTransactionSync (EIP-7966); data is the hash
 	CodeLimitExceeded = -32005 // EIP-1474
 )
 
@@ -116,7 +116,7 @@ var (
 	KindManyLogs       = ErrorKind{"tooManyLogs", wire.CodeInvalidInput, "eth_getLogs: more logs, or more blocks to look through, than one answer covers; the message has a range that it does", "ask for the range that the message has, and go on from there"}
 )
 
-// ErrorKinds is the table in the order in which documents list it.
+// ErrorKinds lists all kinds in the order used in the documentation.
 var ErrorKinds = []ErrorKind{
 	KindParse, KindRequest, KindBatchTooLarge, KindTooLarge, KindMethod, KindParams,
 	KindReverted, KindSyncTimeout, KindAlreadyKnown, KindManyLogs, KindNoSubscription, KindNoFilter, KindFilters,
@@ -125,12 +125,12 @@ var ErrorKinds = []ErrorKind{
 	KindAccountQuota, KindMemberQuota, KindCatchingUp, KindHalted, KindNotProvable, KindBodyTimeout, KindShuttingDown, KindCancelled, KindInternal,
 }
 
-// With makes an error of this kind with its own message.
+// With returns an error of this kind with a custom message.
 func (k ErrorKind) With(format string, args ...any) *Error {
 	return &Error{Code: k.Code, Message: fmt.Sprintf(format, args...), Data: wire.ErrorData{Name: k.Name, Hint: k.Hint}}
 }
 
-// Plain makes an error of this kind whose message is the kind's meaning.
+// Plain returns an error of this kind with the kind's meaning as its message.
 func (k ErrorKind) Plain() *Error { return k.With("%s", k.Meaning) }
 
 // About adds the hash of the transaction that the error is about.

@@ -23,8 +23,8 @@ POST a request here, or open a WebSocket. For example:
 The method rpc.discover returns the description of every method (OpenRPC).
 `
 
-// ServeHTTP serves one request: POST is JSON-RPC, a WebSocket handshake opens
-// a connection, GET answers with a few lines for a person.
+// ServeHTTP serves one request. POST carries JSON-RPC, a WebSocket handshake
+// opens a connection, and GET returns a short usage text.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !served(r.URL.Path) {
 		s.refuseHTTP(w, r, http.StatusNotFound, KindRequest.With("JSON-RPC is served on the path / (with an API key in it: /key/KEY), not on this one"))
@@ -75,7 +75,7 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, access *acces
 		s.refuseHTTP(w, r, http.StatusOK, problem)
 		return
 	}
-	// A body can take its time, and its sender may have lost rights in the meantime.
+	// The sender may have lost permissions while the body was being read.
 	who, problem := s.access.Load().admit(id)
 	if problem != nil {
 		s.refuseKey(w, r, problem)
@@ -86,15 +86,15 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, access *acces
 	defer s.release(m)
 	status := http.StatusOK
 	if m.rateLimited && len(answer) > 0 {
-		// Without Retry-After: ethers 6 takes its seconds for milliseconds, and gives up
-		// before the time has come.
+		// Retry-After is omitted, because ethers 6 reads its seconds as
+		// milliseconds and gives up too early.
 		status = http.StatusTooManyRequests
 	}
 	s.respond(w, status, answer)
 }
 
-// checkMediaType insists on JSON: a browser sends that across origins only
-// after asking, which keeps strange web pages out.
+// checkMediaType requires a JSON content type. Browsers send that across
+// origins only after a CORS preflight, which keeps untrusted web pages out.
 func checkMediaType(h http.Header) *Error {
 	if encoding := h.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
 		return KindRequest.With("content-encoding %s is not read: send the body as it is", Quote(encoding))
@@ -107,9 +107,9 @@ func checkMediaType(h http.Header) *Error {
 	return KindRequest.With("the content-type is %s: send content-type: application/json", Quote(given))
 }
 
-// readBody reads the body within its limit and deadline. Of a body that is
-// too long the rest is read away, within reason, so that the client is done
-// writing when the answer comes.
+// readBody reads the body within its size limit and deadline. It discards the
+// rest of an oversized body, up to a bound, so that the client has finished
+// writing when the response arrives.
 func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Error) {
 	limit := int64(s.options.MaxBodyBytes)
 	tooLarge := KindTooLarge.With("the body is longer than the %d bytes that this node takes", limit)
@@ -117,7 +117,7 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Erro
 		return nil, tooLarge
 	}
 	control := http.NewResponseController(w)
-	// A writer without deadlines is a test's or a proxy's: then there are none.
+	// Test and proxy writers may not support deadlines; the read then has none.
 	_ = control.SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
 	buffer := bytes.NewBuffer(make([]byte, 0, bodyCapacity(r.ContentLength)))
 	_, err := buffer.ReadFrom(io.LimitReader(r.Body, limit+1))
@@ -133,15 +133,15 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Erro
 	case err != nil:
 		return nil, KindRequest.With("the body broke off after %d bytes", buffer.Len())
 	}
-	// Only now: of a body that did not come whole, http.Server reads the rest
-	// after the answer, and that must end too.
+	// Clear the deadline only on success. After an incomplete body, http.Server
+	// reads the rest following the response, and that read needs a deadline too.
 	_ = control.SetReadDeadline(time.Time{})
 	return buffer.Bytes(), nil
 }
 
-// bodyCapacity is what is set aside for a body of a promised length, which is
-// -1 where nothing is promised. A promise alone gets little: thousands of clients
-// can promise the most and send nothing.
+// bodyCapacity returns the initial buffer size for a declared Content-Length,
+// which is -1 if absent. The size is capped, because thousands of clients could
+// declare the maximum and send nothing.
 func bodyCapacity(promised int64) int64 {
 	const least, most = 512, 64 << 10
 	return min(max(promised, least), most) + bytes.MinRead
@@ -158,5 +158,5 @@ func (s *Server) respond(w http.ResponseWriter, status int, body []byte) {
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // a client that has gone needs no answer
+	_, _ = w.Write(body) // a disconnected client needs no response
 }

@@ -12,36 +12,36 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// message is what came in one piece: a call, or a batch of calls. parse has judged it:
-// whatever speaks against a call stands in that call.
+// message is a single call or a batch of calls. parse has validated it, and
+// recorded any error in the call that it concerns.
 type message struct {
 	calls       []call
 	batch       bool
-	rateLimited bool // all of it, in the way of Ethereum's libraries: over HTTP the status is 429
+	rateLimited bool // the whole message is an Ethereum request over the rate limit; the HTTP status is 429
 
-	conn      *webSocket // that it came by; nil for HTTP
-	began     time.Time  // when its first call was made
-	bytesLeft int64      // bytes for the results of a batch
-	unsent    int64      // bytes of results that wait to be sent, as counted in Server.unsent
-	admitting bool       // it has a place among the transactions that are being admitted
+	conn      *webSocket // the connection that it arrived on; nil for HTTP
+	began     time.Time  // when its first call started
+	bytesLeft int64      // remaining bytes for the results of a batch
+	unsent    int64      // bytes of unsent results, as counted in Server.unsent
+	admitting bool       // it holds an admission slot
 
-	subscribed, unsubscribed *Subscriber // by its only call
+	subscribed, unsubscribed *Subscriber // the subscription that its only call started or ended
 }
 
 // call is one call of a message.
 type call struct {
-	id      json.RawMessage // as it came; nil for a notification, which has no answer
+	id      json.RawMessage // as received; nil for a notification, which gets no response
 	name    string
-	method  *Method // nil where there is none of this name
+	method  *Method // nil if no method has this name
 	params  json.RawMessage
-	args    [][]byte // one for each parameter of the method; nil where it is left out or null
-	refused *Error   // why it is not made
+	args    [][]byte // one per parameter of the method; nil if omitted or null
+	refused *Error   // if not nil, the call is not run
 }
 
 var null = json.RawMessage("null")
 
-// parse reads a message's envelope, and judges what its caller may. Cost: three passes
-// over raw.
+// parse parses a message's envelope and checks the caller's permissions and
+// rate limit. It makes three passes over raw.
 func (s *Server) parse(raw []byte, who caller) *message {
 	raw = bytes.TrimSpace(raw)
 	switch {
@@ -59,7 +59,7 @@ func (s *Server) parse(raw []byte, who caller) *message {
 	if late := who.charge(1); late != nil {
 		c.refuse(late.worded(c.name))
 		if !who.socket {
-			late.bare = false // the status says what it is
+			late.bare = false // keep the data object; the HTTP status already identifies the error
 		}
 		m.rateLimited = IsEthereum(c.name)
 	} else {
@@ -78,14 +78,14 @@ func (s *Server) parseBatch(raw []byte, who caller) *message {
 	}
 	m := s.newBatch(elements)
 	if who.limited() && !slices.ContainsFunc(m.calls, func(c call) bool { return !IsEthereum(c.name) }) {
-		// Libraries make such batches of calls that have nothing to do with each other, and
-		// make the whole batch again; so nothing of it may have been done.
+		// Ethereum libraries batch unrelated calls and retry the whole batch, so
+		// either all of it passes the rate limit or none of it runs.
 		if late := who.charge(len(m.calls)); late != nil {
 			m.refuse(late.worded(m.calls[0].name))
 			m.rateLimited = true
 			return m
 		}
-		who.limit, who.shared = nil, nil // all are counted
+		who.limit, who.shared = nil, nil // all calls are already charged
 	}
 	waits := 0
 	for i := range m.calls {
@@ -107,9 +107,9 @@ func (s *Server) newBatch(elements [][]byte) *message {
 	return m
 }
 
-// refuseLargeBatch answers each call of a batch that has too many: a client looks for the
-// answers of its calls in a list. Only where that list would be longer than a message may
-// be, there is one answer for all.
+// refuseLargeBatch returns an error for each call of an oversized batch,
+// because clients expect an array of responses. If that array would exceed the
+// message size limit, it returns a single error instead.
 func (s *Server) refuseLargeBatch(elements [][]byte, who caller) *message {
 	e := KindBatchTooLarge.With("the batch has %d calls; this node takes at most %d", len(elements), s.options.MaxBatch)
 	if len(elements)*len(e.json()) > s.options.MaxBodyBytes {
@@ -123,10 +123,10 @@ func (s *Server) refuseLargeBatch(elements [][]byte, who caller) *message {
 	return m
 }
 
-// refusal is a message that is answered with e alone, with id null.
+// refusal returns a message whose only response is e, with id null.
 func refusal(e *Error) *message { return &message{calls: []call{{id: null, refused: e}}} }
 
-// refuse refuses all calls for the same reason.
+// refuse rejects all calls with the same error.
 func (m *message) refuse(e *Error) {
 	for i := range m.calls {
 		own := *e
@@ -134,18 +134,18 @@ func (m *message) refuse(e *Error) {
 	}
 }
 
-// refuse says why a call is not made, over what spoke against it before.
+// refuse rejects the call with e, replacing any earlier error.
 func (c *call) refuse(e *Error) {
 	e.bare = c.method != nil && c.method.NoErrorData
 	c.refused = e
 }
 
-// parseCall takes the envelope of a call apart. What is wrong with it is refused; then as
-// much is set as is usable.
+// parseCall parses the envelope of a call. If it is invalid, refused is set,
+// along with whichever other fields are usable.
 func (s *Server) parseCall(raw []byte) call {
 	c, problem := readEnvelope(raw)
 	if c.refused = problem; problem != nil && c.id == nil {
-		c.id = null // it cannot be known for a notification
+		c.id = null // an invalid call cannot be assumed to be a notification
 	}
 	c.method = s.methods[c.name]
 	return c
@@ -189,8 +189,8 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 	return c, nil
 }
 
-// check judges the method, whether the caller may, and the number of parameters. waits
-// counts the waiting calls of the batch so far; it is nil outside one.
+// check validates the method, the caller's scope and the number of parameters.
+// waits counts the batch's waiting calls so far; it is nil outside a batch.
 func (c *call) check(who caller, waits *int) {
 	if c.refused != nil {
 		return
@@ -241,13 +241,14 @@ func (c *call) readArgs() *Error {
 	return nil
 }
 
-// submits reports whether the message is a single call that brings a transaction.
+// submits reports whether the message is a single call that submits a
+// transaction.
 func (m *message) submits() bool {
 	c := &m.calls[0]
 	return !m.batch && c.refused == nil && c.method.Scope.Has(apikey.Submit)
 }
 
-// Quote quotes text from outside for a message.
+// Quote quotes and truncates untrusted text for an error message.
 func Quote(s string) string {
 	const most = 80
 	if len(s) <= most {
@@ -256,7 +257,7 @@ func Quote(s string) string {
 	return fmt.Sprintf("%q… (%d bytes)", s[:most], len(s))
 }
 
-// TypeName names the type of a valid JSON value for a person.
+// TypeName returns the name of a valid JSON value's type, for error messages.
 func TypeName(raw []byte) string {
 	switch raw[0] {
 	case '{':

@@ -8,29 +8,29 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// Method is a row of the table from which calls are answered and the OpenRPC document is
-// made.
+// Method is an entry of the method table, which is used both to dispatch calls
+// and to generate the OpenRPC document.
 type Method struct {
 	Name          string
 	Summary       string // one line
-	Description   string // what else a caller must know
+	Description   string // further details that a caller needs
 	Params        []Param
 	Result        Result
-	Errors        []int         // codes, beside those of every method
-	Waits         bool          // for a receipt
+	Errors        []int         // error codes beyond those common to all methods
+	Waits         bool          // waits for a receipt
 	Heavy         bool          // may read thousands of blocks or receipts
-	Scope         apikey.Scopes // what a key must have to call it; none stands for Read
-	WebSocketOnly bool          // never in a batch
-	NoErrorData   bool          // errors have no object as data
+	Scope         apikey.Scopes // the scope that a key needs; zero means Read
+	WebSocketOnly bool          // not available over HTTP or in a batch
+	NoErrorData   bool          // errors omit the data object
 	Handle        Handler
 }
 
-// Handler answers a call: its result is written as JSON. An error that is no *Error is
-// a failure of the node.
+// Handler handles a call. Its result is encoded as JSON. An error that is not
+// an *Error is treated as an internal failure.
 type Handler func(ctx context.Context, req *Request) (any, error)
 
-// With1 makes the handler of a method with one parameter, which take reads. Only when that is
-// good is answer called.
+// With1 returns the handler for a method with one parameter, which take parses.
+// It calls answer only if the parameter is valid.
 func With1[A, R any](take func(*Request) A, answer func(context.Context, *Request, A) (R, error)) Handler {
 	return func(ctx context.Context, req *Request) (any, error) {
 		a := take(req)
@@ -41,7 +41,7 @@ func With1[A, R any](take func(*Request) A, answer func(context.Context, *Reques
 	}
 }
 
-// pair are two parameters.
+// pair holds two parameters.
 type pair[A, B any] struct {
 	a A
 	b B
@@ -56,7 +56,7 @@ func With2[A, B, R any](takeA func(*Request) A, takeB func(*Request) B, answer f
 	return With1(takePair(takeA, takeB), func(ctx context.Context, req *Request, p pair[A, B]) (R, error) { return answer(ctx, req, p.a, p.b) })
 }
 
-// Answer1 is With1 for what needs nothing of a call but its parameter.
+// Answer1 is like With1, for a function that needs only the parameter.
 func Answer1[A, R any](take func(*Request) A, answer func(A) (R, error)) Handler {
 	return With1(take, func(_ context.Context, _ *Request, a A) (R, error) { return answer(a) })
 }
@@ -66,7 +66,7 @@ func Answer2[A, B, R any](takeA func(*Request) A, takeB func(*Request) B, answer
 	return Answer1(takePair(takeA, takeB), func(p pair[A, B]) (R, error) { return answer(p.a, p.b) })
 }
 
-// Answer3 is Answer1 for three.
+// Answer3 is Answer1 for three parameters.
 func Answer3[A, B, C, R any](takeA func(*Request) A, takeB func(*Request) B, takeC func(*Request) C, answer func(A, B, C) (R, error)) Handler {
 	return Answer2(takePair(takeA, takeB), takeC, func(p pair[A, B], c C) (R, error) { return answer(p.a, p.b, c) })
 }
@@ -74,57 +74,58 @@ func Answer3[A, B, C, R any](takeA func(*Request) A, takeB func(*Request) B, tak
 // Param is one positional parameter.
 type Param struct {
 	Name        string
-	Required    bool // the optional ones stand last
+	Required    bool // optional parameters come last
 	Form        Form
 	Description string
 }
 
-// Required is a parameter that must be given.
+// Required returns a required parameter.
 func Required(name string, f Form, description string) Param {
 	return Param{name, true, f, description}
 }
 
-// Optional is a parameter that may be left out, or null.
+// Optional returns a parameter that may be omitted or null.
 func Optional(name string, f Form, description string) Param {
 	return Param{name, false, f, description}
 }
 
-// Form is a form that a parameter may take.
+// Form describes the values that a parameter accepts.
 type Form struct {
-	Expects string // in words, for errors
+	Expects string // a description for error messages
 	Schema  Schema
 }
 
-// NewForm is a form in words, and as JSON.
+// NewForm returns a Form with a description and a JSON schema.
 func NewForm(expects string, s Schema) Form { return Form{expects, s} }
 
-// Schema says which JSON a value is, for documents: that which encoding/json writes of a Go
-// type, or one that has a name there.
+// Schema identifies a value's JSON schema in the OpenRPC document, either by
+// the Go type that encoding/json encodes or by a schema name.
 type Schema struct {
 	Type reflect.Type
 	Name string
 }
 
-// SchemaOf is the JSON of T.
+// SchemaOf returns the schema of T's JSON encoding.
 func SchemaOf[T any]() Schema { return Schema{Type: reflect.TypeFor[T]()} }
 
-// SchemaNamed is JSON that package openrpc describes under a name.
+// SchemaNamed returns a schema that package openrpc defines by name.
 func SchemaNamed(name string) Schema { return Schema{Name: name} }
 
-// Result is what a method returns.
+// Result describes what a method returns.
 type Result struct {
 	Name   string
-	Null   string // when it is null; empty for never
+	Null   string // the condition under which it is null; empty if never
 	Schema Schema
 }
 
-// Returns is a result that is never null.
+// Returns describes a result that is never null.
 func Returns(name string, s Schema) Result { return Result{name, "", s} }
 
-// ReturnsOrNull is a result that is null when null says.
+// ReturnsOrNull describes a result that is null under the condition in
+// nullable.
 func ReturnsOrNull(name, nullable string, s Schema) Result { return Result{name, nullable, s} }
 
-// MethodIndex finds methods by their names.
+// MethodIndex returns a map from name to method.
 func MethodIndex(table []*Method) map[string]*Method {
 	index := make(map[string]*Method, len(table)+1)
 	for _, m := range table {
@@ -134,7 +135,7 @@ func MethodIndex(table []*Method) map[string]*Method {
 	return index
 }
 
-// NeededScope is the scope that a key must have to call the method.
+// NeededScope returns the scope that a key needs to call the method.
 func (m *Method) NeededScope() apikey.Scopes {
 	if m.Scope == 0 {
 		return apikey.Read
@@ -142,7 +143,7 @@ func (m *Method) NeededScope() apikey.Scopes {
 	return m.Scope
 }
 
-// Signature lists the parameters as a person would write them.
+// Signature formats the parameter names for error messages.
 func (m *Method) Signature() string {
 	if len(m.Params) == 0 {
 		return "[]"
@@ -157,7 +158,8 @@ func (m *Method) Signature() string {
 	return "[" + strings.Join(names, ", ") + "]"
 }
 
-// IsEthereum reports whether a method, served or not, is one of Ethereum's.
+// IsEthereum reports whether a method name is in an Ethereum namespace, whether
+// or not it is served.
 func IsEthereum(name string) bool {
 	namespace, _, _ := strings.Cut(name, "_")
 	return namespace == "eth" || namespace == "net" || namespace == "web3"

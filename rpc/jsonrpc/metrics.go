@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics count the calls. Labels have few values: methods are those of the
-// table, and "invalid" for what never reached one.
+// metrics holds the server's counters. Labels have low cardinality: the method
+// is one from the table, or "invalid" for a call that never reached a handler.
 type metrics struct {
 	calls   *prometheus.CounterVec
 	errors  *prometheus.CounterVec

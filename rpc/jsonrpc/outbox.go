@@ -8,19 +8,20 @@ import (
 	"sync"
 )
 
-// outbox is what waits to be sent to the peer of a WebSocket. A client may make thousands of
-// calls without waiting for their answers. Those are made as it takes them: all at once they
-// would take more memory than all clients may together.
+// outbox tracks the unsent responses of a WebSocket. A client can pipeline
+// thousands of calls, so responses are produced only as fast as it reads them.
+// Producing all of them at once could exceed the memory limit for all clients.
 type outbox struct {
-	mu    sync.Mutex    // guards the rest
-	bytes int           // of answers
-	taken chan struct{} // closed when few wait again; nil while few do
+	mu    sync.Mutex    // guards the fields below
+	bytes int           // size of the unsent responses
+	taken chan struct{} // closed when the outbox is no longer full; nil while it is not full
 }
 
-// maxOutbox is from how many bytes on no further answer is made.
+// maxOutbox is the size in bytes above which no more responses are produced.
 const maxOutbox = 16 << 20
 
-// add counts an answer, and with a negative number one that has gone out.
+// add adds the size of a response. A negative size removes one that has been
+// sent.
 func (o *outbox) add(bytes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -34,7 +35,7 @@ func (o *outbox) add(bytes int) {
 	}
 }
 
-// wait waits until one more answer may be made, or for ctx.
+// wait waits until another response may be produced, or until ctx ends.
 func (o *outbox) wait(ctx context.Context) {
 	for {
 		o.mu.Lock()
@@ -51,22 +52,22 @@ func (o *outbox) wait(ctx context.Context) {
 	}
 }
 
-// writeBuffer sends what is written to it at once, or, while hold is on, together
-// with what is written next. A block gives receipts to hundreds of calls of one
-// WebSocket at the same moment, and each would be a system call.
+// writeBuffer writes through immediately or, while hold is on, coalesces a
+// write with the next one. One block can deliver receipts to hundreds of calls
+// on a WebSocket at once, and each would otherwise need a system call.
 type writeBuffer struct {
 	net.Conn
 
 	mu      sync.Mutex
-	holding bool   // somebody is about to write; mu
-	unsent  []byte // written and not sent; mu
+	holding bool   // another write is imminent; guarded by mu
+	unsent  []byte // buffered data; guarded by mu
 }
 
-// maxBuffered is how much is kept back at most.
+// maxBuffered is the maximum number of bytes buffered.
 const maxBuffered = 32 << 10
 
-// hold says whether more is about to be written. After the last true must
-// come a false, and a write behind it.
+// hold sets whether another write is imminent. The last hold(true) must be
+// followed by hold(false) and a write, which flushes the buffer.
 func (c *writeBuffer) hold(on bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -85,7 +86,7 @@ func (c *writeBuffer) Write(b []byte) (int, error) {
 	}
 	all := append(c.unsent, b...)
 	if c.unsent = all[:0]; cap(all) > 2*maxBuffered {
-		c.unsent = nil // or a connection would keep the memory that its largest message took
+		c.unsent = nil // otherwise the connection would retain a buffer the size of its largest message
 	}
 	if _, err := c.Conn.Write(all); err != nil {
 		return 0, err
@@ -93,7 +94,8 @@ func (c *writeBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// bufferedWriter gives the connection under a WebSocket's handshake out as a writeBuffer.
+// bufferedWriter wraps the connection hijacked by a WebSocket handshake in a
+// writeBuffer.
 type bufferedWriter struct {
 	http.ResponseWriter
 	conn *writeBuffer // set by Hijack

@@ -14,19 +14,20 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Request is a call as its method sees it. Its readers take the parameters, in order. The
-// first that is wrong is remembered in Err; what is read after it is zero.
+// Request is a call as its handler sees it. Its parsing methods consume the
+// parameters in order. The first error is stored in Err, and later parameters
+// parse as zero values.
 type Request struct {
 	server  *Server
 	message *message
 	method  *Method
-	args    [][]byte // one for each parameter of the method; nil is left out
+	args    [][]byte // one per parameter of the method; nil if omitted
 	next    int
 	Err     *Error
 }
 
-// Take returns the next parameter; nil when it is left out, or an earlier one
-// was wrong.
+// Take returns the next parameter, or nil if it is omitted or an earlier one
+// was invalid.
 func (req *Request) Take() []byte {
 	i := req.next
 	req.next++
@@ -42,7 +43,7 @@ func (req *Request) Take() []byte {
 	return req.args[i]
 }
 
-// Fail says what is wrong with the parameter taken last.
+// Fail records an error for the most recently taken parameter.
 func (req *Request) Fail(format string, args ...any) {
 	if req.Err != nil {
 		return
@@ -52,7 +53,7 @@ func (req *Request) Fail(format string, args ...any) {
 		param.Name, req.next, len(req.method.Params), req.method.Name, fmt.Sprintf(format, args...), param.Form.Expects)
 }
 
-// Text takes a string. ok is false when it is left out or wrong.
+// Text takes a string parameter. ok is false if it is omitted or invalid.
 func (req *Request) Text() (s string, ok bool) {
 	raw := req.Take()
 	if raw == nil {
@@ -61,7 +62,7 @@ func (req *Request) Text() (s string, ok bool) {
 	return req.TextOf(raw)
 }
 
-// TextOf reads a string.
+// TextOf parses a JSON string.
 func (req *Request) TextOf(raw []byte) (s string, ok bool) {
 	if raw[0] != '"' {
 		req.Fail("is %s", TypeName(raw))
@@ -77,10 +78,10 @@ func (req *Request) TextOf(raw []byte) (s string, ok bool) {
 	return s, true
 }
 
-// maxInteger is the greatest whole number that every program reads exactly from JSON.
+// maxInteger is the largest integer that all JSON parsers read exactly.
 const maxInteger = 1<<53 - 1
 
-// NumberOf reads a whole number up to 2^53 - 1.
+// NumberOf parses a non-negative integer up to 2^53 - 1.
 func (req *Request) NumberOf(raw []byte) (n uint64, ok bool) {
 	if raw[0] != '-' && (raw[0] < '0' || raw[0] > '9') {
 		req.Fail("is %s", TypeName(raw))
@@ -100,7 +101,7 @@ func (req *Request) NumberOf(raw []byte) (n uint64, ok bool) {
 	return n, true
 }
 
-// Clip shortens JSON from outside for a message.
+// Clip truncates untrusted JSON for an error message.
 func Clip(raw []byte) string {
 	const most = 40
 	if len(raw) > most {
@@ -109,7 +110,7 @@ func Clip(raw []byte) string {
 	return string(raw)
 }
 
-// Address takes an address, as people paste it too.
+// Address takes an address parameter, tolerating copy-and-paste artefacts.
 func (req *Request) Address() (a crypto.Address) {
 	s, ok := req.Text()
 	if !ok {
@@ -118,7 +119,7 @@ func (req *Request) Address() (a crypto.Address) {
 	return req.AddressOf(s)
 }
 
-// AddressOf reads an address.
+// AddressOf parses an address.
 func (req *Request) AddressOf(s string) crypto.Address {
 	a, err := pasted.Address(s)
 	if err != nil {
@@ -127,7 +128,7 @@ func (req *Request) AddressOf(s string) crypto.Address {
 	return a
 }
 
-// Hash takes a hash, as people paste it too.
+// Hash takes a hash parameter, tolerating copy-and-paste artefacts.
 func (req *Request) Hash() crypto.Hash {
 	s, ok := req.Text()
 	if !ok {
@@ -136,7 +137,7 @@ func (req *Request) Hash() crypto.Hash {
 	return req.HashOf(s)
 }
 
-// HashOf reads a hash.
+// HashOf parses a hash.
 func (req *Request) HashOf(s string) crypto.Hash {
 	h, err := pasted.Hash(s)
 	if err != nil {
@@ -145,7 +146,7 @@ func (req *Request) HashOf(s string) crypto.Hash {
 	return h
 }
 
-// Bytes takes raw bytes: 0x and hex digits.
+// Bytes takes a byte string parameter: 0x followed by hex digits.
 func (req *Request) Bytes() (b wire.Bytes) {
 	s, ok := req.Text()
 	if !ok {
@@ -157,12 +158,12 @@ func (req *Request) Bytes() (b wire.Bytes) {
 	return b
 }
 
-// Wait is how long a call may wait that asks for so long.
+// Wait caps a requested timeout at the server's WaitTimeout.
 func (req *Request) Wait(asked time.Duration) time.Duration {
 	return min(asked, req.server.options.WaitTimeout)
 }
 
-// OneOf takes one of some words.
+// OneOf takes a string parameter that must be one of words.
 func (req *Request) OneOf(words ...string) string {
 	s, ok := req.Text()
 	if ok && !slices.Contains(words, s) {
@@ -180,7 +181,7 @@ func (req *Request) Object(raw []byte, into any) bool {
 	}
 	err := jsonfile.UnmarshalStrict(raw, jsonfile.SchemaOf(into), into)
 	if e, ok := errors.AsType[*jsonfile.Error](err); ok {
-		e.Line = 0 // it counts from the parameter, not from the request
+		e.Line = 0 // the line is relative to the parameter, not the request
 	}
 	if err != nil {
 		req.Fail("cannot be read: %s", err)

@@ -6,29 +6,29 @@ import (
 	"iter"
 )
 
-// The functions here find the parts of a JSON text without reading them. They
-// are for UTF-8 that json.Valid accepts, and for nothing else. What they yield
-// are views.
+// The functions in this file locate the parts of a JSON text without decoding
+// them. They require UTF-8 input that json.Valid accepts, and yield subslices
+// of it.
 
 // objectMember is one member of an object.
 type objectMember struct {
-	key   []byte // with its quotes, as it is written
+	key   []byte // as written, including the quotes
 	value []byte
 }
 
-// name is the key decoded.
+// name returns the decoded key.
 func (m objectMember) name() string {
 	if bytes.IndexByte(m.key, '\\') < 0 {
 		return string(m.key[1 : len(m.key)-1])
 	}
 	var name string
 	if err := json.Unmarshal(m.key, &name); err != nil {
-		return "" // not in valid JSON
+		return "" // cannot happen in valid JSON
 	}
 	return name
 }
 
-// members yields the members of the object that raw is.
+// members yields the members of the object in raw.
 func members(raw []byte) iter.Seq[objectMember] {
 	return func(yield func(objectMember) bool) {
 		i := skip(raw, skipBlanks(raw, 0)+1)
@@ -44,7 +44,7 @@ func members(raw []byte) iter.Seq[objectMember] {
 	}
 }
 
-// elements yields the elements of the array that raw is.
+// elements yields the elements of the array in raw.
 func elements(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		i := skip(raw, skipBlanks(raw, 0)+1)
@@ -67,7 +67,7 @@ func skipBlanks(raw []byte, i int) int {
 	return i
 }
 
-// skip passes blanks and the commas between members.
+// skip skips white space and the commas between members.
 func skip(raw []byte, i int) int {
 	for i < len(raw) && (isBlank(raw[i]) || raw[i] == ',') {
 		i++
@@ -75,7 +75,7 @@ func skip(raw []byte, i int) int {
 	return i
 }
 
-// stringEnd is just behind the string that begins at i.
+// stringEnd returns the offset just past the string that starts at i.
 func stringEnd(raw []byte, i int) int {
 	for i++; i < len(raw); i++ {
 		switch raw[i] {
@@ -88,7 +88,7 @@ func stringEnd(raw []byte, i int) int {
 	return len(raw)
 }
 
-// valueEnd is just behind the value that begins at i.
+// valueEnd returns the offset just past the value that starts at i.
 func valueEnd(raw []byte, i int) int {
 	if raw[i] == '"' {
 		return stringEnd(raw, i)
@@ -103,7 +103,7 @@ func valueEnd(raw []byte, i int) int {
 			depth++
 		case c == '}' || c == ']':
 			if depth == 0 {
-				return i // of what is around a number or a word
+				return i // the end of the container around a number or literal
 			}
 			if depth--; depth == 0 {
 				return i + 1

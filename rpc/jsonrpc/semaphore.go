@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// Semaphore lets a fixed number in at the same time.
+// Semaphore limits concurrency to a fixed number of slots.
 type Semaphore struct {
 	slots   chan struct{}
 	waiting *atomic.Int64
 }
 
-// NewSemaphore makes one with so many places.
+// NewSemaphore returns a semaphore with size slots.
 func NewSemaphore(size int) Semaphore {
 	return Semaphore{make(chan struct{}, size), new(atomic.Int64)}
 }
 
-// TryAcquire takes a place if one is free.
+// TryAcquire acquires a slot if one is free.
 func (g Semaphore) TryAcquire() bool {
 	select {
 	case g.slots <- struct{}{}:
@@ -28,8 +28,8 @@ func (g Semaphore) TryAcquire() bool {
 	}
 }
 
-// AcquireWithin takes a place, for which it waits up to d. At most four times as many
-// wait as fit in. It is false when there was none, or ctx ended.
+// AcquireWithin waits up to d for a slot. At most four callers per slot may
+// wait. It returns false if it got no slot or ctx ended.
 func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 	if g.TryAcquire() {
 		return true
@@ -50,8 +50,8 @@ func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// Acquire takes a place, however long that takes and however many wait. It is false when
-// ctx ended.
+// Acquire waits for a slot, with no limit on the time or the number of waiters.
+// It returns false if ctx ends first.
 func (g Semaphore) Acquire(ctx context.Context) bool {
 	g.waiting.Add(1)
 	defer g.waiting.Add(-1)
@@ -63,24 +63,24 @@ func (g Semaphore) Acquire(ctx context.Context) bool {
 	}
 }
 
-// Release gives the place back.
+// Release releases a slot.
 func (g Semaphore) Release() { <-g.slots }
 
-// Waiting counts who waits for a place.
+// Waiting returns the number of callers waiting for a slot.
 func (g Semaphore) Waiting() int { return int(g.waiting.Load()) }
 
-// InUse counts the places taken.
+// InUse returns the number of slots in use.
 func (g Semaphore) InUse() int { return len(g.slots) }
 
-// tracker counts what is in progress, so that the end can be awaited.
+// tracker counts operations in progress, so that shutdown can wait for them.
 type tracker struct {
-	mu     sync.Mutex // guards the rest
+	mu     sync.Mutex // guards the fields below
 	count  int
 	closed bool
-	idle   chan struct{} // made by close; closed when closed and nothing is in progress
+	idle   chan struct{} // created by close; closed once no operation is in progress
 }
 
-// begin counts one more, unless the tracker is closed.
+// begin registers an operation. It returns false if the tracker is closed.
 func (t *tracker) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -91,7 +91,7 @@ func (t *tracker) begin() bool {
 	return true
 }
 
-// end counts one less.
+// end unregisters an operation.
 func (t *tracker) end() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,8 +101,8 @@ func (t *tracker) end() {
 	}
 }
 
-// close lets nothing more begin, and returns what is closed once the last has
-// ended.
+// close prevents new operations, and returns a channel that is closed when the
+// last one has ended.
 func (t *tracker) close() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,18 +115,18 @@ func (t *tracker) close() <-chan struct{} {
 	return t.idle
 }
 
-// workers run calls on goroutines that are kept for a while: a new one for each
-// call would have to grow its stack each time.
+// workers is a pool of reusable goroutines for calls. A new goroutine per call
+// would have to grow its stack each time.
 type workers struct {
 	jobs chan func()
 }
 
-// workerRest is how long a worker waits for its next call before it ends.
+// workerRest is how long an idle worker waits for a job before it exits.
 const workerRest = 5 * time.Second
 
 func newWorkers() workers { return workers{make(chan func())} }
 
-// run does job on another goroutine. It never waits.
+// run runs job on another goroutine. It never blocks.
 func (w workers) run(job func()) {
 	select {
 	case w.jobs <- job:

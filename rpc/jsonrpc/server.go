@@ -16,38 +16,38 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Options are the server's limits and surroundings. A zero value stands for
-// the default.
+// Options holds the server's limits and dependencies. A zero field selects the
+// default, which is given last in its comment.
 type Options struct {
-	MaxBodyBytes   int // of an HTTP body or a WebSocket message; 5 MiB
+	MaxBodyBytes   int // size of an HTTP body or a WebSocket message; 5 MiB
 	MaxBatch       int // calls in one batch; 1000
-	MaxWaiting     int // calls that wait for a receipt at the same time; 4096
-	MaxConcurrent  int // other calls that run at the same time; 1024
-	MaxConnections int // open WebSockets; 4096. (The listener bounds plain HTTP.)
+	MaxWaiting     int // concurrent calls that wait for a receipt; 4096
+	MaxConcurrent  int // other concurrent calls; 1024
+	MaxConnections int // open WebSockets (the listener limits plain HTTP); 4096
 
-	MaxSubscriptions           int // in all; 10,000
-	MaxConnectionSubscriptions int // of one WebSocket; 1024
+	MaxSubscriptions           int // in total; 10,000
+	MaxConnectionSubscriptions int // per WebSocket; 1024
 
-	WaitTimeout time.Duration // the longest wait; a longer timeoutMs means this one; 30 s
+	WaitTimeout time.Duration // the longest wait, at which timeoutMs is capped; 30 s
 	ReadTimeout time.Duration // for the body of one HTTP request; 30 s
 
-	// Access says who may call at first; SetAccess changes it.
+	// Access holds the initial access rules; SetAccess replaces them.
 	Access Access
 
 	Timeouts Timeouts
 
-	Now     func() time.Time      // the clock of the callers' limits and of filters; nil: time.Now
+	Now     func() time.Time      // the clock for rate limits and filter expiry; nil: time.Now
 	Logger  *slog.Logger          // nil: slog.Default
 	Metrics prometheus.Registerer // nil: counted, but not registered
-	Version string                // of the node, shown in the OpenRPC document; "dev"
+	Version string                // the node's version, shown in the OpenRPC document; "dev"
 }
 
-// Limits that nobody needs to set.
+// Limits that are not configurable.
 const (
 	MaxBatchWaits    = 4        // waiting calls in one batch
 	MaxBatchResponse = 32 << 20 // bytes of all results of one batch
-	heavyAtOnce      = 4        // searches of the history, for each processor
-	DrainFactor      = 8        // an oversized message is read away up to this many times the limit
+	heavyAtOnce      = 4        // concurrent history searches per processor
+	DrainFactor      = 8        // an oversized message is drained up to this multiple of the limit
 )
 
 func (o Options) withDefaults() (Options, error) {
@@ -81,16 +81,16 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// Timeouts are how long the server waits for what is not in its hands. A zero value stands
-// for the default.
+// Timeouts holds the server's timeouts and intervals. A zero field selects the
+// default, which is given last in its comment.
 type Timeouts struct {
-	Queue   time.Duration // for a place among the concurrent calls; 2 s
-	Write   time.Duration // for one response to leave; 30 s
+	Queue   time.Duration // waiting for a concurrency slot; 2 s
+	Write   time.Duration // writing one response; 30 s
 	Ping    time.Duration // between two pings of a WebSocket; 30 s
-	Silence time.Duration // until a peer that has answered nothing is gone; 75 s
-	Goodbye time.Duration // for the message that ends a WebSocket to leave; 1 s
-	Notice  time.Duration // for one message of a subscription to leave; 10 s
-	Rest    time.Duration // of a subscription after a round of messages, for each that there is: see Subscriber.Pause; 600 µs
+	Silence time.Duration // until a silent peer is considered disconnected; 75 s
+	Goodbye time.Duration // writing a WebSocket's close message; 1 s
+	Notice  time.Duration // writing one notification; 10 s
+	Rest    time.Duration // pause after a round of notifications, per active subscription (see Subscriber.Pause); 600 µs
 }
 
 func (t Timeouts) withDefaults() Timeouts {
@@ -101,16 +101,16 @@ func (t Timeouts) withDefaults() Timeouts {
 	}
 }
 
-// Server serves JSON-RPC on "/", and for clients that send their key in the path
-// on "/key/…": HTTP POST and WebSocket. It is safe for
-// concurrent use. The http.Server around it should have no WriteTimeout (calls
-// wait, and responses have their own deadline) and a ReadHeaderTimeout.
+// Server serves JSON-RPC over HTTP POST and WebSocket on "/", and on "/key/…"
+// for clients that send their key in the path. It is safe for concurrent use.
+// The enclosing http.Server should have a ReadHeaderTimeout but no
+// WriteTimeout, because calls can wait and responses have their own deadline.
 type Server struct {
-	// What there may be at the same time. How much there is can be read at any time.
+	// Concurrency limits. Their current usage can be read at any time.
 	WaitingCalls  Semaphore // calls that wait for a receipt
 	RunningCalls  Semaphore // other calls
 	Searches      Semaphore // calls that may read thousands of blocks or receipts
-	WebSockets    Semaphore // that are open
+	WebSockets    Semaphore // open WebSockets
 	Admissions    Semaphore // transactions that are being admitted
 	Subscriptions Semaphore
 	requests      Semaphore // HTTP requests, from their headers to their response
@@ -121,7 +121,7 @@ type Server struct {
 	access   atomic.Pointer[access]
 	upgrader websocket.Upgrader
 
-	unsent atomic.Int64 // bytes of results that wait to be sent
+	unsent atomic.Int64 // bytes of unsent results
 
 	stopping context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
@@ -133,8 +133,9 @@ type Server struct {
 	conns map[string]*webSocket
 }
 
-// NewServer makes a server, which serves what handle is given. It errs when an option is
-// out of range or the metrics cannot be registered.
+// NewServer creates a server, which serves the methods passed to Handle. It
+// returns an error if an option is out of range or the metrics cannot be
+// registered.
 func NewServer(o Options) (*Server, error) {
 	o, err := o.withDefaults()
 	if err != nil {
@@ -142,7 +143,7 @@ func NewServer(o Options) (*Server, error) {
 	}
 	s := &Server{
 		options: o, workers: newWorkers(), conns: map[string]*webSocket{},
-		upgrader:      websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}, // serveWebSocket has checked it
+		upgrader:      websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}, // ServeHTTP has checked the origin
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),
 		Searches:      NewSemaphore(min(heavyAtOnce*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
@@ -157,19 +158,19 @@ func NewServer(o Options) (*Server, error) {
 	return s, err
 }
 
-// Handle has the server serve methods. Call it once, before the first request.
+// Handle sets the methods to serve. Call it once, before the first request.
 func (s *Server) Handle(methods []*Method) { s.methods = MethodIndex(methods) }
 
-// Options are the server's, with its defaults.
+// Options returns the server's options, with defaults applied.
 func (s *Server) Options() Options { return s.options }
 
-// Stopping ends when Shutdown begins.
+// Stopping returns a context that ends when Shutdown begins.
 func (s *Server) Stopping() context.Context { return s.stopping }
 
-// Shutdown ends the server: new calls and waiting calls are answered with
-// "shuttingDown", running calls finish, WebSockets are closed. When ctx ends
-// first, what is left is cut off and ctx's error returned. Call it before the
-// http.Server's own Shutdown.
+// Shutdown stops the server: new and waiting calls get the error
+// "shuttingDown", running calls finish, and WebSockets are closed. If ctx ends
+// first, Shutdown drops the remaining connections and returns ctx's error. Call
+// it before the http.Server's Shutdown.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()
 	idle := s.calls.close()

@@ -12,31 +12,32 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Subscription is what a method has its peer told from now on: see Request.Subscribe.
+// Subscription describes a stream of notifications to a peer; see
+// Request.Subscribe.
 type Subscription struct {
 	Kind   string // for metrics
-	Method string // of the notifications
+	Method string // the method name in notifications
 
-	// Run tells the peer, until ctx ends or something fails. A peer is told of a failure by
-	// the end of its connection, unless Run has told it otherwise.
+	// Run sends notifications until ctx ends or an error occurs. On an error the
+	// connection is closed, unless TellsError is set.
 	Run        func(ctx context.Context, to *Subscriber) error
-	TellsError bool // Run has
+	TellsError bool // Run reports errors to the peer itself
 
-	Release func() // called when the subscription has ended, or could not begin; may be nil
+	Release func() // called when the subscription ends or fails to start; may be nil
 }
 
-// Subscriber is a peer that is told.
+// Subscriber is the receiving end of one subscription.
 type Subscriber struct {
 	what   Subscription
 	id     string
 	conn   *webSocket
 	ctx    context.Context
 	cancel context.CancelFunc
-	begin  chan struct{} // closed when the peer has been told the id
+	begin  chan struct{} // closed when the id has been sent to the peer
 	ended  chan struct{} // closed when nothing more will be sent
 }
 
-// NeedWebSocket refuses a call that came by HTTP.
+// NeedWebSocket returns an error if the call arrived over HTTP.
 func (req *Request) NeedWebSocket() error {
 	if req.message.conn == nil {
 		return KindWebSocketOnly.Plain()
@@ -44,8 +45,8 @@ func (req *Request) NeedWebSocket() error {
 	return nil
 }
 
-// Subscribe begins a subscription of the connection that the call came by. Notifications
-// come after the answer to the call.
+// Subscribe starts a subscription on the call's connection. Notifications
+// follow the call's response.
 func (req *Request) Subscribe(what Subscription) (id string, err error) {
 	defer func() {
 		if err != nil && what.Release != nil {
@@ -75,9 +76,9 @@ func (req *Request) Subscribe(what Subscription) (id string, err error) {
 	return sub.id, nil
 }
 
-// NewID makes the id of a subscription or a filter. It is random, so that no message for
-// one can be taken for another's. As Ethereum has it, it is a quantity: without leading
-// zeros.
+// NewID returns an id for a subscription or filter. It is random, so that a
+// message for one cannot be mistaken for another's. As in Ethereum, it is a hex
+// quantity with no leading zeros.
 func NewID() string {
 	var id [16]byte
 	rand.Read(id[:])
@@ -85,7 +86,8 @@ func NewID() string {
 	return "0x" + hex.EncodeToString(id[:])
 }
 
-// Unsubscribe ends a subscription; false when the connection has none of this id.
+// Unsubscribe ends a subscription. It returns false if the connection has no
+// subscription with this id.
 func (req *Request) Unsubscribe(id string) (bool, error) {
 	if err := req.NeedWebSocket(); err != nil {
 		return false, err
@@ -126,7 +128,8 @@ func (s *Subscriber) run() {
 	server.metrics.ended.WithLabelValues(endOf(err)).Inc()
 }
 
-// tell runs the subscription. A crash ends its connection, not the node.
+// tell runs the subscription. A panic closes its connection but does not crash
+// the node.
 func (s *Subscriber) tell() (err error) {
 	server := s.conn.server
 	defer func() {
@@ -145,10 +148,10 @@ func (s *Subscriber) tell() (err error) {
 	return e
 }
 
-// Explain turns an error into what a client is told of it.
+// Explain converts an error to the one that the client receives.
 func (s *Subscriber) Explain(err error) *Error { return s.conn.server.explain(s.what.Method, err) }
 
-// endOf names the reason that a subscription ended with.
+// endOf returns the metrics label for the reason that a subscription ended.
 func endOf(err error) string {
 	var e *Error
 	var slow net.Error
@@ -161,8 +164,8 @@ func endOf(err error) string {
 	return "closed"
 }
 
-// Send tells the peer a result, which is JSON. A peer that does not take it in time is cut
-// off. With more, another result comes at once.
+// Send sends a notification with a JSON result. A peer that does not read it in
+// time is disconnected. Set more if another result follows immediately.
 func (s *Subscriber) Send(result []byte, more bool) error {
 	message := make([]byte, 0, 128+len(result))
 	message = append(append(append(message, `{"jsonrpc":"2.0","method":"`...), s.what.Method...), `","params":{"subscription":"`...)
@@ -178,13 +181,15 @@ func (s *Subscriber) Send(result []byte, more bool) error {
 	return nil
 }
 
-// Pause is how long a subscription should rest after a round of messages, so that all of
-// them together leave most of a processor to others.
+// Pause returns how long a subscription should sleep after a round of messages,
+// so that all subscriptions together use only a small part of one processor.
 //
-// A message costs the node some 12 µs, nearly all of it the system call, and as much where
-// it is read on the same machine. With fifty times as much rest, however many subscribe,
-// consensus is slowed by less than a twentieth (BenchmarkFollowers in internal/network). A
-// thousand are told after 0.3 s on average, and of several blocks at once; ten after 3 ms.
+// A message costs the node about 12 µs, almost all of it in the system call,
+// and as much again if the reader is on the same machine. With a pause fifty
+// times as long, any number of subscribers slow consensus by less than 5%
+// (BenchmarkFollowers in internal/network). A thousand subscribers are notified
+// after 0.3 s on average, of several blocks at once; ten are notified after 3
+// ms.
 func (s *Subscriber) Pause() time.Duration {
 	server := s.conn.server
 	return min(time.Duration(server.Subscriptions.InUse())*server.options.Timeouts.Rest, longestRest)
@@ -192,7 +197,8 @@ func (s *Subscriber) Pause() time.Duration {
 
 const longestRest = time.Second
 
-// Exclusive runs f when no other subscription of the same connection runs one.
+// Exclusive runs f while holding a lock shared by all subscriptions of the
+// connection.
 func (s *Subscriber) Exclusive(ctx context.Context, f func() error) error {
 	select {
 	case s.conn.exclusive <- struct{}{}:
@@ -203,12 +209,12 @@ func (s *Subscriber) Exclusive(ctx context.Context, f func() error) error {
 	return f()
 }
 
-// closeWith ends the connection with a status that says why.
+// closeWith closes the connection with a status and a reason.
 func (c *webSocket) closeWith(status int, why string) {
-	const most = 120 // of the 125 bytes that a control frame has
+	const most = 120 // a control frame holds at most 125 bytes
 	if len(why) > most {
 		why = why[:most]
 	}
-	c.buffer.hold(false) // of a message that was to come, and does not
+	c.buffer.hold(false) // an announced message will not follow
 	c.goodbye(status, why)
 }

@@ -16,28 +16,28 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// webSocket is one WebSocket. Its messages are read one after another, and answered as they
-// are done.
+// webSocket is one WebSocket connection. Its messages are read in order and
+// answered as they complete.
 //
-// As many calls run at the same time as the server's limits allow; beyond
-// them the connection is not read until answers have gone out.
+// Calls run concurrently up to the server's limits. Beyond them, the connection
+// is not read until responses have been sent.
 type webSocket struct {
 	server *Server
 	socket *websocket.Conn
 	buffer *writeBuffer    // what socket writes to
 	id     string          // the peer's address and a number, unique in the process
-	ctx    context.Context // ends when the peer is gone or the connection is cut
+	ctx    context.Context // ends when either side disconnects
 	cancel context.CancelFunc
-	peer   sender        // who opened it
-	scopes apikey.Scopes // what that may, when it was opened
+	peer   sender        // the identity that opened it
+	scopes apikey.Scopes // the peer's scopes when it connected
 
-	unanswered Semaphore      // a place for each message that is not answered yet
+	unanswered Semaphore      // one slot per unanswered message
 	running    sync.WaitGroup // messages that are being answered, and subscriptions
 
 	readMu    sync.Mutex // guards finished and the read deadline
 	finished  bool
 	outbox    outbox
-	writers   atomic.Int32  // that have a message to write
+	writers   atomic.Int32  // goroutines waiting to write a message
 	writeMu   sync.Mutex    // held while a message is written
 	exclusive chan struct{} // taken by the subscription that runs Subscriber.Exclusive
 
@@ -72,14 +72,14 @@ func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, access *
 	h := &bufferedWriter{ResponseWriter: w}
 	socket, err := s.upgrader.Upgrade(h, r, nil)
 	if err != nil {
-		return // Upgrade has answered
+		return // Upgrade has sent the error response
 	}
 	c := s.newConn(socket, h.conn, peer, who.scopes)
 	defer c.close()
-	if !c.entitled(s.access.Load()) { // which may be another one by now
+	if !c.entitled(s.access.Load()) { // the access rules may have changed in the meantime
 		c.dismiss()
 	}
-	if s.stopping.Err() != nil { // Shutdown may have looked for connections before there was this one
+	if s.stopping.Err() != nil { // Shutdown may have listed the connections before this one was added
 		c.finish()
 	}
 	c.serve()
@@ -92,8 +92,8 @@ func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, peer sender
 		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: make(chan struct{}, 1), subscribers: map[string]*Subscriber{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	// Somewhat too long a message is answered with an error; one that is
-	// longer yet ends the connection (status 1009).
+	// A moderately oversized message gets an error response; a much larger one
+	// closes the connection (status 1009).
 	socket.SetReadLimit(DrainFactor * int64(s.options.MaxBodyBytes))
 	socket.SetPongHandler(func(string) error { return c.expectMore() })
 	s.mu.Lock()
@@ -103,8 +103,8 @@ func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, peer sender
 	return c
 }
 
-// serve answers messages until the connection or the server ends, and what has begun
-// is over.
+// serve handles messages until the connection or the server ends, and then
+// waits for running calls and subscriptions.
 func (c *webSocket) serve() {
 	for {
 		raw, err := c.next()
@@ -113,14 +113,14 @@ func (c *webSocket) serve() {
 		}
 		c.take(raw)
 	}
-	if !c.ending() { // nobody waits for running calls any more
+	if !c.ending() { // the peer is gone, so cancel its running calls
 		c.cancel()
 	}
 	c.running.Wait()
 }
 
-// take has a message answered, which is nil for one that is too long. While there is no
-// place for it nothing more is read from the peer.
+// take dispatches a message; raw is nil for an oversized one. It blocks until a
+// slot is free, which stops further reads from the peer.
 func (c *webSocket) take(raw []byte) {
 	if !c.unanswered.Acquire(c.ctx) {
 		return
@@ -152,31 +152,32 @@ func (c *webSocket) take(raw []byte) {
 	})
 }
 
-// answer answers a message. Notifications of a subscription begin after the answer to the
-// call that begins it, and have ended before that to the one that ends it.
+// answer runs a message and sends the response. A subscription's notifications
+// start after the response to its subscribe call, and stop before the response
+// to its unsubscribe call.
 func (c *webSocket) answer(m *message) {
-	if !m.admitting { // or others would wait for its place
+	if !m.admitting { // never wait while holding an admission slot
 		c.outbox.wait(c.ctx)
 	}
 	answer := c.server.answer(c.ctx, m)
 	defer c.server.release(m)
 	c.outbox.add(len(answer))
 	defer c.outbox.add(-len(answer))
-	if m.admitting { // the call was refused before it was to be admitted
+	if m.admitting { // the call was rejected before it reached admission
 		c.server.Admissions.Release()
 	}
 	if m.unsubscribed != nil {
-		<-m.unsubscribed.ended // not within the call, whose place others need
+		<-m.unsubscribed.ended // wait outside the call, so that its slot is free for others
 	}
 	if len(answer) > 0 {
-		_ = c.send(answer, false, c.server.options.Timeouts.Write) // which has cut the connection where it fails
+		_ = c.send(answer, false, c.server.options.Timeouts.Write) // send closes the connection on failure
 	}
 	if m.subscribed != nil {
 		close(m.subscribed.begin)
 	}
 }
 
-// next reads a message; nil for one that is too long.
+// next reads a message. It returns nil for an oversized one.
 func (c *webSocket) next() ([]byte, error) {
 	if err := c.expectMore(); err != nil {
 		return nil, err
@@ -203,8 +204,8 @@ func (c *webSocket) ending() bool {
 	return c.finished
 }
 
-// Backlog counts what the peers of WebSockets wait for, and what they keep waiting: messages
-// that are not answered yet, and those that are about to be sent.
+// Backlog returns, across all WebSockets, the number of unanswered messages and
+// the number of messages waiting to be written.
 func (s *Server) Backlog() (unanswered, unsent int) {
 	for _, c := range s.connections() {
 		unanswered += c.unanswered.InUse()
@@ -213,7 +214,7 @@ func (s *Server) Backlog() (unanswered, unsent int) {
 	return unanswered, unsent
 }
 
-// expectMore gives the peer time to say something, or to answer a ping.
+// expectMore extends the deadline for the peer's next message or pong.
 func (c *webSocket) expectMore() error {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
@@ -223,30 +224,30 @@ func (c *webSocket) expectMore() error {
 	return c.socket.SetReadDeadline(time.Now().Add(c.server.options.Timeouts.Silence))
 }
 
-// finish stops the reading; the answers that are due still go out.
+// finish stops reading. Outstanding responses are still sent.
 func (c *webSocket) finish() {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
 	c.finished = true
-	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // a closed socket needs none
+	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is already closed
 }
 
-// entitled reports whether the peer has all the rights that it had when the
-// connection was opened.
+// entitled reports whether the peer still has every permission that it had when
+// it connected.
 func (c *webSocket) entitled(a *access) bool {
 	who, problem := a.admit(c.peer)
 	return problem == nil && who.scopes.Has(c.scopes) && a.origins.allow(c.peer.origin)
 }
 
-// dismiss ends the connection of a peer that has lost a right: what was begun with
-// it must not go on.
+// dismiss disconnects a peer that has lost a permission, so that work started
+// under that permission does not continue.
 func (c *webSocket) dismiss() {
 	c.cancel()
 	c.goodbye(websocket.ClosePolicyViolation, "what you may do on this node has changed")
 }
 
-// goodbye ends the connection with a status that says why. The peer may be gone already, or take
-// nothing.
+// goodbye closes the connection with a status and a reason. The peer may
+// already be gone or not reading.
 func (c *webSocket) goodbye(status int, why string) {
 	_ = c.socket.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(status, why), time.Now().Add(c.server.options.Timeouts.Goodbye))
 	c.cut()
@@ -254,16 +255,18 @@ func (c *webSocket) goodbye(status int, why string) {
 
 func (c *webSocket) cut() {
 	c.cancel()
-	_ = c.socket.Close() // there is nothing to do about a socket that fails to close
+	_ = c.socket.Close() // a failure to close cannot be handled
 }
 
-// send sends a message. A peer that does not take it in time is cut off. With more, another one
-// comes at once, and what the connection holds may go out with that.
+// send sends a message. A peer that does not read it in time is disconnected.
+// If more is set, another message follows immediately, and this one may be
+// buffered until then.
 func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error {
 	c.writers.Add(1)
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
-	// Whoever is counted and waits for writeMu sends this message with its own.
+	// If another writer is waiting for writeMu, it flushes this message with its
+	// own.
 	c.buffer.hold(c.writers.Add(-1) > 0 || more)
 	err := c.socket.SetWriteDeadline(time.Now().Add(timeout))
 	if err == nil {
@@ -275,7 +278,7 @@ func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error
 	return err
 }
 
-// ping asks now and then whether the peer is there.
+// ping pings the peer periodically.
 func (c *webSocket) ping() {
 	ticker := time.NewTicker(c.server.options.Timeouts.Ping)
 	defer ticker.Stop()
@@ -292,7 +295,7 @@ func (c *webSocket) ping() {
 	}
 }
 
-// close says goodbye and ends the connection.
+// close sends a close message and unregisters the connection.
 func (c *webSocket) close() {
 	status := websocket.CloseNormalClosure
 	if c.server.stopping.Err() != nil {
