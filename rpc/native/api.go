@@ -11,14 +11,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// API has the ledger_* methods.
+// API implements the ledger_* methods.
 type API struct {
 	node Backend
 	*Follower
 }
 
-// New makes the methods over a node, whose chain f has too. What waits ends with
-// stopping.
+// New returns the API for a node. f must be a feed of the same chain. Waiting
+// calls end when stopping does.
 func New(stopping context.Context, node Backend, f *feed.Feed) *API {
 	return &API{node, &Follower{Feed: f, MaxBehind: 512, Progress: 10 * time.Second, Stopping: stopping}}
 }
@@ -31,8 +31,9 @@ func (a *API) getTransaction(ctx context.Context, _ *jsonrpc.Request, hash crypt
 	return describe(a.node.Network(), found), nil
 }
 
-// FindTransaction finds what is committed or pending, and has no moment between the
-// two in which it does not. nil for every other transaction.
+// FindTransaction returns a committed or pending transaction, or nil for any
+// other. It also finds a transaction that is moving from the mempool into a
+// block.
 func (a *API) FindTransaction(ctx context.Context, hash crypto.Hash) (*Transaction, error) {
 	found, err := a.node.Transaction(hash)
 	if found != nil || err != nil {
@@ -42,14 +43,14 @@ func (a *API) FindTransaction(ctx context.Context, hash crypto.Hash) (*Transacti
 	return a.node.Transaction(hash)
 }
 
-// describe decodes a transaction for people. It is nil for bytes that are no
-// transaction: they may stand in a block, but have no effect there.
+// describe decodes a transaction for display. It returns nil for undecodable
+// bytes, which can appear in a block but have no effect.
 func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 	tx, code := ledger.Decode(net, found.Raw)
 	if code != ledger.Applied {
 		return nil
 	}
-	tx.RecoverSigners() // where it fails, signers stay unknown
+	tx.RecoverSigners() // on failure the signers stay unknown
 	out := &wire.Transaction{
 		Hash: tx.Hash, BodyHash: tx.BodyHash, Envelope: tx.Envelope.String(), Tx: tx.Body,
 		Signatures: make([]wire.Signature, len(tx.Signatures)), Raw: found.Raw,
@@ -67,7 +68,8 @@ func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 	return out
 }
 
-// getBlock finds a block that is named by its hash, or else one that must be there.
+// getBlock returns a block by hash or height. An unknown hash gives nil, and an
+// unknown height an error.
 func (a *API) getBlock(which blockName) (*wire.Block, error) {
 	if which.hash != nil {
 		return a.node.BlockByHash(*which.hash)
@@ -87,7 +89,8 @@ func unknownHeight(height, top ledger.Height) *jsonrpc.Error {
 	return jsonrpc.KindUnknownHeight.With("there is no height %d yet: the newest is %d", height, top)
 }
 
-// reached is the height that is asked for, or the newest where none is.
+// reached returns the requested height, or the latest if asked is nil. A height
+// above the latest is an error.
 func (a *API) reached(asked *ledger.Height) (ledger.Height, error) {
 	top := a.node.Height()
 	if asked == nil {
@@ -99,7 +102,7 @@ func (a *API) reached(asked *ledger.Height) (ledger.Height, error) {
 	return *asked, nil
 }
 
-// view opens the state at a height, or the newest.
+// view opens the state at a height, or the latest state if asked is nil.
 func (a *API) view(asked *ledger.Height) (View, error) {
 	height, err := a.reached(asked)
 	if err != nil {
@@ -136,7 +139,7 @@ func (a *API) getAsset(name assetName) (*wire.Asset, error) {
 	return view.Asset(name.address)
 }
 
-// listAssets asks for one more than the page has, to know whether it is the last.
+// listAssets reads one extra item to find out whether this is the last page.
 func (a *API) listAssets(p page[crypto.Address]) (*wire.AssetPage, error) {
 	view, err := a.view(nil)
 	if err != nil {

@@ -7,16 +7,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Bounds of one part of a block's contents. The largest transaction with its events
-// has some 4 MiB of JSON.
+// Limits on one part of a block's contents. The largest transaction with its
+// events is about 4 MiB of JSON.
 const (
-	contentsBytes  = 2 << 20 // from which on a part has no further transaction
-	ContentsEvents = 2000    // events in one part, from which on likewise
-	signedBytes    = 1 << 20 // of a signed block in one part, which are two characters each
+	contentsBytes  = 2 << 20 // size at which no more transactions are added to a part
+	ContentsEvents = 2000    // number of events at which a part is likewise full
+	signedBytes    = 1 << 20 // bytes of a signed block per part; each is two hex characters
 	maxStateKey    = 256
 )
 
-// contents is the part of a block that begins at from.
+// contents returns the part of a block that starts at item from.
 func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	height := ledger.Height(number)
 	out, err := a.node.Header(height)
@@ -48,8 +48,8 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	return out, nil
 }
 
-// addTransactions adds transactions from one on, as many as a part may have, and says
-// how many.
+// addTransactions adds transactions, starting at index from, until the part is
+// full. It returns the number added.
 func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]byte, from uint64) (added uint64) {
 	size, events := 0, len(out.Events)
 	for i := from; i < uint64(len(done.Receipts)) && i < uint64(len(raw)) && size < contentsBytes && events < ContentsEvents; i++ {
@@ -60,7 +60,8 @@ func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]b
 	return added
 }
 
-// signedBlock is the part of a block that begins at a byte of it.
+// signedBlock returns the part of a signed block that starts at byte offset
+// from.
 func (a *API) signedBlock(number, from uint64) (*wire.SignedBlock, error) {
 	out, err := a.node.SignedBlock(ledger.Height(number))
 	if err == nil && out == nil {

@@ -1,11 +1,11 @@
-// Package native has the ledger_* methods: what the ledger has done, its state, what waits
-// for a block, and the way in for transactions.
+// Package native implements the ledger_* methods, which read the ledger's
+// history, state and pending transactions, and submit transactions.
 //
-// Each method is a row of one table (methods.go), which names the readers of its parameters
-// (params.go) and what answers, in the files by subject. That asks the node, which is a
-// Backend, and returns a value of package wire. Subscriptions follow the chain through
-// package feed (follow.go).
+// Each method is an entry in one table (methods.go), which names its parameter
+// readers (params.go) and its handler. Handlers are grouped into files by
+// subject. They query the node through Backend and return a value from package
+// wire. Subscriptions follow the chain through package feed (follow.go).
 //
-// Ethereum's methods, in package eth, are built on these: they submit and wait in the same
-// way.
+// The Ethereum methods in package eth are built on these, and submit and wait
+// in the same way.
 package native

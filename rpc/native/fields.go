@@ -24,7 +24,7 @@ var ActionTypes = func() (types []reflect.Type) {
 	return types
 }()
 
-// ActionNames are the names of the actions, in the same order.
+// ActionNames returns the names of the actions, in the same order.
 func ActionNames() (names []string) {
 	for _, k := range ledger.ActionKinds() {
 		names = append(names, k.String())
@@ -32,7 +32,8 @@ func ActionNames() (names []string) {
 	return names
 }
 
-// Fields are the fields of a struct that JSON has: all but embedded ones.
+// Fields returns the fields of a struct that appear in JSON: all except the
+// embedded structs themselves.
 func Fields(t reflect.Type) []reflect.StructField {
 	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous })
 }

@@ -11,49 +11,53 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A subscription to the chain is a goroutine with a cursor that takes block after block
-// from the feed at its peer's pace. Nothing is queued for it: what it holds is the few
-// messages that it writes, and no block. A peer that does not take a message in time is cut
-// off, and a subscription that was at the newest block and has fallen too far behind
-// is ended with its cursor. What is behind because it began far back is neither.
+// A chain subscription is a goroutine with a cursor, which reads blocks from
+// the feed at its peer's pace. Nothing is queued for it: it holds only the few
+// messages that it is writing, and no block. A peer that does not read a
+// message in time is disconnected. A subscription that had caught up and then
+// falls too far behind is ended with its cursor. Neither happens merely because
+// a subscription started far back.
 
-// Follower has subscribers told what happens in the chain.
+// Follower runs subscriptions to the chain.
 type Follower struct {
 	Feed *feed.Feed
-	// MaxBehind is how many blocks a subscription that was at the newest one may fall behind.
+	// MaxBehind is how many blocks a subscription may fall behind once it has
+	// caught up.
 	MaxBehind uint64
-	// Progress is how long a subscription of notices is told nothing until it is told the
-	// cursor alone.
+	// Progress is how long a notice subscription stays silent before it sends a
+	// notice with only a cursor.
 	Progress time.Duration
 
 	Stopping context.Context // ends when the server does
 }
 
 const (
-	roundItems  = 64 // of several blocks at once
+	roundItems  = 64 // items after which a round reads no further block
 	roundBlocks = 16
-	roundBytes  = 64 << 10 // rendered, unless a single message is larger
+	roundBytes  = 64 << 10 // rendered bytes per round, unless a single message is larger
 )
 
-// chainSubscription is one of a Follower's.
+// chainSubscription is one subscription of a Follower.
 type chainSubscription struct {
 	*Follower
 	reader  *feed.Reader
 	to      *jsonrpc.Subscriber
-	notices bool        // with cursors: the first at once, and the last with the reason of the end
-	told    wire.Cursor // up to here
-	live    bool        // it has been at the newest block
+	notices bool        // it sends wire.Notice values: the first immediately, and the last with the reason for ending
+	told    wire.Cursor // everything up to here has been sent
+	live    bool        // it has caught up with the latest block
 }
 
-// Items tells what pick finds in each block behind a cursor.
+// Items returns a Subscription.Run function that sends the items that pick
+// selects from each block after a cursor.
 func (f *Follower) Items(pick feed.Pick, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
 		return (&chainSubscription{Follower: f, reader: f.Feed.Read(pick, behind), to: to, told: behind}).run(ctx)
 	}
 }
 
-// Notices tells what stands behind a cursor, as wire.Notice, the reason of an end too: what
-// filter chooses, or whole blocks where it is nil.
+// Notices returns a Subscription.Run function that sends a wire.Notice for
+// everything after a cursor that matches filter, or for whole blocks if filter
+// is nil. The last notice gives the reason for ending.
 func (f *Follower) Notices(filter *feed.Filter, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
 		reader := f.Feed.Read((*feed.Block).Whole, behind)
@@ -72,7 +76,7 @@ func (f *Follower) Notices(filter *feed.Filter, behind wire.Cursor) func(context
 	}
 }
 
-// run tells what the chain has, until the end.
+// run sends the chain's items until the subscription ends.
 func (s *chainSubscription) run(ctx context.Context) error {
 	last := time.Now()
 	for {
@@ -88,7 +92,8 @@ func (s *chainSubscription) run(ctx context.Context) error {
 				return err
 			}
 			if len(items) > 0 && s.notices {
-				// The rest is read again: a peer that takes its time keeps no block.
+				// Reread the rest later, so that a slow peer does not pin a block in
+				// memory.
 				s.reader.Return(s.told)
 				items, end, whole = nil, s.told, false
 			}
@@ -103,16 +108,16 @@ func (s *chainSubscription) run(ctx context.Context) error {
 			}
 			last = time.Now()
 		}
-		s.told = end // without a word, where there was nothing to tell
+		s.told = end // advance even if there was nothing to send
 		if s.live && whole {
 			s.rest(ctx)
 		}
 	}
 }
 
-// next takes what comes next. Of the subscriptions of one connection that are far
-// behind one at a time does, or else a peer with many would have most of the node's
-// places for it.
+// next reads the next items. Lagging subscriptions on one connection read one
+// at a time, so that a peer with many cannot take most of the node's slots for
+// lagging readers.
 func (s *chainSubscription) next(ctx context.Context) (items []feed.Item, end wire.Cursor, err error) {
 	if !s.reader.FarBehind() {
 		return s.read(ctx)
@@ -124,8 +129,8 @@ func (s *chainSubscription) next(ctx context.Context) (items []feed.Item, end wi
 	return items, end, err
 }
 
-// read takes what the reader is to see of the next block, and of those after it as far as
-// they are there already and have little.
+// read returns the items of the next block, and of any following blocks that
+// are already available, up to the limits of a round.
 func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor, error) {
 	items, end, err := s.reader.Next(ctx)
 	switch {
@@ -146,8 +151,8 @@ func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor,
 	return items, end, nil
 }
 
-// render makes the messages of the first items, as many as one subscription may hold
-// while its peer takes them, and at least one, and returns the rest of the items.
+// render encodes the first items, at least one and up to roundBytes, and
+// returns the messages and the remaining items.
 func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, error) {
 	var texts [][]byte
 	for size := 0; len(items) > 0 && size < roundBytes; items = items[1:] {
@@ -156,14 +161,14 @@ func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, er
 			return nil, nil, PrunedError(err)
 		}
 		if err != nil {
-			break // the next round meets it first
+			break // the next round reports the error
 		}
 		texts, s.told, size = append(texts, text), items[0].Cursor, size+len(text)
 	}
 	return texts, items, nil
 }
 
-// send sends messages. With more, others come at once.
+// send sends messages. Set more if others follow immediately.
 func (s *chainSubscription) send(texts [][]byte, more bool) error {
 	for i, text := range texts {
 		if err := s.to.Send(text, more || i < len(texts)-1); err != nil {
@@ -174,8 +179,8 @@ func (s *chainSubscription) send(texts [][]byte, more bool) error {
 	return nil
 }
 
-// rest leaves the processors to others, as long as there are many subscriptions.
-// Who is behind by several blocks has had his rest.
+// rest pauses to leave CPU for other work when there are many subscriptions. A
+// subscription that is more than roundBlocks behind does not pause.
 func (s *chainSubscription) rest(ctx context.Context) {
 	rest := s.to.Pause()
 	if rest < time.Millisecond || s.reader.Behind() > roundBlocks {
@@ -190,7 +195,8 @@ func (s *chainSubscription) rest(ctx context.Context) {
 	}
 }
 
-// tellEnd tells why the subscription ends, and where to go on.
+// tellEnd sends the reason why the subscription ends, and the cursor to resume
+// from.
 func (s *chainSubscription) tellEnd(err error) error {
 	e := s.to.Explain(err)
 	text, failed := json.Marshal(wire.Notice{Cursor: s.told, Error: &wire.NoticeError{Code: e.Code, Message: e.Message, Data: e.Data}})
@@ -203,7 +209,8 @@ func (s *chainSubscription) tellEnd(err error) error {
 	return e
 }
 
-// PrunedError words the error of a block that is not kept any more.
+// PrunedError converts the error for a pruned block to the one that clients
+// receive.
 func PrunedError(err error) error {
 	if _, told := errors.AsType[*NotKeptError](err); !told && errors.Is(err, feed.ErrNotKept) {
 		return jsonrpc.KindNotKept.Plain()

@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// reading answers a call with what read finds in the newest state by its parameter.
+// reading returns a handler that calls read with the latest state and the
+// call's parameter.
 func reading[P, R any](a *API, take func(*jsonrpc.Request) P, read func(ledger.Reader, P) (R, error)) jsonrpc.Handler {
 	return func(_ context.Context, req *jsonrpc.Request) (any, error) {
 		state, err := a.node.State()
@@ -26,7 +27,7 @@ func reading[P, R any](a *API, take func(*jsonrpc.Request) P, read func(ledger.R
 	}
 }
 
-// none stands for the parameter of a method that has none.
+// none is the parameter type of a method without parameters.
 type none struct{}
 
 func takeNone(*jsonrpc.Request) none { return none{} }
@@ -56,7 +57,7 @@ func listMembers(r ledger.Reader, p page[crypto.Address]) (*wire.MemberPage, err
 	return out, nil
 }
 
-// readMember reads a member; nil where there is none.
+// readMember returns a member, or nil if it does not exist.
 func readMember(r ledger.Reader, address crypto.Address) (*wire.Member, error) {
 	m, ok, err := ledger.ReadMember(r, address)
 	if err != nil || !ok {
@@ -97,7 +98,7 @@ func (a *API) listValidators(state ledger.Reader, _ none) (*wire.Validators, err
 	return out, nil
 }
 
-// listProposals lists them downwards.
+// listProposals lists proposals, newest first.
 func listProposals(r ledger.Reader, p page[uint64]) (*wire.ProposalPage, error) {
 	last, err := ledger.ReadLastProposal(r)
 	if err != nil {
@@ -128,10 +129,10 @@ func getProposal(r ledger.Reader, id ledger.ProposalID) (*wire.Proposal, error) 
 	return readProposal(r, ledger.NewStandings(r), id)
 }
 
-// choiceNames are the choices by their numbers.
+// choiceNames maps vote choices to their names.
 var choiceNames = map[ledger.Choice]string{ledger.ChoiceYes: "yes", ledger.ChoiceNo: "no", ledger.ChoiceVeto: "veto"}
 
-// readProposal reads a proposal; nil where there is none.
+// readProposal returns a proposal, or nil if it does not exist.
 func readProposal(r ledger.Reader, standings *ledger.Standings, id ledger.ProposalID) (*wire.Proposal, error) {
 	p, ok, err := ledger.ReadProposal(r, id)
 	if err != nil || !ok {

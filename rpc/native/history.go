@@ -14,14 +14,15 @@ import (
 )
 
 const (
-	// HistoryBytes is the length from which on a page of a history has no further
-	// item. The largest receipt has some 3 MiB.
+	// HistoryBytes is the size at which no more items are added to a history
+	// page. The largest receipt is about 3 MiB.
 	HistoryBytes = 4 << 20
-	// HistoryEvents bounds the events of a block itself that stand in one item.
+	// HistoryEvents is the maximum number of block-level events in one item.
 	HistoryEvents = 1000
 )
 
-// takeHistoryPage takes a page of a history; its cursor is nil where it begins.
+// takeHistoryPage takes the page parameter of a history. The cursor is nil for
+// the first page.
 func takeHistoryPage(req *jsonrpc.Request) page[*historyCursor] {
 	return takePage(req, func(text string) (*historyCursor, bool) {
 		cursor, ok := parseHistoryCursor(text)
@@ -43,16 +44,16 @@ func (a *API) getHistory(of subject, p page[*historyCursor]) (any, error) {
 	return a.history(of.PlaceQuery, p.limit, p.after)
 }
 
-// historyCursor is where a page of a history ended: everything up to place, which
-// is the last shown, has been shown; but of a block's own events only some, if
-// events is not 0.
+// historyCursor marks the end of a history page. Everything up to and including
+// place has been returned, unless events is not 0: then only that many of the
+// block-level events at place have been.
 type historyCursor struct {
 	place  ledger.Place
 	events int
 }
 
-// String is height.order, or height.0.events, with order as in histories: 0 for
-// a block's own events, index + 1 for a transaction.
+// String formats the cursor as height.order or height.0.events. As in
+// histories, order is 0 for block-level events and index + 1 for a transaction.
 func (c historyCursor) String() string {
 	text := fmt.Sprintf("%d.%d", c.place.Height, c.place.Order())
 	if c.events > 0 {
@@ -83,7 +84,8 @@ func parseHistoryCursor(text string) (c historyCursor, ok bool) {
 	return c, c.String() == text
 }
 
-// rest is the last place that has not been shown whole; ok is false where all has.
+// rest returns the newest position that has not been fully returned. ok is
+// false if there is none.
 func (c historyCursor) rest() (last ledger.Place, ok bool) {
 	if c.events > 0 {
 		return c.place, true
@@ -91,14 +93,14 @@ func (c historyCursor) rest() (last ledger.Place, ok bool) {
 	return c.place.Previous()
 }
 
-// history makes a page of up to limit items, of what has not been shown at from;
-// nil begins with the newest.
+// history returns a page of up to limit items that continues at from, or starts
+// with the newest if from is nil.
 func (a *API) history(q PlaceQuery, limit int, from *historyCursor) (jsonrpc.RawResult, error) {
 	top := a.node.Height()
 	q.From, q.To, q.Descending, q.Limit = ledger.FirstPlace(0), ledger.LastPlace(top), true, limit+1
 	page, skip := newHistoryPage(limit), 0
 	if from != nil {
-		if from.place.Height > top { // a cursor of another node, which is ahead: between them would be a gap
+		if from.place.Height > top { // a cursor from a node that is ahead; continuing would leave a gap
 			return nil, unknownHeight(from.place.Height, top)
 		}
 		last, ok := from.rest()
@@ -109,7 +111,7 @@ func (a *API) history(q PlaceQuery, limit int, from *historyCursor) (jsonrpc.Raw
 	}
 	places, err := a.node.Places(q)
 	gone, partly := errors.AsType[*NotKeptError](err)
-	if partly { // there may be something before, so the page after this one is the error
+	if partly { // older items may be pruned, so the next page returns the error
 		q.From = ledger.FirstPlace(gone.From)
 		if places, err = a.node.Places(q); err == nil && len(places) == 0 {
 			err = gone
@@ -139,13 +141,13 @@ func (a *API) history(q PlaceQuery, limit int, from *historyCursor) (jsonrpc.Raw
 	return page.json(), nil
 }
 
-// historyPage is a page of a history as it is written. Receipts may be long, so
-// that its length is known only then.
+// historyPage is a history page under construction. It is encoded
+// incrementally, because receipts vary in size and the page has a size limit.
 type historyPage struct {
 	limit int
 	items int
-	last  historyCursor // after the items
-	more  bool          // there is more after them
+	last  historyCursor // the cursor after the items
+	more  bool          // more items follow
 	out   []byte
 }
 
@@ -162,8 +164,8 @@ func (h *historyPage) json() jsonrpc.RawResult {
 	return append(h.out, `],"next":"`+h.last.String()+`"}`...)
 }
 
-// add writes what was done at a place, without the first skip of its own events
-// that concern what is sought.
+// add appends the results at a position. For block-level events, it omits the
+// first skip of those that match the query.
 func (h *historyPage) add(q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
 	if len(done.Receipts) > 0 {
 		receipt := done.Receipts[0]

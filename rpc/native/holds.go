@@ -7,7 +7,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// readAuthority reads an account's keys; nil where there is no account.
+// readAuthority returns an account's keys, or nil if the account does not
+// exist.
 func readAuthority(r ledger.Reader, address crypto.Address) (*wire.Authority, error) {
 	value, err := r.Get(ledger.KeyAccount(address))
 	if err != nil || len(value) == 0 {
@@ -24,7 +25,7 @@ func readAuthority(r ledger.Reader, address crypto.Address) (*wire.Authority, er
 	return out, nil
 }
 
-// readHold reads a hold; nil where there is none.
+// readHold returns a hold, or nil if it does not exist.
 func readHold(r ledger.Reader, id crypto.Address) (*wire.OpenHold, error) {
 	h, ok, err := ledger.ReadHold(r, id)
 	if err != nil || !ok {
@@ -43,7 +44,8 @@ func takeHolder(req *jsonrpc.Request) wire.Holder {
 	return wire.Holder{Asset: req.Address(), Account: req.Address()}
 }
 
-// readHolder adds what the asset's issuer has said.
+// readHolder fills in the controls that the asset's issuer has set on the
+// account.
 func readHolder(r ledger.Reader, of wire.Holder) (*wire.Holder, error) {
 	value, err := r.Get(ledger.KeyHolder(of.Asset, of.Account))
 	if err != nil {

@@ -41,7 +41,7 @@ var (
 	paramSimulated = jsonrpc.Optional("height", formHeight, "On the state after this block; the newest where it is left out. A node keeps the state of at least its last 128 blocks.")
 )
 
-// Methods lists the methods in the order of the documents.
+// Methods returns the methods in documentation order.
 func (a *API) Methods() []*jsonrpc.Method {
 	return []*jsonrpc.Method{
 		{
@@ -120,7 +120,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result: jsonrpc.Returns("page", jsonrpc.SchemaOf[wire.AssetPage]()),
 		},
 
-		// What binds accounts and their balances.
+		// Account keys, holds and issuer controls.
 		{
 			Name: "ledger_getAuthority", Handle: reading(a, (*jsonrpc.Request).Address, readAuthority), Summary: "Whose signatures an account's transactions need.",
 			Description: "An account with no keys of its own has its address as the only one, with the threshold 1.",
@@ -167,7 +167,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result: jsonrpc.Returns("params", jsonrpc.SchemaOf[wire.Params]()),
 		},
 
-		// What has been, what waits on this node, and whom that is connected with.
+		// History, pending transactions and peers.
 		{
 			Name: "ledger_getHistory", Handle: jsonrpc.Answer2(takeSubject, takeHistoryPage, a.getHistory), Summary: "Everything that concerns an account, an asset or a reference, page by page, the newest first, with whole receipts.",
 			Description: "An item is a transaction with its receipt, or, where receipt is null, what a block did by itself before its transactions: holds that fell due, and at height 0 what the network began with. " +
@@ -196,7 +196,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result:      jsonrpc.Returns("peers", jsonrpc.SchemaOf[wire.Peers]()), Scope: apikey.Admin,
 		},
 
-		// What transactions would do.
+		// Simulation.
 		{
 			Name: "ledger_simulate", Handle: jsonrpc.Answer2(takeBody, takeHeight, a.simulate), Summary: "What an unsigned transaction would do, if those who must had signed it.",
 			Description: "Judged by the ledger's own rules, as if it were alone in the next block. What falls due before it, and what is pending, are left out. authorisers are the accounts that must sign, the sender first.",
@@ -204,7 +204,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result:      jsonrpc.Returns("simulation", jsonrpc.SchemaOf[wire.Simulation]()), Errors: []int{wire.CodeNotFound},
 		},
 
-		// Following the ledger.
+		// Subscriptions.
 		{
 			Name: "ledger_subscribe", Handle: a.subscribe, Summary: "Follow the ledger over this WebSocket.",
 			Description: "Returns the subscription's id. Notifications ledger_subscription follow, each with a Notice: see Subscriptions. Without a cursor they begin after the newest block; from one, with what stands behind it, however far back.",
@@ -220,7 +220,8 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Result:      jsonrpc.Returns("ended", jsonrpc.SchemaOf[bool]()), WebSocketOnly: true,
 		},
 
-		// For who keeps a copy of everything, and for who trusts no node.
+		// Block data for indexers and auditors, and proofs for clients that trust
+		// no node.
 		{
 			Name: "ledger_getBlockContents", Handle: jsonrpc.Answer2(takeWholeNumber, takeWholeNumber, a.contents), Summary: "A block with all that it did, in parts of a bounded size.",
 			Description: "Header, the votes on the block before, the block's own events, and each transaction with its result. Height 0 is what the network began with. " +

@@ -15,7 +15,7 @@ import (
 
 func takeNonce(req *jsonrpc.Request) ledger.Nonce { return ledger.Nonce(takeWholeNumber(req)) }
 
-// takeTimeout takes milliseconds: 10 s where they are left out.
+// takeTimeout takes a timeout in milliseconds, which defaults to UsualWait.
 func takeTimeout(req *jsonrpc.Request) time.Duration {
 	raw := req.Take()
 	if raw == nil {
@@ -25,10 +25,10 @@ func takeTimeout(req *jsonrpc.Request) time.Duration {
 	return req.Wait(time.Duration(min(n, 1<<32)) * time.Millisecond)
 }
 
-// UsualWait is how long a call waits that does not say how long.
+// UsualWait is the default timeout of a waiting call.
 const UsualWait = 10 * time.Second
 
-// takeHeight takes a height; nil for the newest, which is meant too when it is left out.
+// takeHeight takes a height. It returns nil for "latest", which is the default.
 func takeHeight(req *jsonrpc.Request) *ledger.Height {
 	raw := req.Take()
 	if raw == nil || string(raw) == latestText {
@@ -40,7 +40,8 @@ func takeHeight(req *jsonrpc.Request) *ledger.Height {
 
 const latestText = `"latest"`
 
-// blockName names a block by its hash or height; with neither, the newest.
+// blockName identifies a block by hash or height. If both are nil, it means the
+// latest block.
 type blockName struct {
 	hash   *crypto.Hash
 	height *ledger.Height
@@ -64,7 +65,7 @@ func takeBlock(req *jsonrpc.Request) (name blockName) {
 	return name
 }
 
-// assetName names an asset by its symbol, or, where that is empty, by its address.
+// assetName identifies an asset by symbol or, if symbol is empty, by address.
 type assetName struct {
 	address crypto.Address
 	symbol  string
@@ -90,14 +91,15 @@ func assetOf(req *jsonrpc.Request, s string) (name assetName) {
 	return name
 }
 
-// page is a part of a list: what comes after a cursor, which clients give back as they got it.
-// Without one that is zero, and the list begins.
+// page requests the part of a list after a cursor, which clients pass back
+// unchanged. The zero cursor starts the list.
 type page[C any] struct {
 	limit int
 	after C
 }
 
-// takeAddressPage takes a page whose cursor is an address: that of the last item before.
+// takeAddressPage takes a page whose cursor is the address of the previous
+// page's last item.
 func takeAddressPage(req *jsonrpc.Request) page[crypto.Address] {
 	return takePage(req, func(cursor string) (crypto.Address, bool) {
 		a, err := crypto.ParseAddress(cursor)
@@ -154,7 +156,7 @@ func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
 	return ledger.ProposalID(n)
 }
 
-// takeBody takes an unsigned transaction. It is not judged yet.
+// takeBody takes an unsigned transaction without validating it.
 func takeBody(req *jsonrpc.Request) (b ledger.Body) {
 	if raw := req.Take(); raw != nil {
 		req.Object(raw, &b)
@@ -162,7 +164,7 @@ func takeBody(req *jsonrpc.Request) (b ledger.Body) {
 	return b
 }
 
-// sentTransaction is the parameter of ledger_sendTransaction as it is read.
+// sentTransaction is the decoded parameter of ledger_sendTransaction.
 type sentTransaction struct {
 	Tx         *ledger.Body    `json:"tx"`
 	Signatures []sentSignature `json:"signatures"`
@@ -196,7 +198,7 @@ func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignat
 	return *given.Tx, given.Signatures
 }
 
-// takeWholeNumber takes a number; 0 where it is left out.
+// takeWholeNumber takes a non-negative integer, which defaults to 0.
 func takeWholeNumber(req *jsonrpc.Request) uint64 {
 	raw := req.Take()
 	if raw == nil {
@@ -206,7 +208,8 @@ func takeWholeNumber(req *jsonrpc.Request) uint64 {
 	return n
 }
 
-// subject is whose history is asked for, and the symbol of an asset that is still to be found.
+// subject is the subject of a history request. symbol is set if the asset's
+// address has yet to be looked up.
 type subject struct {
 	PlaceQuery
 	symbol string
@@ -261,7 +264,7 @@ func addressPointer(req *jsonrpc.Request, text string) *crypto.Address {
 	return &a
 }
 
-// takePendingFilter takes {account}; nil for all.
+// takePendingFilter takes {account}. It returns nil for all accounts.
 func takePendingFilter(req *jsonrpc.Request) *crypto.Address {
 	raw := req.Take()
 	if raw == nil {

@@ -13,26 +13,26 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// PendingQuery asks for a part of what waits on the node, in the order in which
-// it came.
+// PendingQuery requests a page of the node's pending transactions, in order of
+// arrival.
 type PendingQuery struct {
-	Sender *crypto.Address // whose transactions; nil: everybody's
-	After  uint64          // the Seq of the last that is known already; 0: none
+	Sender *crypto.Address // nil for all senders
+	After  uint64          // the Seq of the last transaction already seen; 0 for none
 	Limit  int             // at least 1
 }
 
-// Pending is what waits on the node.
+// Pending is the result of a PendingQuery.
 type Pending struct {
-	Total int // of all senders
+	Total int // number of pending transactions from all senders
 	Items []PendingTx
 }
 
-// PendingTx is a transaction that waits.
+// PendingTx is a pending transaction.
 type PendingTx struct {
-	Tx     *ledger.Tx // shared: not to be changed
-	Seq    uint64     // its place in the order of arrival, from 1
-	Since  time.Time  // when it came to this node
-	Reason string     // why it is in no block yet: one of wire.PendingReasons
+	Tx     *ledger.Tx // shared; do not modify
+	Seq    uint64     // position in order of arrival, from 1
+	Since  time.Time  // when it arrived at this node
+	Reason string     // why it is not in a block yet: one of wire.PendingReasons
 }
 
 func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Address, part page[uint64]) (any, error) {
@@ -41,7 +41,7 @@ func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Ad
 		return nil, err
 	}
 	a.node.Follow(ctx)
-	status, err := a.node.Status(ctx) // after the list: what has left it is in the chain up to here
+	status, err := a.node.Status(ctx) // read after the list, so that its height covers transactions committed from the mempool
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,8 @@ func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Ad
 	return page, nil
 }
 
-// pendingPage asks for one more than the page has, to know whether it is the last.
+// pendingPage builds a page. q.Limit includes one extra item, which shows
+// whether this is the last page.
 func (a *API) pendingPage(q PendingQuery) (*wire.PendingPage, error) {
 	found, err := a.node.Pending(q)
 	if err != nil {
@@ -93,13 +94,13 @@ func (a *API) peers(ctx context.Context, _ *jsonrpc.Request) (any, error) {
 	r, err := a.node.State()
 	if err == nil {
 		err = nameMembers(r, peers)
-	} else if errors.Is(err, ErrCatchingUp) { // who is connected matters most then
+	} else if errors.Is(err, ErrCatchingUp) { // the peer list matters most while catching up
 		err = nil
 	}
 	return &wire.Peers{NodeID: status.NodeID, Items: peers}, err
 }
 
-// nameMembers says of each peer whose node it is.
+// nameMembers sets the member that each peer belongs to.
 func nameMembers(r ledger.Reader, peers []wire.Peer) error {
 	members, err := ledger.ReadMembers(r)
 	if err != nil {

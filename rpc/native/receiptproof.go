@@ -9,14 +9,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// NotYetProvableError: the receipt is there, but not yet the block whose header has it.
+// NotYetProvableError means that the receipt exists, but the block whose header
+// commits to it does not yet.
 type NotYetProvableError struct{ Height uint64 }
 
 func (e *NotYetProvableError) Error() string {
 	return fmt.Sprintf("the receipt is there, but cannot be proved before block %d, whose header will commit to it", e.Height+1)
 }
 
-// ErrBlockPruned: the block that is needed is no longer kept.
+// ErrBlockPruned means that a block needed for the proof has been pruned.
 var ErrBlockPruned = errors.New("the block that has the transaction, or the one after it, is no longer kept")
 
 func (a *API) receiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
@@ -27,7 +28,7 @@ func (a *API) fullReceiptProof(hash crypto.Hash) (*wire.FullReceiptProof, error)
 	return proved(hash, a.node.FullReceiptProof)
 }
 
-// proved words the errors of the node's proofs.
+// proved calls prove and converts its errors to the ones that clients receive.
 func proved[T any](hash crypto.Hash, prove func(crypto.Hash) (*T, error)) (*T, error) {
 	proof, err := prove(hash)
 	var early *NotYetProvableError

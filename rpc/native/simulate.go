@@ -5,7 +5,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// simulate says what a body would do after the block at a height.
+// simulate reports what a body would do after the block at a height.
 func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
 	height, err := a.reached(asked)
 	if err != nil {
@@ -31,7 +31,7 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 		out.Events[i] = wire.Event{Event: e}
 	}
 	if ledger.CheckBody(net, &body) != ledger.Applied {
-		return out, nil // nobody can sign it
+		return out, nil // an invalid body has no hash or authorisers to report
 	}
 	out.BodyHash = net.BodyHash(&body)
 	out.Authorisers, err = authorisersOf(state, &body)
@@ -54,7 +54,7 @@ func (a *API) dryRun(state ledger.Reader, time ledger.UnixTime, body *ledger.Bod
 	return result, at, err
 }
 
-// statusOf says in a word what became of a transaction.
+// statusOf returns the simulation status for a result code.
 func statusOf(code ledger.Code) string {
 	switch {
 	case code == ledger.Applied:
@@ -65,8 +65,9 @@ func statusOf(code ledger.Code) string {
 	return "notIncludable"
 }
 
-// authorisersOf are the accounts that must authorise a body, the sender first. One
-// that does not exist is there with no keys: nobody can sign for it.
+// authorisersOf returns the accounts that must authorise a body, starting with
+// the sender. An account that does not exist is listed with no keys, because
+// nobody can sign for it.
 func authorisersOf(state ledger.Reader, body *ledger.Body) ([]wire.Authority, error) {
 	accounts := body.Authorisers()
 	out := make([]wire.Authority, len(accounts))

@@ -22,7 +22,8 @@ func (a *API) typedData(ctx context.Context, _ *jsonrpc.Request, body ledger.Bod
 	}, nil
 }
 
-// signable refuses what no signature could make includable, now or later.
+// signable rejects a body that can never be included, regardless of its
+// signatures.
 func (a *API) signable(ctx context.Context, body *ledger.Body) error {
 	if code := ledger.CheckBody(a.node.Network(), body); code != ledger.Applied {
 		return RefusalAt(code, ledger.LocateInvalid(body, code))
@@ -52,8 +53,8 @@ func (a *API) sendTransaction(ctx context.Context, req *jsonrpc.Request) (any, e
 	return a.submit(ctx, req, raw)
 }
 
-// encodeSigned makes the raw bytes. The body is judged first: with many
-// signatures, putting them in order is the costly part.
+// encodeSigned encodes a signed transaction. It validates the body first,
+// because sorting many signatures is expensive.
 func encodeSigned(net *ledger.Network, body *ledger.Body, sent []sentSignature) ([]byte, error) {
 	if code := ledger.CheckBody(net, body); code != ledger.Applied {
 		return nil, RefusalAt(code, ledger.LocateInvalid(body, code))
@@ -79,14 +80,14 @@ func encodeSigned(net *ledger.Network, body *ledger.Body, sent []sentSignature) 
 	return tx.Raw, nil
 }
 
-// submit hands raw to admission and returns its hash.
+// submit passes raw to admission and returns its hash.
 func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (crypto.Hash, error) {
 	verdict, err := a.Admit(ctx, req, raw)
 	if err != nil {
 		return crypto.Hash{}, err
 	}
-	// The one that has the nonce may be this very transaction: the same bytes
-	// again are never an error.
+	// The nonce may belong to this same transaction. Resending the same bytes is
+	// not an error.
 	own := verdict.HolderHash != nil && *verdict.HolderHash == verdict.Hash
 	if verdict.Code != ledger.Applied && !own {
 		return crypto.Hash{}, refusalOf(verdict)
@@ -94,7 +95,7 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) 
 	return verdict.Hash, nil
 }
 
-// Admit hands raw to admission, and says what that said.
+// Admit passes raw to admission and returns the verdict.
 func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verdict Verdict, err error) {
 	err = req.Admit(ctx, func() (err error) {
 		verdict, err = a.node.Submit(ctx, raw)
@@ -118,8 +119,9 @@ func (a *API) waitReceipt(ctx context.Context, _ *jsonrpc.Request, hash crypto.H
 	return a.AwaitReceipt(ctx, hash, timeout)
 }
 
-// AwaitReceipt waits for the receipt, the timeout, the caller's going away or
-// the server's end. Every error but a failure of the node carries the hash.
+// AwaitReceipt waits until the receipt arrives, the timeout expires, the caller
+// disconnects or the server stops. Every error except an internal failure
+// carries the hash.
 func (a *API) AwaitReceipt(ctx context.Context, hash crypto.Hash, timeout time.Duration) (*wire.Receipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -138,7 +140,8 @@ func (a *API) AwaitReceipt(ctx context.Context, hash crypto.Hash, timeout time.D
 	return nil, err
 }
 
-// Refusal is the ledger's refusal, before or at admission.
+// Refusal returns the error for a transaction that the ledger rejected at or
+// before admission.
 func Refusal(code ledger.Code) *jsonrpc.Error {
 	info := code.Info()
 	return &jsonrpc.Error{Code: wire.CodeRejected, Message: info.Meaning, Data: wire.ErrorData{
@@ -146,7 +149,7 @@ func Refusal(code ledger.Code) *jsonrpc.Error {
 	}}
 }
 
-// refusalOf is rejected with the transaction that has the nonce, where known.
+// refusalOf is RefusalAt plus the transaction that has the nonce, if known.
 func refusalOf(v Verdict) *jsonrpc.Error {
 	e := RefusalAt(v.Code, v.Location)
 	if v.HolderHash != nil {

@@ -12,15 +12,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// What ledger_subscribe follows.
+// Subscription kinds of ledger_subscribe.
 const (
 	FollowBlocks   = "newBlocks"
 	FollowReceipts = "receipts"
 )
 
-// MaxAhead is how far a cursor may be ahead of the node: the reader has seen
-// blocks on another node that this one is about to have. Beyond, it is behind the
-// network.
+// MaxAhead is how many blocks a cursor may be ahead of the node, because the
+// client may have read them from another node. Beyond that, this node is
+// considered to be catching up.
 const MaxAhead = 1024
 
 func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) {
@@ -47,8 +47,8 @@ func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (a
 	return req.Unsubscribe(id)
 }
 
-// CursorOf is the cursor that a subscription begins behind: the newest block's, or
-// the one given, if this node can go on from there.
+// CursorOf returns the cursor after which a subscription starts: given, if this
+// node can resume from it, or the end of the latest block if given is nil.
 func (a *API) CursorOf(ctx context.Context, given *wire.Cursor) (wire.Cursor, error) {
 	top := a.node.Height()
 	if given == nil {
@@ -73,7 +73,7 @@ func (a *API) CursorOf(ctx context.Context, given *wire.Cursor) (wire.Cursor, er
 	return *given, nil
 }
 
-// sentOptions is wire.SubscribeOptions as it is read.
+// sentOptions is the decoded form of wire.SubscribeOptions.
 type sentOptions struct {
 	Account   *crypto.Address `json:"account"`
 	Asset     *crypto.Address `json:"asset"`
@@ -112,7 +112,7 @@ func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter
 	return filter, &wire.Cursor{Height: height, Index: cursorIndex(req, given.Cursor.Index)}
 }
 
-// cursorIndex takes the index of a cursor: the whole block where it is left out.
+// cursorIndex parses a cursor's index, which defaults to the end of the block.
 func cursorIndex(req *jsonrpc.Request, raw *json.RawMessage) int64 {
 	switch {
 	case raw == nil:
