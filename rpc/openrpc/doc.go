@@ -1,6 +1,6 @@
-// Package openrpc describes the methods of a node in a document that programs read (OpenRPC),
-// and from which docs/RPC.md is made. Names, parameters and results are those of the table of
-// methods; what JSON they are comes of their Go types, as encoding/json writes them. What a
-// type does not tell, such as limits and patterns, stands here, by the names of types and
-// fields.
+// Package openrpc generates the machine-readable OpenRPC description of a
+// node's methods, from which docs/RPC.md is also generated. Names, parameters
+// and results come from the method table, and their JSON schemas from their Go
+// types as encoding/json encodes them. Constraints that a type cannot express,
+// such as limits and patterns, are defined here by type and field name.
 package openrpc

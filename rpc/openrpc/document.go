@@ -17,7 +17,7 @@ import (
 // openRPCVersion is the version of the specification that the document follows.
 const openRPCVersion = "1.3.2"
 
-// errorComponent is one error of the document: OpenRPC has one for each code.
+// errorComponent is one error in the document. OpenRPC has one per code.
 type errorComponent struct {
 	key     string
 	code    int
@@ -31,7 +31,7 @@ var (
 	errorUnavailable   = errorComponent{"Unavailable", wire.CodeUnavailable, "not now: the same call later, or on another node, may succeed"}
 	errorRejected      = errorComponent{"Rejected", wire.CodeRejected, "the ledger's rules are against the transaction"}
 
-	// Of Ethereum's methods alone.
+	// Only for Ethereum methods.
 	errorReverted    = errorComponent{"Reverted", jsonrpc.CodeReverted, "execution reverted: the transaction would be refused; data is the ABI's Error(string)"}
 	errorSyncTimeout = errorComponent{"SyncTimeout", jsonrpc.CodeSyncTimeout, "the receipt did not come in time; data is the transaction's hash"}
 
@@ -40,15 +40,15 @@ var (
 	errorsOfAll = []errorComponent{errorInvalidParams, errorInvalidInput, errorUnavailable}
 )
 
-// Document makes the document from the table of methods and the Go
-// types of their parameters and results.
+// Document generates the OpenRPC document from the method table and the Go
+// types of the methods' parameters and results.
 func Document(methodTable []*jsonrpc.Method, version string) ([]byte, error) {
 	g := &schemas{defined: map[string]schema{}}
 	methods := make([]schema, len(methodTable))
 	for i, m := range methodTable {
 		methods[i] = describe(m, g)
 	}
-	refTo[wire.Notice](g) // no method returns it
+	refTo[wire.Notice](g) // include it although no method returns it
 	data := g.of(reflect.TypeFor[wire.ErrorData]())
 	errors := schema{}
 	for _, e := range append(slices.Clone(errorsOfAll), errorNotFound, errorRejected, errorLimitExceeded) {
@@ -85,7 +85,7 @@ func componentOf(code int) errorComponent {
 	return all[slices.IndexFunc(all, func(e errorComponent) bool { return e.code == code })]
 }
 
-// schema refers to what a parameter or a result is.
+// schema returns the schema of a parameter or result.
 func (g *schemas) schema(s jsonrpc.Schema) schema {
 	if s.Type != nil {
 		return g.of(s.Type)
@@ -132,7 +132,7 @@ func namesOf(code int) []string {
 			names = append(names, k.Name)
 		}
 	}
-	if code == wire.CodeRejected || code == wire.CodeInvalidInput { // the latter where eth_* words the ledger's reasons
+	if code == wire.CodeRejected || code == wire.CodeInvalidInput { // eth_* methods report ledger rejections with the latter code
 		for _, info := range ledger.Codes() {
 			if info.Code != ledger.Applied {
 				names = append(names, info.Name)
@@ -146,7 +146,7 @@ func namesOf(code int) []string {
 func ErrorNames() []string {
 	var names []string
 	for _, k := range jsonrpc.ErrorKinds {
-		if k != jsonrpc.KindEthRate { // whose name is KindRate's
+		if k != jsonrpc.KindEthRate { // it shares KindRate's name
 			names = append(names, k.Name)
 		}
 	}

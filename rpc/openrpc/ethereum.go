@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/eth"
 )
 
-// ethereumTypes are the schemas of the types that Ethereum's methods answer with.
-// Their fields have nothing to do with fields of the same name in the native RPC.
+// ethereumTypes maps the result types of Ethereum methods to schema names.
+// Their fields are unrelated to fields of the same name in the native API.
 var ethereumTypes = map[reflect.Type]string{
 	reflect.TypeFor[hexutil.Uint64]():   "Quantity",
 	reflect.TypeFor[hexutil.U256]():     "Quantity",

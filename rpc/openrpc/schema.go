@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// schema is a JSON object with its members in order: documents read better,
-// and come out the same every time.
+// schema is a JSON object with ordered members, which makes the document
+// readable and deterministic.
 type schema []member
 
 type member struct {
@@ -48,7 +48,7 @@ func (s schema) MarshalJSON() ([]byte, error) {
 	return append(out, '}'), nil
 }
 
-// plainJSON does not escape < and >.
+// plainJSON encodes v without escaping < and >.
 func plainJSON(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -67,12 +67,12 @@ const componentPath = "#/components/schemas/"
 // refTo refers to the schema of a Go type.
 func refTo[T any](g *schemas) schema { return g.of(reflect.TypeFor[T]()) }
 
-// named refers to a schema that has no Go type of its own.
+// named refers to a schema that has no dedicated Go type.
 func named(name string) func(*schemas) schema {
 	return func(g *schemas) schema { return g.ref(name, leafSchemas[name]) }
 }
 
-// ref defines name if need be, and refers to it.
+// ref returns a reference to name, defining it first if necessary.
 func (g *schemas) ref(name string, define func(*schemas) schema) schema {
 	if _, done := g.defined[name]; !done {
 		g.defined[name] = nil // a type may refer to itself
@@ -81,20 +81,21 @@ func (g *schemas) ref(name string, define func(*schemas) schema) schema {
 	return schema{{"$ref", componentPath + name}}
 }
 
-// typeNames are the types whose Go name is not the schema's.
+// typeNames holds the schema names that differ from their Go type's name.
 var typeNames = map[reflect.Type]string{
 	reflect.TypeFor[ledger.Body]():      "UnsignedTransaction",
 	reflect.TypeFor[wire.TypedData]():   "TypedDataResult",
 	reflect.TypeFor[ledger.TypedData](): "TypedData",
 }
 
-// read reports whether the server reads a type: it refuses unknown fields.
+// read reports whether t is an input type, for which the server rejects unknown
+// fields.
 func read(t reflect.Type) bool {
 	return slices.Contains(native.OperationTypes, t) || slices.Contains(native.ActionTypes, t) ||
 		slices.Contains([]string{"Page", "PendingFilter", "Leg", "Key", "Capture", "Hold"}, t.Name())
 }
 
-// of is the schema of a Go type as encoding/json writes it.
+// of returns the schema of a Go type as encoding/json encodes it.
 func (g *schemas) of(t reflect.Type) schema {
 	if name, ok := ethereumTypes[t]; ok {
 		if leaf, ok := leafSchemas[name]; ok {
@@ -133,7 +134,7 @@ func (g *schemas) of(t reflect.Type) schema {
 	return g.ref(name, func(g *schemas) schema { return g.structure(name, t) })
 }
 
-// structure is the schema of a struct.
+// structure returns the schema of a struct.
 func (g *schemas) structure(name string, t reflect.Type) schema {
 	if t.Kind() != reflect.Struct {
 		panic("rpc: no schema for the type " + t.String())
@@ -170,7 +171,8 @@ func (g *schemas) structure(name string, t reflect.Type) schema {
 	return s
 }
 
-// field is the schema of a struct's field: its own, or its type's.
+// field returns the schema of a struct field: its entry in fieldSchemas, or
+// else its type's schema.
 func (g *schemas) field(owner, key string, t reflect.Type) schema {
 	if special, ok := fieldSchemas[owner+"."+key]; ok {
 		return special(g)

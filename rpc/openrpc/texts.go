@@ -1,6 +1,6 @@
 package openrpc
 
-// typeTexts describe the structs.
+// typeTexts holds the descriptions of the structs.
 var typeTexts = map[string]string{
 	"Status":             "The node and its newest height; blockHash, blockTime and appHash (the state's root after this block) belong to that height.",
 	"TypedDataResult":    "What to sign for a transaction: typedData in a wallet (digest is what it signs, scheme 0), or bodyHash in a program (scheme 1).",

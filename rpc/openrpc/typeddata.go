@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// messageSchema: the EIP-712 message of each operation. Every field is there,
-// and numbers of more than 32 bits are decimal strings.
+// messageSchema returns the schema of each operation's EIP-712 message. All
+// fields are required, and numbers wider than 32 bits are decimal strings.
 func messageSchema(g *schemas) schema {
 	var one []schema
 	for _, t := range native.OperationTypes {
@@ -27,8 +27,8 @@ func messageSchema(g *schemas) schema {
 	return schema{{"description", "The message of the operation that primaryType names."}, {"anyOf", one}}
 }
 
-// typedPropose: one array for each kind of action, and the kinds in the order of
-// the list.
+// typedPropose returns the properties of a proposal's message: one array per
+// kind of action, and the kinds in the order of the action list.
 func typedPropose(g *schemas) (properties schema) {
 	for i, name := range native.ActionNames() {
 		properties = append(properties, member{name, schema{{"type", "array"}, {"items", typedItem(g, native.ActionTypes[i])}, {"maxItems", ledger.MaxActions}}})
@@ -38,13 +38,13 @@ func typedPropose(g *schemas) (properties schema) {
 		member{"votingPeriod", named("DecimalUint64")(g)}, member{"delay", named("DecimalUint64")(g)})
 }
 
-// typedItem is a struct within a message.
+// typedItem returns the schema of a struct nested in a message.
 func typedItem(g *schemas, t reflect.Type) schema {
 	return g.ref("Typed"+t.Name(), func(g *schemas) schema { return closedObject(typedFields(g, t)) })
 }
 
-// typedFields are a struct's fields: numbers of more than 32 bits are text, roles are their
-// bits, and no key is zeros.
+// typedFields returns a struct's fields in typed data form: numbers wider than
+// 32 bits are strings, roles are a bit mask, and an absent key is all zeros.
 func typedFields(g *schemas, t reflect.Type) (properties schema) {
 	for _, f := range native.Fields(t) {
 		key := jsonKey(f)
@@ -68,7 +68,7 @@ func typedFields(g *schemas, t reflect.Type) (properties schema) {
 	return properties
 }
 
-// closedObject has these properties and no others.
+// closedObject returns the schema of an object with exactly these properties.
 func closedObject(properties schema) schema {
 	required := make([]string, len(properties))
 	for i, p := range properties {

@@ -14,11 +14,11 @@ import (
 // leafSchemas are the schemas that do not come from a struct's fields.
 var leafSchemas map[string]func(*schemas) schema
 
-// fieldSchemas are the fields that are narrower than their Go type, by owner
-// and JSON name; an owner * is every one.
+// fieldSchemas holds the schemas of fields that are narrower than their Go
+// type, keyed by owner and JSON name. The owner * matches any type.
 var fieldSchemas map[string]func(*schemas) schema
 
-func init() { // they refer to each other through named
+func init() { // in init, because the maps refer to themselves through named
 	leafSchemas = map[string]func(*schemas) schema{
 		"Hash":           fixed(pattern("32 bytes, 0x hex; written in lower case", "^0x[0-9a-fA-F]{64}$")),
 		"Address":        fixed(pattern("20 bytes, 0x hex; written in EIP-55, read in EIP-55 or all in one case", "^0x[0-9a-fA-F]{40}$")),
@@ -101,10 +101,10 @@ func init() { // they refer to each other through named
 	addEthereum()
 }
 
-// maxThreshold is the greatest sum of an account's weights.
+// maxThreshold is the maximum sum of an account's key weights.
 const maxThreshold = ledger.MaxAuthorityKeys * (1<<32 - 1)
 
-// upTo is a list of at most as many items as a transaction may have.
+// upTo returns the schema of a list of at most ledger.MaxLegs items.
 func upTo[T any](g *schemas) schema {
 	return schema{{"type", "array"}, {"items", refTo[T](g)}, {"maxItems", ledger.MaxLegs}}
 }
@@ -132,7 +132,8 @@ func typeNamesOf(types []reflect.Type) []string {
 	return names
 }
 
-// bodySchema: the common fields and exactly one operation.
+// bodySchema returns the schema of a body: the common fields and exactly one
+// operation.
 func bodySchema(g *schemas) schema {
 	properties := schema{
 		{"sender", refTo[crypto.Address](g)}, {"nonce", named("Nonce")(g)},
@@ -171,8 +172,8 @@ func sentSignatureSchema(g *schemas) schema {
 	}
 }
 
-// eventSchema: one schema for each type of event, with the fields that the
-// ledger gives it.
+// eventSchema returns a union with one schema per event type, each with that
+// type's fields.
 func eventSchema(g *schemas) schema {
 	var one []schema
 	for _, t := range ledger.EventTypes() {
@@ -215,7 +216,7 @@ func eventField(g *schemas, key string) schema {
 	case "uri":
 		return textSchema(0, ledger.MaxURIBytes)
 	case "name":
-		return textSchema(1, ledger.MaxNameBytes) // of an asset, member or release, or a parameter's
+		return textSchema(1, ledger.MaxNameBytes) // the name of an asset, member, release or parameter
 	case "text":
 		return textSchema(1, ledger.MaxResolutionBytes)
 	case "keys":
@@ -273,7 +274,8 @@ func rolesSchema(*schemas) schema {
 	return schema{{"type", "array"}, {"items", oneOf(all.Names()...)}, {"uniqueItems", true}}
 }
 
-// actionListSchema: each action is an object with the action under its name.
+// actionListSchema returns the schema of an action list. Each action is an
+// object with one property, named after the action.
 func actionListSchema(g *schemas) schema {
 	var one []schema
 	for i, name := range native.ActionNames() {
@@ -284,7 +286,7 @@ func actionListSchema(g *schemas) schema {
 	return schema{{"type", "array"}, {"minItems", 1}, {"maxItems", ledger.MaxActions}, {"items", schema{{"oneOf", one}}}}
 }
 
-// addHistory describes the types of histories, of what waits, and of peers.
+// addHistory adds the schemas for histories, pending transactions and peers.
 func addHistory() {
 	leafSchemas["HistorySubject"] = func(g *schemas) schema {
 		one := func(key string, of schema) schema {
