@@ -2,5 +2,5 @@
 
 package ratelimit
 
-// openFiles is how many files the process may have open; 0 where that is not known.
+// openFiles returns the process's open file limit, or 0 if it is unknown.
 func openFiles() int { return 0 }

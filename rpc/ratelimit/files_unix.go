@@ -4,7 +4,7 @@ package ratelimit
 
 import "golang.org/x/sys/unix"
 
-// openFiles is how many files the process may have open; 0 where that is not known.
+// openFiles returns the process's open file limit, or 0 if it is unknown.
 func openFiles() int {
 	var limit unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil {

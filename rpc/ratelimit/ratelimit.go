@@ -1,6 +1,6 @@
-// Package ratelimit tells who calls, and whether it calls too often. The servers of the
-// network (the JSON-RPC server and the explorer) share it, so that a proxy is
-// believed by one rule.
+// Package ratelimit identifies clients by address and limits their request
+// rates. The JSON-RPC server and the explorer share it, so that both trust
+// proxies by the same rule.
 package ratelimit
 
 import (
@@ -15,18 +15,18 @@ import (
 )
 
 const (
-	// maxAddresses is how many addresses' limits are remembered, some 4 MiB. With
-	// more, the one that has been quiet longest is forgotten, and so may make a
-	// burst again: to gain by that takes as many addresses as are remembered.
+	// maxAddresses is the number of addresses whose limiters are kept, about 4
+	// MiB. Beyond it, the least recently seen address is evicted and gets a fresh
+	// burst. Exploiting that requires maxAddresses addresses.
 	maxAddresses = 16_384
-	// clientBits is how much of an IPv6 address tells one client from another: a
-	// client usually has all of a /64 to itself.
+	// clientBits is the length of the IPv6 prefix that identifies a client, which
+	// usually has a whole /64.
 	clientBits = 64
-	// maxHops is how many addresses of X-Forwarded-For are looked at.
+	// maxHops is the maximum number of X-Forwarded-For addresses examined.
 	maxHops = 32
 )
 
-// Limits is a limit for each address. It is safe for concurrent use.
+// Limits holds one rate limiter per address. It is safe for concurrent use.
 type Limits struct {
 	rate, burst int
 
@@ -34,25 +34,25 @@ type Limits struct {
 	table *simplelru.LRU[netip.Addr, *rate.Limiter]
 }
 
-// NewLimits lets each address call perSecond times a second, and burst times at once
-// after a pause; 0 for burst is as many as perSecond, which is above 0.
+// NewLimits allows each address perSecond calls per second, in bursts of up to
+// burst calls. perSecond must be positive; a burst of 0 defaults to perSecond.
 func NewLimits(perSecond, burst int) *Limits {
 	if burst == 0 {
 		burst = perSecond
 	}
 	table, err := simplelru.NewLRU[netip.Addr, *rate.Limiter](maxAddresses, nil)
 	if err != nil {
-		panic("ratelimit: " + err.Error()) // only for a size that is not above 0
+		panic("ratelimit: " + err.Error()) // happens only if the size is not positive
 	}
 	return &Limits{rate: perSecond, burst: burst, table: table}
 }
 
-// Same reports whether both have the same limits; l may be nil.
+// Same reports whether l and other have the same rate and burst. l may be nil.
 func (l *Limits) Same(other *Limits) bool {
 	return l != nil && l.rate == other.rate && l.burst == other.burst
 }
 
-// Of finds the limit of an address, or begins one.
+// Of returns the limiter for an address, creating it if necessary.
 func (l *Limits) Of(address netip.Addr) *rate.Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,17 +64,19 @@ func (l *Limits) Of(address netip.Addr) *rate.Limiter {
 	return limit
 }
 
-// NewLimiter is one limit.
+// NewLimiter returns a single token bucket limiter.
 func NewLimiter(perSecond, burst int) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(perSecond), burst)
 }
 
-// Take spends one call; what it returns is 0, or how long until there is one.
+// Take consumes one call and returns 0, or returns how long to wait until one
+// is available.
 func Take(limit *rate.Limiter, now time.Time) time.Duration { return TakeAll(limit, 1, now) }
 
-// TakeAll spends calls that are made together, all or none of them; what it returns is 0,
-// or how long until they may be made. More than the limit ever has at once may be made as
-// soon as it has all that it can have. They count whole: what comes next waits for them.
+// TakeAll consumes a group of calls, either all or none. It returns 0 on
+// success, and otherwise how long to wait. A group larger than the burst is
+// allowed once the bucket is full. It is charged in full, so later calls wait
+// longer.
 func TakeAll(limit *rate.Limiter, calls int, now time.Time) time.Duration {
 	some := min(calls, limit.Burst())
 	if !limit.AllowN(now, some) {
@@ -88,15 +90,15 @@ func TakeAll(limit *rate.Limiter, calls int, now time.Time) time.Duration {
 	return 0
 }
 
-// AddressOf is the address that a request's calls count for. Where it comes from
-// a trusted proxy, that is the last one of X-Forwarded-For that is no trusted
-// proxy: a proxy adds the address that it was called from at the end, and what
-// stands before that is whatever the caller likes. A request with nothing there
-// that can be believed counts for the proxy.
+// AddressOf returns the address against which a request is rate limited. For a
+// request from a trusted proxy, it is the last address in X-Forwarded-For that
+// is not a trusted proxy: each proxy appends its caller's address, and the
+// client controls everything before that. If the header has no usable address,
+// the request counts against the proxy.
 func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return netip.Addr{} // all that cannot be told apart
+		return netip.Addr{} // all unidentifiable clients share one limit
 	}
 	address := plain(peer.Addr())
 	if trusted(address, proxies) {
@@ -105,7 +107,7 @@ func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	return clientOf(address)
 }
 
-// forwarded walks back through the proxies, from the last one.
+// forwarded walks X-Forwarded-For backwards to the first untrusted address.
 func forwarded(headers []string, last netip.Addr, proxies []netip.Prefix) netip.Addr {
 	list := strings.Join(headers, ",")
 	for range maxHops {
@@ -123,7 +125,7 @@ func forwarded(headers []string, last netip.Addr, proxies []netip.Prefix) netip.
 	return last
 }
 
-// parseHop reads an address, which some proxies write with its port.
+// parseHop parses an address, to which some proxies append a port.
 func parseHop(text string) (netip.Addr, bool) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		return a, true
@@ -132,10 +134,10 @@ func parseHop(text string) (netip.Addr, bool) {
 	return with.Addr(), err == nil
 }
 
-// plain is an address in its one form.
+// plain returns the canonical form of an address.
 func plain(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
-// clientOf is what one client has of an address.
+// clientOf reduces an address to the part that identifies a client.
 func clientOf(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return a
@@ -156,9 +158,9 @@ func trusted(a netip.Addr, proxies []netip.Prefix) bool {
 	return false
 }
 
-// Connections is how many connections a server may have that is to have most at a time.
-// Each takes an open file, and a process that has none left can write no database: a
-// quarter of them is a server's.
+// Connections caps a server's connection limit, most, at a quarter of the open
+// file limit. Each connection uses a file descriptor, and a process that runs
+// out of them cannot write its databases.
 func Connections(most int) int { return connections(most, openFiles()) }
 
 func connections(most, files int) int {
