@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Chain is a ledger in memory. Blocks go in through Apply, which fails the
-// test when an invariant is broken.
+// Chain is an in-memory ledger. Apply executes blocks, and fails the test if an
+// invariant is broken.
 type Chain struct {
 	Net    *ledger.Network
 	Params ledger.Params
@@ -18,16 +18,16 @@ type Chain struct {
 	Height ledger.Height
 	Time   ledger.UnixTime
 
-	// Observe, where it is set, is told of each block with the state before it.
+	// Observe, if set, is called for each block with the state before it.
 	Observe func(before *State, block ledger.Block, result *ledger.BlockResult)
 
-	book  *book // what the events alone say
+	book  *book // the state as reconstructed from events alone
 	spent map[crypto.Address][]ledger.Nonce
 }
 
-// Genesis is a small genesis: a settlement asset COIN with 18 decimals and an
-// asset GOLD with 2, both issued by "issuer", and the named people, each with
-// 1,000,000 COIN and 100 GOLD.
+// Genesis returns a small genesis: a settlement asset COIN with 18 decimals and
+// an asset GOLD with 2, both issued by "issuer", and an account for each name
+// with 1,000,000 COIN and 100 GOLD.
 func Genesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis {
 	params := ledger.DefaultParams()
 	params.AccountPolicy = policy
@@ -51,7 +51,7 @@ func Genesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis {
 	return g
 }
 
-// Amount parses a decimal amount that is known to be one.
+// Amount parses a decimal amount, and panics if it is invalid.
 func Amount(s string) ledger.Amount {
 	a, err := ledger.ParseAmount(s)
 	if err != nil {
@@ -60,7 +60,7 @@ func Amount(s string) ledger.Amount {
 	return a
 }
 
-// NewChain builds g and stands at height 0.
+// NewChain builds g and returns a chain at height 0.
 func NewChain(t testing.TB, g *ledger.Genesis) *Chain {
 	t.Helper()
 	built, err := g.Build()
@@ -78,14 +78,15 @@ func NewChain(t testing.TB, g *ledger.Genesis) *Chain {
 	return c
 }
 
-// Asset is the address of the asset with the symbol; zero when there is none.
+// Asset returns the address of the asset with the symbol, or zero if there is
+// none.
 func (c *Chain) Asset(symbol string) (a crypto.Address) {
 	value, _ := c.State.Get(ledger.KeySymbol(symbol))
 	copy(a[:], value)
 	return a
 }
 
-// Balance is what the account has available of the asset with the symbol.
+// Balance returns the account's available balance of the asset with the symbol.
 func (c *Chain) Balance(t testing.TB, account crypto.Address, symbol string) ledger.Amount {
 	t.Helper()
 	value, _ := c.State.Get(ledger.KeyBalance(account, c.Asset(symbol)))
@@ -96,7 +97,7 @@ func (c *Chain) Balance(t testing.TB, account crypto.Address, symbol string) led
 	return b.Available
 }
 
-// Account is the account's record; ok is false when there is none.
+// Account returns the account's record; ok is false if it does not exist.
 func (c *Chain) Account(t testing.TB, account crypto.Address) (a ledger.Account, ok bool) {
 	t.Helper()
 	value, _ := c.State.Get(ledger.KeyAccount(account))
@@ -117,13 +118,14 @@ func (c *Chain) Apply(t testing.TB, txs ...*ledger.Tx) *ledger.BlockResult {
 	return c.ApplyAt(t, c.Time+1, txs...)
 }
 
-// ApplyAt is Apply with the block's time.
+// ApplyAt is like Apply, with an explicit block time.
 func (c *Chain) ApplyAt(t testing.TB, time ledger.UnixTime, txs ...*ledger.Tx) *ledger.BlockResult {
 	t.Helper()
 	return c.ApplyBlock(t, ledger.Block{Time: time, Txs: txs})
 }
 
-// ApplyBlock is Apply with the block, but for its height.
+// ApplyBlock is like Apply, with an explicit block. It overrides the block's
+// height.
 func (c *Chain) ApplyBlock(t testing.TB, block ledger.Block) *ledger.BlockResult {
 	t.Helper()
 	c.Height, c.Time = c.Height+1, block.Time
@@ -155,8 +157,8 @@ func (c *Chain) ApplyBlock(t testing.TB, block ledger.Block) *ledger.BlockResult
 	return result
 }
 
-// checkFailures: a read that fails is no verdict, whichever it is. One of the block's
-// fails, another in each block.
+// checkFailures checks that a failed read makes Apply return an error, never a
+// result. It fails one read per block, chosen by height.
 func (c *Chain) checkFailures(t testing.TB, block ledger.Block) {
 	t.Helper()
 	count := &failingReader{Reader: c.State, left: -1}
@@ -172,7 +174,7 @@ func (c *Chain) checkFailures(t testing.TB, block ledger.Block) {
 
 var errRead = errors.New("the disk fails")
 
-// failingReader fails for good once it has read as often as is left.
+// failingReader allows left successful reads, and then fails permanently.
 type failingReader struct {
 	ledger.Reader
 	reads, left int
@@ -211,7 +213,7 @@ func Codes(r *ledger.BlockResult) (codes []ledger.Code) {
 	return codes
 }
 
-// Spent reports whether a transaction that stood in a block spent the nonce.
+// Spent reports whether a transaction in a block has spent the nonce.
 func (c *Chain) Spent(sender crypto.Address, nonce ledger.Nonce) bool {
 	return slices.Contains(c.spent[sender], nonce)
 }

@@ -7,22 +7,22 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Council is a chain whose network is run by members called m0, m1 and so on.
+// Council is a chain governed by members named m0, m1 and so on.
 type Council struct {
 	*Chain
 	Members []string // the founders
 	nonces  map[string]ledger.Nonce
 }
 
-// Sent is an operation and who sends it.
+// Sent is an operation and the name of its sender.
 type Sent struct {
 	By string
 	Op ledger.Operation
 }
 
-// CouncilGenesis is Genesis with one member for each power, all with every role
-// but auditor and a node, and those with power with the consensus key of their
-// name.
+// CouncilGenesis returns Genesis with one member per power. Each member has one
+// node and every role except auditor. A member with voting power also has the
+// consensus key for its name.
 func CouncilGenesis(powers ...uint64) *ledger.Genesis {
 	g := Genesis(ledger.PolicyAdmitted, "stranger")
 	g.Params.KeyRotationCooldown = 600
@@ -41,13 +41,13 @@ func CouncilGenesis(powers ...uint64) *ledger.Genesis {
 	return g
 }
 
-// NewCouncil founds a network whose members have these powers.
+// NewCouncil creates a network whose members have these voting powers.
 func NewCouncil(t testing.TB, powers ...uint64) *Council {
 	t.Helper()
 	return NewCouncilOf(t, CouncilGenesis(powers...))
 }
 
-// NewCouncilOf founds a network from what CouncilGenesis made.
+// NewCouncilOf creates a network from a genesis returned by CouncilGenesis.
 func NewCouncilOf(t testing.TB, g *ledger.Genesis) *Council {
 	t.Helper()
 	c := &Council{Chain: NewChain(t, g), nonces: map[string]ledger.Nonce{}}
@@ -57,7 +57,7 @@ func NewCouncilOf(t testing.TB, g *ledger.Genesis) *Council {
 	return c
 }
 
-// Sign makes the next transaction of by.
+// Sign signs op for the sender named by, with that sender's next nonce.
 func (c *Council) Sign(t testing.TB, by string, op ledger.Operation) *ledger.Tx {
 	t.Helper()
 	body := ledger.Body{Sender: Address(by), Nonce: c.nonces[by], Op: op}
@@ -69,13 +69,14 @@ func (c *Council) Sign(t testing.TB, by string, op ledger.Operation) *ledger.Tx 
 	return tx
 }
 
-// Send is what becomes of one operation in a block of its own.
+// Send applies one operation in a separate block, and returns its result code.
 func (c *Council) Send(t testing.TB, by string, op ledger.Operation) ledger.Code {
 	t.Helper()
 	return c.Block(t, Sent{by, op})[0]
 }
 
-// Block is what becomes of operations in one block, a second after the last.
+// Block applies operations in one block, a second after the last, and returns
+// their result codes.
 func (c *Council) Block(t testing.TB, sent ...Sent) []ledger.Code {
 	t.Helper()
 	return Codes(c.Apply(t, c.Txs(t, sent...)...))
@@ -91,13 +92,14 @@ func (c *Council) Txs(t testing.TB, sent ...Sent) (txs []*ledger.Tx) {
 	return txs
 }
 
-// Propose puts actions to the vote for an hour, to take effect at once.
+// Propose proposes actions with a one-hour voting period and no delay.
 func (c *Council) Propose(t testing.TB, by string, actions ...ledger.Action) ledger.ProposalID {
 	t.Helper()
 	return c.ProposeLater(t, by, 0, actions...)
 }
 
-// ProposeLater is Propose with seconds between passing and taking effect.
+// ProposeLater is like Propose, with a delay in seconds between passing and
+// taking effect.
 func (c *Council) ProposeLater(t testing.TB, by string, delay uint64, actions ...ledger.Action) ledger.ProposalID {
 	t.Helper()
 	if code := c.Send(t, by, &ledger.Propose{Actions: actions, VotingPeriod: 3600, Delay: delay}); code != ledger.Applied {
@@ -120,8 +122,8 @@ func (c *Council) Vote(t testing.TB, id ledger.ProposalID, choice ledger.Choice,
 	return c.Block(t, sent...)
 }
 
-// Pass proposes actions for m0, and has the other founders vote yes until they
-// take effect. It fails the test unless they do.
+// Pass proposes actions as m0, and has the other founders vote yes until the
+// proposal is executed. It fails the test if that does not happen.
 func (c *Council) Pass(t testing.TB, actions ...ledger.Action) ledger.ProposalID {
 	t.Helper()
 	id := c.Propose(t, "m0", actions...)
@@ -139,13 +141,13 @@ func (c *Council) Pass(t testing.TB, actions ...ledger.Action) ledger.ProposalID
 	return id
 }
 
-// Wait lets time pass, in one empty block.
+// Wait advances the time with one empty block.
 func (c *Council) Wait(t testing.TB, seconds uint64) *ledger.BlockResult {
 	t.Helper()
 	return c.ApplyAt(t, c.Time+ledger.UnixTime(seconds))
 }
 
-// Settle lets empty blocks pass until no power moves any more.
+// Settle applies empty blocks until the voting powers stop changing.
 func (c *Council) Settle(t testing.TB) (blocks int) {
 	t.Helper()
 	for ; len(c.Wait(t, 1).Validators) > 0; blocks++ {
@@ -156,7 +158,7 @@ func (c *Council) Settle(t testing.TB) (blocks int) {
 	return blocks
 }
 
-// Punish is a block with evidence against consensus keys.
+// Punish applies a block with double-signing evidence against consensus keys.
 func (c *Council) Punish(t testing.TB, keys ...ledger.ConsensusKey) *ledger.BlockResult {
 	t.Helper()
 	block := ledger.Block{Time: c.Time + 1}
@@ -166,7 +168,7 @@ func (c *Council) Punish(t testing.TB, keys ...ledger.ConsensusKey) *ledger.Bloc
 	return c.ApplyBlock(t, block)
 }
 
-// Proposal is a proposal's record.
+// Proposal returns a proposal's record.
 func (c *Council) Proposal(t testing.TB, id ledger.ProposalID) ledger.Proposal {
 	t.Helper()
 	p, ok, err := ledger.ReadProposal(c.State, id)
@@ -176,7 +178,7 @@ func (c *Council) Proposal(t testing.TB, id ledger.ProposalID) ledger.Proposal {
 	return p
 }
 
-// Member is a member's record; the zero value where there is none.
+// Member returns a member's record, or the zero value if it does not exist.
 func (c *Council) Member(t testing.TB, name string) ledger.Member {
 	t.Helper()
 	m, _, err := ledger.ReadMember(c.State, Address(name))

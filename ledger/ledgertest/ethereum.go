@@ -10,14 +10,14 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// EthereumRaw makes and signs an Ethereum transaction with go-ethereum, which
-// knows nothing of this ledger, and returns its bytes.
+// EthereumRaw builds and signs an Ethereum transaction with go-ethereum,
+// independently of this ledger's code, and returns its bytes.
 func EthereumRaw(net *ledger.Network, key *crypto.PrivateKey, inner types.TxData) []byte {
 	signer := types.LatestSignerForChainID(new(big.Int).SetUint64(net.ChainID))
 	return ethereumRaw(signer, key, inner)
 }
 
-// UnprotectedRaw is EthereumRaw without EIP-155: a transaction of no network.
+// UnprotectedRaw is like EthereumRaw, but without EIP-155 replay protection.
 func UnprotectedRaw(key *crypto.PrivateKey, inner types.TxData) []byte {
 	return ethereumRaw(types.HomesteadSigner{}, key, inner)
 }
@@ -36,9 +36,9 @@ func ethereumRaw(signer types.Signer, key *crypto.PrivateKey, inner types.TxData
 	return raw
 }
 
-// EthereumInner is what a wallet would make of a movement: plain value for the
-// settlement asset, a token call for any other. The envelope is
-// EnvelopeLegacy or EnvelopeDynamicFee.
+// EthereumInner returns the transaction that a wallet would build for a
+// transfer: plain value for the settlement asset, and a token call for any
+// other. The envelope is EnvelopeLegacy or EnvelopeDynamicFee.
 func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.Nonce, to, asset crypto.Address, amount ledger.Amount) types.TxData {
 	target, value, data := common.Address(to), bigOf(amount), []byte(nil)
 	if asset == net.Settlement {
@@ -57,7 +57,7 @@ func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.N
 	}
 }
 
-// TokenCall is the calldata of transfer(address,uint256).
+// TokenCall returns the call data of transfer(address,uint256).
 func TokenCall(to crypto.Address, amount *big.Int) []byte {
 	selector := crypto.Keccak256([]byte("transfer(address,uint256)"))
 	data := append([]byte(nil), selector[:4]...)

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// AnyBody draws a body of any kind that CheckBody passes, with values from the
+// AnyBody draws a body of any kind that passes CheckBody, with values from the
 // whole range of every field.
 func AnyBody(t *rapid.T, net *ledger.Network) ledger.Body {
 	b := ledger.Body{
@@ -91,7 +91,7 @@ func anyOperation(t *rapid.T, sender crypto.Address) ledger.Operation {
 	return &ledger.ResumeAsset{Asset: anyAddress(t, "asset")}
 }
 
-// anySetKeys draws keys that may be the sender's authority.
+// anySetKeys draws a valid set of keys for the sender.
 func anySetKeys(t *rapid.T, sender crypto.Address) *ledger.SetKeys {
 	drawn := map[crypto.Address]uint32{}
 	for range rapid.IntRange(0, ledger.MaxAuthorityKeys).Draw(t, "keys") {
@@ -103,8 +103,9 @@ func anySetKeys(t *rapid.T, sender crypto.Address) *ledger.SetKeys {
 	return SetKeys(drawn, func(sum uint64) uint64 { return rapid.Uint64Range(1, sum).Draw(t, "threshold") })
 }
 
-// SetKeys is the operation that makes these weights an authority, whose
-// threshold is picked below their sum. No keys are the account's own.
+// SetKeys returns the operation that sets keys with these weights. threshold
+// chooses the threshold from the sum of the weights. An empty map restores the
+// account's own key.
 func SetKeys(weights map[crypto.Address]uint32, threshold func(sum uint64) uint64) *ledger.SetKeys {
 	op := &ledger.SetKeys{}
 	var sum uint64
@@ -140,7 +141,8 @@ func AnyAmount(t *rapid.T, label string) ledger.Amount {
 	return a
 }
 
-// AnyText draws text of at most maxBytes, and of minBytes that show.
+// AnyText draws text of at most maxBytes bytes, of which at least minBytes are
+// visible.
 func AnyText(t *rapid.T, label string, minBytes, maxBytes int) string {
 	drawn := strings.ToValidUTF8(rapid.StringN(0, maxBytes, maxBytes).Draw(t, label), "?")
 	s := strings.Map(func(r rune) rune {

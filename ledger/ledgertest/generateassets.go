@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// anyRegulated draws an operation of an issuer on its asset or a holder; nil
-// for any other kind.
+// anyRegulated draws an issuer's operation on its asset or a holder. It returns
+// nil for any other kind.
 func anyRegulated(t *rapid.T, kind string, sender crypto.Address) ledger.Operation {
 	address := func(label string) crypto.Address { return anyAddress(t, label) }
 	reference := func() string { return AnyText(t, "reference", 0, ledger.MaxReferenceBytes) }

@@ -127,7 +127,8 @@ func anyNodes(t *rapid.T) (nodes ledger.NodeIDs) {
 	return nodes
 }
 
-// anyGovernance draws an operation of governance by its name, or answers nil.
+// anyGovernance draws the governance operation with this name. It returns nil
+// for any other name.
 func anyGovernance(t *rapid.T, name string) ledger.Operation {
 	number := rapid.Uint64Range(1, ledger.MaxJSONInteger)
 	switch name {

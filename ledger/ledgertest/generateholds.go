@@ -18,7 +18,7 @@ func anyHold(t *rapid.T) ledger.Hold {
 	if rapid.Bool().Draw(t, "with arbiter") {
 		h.Arbiter = anyAddress(t, "arbiter")
 	}
-	// The three differ in their last byte, and none becomes the zero address.
+	// Make the three addresses distinct and non-zero through their last byte.
 	h.From[19], h.To[19] = 1, 2
 	if !h.Arbiter.IsZero() {
 		h.Arbiter[19] = 3
@@ -45,7 +45,7 @@ func anySettle(t *rapid.T) *ledger.Settle {
 	return op
 }
 
-// typedHold is a hold as typed data shows it.
+// typedHold is a hold in typed data form.
 type typedHold struct {
 	From      crypto.Address `json:"from"`
 	To        crypto.Address `json:"to"`

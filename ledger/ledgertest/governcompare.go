@@ -10,8 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Compare fails the test unless the chain's state says what the model says of
-// members, keys, powers, proposals, accounts, assets, parameters and upgrades.
+// Compare fails the test unless the chain's state matches the model in members,
+// keys, powers, proposals, accounts, assets, parameters and upgrades.
 func (m *GovernModel) Compare(t testing.TB, c *Chain) {
 	t.Helper()
 	m.compareMembers(t, c)
@@ -83,7 +83,8 @@ func (m *GovernModel) compareProposals(t testing.TB, c *Chain) {
 	}
 }
 
-// compareStatuses: who answers for each account, and what is frozen and paused.
+// compareStatuses compares each account's sponsor and status, and each asset's
+// issuer and status.
 func (m *GovernModel) compareStatuses(t testing.TB, c *Chain) {
 	t.Helper()
 	accounts, assets := c.State.Under("account/"), c.State.Under("asset/")

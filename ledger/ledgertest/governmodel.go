@@ -9,28 +9,28 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// GovernModel is governance a second time: members, proposals, powers, parameters,
-// upgrades, frozen accounts and paused assets, slow, obvious, and without a line of
-// the ledger's own logic.
+// GovernModel is a reference implementation of governance: members, proposals,
+// powers, parameters, upgrades, frozen accounts and paused assets. It is slow
+// and simple, and shares no logic with the ledger.
 type GovernModel struct {
 	world   governWorld
 	now     uint64
 	high    uint64 // the block's height
-	without bool   // the next block is run without the upgrade whose height it is
+	without bool   // run the next block without applying the upgrade scheduled for it
 }
 
-// governWorld is what a proposal that fails leaves as it was.
+// governWorld is the state that is rolled back if a proposal fails.
 type governWorld struct {
 	members    map[crypto.Address]*councilMember
-	owners     map[ledger.ConsensusKey]crypto.Address // of every key ever used
+	owners     map[ledger.ConsensusKey]crypto.Address // the owner of every key ever used
 	accounts   map[crypto.Address]*councilAccount
 	assets     map[crypto.Address]*councilAsset
-	proposals  []*modelProposal // number 1 first
+	proposals  []*modelProposal // proposal 1 is at index 0
 	params     map[string]uint64
 	thresholds map[string]*big.Rat
 	version    uint64
 	upgrade    *ledger.ScheduleUpgradeAction
-	unsettled  bool // who votes, or how many must, has changed
+	unsettled  bool // the set of voters or a threshold has changed
 }
 
 type councilMember struct {
@@ -56,7 +56,8 @@ type modelProposal struct {
 	failed       int
 }
 
-// NewGovernModel reads a genesis document. at are its assets' addresses, by symbol.
+// NewGovernModel builds a model from a genesis document. at returns an asset's
+// address by symbol.
 func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *GovernModel {
 	w := governWorld{
 		members: map[crypto.Address]*councilMember{}, owners: map[ledger.ConsensusKey]crypto.Address{},
@@ -117,8 +118,8 @@ func (w *governWorld) clone() governWorld {
 	return c
 }
 
-// Block says what becomes of each operation of the next block, whose senders
-// have signed.
+// Block runs the next block and returns each operation's result code. It
+// assumes that the senders have signed.
 func (m *GovernModel) Block(time ledger.UnixTime, evidence []ledger.ConsensusKey, sent []Sent) (codes []ledger.Code) {
 	m.now, m.high = uint64(time), m.high+1
 	w := &m.world
@@ -167,7 +168,7 @@ func (m *GovernModel) run(sender crypto.Address, op ledger.Operation) ledger.Cod
 	return m.govern(sender, member, op)
 }
 
-// govern is what becomes of a member's operation of governance.
+// govern applies a member's governance operation.
 func (m *GovernModel) govern(sender crypto.Address, member *councilMember, op ledger.Operation) ledger.Code {
 	switch op := op.(type) {
 	case *ledger.Propose:
@@ -206,7 +207,7 @@ func (m *GovernModel) rotate(sender crypto.Address, member *councilMember, op *l
 	return ledger.Applied
 }
 
-// addresses are the members', ascending.
+// addresses returns the members' addresses in ascending order.
 func (w *governWorld) addresses() []crypto.Address {
 	return slices.SortedFunc(maps.Keys(w.members), crypto.Address.Compare)
 }
@@ -220,7 +221,7 @@ func (w *governWorld) active() (n int) {
 	return n
 }
 
-// goal is where a member's power belongs.
+// goal returns the power towards which a member's power moves.
 func (m *councilMember) goal() *big.Int {
 	if m.status != "active" || m.roles&ledger.RoleValidator == 0 {
 		return new(big.Int)
@@ -228,8 +229,8 @@ func (m *councilMember) goal() *big.Int {
 	return new(big.Int).Set(m.target)
 }
 
-// punish takes all power of whoever had the key, unless the others have less
-// than 4 of what they keep.
+// punish removes all power from the key's owner, unless the power that the
+// other members will keep is less than 4.
 func (w *governWorld) punish(key ledger.ConsensusKey) {
 	owner, known := w.owners[key]
 	if !known {
@@ -252,8 +253,9 @@ func (w *governWorld) punish(key ledger.ConsensusKey) {
 	w.members[owner].power, w.members[owner].target = new(big.Int), new(big.Int)
 }
 
-// movePowers: one unit after another is a budget of less than a third of the
-// whole; first whoever rises, then whoever falls, by address.
+// movePowers moves powers towards their goals, within a budget of less than a
+// third of the total. Increases come first, then decreases, each in order of
+// address.
 func (w *governWorld) movePowers() {
 	total := new(big.Int)
 	for _, m := range w.members {

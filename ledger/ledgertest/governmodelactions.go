@@ -43,7 +43,7 @@ func (m *GovernModel) propose(sender crypto.Address, op *ledger.Propose) ledger.
 
 func (p *modelProposal) live() bool { return p.status == "open" || p.status == "waiting" }
 
-// find answers with a live proposal whose time has not come.
+// find returns a live proposal that is not yet due.
 func (m *GovernModel) find(number uint64) (*modelProposal, ledger.Code) {
 	if number > uint64(len(m.world.proposals)) {
 		return nil, ledger.CodeUnknownProposal
@@ -94,7 +94,8 @@ func (m *GovernModel) withdraw(sender crypto.Address, op *ledger.WithdrawProposa
 
 func (m *GovernModel) end(p *modelProposal, status string) { p.status, p.due = status, m.now }
 
-// count counts, among those active now, who said so.
+// count returns the number of currently active members whose vote in box equals
+// said.
 func (w *governWorld) count(box map[crypto.Address]bool, said bool) (n int) {
 	for a, choice := range box {
 		if choice == said && w.members[a].status == "active" {
@@ -104,12 +105,12 @@ func (w *governWorld) count(box map[crypto.Address]bool, said bool) (n int) {
 	return n
 }
 
-// above reports whether k of the active members are more than the fraction.
+// above reports whether k is more than fraction of the active members.
 func (w *governWorld) above(k int, fraction *big.Rat) bool {
 	return big.NewRat(int64(k), int64(w.active())).Cmp(fraction) > 0
 }
 
-// fraction is the highest of what the actions need.
+// fraction returns the highest threshold that any of the actions needs.
 func (w *governWorld) fraction(actions ledger.ActionList) *big.Rat {
 	all := []*big.Rat{big.NewRat(1, 2)}
 	for _, a := range actions {
@@ -151,8 +152,8 @@ func (m *GovernModel) decide(p *modelProposal) {
 	}
 }
 
-// decideOthers decides all live proposals again, as long as something that took
-// effect changed who votes, or how many must.
+// decideOthers re-evaluates all live proposals, and repeats while an executed
+// proposal changes the set of voters or a threshold.
 func (m *GovernModel) decideOthers() {
 	for m.world.unsettled {
 		m.world.unsettled = false
@@ -174,8 +175,8 @@ func (m *GovernModel) execute(p *modelProposal) {
 	p.code, p.failed = code, failed
 }
 
-// fallDue ends what has expired and does what has waited, in the order of time
-// and number.
+// fallDue expires open proposals and executes waiting ones that are due, in
+// order of time and number.
 func (m *GovernModel) fallDue() {
 	var due []*modelProposal
 	for _, p := range m.world.proposals {
@@ -347,7 +348,7 @@ func (w *governWorld) setPower(a *ledger.SetPowerAction) ledger.Code {
 	return w.someValidator()
 }
 
-// modelRanges are the least and greatest value of each parameter.
+// modelRanges holds the minimum and maximum of each parameter.
 var modelRanges = map[string][2]uint64{
 	"accountPolicy": {1, 2}, "maxNewAccounts": {1, 1_000_000}, "maxMultiPartyLifetime": {60, 31_622_400},
 	"maxBlockSignatures": {64, 1_000_000}, "maxBlockLegs": {4096, 1_000_000}, "maxBlockBytes": {524_288, 67_108_864},

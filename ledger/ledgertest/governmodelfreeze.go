@@ -5,16 +5,17 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What the members freeze and pause by a vote, and what a registrar and an issuer
-// do beside them: each of two parties ends only what it began.
+// Members can freeze accounts and pause assets by vote, and registrars and
+// issuers can do so independently. Each party can lift only its own freeze or
+// pause.
 
-// councilAccount is an account: who answers for it, and who has stopped it.
+// councilAccount holds an account's sponsor, and who has frozen or closed it.
 type councilAccount struct {
 	member                       crypto.Address // zero for none
 	byRegistrar, byVotes, closed bool
 }
 
-// councilAsset is an asset: who issues it, and who has stopped it.
+// councilAsset holds an asset's issuer, and who has paused or retired it.
 type councilAsset struct {
 	issuer                     crypto.Address
 	byIssuer, byVotes, retired bool
@@ -23,7 +24,7 @@ type councilAsset struct {
 
 func (a *councilAccount) stopped() bool { return a.byRegistrar || a.byVotes || a.closed }
 
-// status is the name of the account's status.
+// status returns the name of the account's status.
 func (a *councilAccount) status() string {
 	if a.closed {
 		return "closed"
@@ -31,7 +32,7 @@ func (a *councilAccount) status() string {
 	return map[[2]bool]string{{}: "active", {true, false}: "frozen", {false, true}: "frozenByNetwork", {true, true}: "frozenByBoth"}[[2]bool{a.byRegistrar, a.byVotes}]
 }
 
-// status is the name of the asset's status.
+// status returns the name of the asset's status.
 func (a *councilAsset) status() string {
 	if a.retired {
 		return map[bool]string{false: "retired", true: "retiredAndPaused"}[a.byVotes]
@@ -39,7 +40,8 @@ func (a *councilAsset) status() string {
 	return map[[2]bool]string{{}: "active", {true, false}: "paused", {false, true}: "pausedByNetwork", {true, true}: "pausedByBoth"}[[2]bool{a.byIssuer, a.byVotes}]
 }
 
-// mayAct: the account is there and nobody has stopped it, nor its member.
+// mayAct reports whether the account exists and is neither frozen nor closed,
+// and its member, if any, is active.
 func (w *governWorld) mayAct(address crypto.Address) bool {
 	a := w.accounts[address]
 	if a == nil || a.stopped() {
@@ -49,7 +51,7 @@ func (w *governWorld) mayAct(address crypto.Address) bool {
 	return m == nil || m.status == "active"
 }
 
-// freezeByVotes is what the action freezeAccount does.
+// freezeByVotes applies the freezeAccount action.
 func (w *governWorld) freezeByVotes(address crypto.Address) ledger.Code {
 	a := w.accounts[address]
 	switch m := w.members[address]; {
@@ -66,7 +68,7 @@ func (w *governWorld) freezeByVotes(address crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// unfreezeByVotes is what the action unfreezeAccount does.
+// unfreezeByVotes applies the unfreezeAccount action.
 func (w *governWorld) unfreezeByVotes(address crypto.Address) ledger.Code {
 	a := w.accounts[address]
 	switch {
@@ -81,7 +83,7 @@ func (w *governWorld) unfreezeByVotes(address crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// pauseByVotes is what the actions pauseAsset and resumeAsset do.
+// pauseByVotes applies the pauseAsset or resumeAsset action.
 func (w *governWorld) pauseByVotes(address crypto.Address, pause bool, already ledger.Code) ledger.Code {
 	a := w.assets[address]
 	switch {
@@ -94,7 +96,7 @@ func (w *governWorld) pauseByVotes(address crypto.Address, pause bool, already l
 	return ledger.Applied
 }
 
-// registrar answers for an operation of a registrar on an account.
+// registrar applies a registrar's operation on an account.
 func (w *governWorld) registrar(sender, address crypto.Address, op ledger.Operation) ledger.Code {
 	a := w.accounts[address]
 	switch {
@@ -120,13 +122,13 @@ func (w *governWorld) registrar(sender, address crypto.Address, op ledger.Operat
 			return ledger.CodeAccountNotFrozen
 		}
 		a.byRegistrar = false
-	case *ledger.CloseAccount: // those of the play hold nothing
+	case *ledger.CloseAccount: // accounts in these tests have no balances
 		a.closed = true
 	}
 	return ledger.Applied
 }
 
-// issuer answers for an operation of an issuer on an asset.
+// issuer applies an issuer's operation on an asset.
 func (w *governWorld) issuer(sender, address crypto.Address, op ledger.Operation) ledger.Code {
 	a := w.assets[address]
 	switch {

@@ -14,32 +14,32 @@ import (
 // The invariants, checked after every block:
 //
 //   - each asset's balances sum to its supply (check);
-//   - no balance, account or asset without a source: the state is exactly what
-//     the events of genesis and of all transactions make (check);
+//   - every balance, account and asset has a source: the state is exactly what
+//     the events of the genesis and of all transactions produce (check);
 //   - each account counts its balances, and a closed one has none (checkPeople);
-//   - members, their powers, proposals, parameters and upgrades are exactly what
-//     the events tell, every open proposal falls due once, and no consensus key
-//     was ever two members' (checkGovernance);
-//   - powers move by less than a third a block, never all go, and CometBFT is
-//     told exactly what changed (checkPowers);
-//   - no (sender, nonce) twice (checkSpending);
+//   - members, their powers, proposals, parameters and upgrades match the events
+//     exactly, every open proposal falls due once, and no consensus key has
+//     ever belonged to two members (checkGovernance);
+//   - powers change by less than a third per block and never all reach zero, and
+//     CometBFT receives exactly the changes (checkPowers);
+//   - no (sender, nonce) pair is spent twice (checkSpending);
 //   - nobody but the sender spends a sender's nonce: every transaction that
 //     spends one carries signatures that meet the sender's authority, and no
 //     other account's window changes (checkSpending);
 //   - a nonce that was spent is never usable again (checkSpending);
 //   - applying a block changes neither the reader nor the transactions, and
-//     the same block gives the same answer again, also from bytes decoded
-//     anew (checkRepeatable);
-//   - changes ascend, are unique, and each has an effect (checkChanges).
+//     the same block gives the same result again, even if it is decoded afresh
+//     from its bytes (checkRepeatable);
+//   - changes are sorted and unique, and each has an effect (checkChanges).
 
-// book is the state as events alone tell it.
+// book is the state as reconstructed from events alone.
 type book struct {
 	accounts map[crypto.Address]bool
 	assets   map[crypto.Address]*bookAsset
 	balances map[[2]crypto.Address]*big.Int
-	people   map[crypto.Address]*bookAccount // the accounts again, with what else is told of them
+	people   map[crypto.Address]*bookAccount // further details of each account
 	govern   *governBook
-	holds    map[crypto.Address]*ledger.Hold      // with what is left
+	holds    map[crypto.Address]*ledger.Hold      // with their remaining amounts
 	holders  map[[2]crypto.Address]*ledger.Holder // by asset and account
 }
 
@@ -48,7 +48,7 @@ type bookAsset struct {
 	supply   *big.Int
 	issuer   crypto.Address
 	metadata ledger.Metadata
-	// What the events say about its status.
+	// The asset's status according to the events.
 	paused, pausedByNetwork, retired bool
 }
 
@@ -60,7 +60,8 @@ func newBook() *book {
 	}
 }
 
-// record enters events, each through its text form and back.
+// record applies events to the book, after a round trip through their text
+// form.
 func (b *book) record(t testing.TB, events []ledger.Event) {
 	t.Helper()
 	for i := range events {
@@ -220,7 +221,8 @@ func (c *Chain) checkAsset(t testing.TB, address crypto.Address, value []byte, s
 	}
 }
 
-// checkRepeatable applies the block again, also from its bytes.
+// checkRepeatable applies the block again, both as is and decoded afresh from
+// its bytes.
 func (c *Chain) checkRepeatable(t testing.TB, block ledger.Block, first *ledger.BlockResult) {
 	t.Helper()
 	fresh := block
@@ -244,7 +246,8 @@ func (c *Chain) checkRepeatable(t testing.TB, block ledger.Block, first *ledger.
 	}
 }
 
-// checkChanges checks the form of a block's changes on the state before it.
+// checkChanges checks that a block's changes are well formed for the state
+// before it.
 func checkChanges(t testing.TB, before *State, changes []ledger.Change) {
 	t.Helper()
 	for i, change := range changes {
@@ -261,10 +264,11 @@ func checkChanges(t testing.TB, before *State, changes []ledger.Change) {
 	}
 }
 
-// checkSpending enters the nonces that a block spent, on the state before it.
+// checkSpending records and checks the nonces that a block spent. It runs on
+// the state before the block.
 func (c *Chain) checkSpending(t testing.TB, block ledger.Block, result *ledger.BlockResult) {
 	t.Helper()
-	changed := map[crypto.Address]ledger.Authority{} // earlier in this block
+	changed := map[crypto.Address]ledger.Authority{} // authorities changed earlier in this block
 	for i, tx := range block.Txs {
 		if !result.Results[i].Code.SpendsNonce() {
 			continue
@@ -294,12 +298,14 @@ func (c *Chain) checkSpending(t testing.TB, block ledger.Block, result *ledger.B
 	}
 }
 
-// signedBySender adds up the weights of the signers in the sender's authority.
+// signedBySender reports whether the signers' weights meet the sender's
+// threshold.
 func (c *Chain) signedBySender(t testing.TB, tx *ledger.Tx, changed map[crypto.Address]ledger.Authority) bool {
 	t.Helper()
 	authority, known := changed[tx.Sender]
 	if !known {
-		// Of one created earlier in this block its own key is the authority.
+		// An account created earlier in this block has its own key as its
+		// authority.
 		account, _ := c.Account(t, tx.Sender)
 		authority = account.Authority
 	}
@@ -315,8 +321,8 @@ func (c *Chain) signedBySender(t testing.TB, tx *ledger.Tx, changed map[crypto.A
 	return total >= authority.Threshold
 }
 
-// checkWindow: the window has spent what blocks spent, and nothing else that
-// lies near.
+// checkWindow checks that the window marks exactly the nonces that blocks
+// spent, among those near the next nonce.
 func (c *Chain) checkWindow(t testing.TB, account crypto.Address, w *ledger.Window) {
 	t.Helper()
 	spent := map[ledger.Nonce]bool{}

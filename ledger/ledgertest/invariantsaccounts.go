@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// bookAccount is what events tell of an account besides its balances.
+// bookAccount is an account as reconstructed from events, without its balances.
 type bookAccount struct {
 	member      crypto.Address
 	byRegistrar bool // frozen
@@ -47,8 +47,8 @@ func (b *book) memberNamed(t testing.TB, a crypto.Address) *ledger.Member {
 	return b.govern.members[a]
 }
 
-// enterAccount enters an event of accounts. An event that would
-// change nothing, or whose member had no say, is no event.
+// enterAccount records an account event. It fails the test if the event changes
+// nothing, or comes from a member with no authority over the account.
 func (b *book) enterAccount(t testing.TB, e ledger.Event) {
 	t.Helper()
 	a := b.accountNamed(t, e.Account)

@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// enterRegulated enters what issuers say about their assets and holders; it
-// answers false for any other event.
+// enterRegulated records an event about an asset's controls or holders. It
+// returns false for any other event.
 func (b *book) enterRegulated(t testing.TB, e ledger.Event) bool {
 	t.Helper()
 	if b.enterHolder(t, e) {
@@ -63,7 +63,7 @@ func (b *book) enterHolder(t testing.TB, e ledger.Event) bool {
 	return true
 }
 
-// toggle sets what an event says must have been otherwise.
+// toggle sets a flag, and fails the test if it already had that value.
 func toggle(t testing.TB, e *ledger.Event, at *bool, to bool) {
 	t.Helper()
 	if *at == to {
@@ -72,7 +72,7 @@ func toggle(t testing.TB, e *ledger.Event, at *bool, to bool) {
 	*at = to
 }
 
-// status is what the events make of the asset.
+// status returns the asset's status according to the events.
 func (a *bookAsset) status() ledger.AssetStatus {
 	switch {
 	case a.retired && a.pausedByNetwork:
@@ -122,7 +122,7 @@ func (c *Chain) checkHolders(t testing.TB) {
 	}
 }
 
-// checkCounts: every account counts its balances.
+// checkCounts checks each account's count of its balances.
 func (c *Chain) checkCounts(t testing.TB) {
 	t.Helper()
 	counts := map[crypto.Address]uint64{}

@@ -13,14 +13,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// governBook is what events alone tell of members, proposals, parameters and
-// upgrades. With it the whole of their records must come out.
+// governBook holds members, proposals, parameters and upgrades as reconstructed
+// from events alone. The events must be enough to rebuild their complete
+// records.
 type governBook struct {
-	now       ledger.UnixTime // of the block whose events are entered; 0 is genesis
+	now       ledger.UnixTime // time of the block being recorded; 0 for the genesis
 	params    ledger.Params
 	members   map[crypto.Address]*ledger.Member
 	owners    map[ledger.ConsensusAddress]crypto.Address
-	powers    map[crypto.Address]uint64 // told after the transactions that may have made the member
+	powers    map[crypto.Address]uint64 // separate, because a power event can be recorded before the member's admission
 	proposals map[ledger.ProposalID]*ledger.Proposal
 	upgrade   *ledger.Upgrade
 	protocol  uint64
@@ -33,7 +34,7 @@ func newGovernBook() *governBook {
 	}
 }
 
-// enter enters an event and reports whether it was one of governance alone.
+// enter records an event and reports whether it was purely a governance event.
 func (b *governBook) enter(t testing.TB, e *ledger.Event) bool {
 	t.Helper()
 	m := b.members[e.Other]
@@ -84,7 +85,8 @@ func (b *governBook) admit(t testing.TB, e *ledger.Event) {
 	}
 }
 
-// own gives a member a consensus key that nobody had.
+// own assigns a consensus key to a member, and checks that it was never used
+// before.
 func (b *governBook) own(t testing.TB, member crypto.Address, text string) {
 	t.Helper()
 	var k ledger.ConsensusKey
@@ -245,7 +247,7 @@ func (c *Chain) checkMembers(t testing.TB, b *governBook) {
 	}
 }
 
-// targetPowerOf is where a member's power belongs.
+// targetPowerOf returns the power towards which a member's power moves.
 func targetPowerOf(m *ledger.Member) uint64 {
 	if m.Status == ledger.MemberActive && m.Roles.Has(ledger.RoleValidator) {
 		return m.Target
@@ -253,7 +255,8 @@ func targetPowerOf(m *ledger.Member) uint64 {
 	return 0
 }
 
-// checkMemberList: the list names the members, and says whether power moves.
+// checkMemberList checks that the stored list names every member, and is marked
+// if any power is still changing.
 func (c *Chain) checkMemberList(t testing.TB, b *governBook, moving uint64) {
 	t.Helper()
 	value, _ := c.State.Get([]byte(ledger.KeyMembers))
@@ -276,8 +279,8 @@ func (c *Chain) checkMemberList(t testing.TB, b *governBook, moving uint64) {
 	}
 }
 
-// checkProposals: each record is what was told, the open ones are listed, and
-// each of those is due once.
+// checkProposals checks that each record matches the events, that the open
+// proposals are listed, and that each of those is scheduled exactly once.
 func (c *Chain) checkProposals(t testing.TB, b *governBook) {
 	t.Helper()
 	entries := c.State.Under("proposal/")

@@ -11,9 +11,9 @@ import (
 
 // The invariants of holds, checked after every block:
 //
-//   - the holds are exactly what events made and did not end, and so is what is
-//     held of each balance;
-//   - the schedule names each hold once, at its expiry, and no other;
+//   - the holds are exactly those that events created and did not end, and the held
+//     part of each balance matches them;
+//   - the schedule lists each hold once, at its expiry, and no other holds;
 //   - accounts count their balances and holds, and assets their holds.
 
 func (b *book) enterHold(t testing.TB, e ledger.Event) {
@@ -45,7 +45,7 @@ func (b *book) enterHold(t testing.TB, e ledger.Event) {
 	}
 }
 
-// holdsOf counts the holds that concern an account or an asset.
+// holdsOf counts the holds that involve an account or an asset.
 func (b *book) holdsOf(a crypto.Address) (count uint64) {
 	for _, h := range b.holds {
 		if h.From == a || h.To == a || h.Asset == a {
@@ -92,7 +92,7 @@ func (c *Chain) checkHolds(t testing.TB) {
 	c.checkCounters(t, held)
 }
 
-// checkCounters checks what accounts and assets count, and the held balances.
+// checkCounters checks the counters of accounts, and the held balances.
 func (c *Chain) checkCounters(t testing.TB, held map[[2]crypto.Address]*big.Int) {
 	t.Helper()
 	balances := map[crypto.Address]uint64{}
@@ -128,7 +128,8 @@ func (c *Chain) checkCounters(t testing.TB, held map[[2]crypto.Address]*big.Int)
 	}
 }
 
-// checkBlockEvents: the state is committed to the last events of a block itself.
+// checkBlockEvents checks that the state commits to the most recent block-level
+// events.
 func (c *Chain) checkBlockEvents(t testing.TB, before *State, result *ledger.BlockResult) {
 	t.Helper()
 	was, _ := before.Get([]byte(ledger.KeyEvents))

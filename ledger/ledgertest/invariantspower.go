@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// checkPowers: but for who is punished, the powers of the members move by less
-// than a third of the whole; some power is left; and the updates for CometBFT are
-// what differs between the consensus keys' powers before and after, no more.
+// checkPowers checks that the powers of unpunished members change by less than
+// a third of their total, that some power remains, and that the updates for
+// CometBFT are exactly the differences in the consensus keys' powers.
 func checkPowers(t testing.TB, before, after *State, result *ledger.BlockResult) {
 	t.Helper()
 	old, now := membersOf(t, before), membersOf(t, after)
@@ -72,7 +72,7 @@ func membersOf(t testing.TB, s *State) map[crypto.Address]ledger.Member {
 	return members
 }
 
-// keyPowers is the validator set as CometBFT knows it.
+// keyPowers returns the validator set as CometBFT sees it.
 func keyPowers(members map[crypto.Address]ledger.Member) map[ledger.ConsensusKey]uint64 {
 	powers := map[ledger.ConsensusKey]uint64{}
 	for _, m := range members {

@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Key is the key of the person called name: anybody can compute it, so it
+// Key returns the deterministic key for name. Anyone can compute it, so it
 // protects nothing.
 func Key(name string) *crypto.PrivateKey {
 	if k, known := keys.Load(name); known {
@@ -21,9 +21,9 @@ func Key(name string) *crypto.PrivateKey {
 	return k
 }
 
-// keys are those made so far: random plays name people all the time, and to make a
-// key costs more than to sign with it.
+// keys caches the derived keys. Randomised tests look up names constantly, and
+// deriving a key costs more than signing with it.
 var keys sync.Map
 
-// Address is the address of the person's key.
+// Address returns the address of Key(name).
 func Address(name string) crypto.Address { return Key(name).Address() }

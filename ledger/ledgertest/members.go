@@ -11,24 +11,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// ConsensusKey is the consensus key of the member called name; its seed, and
-// with it the private key, is the hash of the name.
+// ConsensusKey returns the consensus key of the member called name. Its seed,
+// and so its private key, is a hash of the name.
 func ConsensusKey(name string) ledger.ConsensusKey {
 	seed := crypto.Keccak256([]byte("ledgertest consensus key of " + name))
 	return ledger.ConsensusKey(ed25519.NewKeyFromSeed(seed[:]).Public().(ed25519.PublicKey))
 }
 
-// NodeID is the ID of the node of the member called name.
+// NodeID returns the node ID of the member called name.
 func NodeID(name string) (id ledger.NodeID) {
 	h := crypto.Keccak256([]byte("ledgertest node of " + name))
 	copy(id[:], h[:])
 	return id
 }
 
-// AddMember makes the organisation called name a founding member, whose admin
-// account is the person of that name. A member with power has a consensus key,
-// and so has every one with the role validator. The account is added unless it
-// is there.
+// AddMember adds a founding member called name, whose admin account is
+// Address(name). A member with the validator role, which any member with power
+// needs, gets a consensus key. The account is added unless it exists.
 func AddMember(g *ledger.Genesis, name string, power uint64, roles ...string) {
 	admin := Address(name)
 	m := ledger.GenesisMember{Admin: admin, Name: name, Roles: roles, Power: power, NodeIDs: []ledger.NodeID{NodeID(name)}}
@@ -47,9 +46,9 @@ func AddMember(g *ledger.Genesis, name string, power uint64, roles ...string) {
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: admin, Member: admin})
 }
 
-// MemberGenesis is Genesis with three members: "bank", a validator, issuer and
-// registrar; "desk", a registrar; and "watch", an auditor. The bank answers for
-// the named people.
+// MemberGenesis returns Genesis with three members: "bank", a validator, issuer
+// and registrar; "desk", a registrar; and "watch", an auditor. The bank
+// sponsors the named accounts.
 func MemberGenesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis {
 	g := Genesis(policy, names...)
 	for i := range g.Accounts {
@@ -78,7 +77,7 @@ func (c *Chain) SetMemberStatus(t testing.TB, member crypto.Address, status ledg
 	t.Helper()
 	rewrite(t, c.State, ledger.KeyMember(member), 1, uint64(status))
 	if list, _ := c.State.Get([]byte(ledger.KeyMembers)); list[1] == rlpZero {
-		rewrite(t, c.State, []byte(ledger.KeyMembers), 0, 1) // its power moves
+		rewrite(t, c.State, []byte(ledger.KeyMembers), 0, 1) // mark that powers are changing
 	}
 	c.book.memberNamed(t, member).Status = status
 }
@@ -86,7 +85,7 @@ func (c *Chain) SetMemberStatus(t testing.TB, member crypto.Address, status ledg
 // rlpZero is 0 in RLP.
 const rlpZero = 0x80
 
-// rewrite replaces one field of the record at key, a list.
+// rewrite replaces one field of the RLP list stored at key.
 func rewrite(t testing.TB, s *State, key []byte, field int, value uint64) {
 	t.Helper()
 	old, _ := s.Get(key)

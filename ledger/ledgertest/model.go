@@ -9,16 +9,17 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Request is a transaction as its sender means it: the body, and who really
-// signed, in the order of the envelope.
+// Request is a transaction as its sender intended it: the body and the actual
+// signers, in envelope order.
 type Request struct {
 	Envelope ledger.Envelope
 	Body     ledger.Body
 	Signers  []crypto.Address
 }
 
-// Model is the ledger a second time: slow, obvious, and without a line of the
-// ledger's own logic. It judges transactions whose bytes have no fault.
+// Model is a reference implementation of the ledger. It is slow and simple, and
+// shares no logic with the ledger. It handles only transactions that are
+// validly encoded.
 type Model struct {
 	Open        bool
 	MaxNew      int
@@ -26,12 +27,13 @@ type Model struct {
 	Settlement  crypto.Address
 	NetworkHash crypto.Hash
 
-	now uint64 // the time of the block at hand
+	now uint64 // the current block's time
 
 	world world
 }
 
-// world is what a refused transaction leaves as it was, but for the nonce.
+// world is the state that is rolled back, except for the nonce, if a
+// transaction is refused.
 type world struct {
 	accounts map[crypto.Address]*modelAccount
 	assets   map[crypto.Address]*modelAsset
@@ -39,9 +41,9 @@ type world struct {
 	members  map[crypto.Address]*modelMember
 
 	holds   map[crypto.Address]*modelHold
-	held    map[[2]crypto.Address]*big.Int     // balances holds what is available
+	held    map[[2]crypto.Address]*big.Int     // held amounts; balances has the available amounts
 	holders map[[2]crypto.Address]*modelHolder // by asset and account
-	created int                                // accounts, in this block
+	created int                                // accounts created in this block
 }
 
 type modelAccount struct {
@@ -68,7 +70,8 @@ type modelAsset struct {
 	hash    crypto.Hash
 }
 
-// NewModel reads a genesis document, not the state it makes.
+// NewModel builds a model from a genesis document, not from the state that the
+// ledger derives from it.
 func NewModel(g *ledger.Genesis) *Model {
 	m := &Model{
 		Open: g.Params.AccountPolicy == "open", MaxNew: int(g.Params.MaxNewAccounts),
@@ -128,7 +131,7 @@ func (m *Model) assetAddress(creator crypto.Address, nonce uint64) (a crypto.Add
 	return a
 }
 
-// Block says what becomes of each request of a block.
+// Block runs a block and returns each request's result code.
 func (m *Model) Block(time ledger.UnixTime, requests []Request) []ledger.Code {
 	m.world.created, m.now = 0, uint64(time)
 	m.expire()
@@ -241,7 +244,8 @@ func (m *Model) judgeSignatures(time uint64, r *Request, needed []crypto.Address
 	return ledger.Applied
 }
 
-// usable: unspent, n < next + 1024, n + 4096 ≥ next.
+// usable checks a nonce: it must be unspent, with n < next + 1024 and n + 4096
+// ≥ next.
 func (a *modelAccount) usable(n uint64) ledger.Code {
 	next := new(big.Int)
 	for spent := range a.spent {
@@ -261,7 +265,8 @@ func (a *modelAccount) usable(n uint64) ledger.Code {
 	return ledger.Applied
 }
 
-// mustAuthorise: the sender, and whoever pays or becomes an issuer.
+// mustAuthorise returns the sender, and every account that pays, captures in a
+// settlement or becomes an issuer.
 func (m *Model) mustAuthorise(b *ledger.Body) []crypto.Address {
 	all := map[crypto.Address]bool{b.Sender: true}
 	switch op := b.Op.(type) {

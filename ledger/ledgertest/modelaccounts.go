@@ -34,10 +34,11 @@ func (m *Model) SetMemberStatus(member crypto.Address, status ledger.MemberStatu
 	m.world.members[member].status = status
 }
 
-// barred: the account may neither act nor receive.
+// barred reports whether the account may neither act nor receive.
 func (a *modelAccount) barred() bool { return a.frozen || a.frozenByNetwork || a.closed }
 
-// acts: the account is not barred, and its member, if it has one, is active.
+// acts reports whether the account is not barred and its member, if any, is
+// active.
 func (m *Model) acts(a *modelAccount) bool {
 	if a.barred() {
 		return false
@@ -67,7 +68,8 @@ func (m *Model) setKeys(b *ledger.Body, op *ledger.SetKeys) ledger.Code {
 	return ledger.Applied
 }
 
-// registrar: only the admin account of an active member with that role.
+// registrar checks that sender is the admin account of an active member with
+// the registrar role.
 func (m *Model) registrar(sender crypto.Address) ledger.Code {
 	member := m.world.members[sender]
 	if member == nil || member.status != ledger.MemberActive {
@@ -105,8 +107,8 @@ func (m *Model) admit(sender, address crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// ownAccount answers with the account if it is the registrar's to freeze and
-// close, and not closed already.
+// ownAccount returns the account if the registrar may freeze and close it, and
+// it is not already closed.
 func (m *Model) ownAccount(sender, address crypto.Address) (*modelAccount, ledger.Code) {
 	if code := m.registrar(sender); code != ledger.Applied {
 		return nil, code
@@ -154,7 +156,7 @@ func (m *Model) closeAccount(sender, address crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// balancesOf counts the assets of which the account has something.
+// balancesOf counts the assets in which the account has a non-zero balance.
 func (m *Model) balancesOf(address crypto.Address) (n uint64) {
 	for id, amount := range m.world.balances {
 		held := m.world.held[id]
@@ -165,7 +167,7 @@ func (m *Model) balancesOf(address crypto.Address) (n uint64) {
 	return n
 }
 
-// status is what the account's record should say.
+// status returns the status that the account's record should have.
 func (a *modelAccount) status() ledger.AccountStatus {
 	switch {
 	case a.closed:
@@ -180,7 +182,7 @@ func (a *modelAccount) status() ledger.AccountStatus {
 	return ledger.StatusActive
 }
 
-// sameAuthority compares the keys that count with the record's.
+// sameAuthority compares the model's effective keys with the record's.
 func (a *modelAccount) sameAuthority(self crypto.Address, recorded *ledger.Authority) bool {
 	if len(recorded.Keys) == 0 {
 		own := a.keys[self]

@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The model of regulated assets: who may issue, what an issuer says about an
-// asset and its holders, and what follows for those who pay and receive.
+// This file models regulated assets: who may issue them, the issuer's controls
+// on an asset and its holders, and their effect on payers and recipients.
 
 const (
 	freezable  = 1
@@ -17,14 +17,14 @@ const (
 	restricted = 4
 )
 
-// modelHolder is what an issuer said about a holder.
+// modelHolder holds the issuer's controls on one holder.
 type modelHolder struct {
 	approved bool
 	frozen   bool
-	amount   *big.Int // of the available balance, which must stay
+	amount   *big.Int // the frozen part of the available balance
 }
 
-// regulated notes the flags of a genesis's assets, and the approved holders.
+// regulated records the asset flags and approved holders of a genesis.
 func (m *Model) regulated(g *ledger.Genesis, bySymbol map[string]crypto.Address) {
 	for i, a := range g.Assets {
 		m.world.assets[m.assetAddress(crypto.Address{}, uint64(i))].flags = a.Flags
@@ -34,14 +34,15 @@ func (m *Model) regulated(g *ledger.Genesis, bySymbol map[string]crypto.Address)
 	}
 }
 
-// mayIssue: under the admitted policy, where there are members, only who
-// belongs to one with the role.
+// mayIssue reports whether an account may be an issuer. Under the admitted
+// policy, if the network has members, it must belong to an active member with
+// the issuer role.
 func (m *Model) mayIssue(a crypto.Address) bool {
 	member := m.world.members[m.world.accounts[a].member]
 	return m.Open || len(m.world.members) == 0 || member != nil && member.status == ledger.MemberActive && member.roles["issuer"]
 }
 
-// holder is what was said about a holder, which may be nothing.
+// holder returns a holder's controls, creating an empty record if necessary.
 func (w *world) holder(asset, account crypto.Address) *modelHolder {
 	id := [2]crypto.Address{asset, account}
 	if w.holders[id] == nil {
@@ -50,7 +51,7 @@ func (w *world) holder(asset, account crypto.Address) *modelHolder {
 	return w.holders[id]
 }
 
-// stands says what stands against moving an asset.
+// stands returns the code that prevents an asset from moving, or Applied.
 func (a *modelAsset) stands() ledger.Code {
 	if a.retired {
 		return ledger.CodeAssetRetired
@@ -61,7 +62,8 @@ func (a *modelAsset) stands() ledger.Code {
 	return ledger.Applied
 }
 
-// receiveAsset is receive, and asks whether the account may have the asset.
+// receiveAsset is like receive, but also checks that the account may hold the
+// asset.
 func (m *Model) receiveAsset(asset, to crypto.Address) ledger.Code {
 	if code := m.receive(to); code != ledger.Applied {
 		return code
@@ -76,7 +78,7 @@ func (m *Model) receiveAsset(asset, to crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// spend takes from a balance unless a freeze or the balance forbids it.
+// spend debits a balance, unless it is frozen or insufficient.
 func (m *Model) spend(from, asset crypto.Address, amount *big.Int) ledger.Code {
 	a, h := m.world.assets[asset], m.world.holder(asset, from)
 	if h.frozen && !a.retired {
@@ -92,8 +94,8 @@ func (m *Model) spend(from, asset crypto.Address, amount *big.Int) ledger.Code {
 	return ledger.Applied
 }
 
-// regulate applies the operations of issuers on their assets; known is false
-// for any other.
+// regulate applies an issuer's operation on its asset; known is false for any
+// other operation.
 func (m *Model) regulate(b *ledger.Body) (code ledger.Code, known bool) {
 	switch op := b.Op.(type) {
 	case *ledger.RetireAsset:
@@ -140,7 +142,7 @@ func flip(b *bool, to bool, already ledger.Code) ledger.Code {
 	return ledger.Applied
 }
 
-// say changes what the issuer says about a holder.
+// say checks the issuer's rights and applies change to a holder's controls.
 func (m *Model) say(sender, asset, account crypto.Address, flag uint32, lacking ledger.Code, change func(*modelHolder) ledger.Code) ledger.Code {
 	a, code := m.issuedBy(sender, asset)
 	switch {
@@ -225,7 +227,7 @@ func (m *Model) clawback(b *ledger.Body, op *ledger.Clawback) ledger.Code {
 	return ledger.Applied
 }
 
-// compareHolders compares what issuers said about holders, and the metadata.
+// compareHolders compares the holders' controls and the assets' metadata.
 func (m *Model) compareHolders(t testing.TB, c *Chain) {
 	t.Helper()
 	kept := 0
@@ -261,7 +263,7 @@ func (m *Model) compareHolders(t testing.TB, c *Chain) {
 	}
 }
 
-// status is what the asset's record must say.
+// status returns the status that the asset's record should have.
 func (a *modelAsset) status() ledger.AssetStatus {
 	switch {
 	case a.retired:

@@ -8,9 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Compare fails the test unless the chain's state says what the model says:
-// the same accounts with the same next nonce, the same assets, the same
-// balances, the same said about holders.
+// Compare fails the test unless the chain's state matches the model in
+// accounts, nonces, assets, balances, holds and holder controls.
 func (m *Model) Compare(t testing.TB, c *Chain) {
 	t.Helper()
 	entries := c.State.Under("account/")

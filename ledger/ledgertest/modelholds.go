@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The numbers of the rules about holds, once more.
+// The limits on holds, deliberately duplicated from the ledger.
 const (
 	modelHoldTime = 366 * 24 * 60 * 60
 	modelMaxDue   = 10000
@@ -31,8 +31,8 @@ func (h *modelHold) captor() crypto.Address {
 	return h.arbiter
 }
 
-// expire gives back what is due at now: first what was due first, and of that
-// the lowest IDs, up to the bound of a block.
+// expire releases the holds that are due, in order of expiry and then of ID, up
+// to the limit per block.
 func (m *Model) expire() {
 	var due []crypto.Address
 	for id, h := range m.world.holds {
@@ -89,7 +89,7 @@ func (m *Model) createHold(b *ledger.Body, index int, h *ledger.Hold) ledger.Cod
 	return ledger.Applied
 }
 
-// move: may the asset go from one account to the other?
+// move checks whether the asset may move from one account to the other.
 func (m *Model) move(asset, from, to crypto.Address) ledger.Code {
 	a := m.world.assets[asset]
 	if a == nil {
@@ -169,7 +169,7 @@ func (m *Model) settle(b *ledger.Body, op *ledger.Settle) ledger.Code {
 	return ledger.Applied
 }
 
-// heldBy is the sum of what the payer's holds of the asset hold.
+// heldBy returns the total held by all of the payer's holds in the same asset.
 func (w *world) heldBy(h *modelHold) *big.Int {
 	id := [2]crypto.Address{h.from, h.asset}
 	if w.held[id] == nil {

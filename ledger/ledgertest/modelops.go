@@ -49,7 +49,7 @@ func (m *Model) apply(b *ledger.Body) ledger.Code {
 func (m *Model) transfer(b *ledger.Body, op *ledger.Transfer) ledger.Code {
 	for _, l := range op.Legs {
 		if l.Amount.IsZero() && l.From == b.Sender && l.To == b.Sender && l.Asset == m.Settlement {
-			continue // a cancel
+			continue // a cancellation
 		}
 		asset := m.world.assets[l.Asset]
 		if asset == nil {
@@ -114,7 +114,7 @@ func (m *Model) createAsset(b *ledger.Body, op *ledger.CreateAsset) ledger.Code 
 	return ledger.Applied
 }
 
-// issuedBy answers with the asset if sender is its issuer.
+// issuedBy returns the asset if sender is its issuer.
 func (m *Model) issuedBy(sender, asset crypto.Address) (*modelAsset, ledger.Code) {
 	a := m.world.assets[asset]
 	if a == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// RunScenarios runs every scenario dir/*.txt as a subtest. A scenario is a list of
-// paragraphs, each a command and what came of it:
+// RunScenarios runs every scenario dir/*.txt as a subtest. A scenario is a list
+// of paragraphs, each with a command and its expected output:
 //
 //	# comment
 //	block
@@ -21,40 +21,41 @@ import (
 //	alice 0 applied
 //	  transfer from=alice to=bob asset=COIN amount=10 reference=""
 //
-// Commands (the first line) and their further lines:
+// These are the commands (the first line) and their continuation lines:
 //
 //	genesis [policy=open] [maxNewAccounts=N] [lifetime=N]
 //	  account NAME [NAME:WEIGHT… threshold=N] [member=NAME]
-//	  member NAME [roles=ROLE,…] [power=N]               (its admin account is made unless it is there)
+//	  member NAME [roles=ROLE,…] [power=N]               (its admin account is created if missing)
 //	  asset SYMBOL [decimals=N] [issuer=NAME] [cap=N] [flags=N]    (the first is the settlement asset)
 //	  holder NAME SYMBOL
 //	  balance NAME SYMBOL N
 //	block [time=N]                one block; time defaults to one second later
-//	propose [time=N]              the same, only judged as a proposal
+//	propose [time=N]              the same, but only validated as a block proposal
 //	  SENDER NONCE OPERATION [until=N] [memo=TEXT] [by=NAME,…] [as=typed|hash|legacy|dynamic]
 //	freeze NAME                   as a vote of the members would
-//	suspend NAME                  a member, as a vote would; remove and reinstate are alike
+//	suspend NAME                  a member, as a vote would; likewise remove and reinstate
 //	show                          balances, supplies and next nonces
 //
 // Operations: cancel; transfer FROM>TO N SYMBOL [ref=TEXT] [; FROM>TO …];
-// create SYMBOL [decimals=N] [cap=N] [flags=N]; issue SYMBOL TO N;
-// redeem SYMBOL FROM N; pause SYMBOL; resume SYMBOL; retireAsset SYMBOL;
-// changeIssuer SYMBOL NAME; setMetadata SYMBOL [uri=TEXT] [hash=HEX];
-// approveHolder, revokeHolder SYMBOL NAME; freezeHolder, unfreezeHolder SYMBOL
-// NAME [ref=TEXT]; freezeBalance SYMBOL NAME N [ref=TEXT]; clawback SYMBOL
-// FROM>TO N reason=N [ref=TEXT];
-// setkeys [NAME:WEIGHT… threshold=N]; admit NAME; freeze NAME [ref=TEXT];
-// unfreeze NAME [ref=TEXT]; close NAME;
-// hold FROM>TO N SYMBOL expiry=TIME [arbiter=NAME] [ref=TEXT];
-// capture HOLD N [ref=TEXT]; release HOLD; settle with items between semicolons:
-// FROM>TO N SYMBOL, capture HOLD N BY, and hold as above. A HOLD is
-// NAME:NONCE of what made it, or NAME:NONCE:INDEX. Whoever pays or captures, a
-// new issuer and the sender sign with their own keys unless by= says who does. A symbol that has
-// no asset stands for an address without one. As an account, [GOLD] is the
-// address of that asset, and [NAME:NONCE] that of the asset which NAME would
-// create under NONCE.
+// create SYMBOL [decimals=N] [cap=N] [flags=N]; issue SYMBOL TO N; redeem
+// SYMBOL FROM N; pause SYMBOL; resume SYMBOL; retireAsset SYMBOL; changeIssuer
+// SYMBOL NAME; setMetadata SYMBOL [uri=TEXT] [hash=HEX]; approveHolder,
+// revokeHolder SYMBOL NAME; freezeHolder, unfreezeHolder SYMBOL NAME
+// [ref=TEXT]; freezeBalance SYMBOL NAME N [ref=TEXT]; clawback SYMBOL FROM>TO N
+// reason=N [ref=TEXT]; setkeys [NAME:WEIGHT… threshold=N]; admit NAME; freeze
+// NAME [ref=TEXT]; unfreeze NAME [ref=TEXT]; close NAME; hold FROM>TO N SYMBOL
+// expiry=TIME [arbiter=NAME] [ref=TEXT]; capture HOLD N [ref=TEXT]; release
+// HOLD; settle with items separated by semicolons: FROM>TO N SYMBOL, capture
+// HOLD N BY, and hold as above.
 //
-// With update the outputs are rewritten instead of compared.
+// A HOLD is the NAME:NONCE of the transaction that created it, or
+// NAME:NONCE:INDEX. The sender, every account that pays or captures, and a new
+// issuer sign with their own keys, unless by= lists the signers. An unknown
+// symbol means an address with no asset. In place of an account, [GOLD] is the
+// address of that asset, and [NAME:NONCE] is the address of the asset that NAME
+// would create with NONCE.
+//
+// If update is set, the outputs are rewritten instead of compared.
 func RunScenarios(t *testing.T, dir string, update bool) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.txt"))
 	if err != nil || len(files) == 0 {
@@ -78,7 +79,7 @@ func RunScenarios(t *testing.T, dir string, update bool) {
 	}
 }
 
-// runScenario returns the scenario with the outputs that it has now.
+// runScenario runs a scenario and returns its text with the actual outputs.
 func runScenario(t *testing.T, text string) string {
 	s := &scenario{t: t, names: map[crypto.Address]string{}}
 	var out []string
@@ -93,7 +94,7 @@ func runScenario(t *testing.T, text string) string {
 	return strings.Join(out, "\n")
 }
 
-// scenario is one on its way.
+// scenario is the state of a running scenario.
 type scenario struct {
 	t      *testing.T
 	chain  *Chain
@@ -134,8 +135,8 @@ func (s *scenario) command(input string) string {
 	return ""
 }
 
-// parseOptions reads words of the form name=value; others stand under their
-// place, "0", "1" and so on.
+// parseOptions parses words of the form name=value. Other words are keyed by
+// position: "0", "1" and so on.
 func parseOptions(words []string) map[string]string {
 	options, place := map[string]string{}, 0
 	for _, w := range words {
@@ -184,7 +185,7 @@ func (s *scenario) asset(symbol string) crypto.Address {
 	return Address("no asset " + symbol)
 }
 
-// named shows an address by its name.
+// named returns the name of an address, or its hex form if it has none.
 func (s *scenario) named(a crypto.Address) string {
 	if name := s.names[a]; name != "" {
 		return name

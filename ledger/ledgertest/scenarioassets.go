@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// regulated reads the operations of issuers on their assets and holders; nil
-// for any other.
+// regulated parses an issuer's operation on its asset or a holder. It returns
+// nil for any other operation.
 func (s *scenario) regulated(name string, o map[string]string) ledger.Operation {
 	asset := s.asset(o["0"])
 	switch name {
@@ -19,7 +19,7 @@ func (s *scenario) regulated(name string, o map[string]string) ledger.Operation 
 		return &ledger.ChangeIssuer{Asset: asset, To: s.address(o["1"])}
 	case "setMetadata":
 		op := &ledger.SetMetadata{Asset: asset, URI: o["uri"]}
-		if digits := o["hash"]; digits != "" { // the last digits of it
+		if digits := o["hash"]; digits != "" { // only the trailing digits are given
 			if err := op.Hash.UnmarshalText([]byte("0x" + strings.Repeat("0", 64-len(digits)) + digits)); err != nil {
 				s.t.Fatal(err)
 			}
@@ -45,7 +45,7 @@ func (s *scenario) regulated(name string, o map[string]string) ledger.Operation 
 	return nil
 }
 
-// showRegulated shows what an asset's issuer said about it and its holders.
+// showRegulated prints an asset's metadata and holder controls.
 func (s *scenario) showRegulated(b *strings.Builder, asset crypto.Address) {
 	value, _ := s.chain.State.Get(ledger.KeyMetadata(asset))
 	m, err := ledger.DecodeMetadata(value)
@@ -64,8 +64,8 @@ func (s *scenario) showRegulated(b *strings.Builder, asset crypto.Address) {
 	}
 }
 
-// regulated reads back the operations of issuers on their assets and holders;
-// nil for any other.
+// regulated converts the typed data of an issuer's operation on its asset or a
+// holder. It returns nil for any other operation.
 func (m *typedMessage) regulated(primary string) ledger.Operation {
 	switch primary {
 	case "RetireAsset":

@@ -9,8 +9,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// hold reads FROM>TO N SYMBOL expiry=TIME [arbiter=NAME] [ref=TEXT], and names
-// the hold that body makes of it.
+// hold parses FROM>TO N SYMBOL expiry=TIME [arbiter=NAME] [ref=TEXT], and
+// registers a name for the hold that body creates.
 func (s *scenario) hold(body *ledger.Body, index int, text string) ledger.Hold {
 	leg, o := s.leg(text), parseOptions(strings.Fields(text))
 	h := ledger.Hold{From: leg.From, To: leg.To, Asset: leg.Asset, Amount: leg.Amount, Reference: leg.Reference}
@@ -26,7 +26,7 @@ func (s *scenario) hold(body *ledger.Body, index int, text string) ledger.Hold {
 	return h
 }
 
-// holdID is the ID of NAME:NONCE or NAME:NONCE:INDEX.
+// holdID returns the ID of the hold NAME:NONCE or NAME:NONCE:INDEX.
 func (s *scenario) holdID(name string) crypto.Address {
 	parts := append(strings.Split(name, ":"), "0")
 	o := map[string]string{"nonce": parts[1], "index": parts[2]}
@@ -61,6 +61,6 @@ func (s *scenario) showHolds(b *strings.Builder) {
 		lines = append(lines, fmt.Sprintf("hold %s %s>%s %s %s expiry=%d\n",
 			s.named(crypto.Address([]byte(e.Key))), s.named(h.From), s.named(h.To), h.Amount, s.named(h.Asset), h.Expiry))
 	}
-	slices.Sort(lines) // IDs have no order that tells anything
+	slices.Sort(lines) // the order of IDs is meaningless
 	b.WriteString(strings.Join(lines, ""))
 }

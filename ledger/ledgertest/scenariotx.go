@@ -35,7 +35,7 @@ func (s *scenario) keys(words []string) (keys []ledger.Key) {
 type scenarioTx struct {
 	title string // sender and nonce
 	tx    *ledger.Tx
-	code  ledger.Code // of Build
+	code  ledger.Code // the result of building it
 }
 
 func (s *scenario) transactions(lines []string) (txs []scenarioTx) {
@@ -66,7 +66,8 @@ func (s *scenario) transaction(line string) scenarioTx {
 	return one
 }
 
-// signers are those of by=, or else the sender and whoever pays.
+// signers returns the keys listed in by=, or else those of the sender and the
+// other required signers.
 func (s *scenario) signers(sender string, body *ledger.Body, options map[string]string) (keys []*crypto.PrivateKey) {
 	names := []string{sender}
 	if by, ok := options["by"]; ok {
@@ -86,8 +87,8 @@ func (s *scenario) signers(sender string, body *ledger.Body, options map[string]
 	return keys
 }
 
-// paying lists the accounts besides the sender that must sign: those whose
-// balances op takes from, those that capture, and a new issuer.
+// paying lists the accounts besides the sender that must sign: those that op
+// debits, those that capture, and a new issuer.
 func paying(op ledger.Operation) (from []crypto.Address) {
 	switch op := op.(type) {
 	case *ledger.Transfer:
@@ -235,7 +236,7 @@ func (s *scenario) event(b *strings.Builder, e *ledger.Event) {
 	b.WriteString("\n")
 }
 
-// namedKeys shows the keys of an event in alphabetical order: NAME:WEIGHT,…
+// namedKeys formats the keys of an event in alphabetical order: NAME:WEIGHT,…
 func (s *scenario) namedKeys(text string) string {
 	keys, _ := ledger.ParseKeys(text)
 	var parts []string

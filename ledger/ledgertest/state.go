@@ -28,7 +28,7 @@ func (s *State) Scan(prefix, after []byte, visit func(key, value []byte) bool) e
 	return s.values.Scan(prefix, after, visit)
 }
 
-// Write puts changes into the state.
+// Write applies changes to the state.
 func (s *State) Write(changes []ledger.Change) {
 	if s.values == nil {
 		s.values = ledger.MapState{}
@@ -42,20 +42,20 @@ func (s *State) Write(changes []ledger.Change) {
 	}
 }
 
-// Len is the number of keys.
+// Len returns the number of keys.
 func (s *State) Len() int { return len(s.values) }
 
-// Clone returns a copy that later writes to s do not reach.
+// Clone returns a copy that is unaffected by later writes to s.
 func (s *State) Clone() *State { return &State{maps.Clone(s.values)} }
 
-// Entry is one key, without the prefix that was asked for, and its value.
+// Entry is one key, without the requested prefix, and its value.
 type Entry struct {
 	Key   string
 	Value []byte
 }
 
-// Under returns the entries whose keys begin with prefix, ascending. It walks
-// the whole state.
+// Under returns the entries whose keys start with prefix, in ascending order.
+// It walks the whole state.
 func (s *State) Under(prefix string) (entries []Entry) {
 	for _, key := range slices.Sorted(maps.Keys(s.values)) {
 		if rest, ok := strings.CutPrefix(key, prefix); ok {

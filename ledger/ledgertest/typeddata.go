@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// typedMessage holds every field that any kind's message has.
+// typedMessage has the fields of every operation's message.
 type typedMessage struct {
 	Sender     crypto.Address `json:"sender"`
 	Nonce      string         `json:"nonce"`
@@ -49,7 +49,8 @@ type typedLeg struct {
 	Reference string         `json:"reference"`
 }
 
-// ParseTypedData reads back the body that typed data in JSON shows a wallet.
+// ParseTypedData parses the JSON typed data that a wallet displays back into a
+// body.
 func ParseTypedData(data []byte) (b ledger.Body, err error) {
 	var doc struct {
 		PrimaryType string          `json:"primaryType"`
@@ -117,5 +118,5 @@ func (m *typedMessage) operation(primary string) (ledger.Operation, error) {
 	case "Settle":
 		return m.settle()
 	}
-	return m.regulated(primary), nil // parseTypedGovernance knows the others
+	return m.regulated(primary), nil // parseTypedGovernance handles the rest
 }

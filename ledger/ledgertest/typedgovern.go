@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// typedGovernance holds the fields of governance's messages. The actions stay
-// as they are until their order is known.
+// typedGovernance has the fields of the governance messages. Actions stay
+// grouped by kind until their order is known.
 type typedGovernance struct {
 	Proposal     string   `json:"proposal"`
 	Choice       uint8    `json:"choice"`
@@ -22,10 +22,10 @@ type typedGovernance struct {
 	Delay        string   `json:"delay"`
 	Order        []int    `json:"order"` // []uint8 would be base64
 
-	arrays map[string][]typedAction // by the actions' names
+	arrays map[string][]typedAction // keyed by action name
 }
 
-// typedAction holds every field that any action has.
+// typedAction has the fields of every action.
 type typedAction struct {
 	Admin        crypto.Address `json:"admin"`
 	Name         string         `json:"name"`
@@ -47,9 +47,9 @@ type typedAction struct {
 	Hash         crypto.Hash    `json:"hash"`
 }
 
-// parseTypedGovernance reads an operation of governance back.
+// parseTypedGovernance parses the typed data of a governance operation.
 func parseTypedGovernance(primary string, message json.RawMessage) (op ledger.Operation, err error) {
-	defer func() { // numbers of the document are checked as they are read
+	defer func() { // the must* functions panic on invalid values
 		if r := recover(); r != nil {
 			op, err = nil, fmt.Errorf("typed data of %s: %v", primary, r)
 		}
@@ -74,7 +74,8 @@ func parseTypedGovernance(primary string, message json.RawMessage) (op ledger.Op
 	return nil, fmt.Errorf("typed data of unknown type %q", primary)
 }
 
-// actions puts the list together again: the next of the kind that order names.
+// actions rebuilds the action list, taking the next action of each kind that
+// order names.
 func (m *typedGovernance) actions(message json.RawMessage) (ledger.ActionList, error) {
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(message, &all); err != nil {
