@@ -152,15 +152,18 @@ func (s *installation) operateNormally() {
 	s.WaitHeight(soleValidator, 1)
 	s.admitReplica()
 	s.Start(readReplica)
+	s.WaitHeight(readReplica, 1) // before the validator can prune
 	for day, replicaStops := 0, s.random.IntN(3); day < 3; day++ {
 		s.pay(3 + s.random.IntN(5))
 		if day == replicaStops {
-			s.WaitHeight(readReplica, 1)
 			s.Kill(readReplica)
 		}
 		s.mustTry("archive", "create", "--home", s.home(), s.archive)
 		s.pay(s.random.IntN(3))
-		s.mustTry("backup", "--home", s.home(), s.backup)
+		if _, ok := s.try("backup", "--home", s.home(), s.backup); !ok { // pruning has passed the backup's last block
+			s.backup += "+"
+			s.mustTry("backup", "--home", s.home(), s.backup)
+		}
 		if day == 0 {
 			s.Stop(soleValidator)
 			for name, dir := range s.places() {
