@@ -43,7 +43,7 @@ func (n *Node) loadValidator() (validator *privval.FilePV, lost, err error) {
 	}
 	n.log.Info("waiting for the validator's signer", "listen", s.Listen, "key", s.Key)
 	if s.ID == "" {
-		n.log.Warn("set signer.id: without it whatever reaches signer.listen can take the signer's place, and this validator does not vote")
+		n.log.Warn("signer.id is empty, so anything that reaches signer.listen can displace the signer; set signer.id, or with Horcrux restrict the port with a firewall")
 	}
 	if err := waitForSigner(n.remote); err != nil {
 		return nil, nil, fmt.Errorf("signer.listen = %s: %w", s.Listen, err)

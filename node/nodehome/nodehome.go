@@ -32,6 +32,7 @@ import (
 //	genesis.json                    the network's genesis document, the same on every node
 //	member.json                     whose node it is, where that is known (Organisation)
 //	chain-started                   the network of which the node has had blocks (package node/fork)
+//	archives.json                   the directories to which it has archived (package node/archive)
 //	keys/node_key.json              who the node is to its peers
 //	keys/priv_validator_key.json    its vote in consensus: whoever has it votes in its name.
 //	                                Not there where a signer has it (package node/remotesigner)
