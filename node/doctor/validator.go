@@ -42,6 +42,6 @@ func exposedPowers(e *evidence) []Finding {
 	if warning == "" {
 		return nil
 	}
-	return []Finding{{Severity: Warning, Problem: warning, Cost: "a wrong block time can expire holds and transactions early, or halt the chain",
+	return []Finding{{Severity: Warning, Problem: warning, Cost: "a block time that is held back delays the expiry of holds and transactions, and an invalid one halts the chain",
 		Remedy: mediantime.Advice + ", with a proposal (`tally proposal create`)"}}
 }

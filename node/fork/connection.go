@@ -88,13 +88,17 @@ func (c *connection) after(delay time.Duration, f func()) *time.Timer {
 
 // start begins the comparisons with a peer that has just connected.
 func (c *connection) start() {
-	c.mu.Lock()
+	if !c.legacy {
+		c.after(pollEvery, c.poll)
+	}
+	// The lock is taken only if a message has already arrived, which begins the comparison itself.
+	// Its delivery can block indefinitely, and the switch accepts no peer until start returns.
+	if !c.mu.TryLock() {
+		return
+	}
 	defer c.mu.Unlock()
 	if !c.compared {
 		c.ask()
-	}
-	if !c.legacy {
-		c.after(pollEvery, c.poll)
 	}
 }
 

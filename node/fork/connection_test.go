@@ -171,6 +171,8 @@ func TestOnlyADifferentHashDisconnects(t *testing.T) {
 	ours, other := common.extended(t, "ours", 6), common.extended(t, "other", 9)
 	pruned, forged := other.extended(t, "", 9), common.extended(t, "forged", 6)
 	pruned.base = 8
+	adjacent := other.extended(t, "", 9)
+	adjacent.base = 7 // the peer will send votes for this block, and has pruned its parent
 	forged.commits[5].Signatures[0].Signature[0]++
 	forged = forged.extended(t, "forged", 9)
 	for name, c := range map[string]struct {
@@ -183,6 +185,7 @@ func TestOnlyADifferentHashDisconnects(t *testing.T) {
 		"no common height":     {pruned, 0, 0},
 		"diverged, ahead":      {other, 1, 1},
 		"diverged, behind":     {other.extended(t, "", 5), 1, 1},
+		"diverged, adjacent":   {adjacent, 1, 1},
 		"forged signatures":    {forged, 1, 0},
 	} {
 		forBothReleases(t, name, func(t *testing.T, legacy bool) {
@@ -294,6 +297,38 @@ func TestPollingFindsALaterForkAndARepairedPeerReturns(t *testing.T) {
 			t.Error(got)
 		}
 	})
+}
+
+// blocked is a reactor whose queue is full, like consensus after it has halted for an upgrade.
+type blocked struct {
+	p2p.Reactor
+	entered, release chan struct{}
+}
+
+func (b blocked) Receive(p2p.Envelope) {
+	close(b.entered)
+	<-b.release
+}
+
+// The switch starts receiving before it calls AddPeer, which runs on its only accept routine.
+func TestAddPeerDoesNotWaitForABlockedReactor(t *testing.T) {
+	g, l := newGuard(t, new(chain)), &link{stopped: true}
+	reactor := blocked{entered: make(chan struct{}), release: make(chan struct{})}
+	defer close(reactor.release)
+	l.gate = Gate(reactor, nil)
+	g.InitPeer(l)
+	go l.send(&cmtcons.NewRoundStep{Height: 1})
+	<-reactor.entered
+	added := make(chan struct{})
+	go func() {
+		g.AddPeer(l)
+		close(added)
+	}()
+	select {
+	case <-added:
+	case <-time.After(10 * time.Second):
+		t.Fatal("AddPeer is blocked")
+	}
 }
 
 func TestMessageEncoding(t *testing.T) {

@@ -57,6 +57,13 @@ func (c *chain) vote(height int64, index int32) proto.Message {
 	return &cmtcons.Vote{Vote: c.commits[height-1].GetVote(index).ToProto()}
 }
 
+func (c *chain) LoadBlock(height int64) *types.Block {
+	if height < c.base || height > c.Height() {
+		return nil
+	}
+	return c.blocks[height-1]
+}
+
 func (c *chain) LoadSeenCommit(height int64) *types.Commit {
 	if height < c.base || height > c.Height() {
 		return nil

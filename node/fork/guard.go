@@ -25,6 +25,7 @@ const (
 // Blocks is the part of CometBFT's block store that this package reads.
 type Blocks interface {
 	Height() int64
+	LoadBlock(height int64) *types.Block
 	LoadBlockCommit(height int64) *types.Commit
 	LoadSeenCommit(height int64) *types.Commit
 }
@@ -165,7 +166,15 @@ func loadCommit(blocks Blocks, height int64) *types.Commit {
 	if commit := blocks.LoadBlockCommit(height); commit != nil {
 		return commit
 	}
-	return blocks.LoadSeenCommit(height) // the latest block has no successor yet
+	if commit := blocks.LoadSeenCommit(height); commit != nil { // the latest block has no successor yet
+		return commit
+	}
+	// A pruned node sends its first block to peers that are one block below it, so that height
+	// must be comparable too. Its commit remains only in the first block.
+	if child := blocks.LoadBlock(height + 1); child != nil {
+		return child.LastCommit
+	}
+	return nil
 }
 
 // verify reports whether more than two thirds of the local validator set signed a commit.
