@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -141,9 +142,6 @@ func lock(home nodehome.Dir) (unlock func() error, err error) {
 
 func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, error) {
 	sealed, err := readMoved(home)
-	if _, other := nodehome.ReadValidatorKey(home); err == nil && other == nil {
-		return nil, fmt.Errorf("%w, and another key has its place now: to move that too, take %s away", nodehome.ErrMoved, home.MovedKeyFile())
-	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if sealed, err = seal(home, to, log); err == nil {
 			// Here the key leaves: once the file is on disk, nothing in this home signs.
@@ -153,6 +151,9 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 	if err != nil {
 		return nil, err
 	}
+	if err := checkNotReplaced(home, sealed); err != nil {
+		return nil, err
+	}
 	if want := fmt.Sprintf("0x%x", to.Bytes()); sealed.For != want {
 		return nil, fmt.Errorf("%w: it went to the machine with the invitation %s, and can go nowhere else from here", nodehome.ErrMoved, sealed.For)
 	}
@@ -160,6 +161,28 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 		return nil, err
 	}
 	return sealed, atomicfile.SyncDir(home.KeysDir())
+}
+
+// checkNotReplaced returns nil only if the key file in home is missing or contains the sealed key.
+func checkNotReplaced(home nodehome.Dir, sealed *SealedKey) error {
+	var key privval.FilePVKey
+	data, err := os.ReadFile(home.ValidatorKeyFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
+	}
+	if err == nil && (key.PrivKey == nil || len(key.PrivKey.Bytes()) != stded25519.PrivateKeySize) {
+		err = errors.New("it has no Ed25519 key")
+	}
+	if err != nil {
+		return fmt.Errorf("%s may contain a newer key than the one that was moved, and cannot be read: %w; repair it or move it away", home.ValidatorKeyFile(), err)
+	}
+	if fmt.Sprintf("0x%x", stded25519.PrivateKey(key.PrivKey.Bytes()).Public()) != sealed.ConsensusKey {
+		return fmt.Errorf("%w, and another key has its place now: to move that too, take %s away", nodehome.ErrMoved, home.MovedKeyFile())
+	}
+	return nil
 }
 
 func readMoved(home nodehome.Dir) (*SealedKey, error) {

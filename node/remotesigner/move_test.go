@@ -167,6 +167,12 @@ func TestMovesFromANode(t *testing.T) {
 	}
 	_, err = Send(node, sealed.For, quiet)
 	refused(t, "the moved key, where another one is", err, "another key has its place")
+	key := must(os.ReadFile(node.ValidatorKeyFile()))(t)
+	if err := os.WriteFile(node.ValidatorKeyFile(), key[1:], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Send(node, sealed.For, quiet)
+	refused(t, "the moved key, if its replacement is damaged", err, "cannot be read")
 	if _, err := os.Stat(node.ValidatorKeyFile()); err != nil {
 		t.Error(err)
 	}
