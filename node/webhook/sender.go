@@ -95,6 +95,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	if err := atomicfile.SyncDir(filepath.Dir(o.Dir)); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
+	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
 	for _, h := range hooks {
 		w := &hookSender{Hook: h, Sender: s, file: cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}, log: o.Logger.With("webhook", h.Name)}
 		told, ok, err := w.file.read()

@@ -399,6 +399,19 @@ func TestFirstCursorIsWrittenAtOnce(t *testing.T) {
 	}
 }
 
+func TestRemovesTheTemporaryFileOfAKilledNode(t *testing.T) {
+	r := newReceiver(t, func(int) int { return 200 })
+	g := newRig(t, 1)
+	leftover := filepath.Join(g.sender(t, r.hook("erp")).options.Dir, ".tally-tmp-"+strings.Repeat("A", 26))
+	if err := os.WriteFile(leftover, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.sender(t, r.hook("erp"))
+	if _, err := os.Stat(leftover); !os.IsNotExist(err) {
+		t.Errorf("the temporary file was not removed: %v", err)
+	}
+}
+
 // Each webhook has its own filter, cursor and pace: one whose receiver is dead
 // holds up nobody.
 func TestWebhooksAreIndependent(t *testing.T) {
