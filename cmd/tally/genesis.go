@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
@@ -87,9 +88,9 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 		"  tally genesis install --home HOME %s\n", f.output, shellWord(f.output)))
 }
 
-// writeNew writes a file that must not be there, or that has the content already.
+// writeNew durably creates a file. It accepts an existing file only if it has the same content.
 func writeNew(path string, data []byte) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	err := atomicfile.WriteNew(path, 0o644, atomicfile.Bytes(data))
 	if errors.Is(err, os.ErrExist) {
 		if have, read := os.ReadFile(path); read == nil && bytes.Equal(have, data) {
 			return nil
@@ -97,10 +98,9 @@ func writeNew(path string, data []byte) error {
 		return fmt.Errorf("%s already exists, and says something else", path)
 	}
 	if err != nil {
-		return err
+		return fmt.Errorf("write %s: %w", path, err)
 	}
-	_, err = file.Write(data)
-	return errors.Join(err, file.Close())
+	return nil
 }
 
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {

@@ -45,6 +45,23 @@ func Write(path string, mode fs.FileMode, content func(io.Writer) error) error {
 	return Install(path, mode, content, os.Rename)
 }
 
+// WriteNew is Write, but fails with fs.ErrExist if path exists. On a file system without hard
+// links, such as FAT, it cannot exclude a concurrent writer.
+func WriteNew(path string, mode fs.FileMode, content func(io.Writer) error) error {
+	if _, err := os.Lstat(path); err == nil {
+		return fs.ErrExist
+	}
+	return Install(path, mode, content, func(temporary, path string) error {
+		if os.Link(temporary, path) == nil {
+			return nil
+		}
+		if _, err := os.Lstat(path); err == nil {
+			return fs.ErrExist
+		}
+		return os.Rename(temporary, path)
+	})
+}
+
 // Install is Write with a custom final step, which gives the synced temporary file its name.
 // For example, os.Link refuses to replace an existing file.
 func Install(path string, mode fs.FileMode, content func(io.Writer) error, install func(temporary, path string) error) error {

@@ -57,6 +57,23 @@ func TestFailedWriteKeepsTheOldFile(t *testing.T) {
 	wantNames(t, dir, "file")
 }
 
+func TestWriteNewLeavesNoPartialFileAndReplacesNothing(t *testing.T) {
+	dir := t.TempDir()
+	path, failure := filepath.Join(dir, "file"), errors.New("disk full")
+	if err := WriteNew(path, 0o600, func(io.Writer) error { return failure }); !errors.Is(err, failure) {
+		t.Errorf("got %v, want %v", err, failure)
+	}
+	wantNames(t, dir)
+	overtaken := func(io.Writer) error { return WriteNew(path, 0o600, Bytes([]byte("first"))) }
+	for _, content := range []func(io.Writer) error{overtaken, Bytes([]byte("second"))} {
+		if err := WriteNew(path, 0o600, content); !errors.Is(err, fs.ErrExist) {
+			t.Errorf("writing over an existing file: %v", err)
+		}
+		wantContent(t, path, "first")
+		wantNames(t, dir, "file")
+	}
+}
+
 func TestWriteTouchesNoOtherFile(t *testing.T) {
 	dir := t.TempDir()
 	path, document := filepath.Join(dir, "file"), filepath.Join(dir, "document")

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -40,25 +39,7 @@ func (s *Snapshot) Export(to io.Writer) error {
 
 // ExportFile writes the snapshot to a new file, which gets its name only once it is complete.
 func (s *Snapshot) ExportFile(path string) error {
-	free := func() error {
-		if _, err := os.Lstat(path); err == nil {
-			return fs.ErrExist
-		}
-		return nil
-	}
-	err := free()
-	if err == nil {
-		err = atomicfile.Install(path, 0o600, s.Export, func(temporary, path string) error {
-			if os.Link(temporary, path) == nil {
-				return nil
-			}
-			if err := free(); err != nil {
-				return err
-			}
-			return os.Rename(temporary, path) // removable media often have no hard links
-		})
-	}
-	if err != nil {
+	if err := atomicfile.WriteNew(path, 0o600, s.Export); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
