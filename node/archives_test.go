@@ -43,7 +43,13 @@ func (n *testnet) archived(i int, dir string) *archive.Archive {
 
 func (n *testnet) rebuild(i int, from ...*archive.Archive) (*Joined, error) {
 	n.t.Helper()
-	return Rebuild(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), from, Options{Logger: n.log}, func(ledger.Height, ledger.Height) {})
+	home := n.files.Home(i)
+	lost := missingSignState(home)
+	return Rebuild(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(home), from, Options{Logger: n.log}, func(now, _ ledger.Height) {
+		if !slices.Equal(missingSignState(home), lost) {
+			n.t.Errorf("a crash at block %d would leave a stale last-sign state", now)
+		}
+	})
 }
 
 // provesLikeNode checks that an archive yields the same receipt proof as validator 0.

@@ -17,7 +17,6 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/archive"
 	"github.com/tallystick/tallystick/node/backup"
 	"github.com/tallystick/tallystick/node/genesis"
@@ -71,35 +70,14 @@ func RestoreBackup(ctx context.Context, dir, home string, o RestoreOptions, prog
 	if err != nil || len(later) == 0 {
 		return restored, err
 	}
-	replayed, err := replayArchives(ctx, settings, nodehome.Dir(home), later, o.Node, progress)
+	replayed, err := Rebuild(ctx, settings, home, later, o.Node, func(now, last ledger.Height) {
+		progress(fmt.Sprintf("Replaying archived blocks: %d of %d.", now, last))
+	})
 	if err != nil {
 		return restored, fmt.Errorf("the backup was restored up to block %d, but replaying the later blocks in the archive failed: %w; "+
 			"before starting the node, finish with `tally archive restore --home %s %s`", b.Height, err, home, later[0].Dir)
 	}
 	return replayed, nil
-}
-
-// replayArchives appends the archives' later blocks to a restored home. Opening the chain derives a
-// missing last-sign state from the backup's commits. That state is stale, so it is removed again.
-func replayArchives(ctx context.Context, c config.Config, home nodehome.Dir, archives []*archive.Archive, o Options, progress backup.Progress) (*Joined, error) {
-	missing := slices.DeleteFunc([]string{home.ValidatorStateFile(), home.ValidatorHoldFile()}, func(file string) bool {
-		_, err := os.Lstat(file)
-		return !errors.Is(err, fs.ErrNotExist)
-	})
-	last, err := Rebuild(ctx, c, string(home), archives, o, func(now, last ledger.Height) {
-		progress(fmt.Sprintf("Replaying archived blocks: %d of %d.", now, last))
-	})
-	if !slices.Contains(missing, home.ValidatorStateFile()) {
-		return last, err
-	}
-	unlock, lockErr := store.Lock(home.LedgerDir()) // a node that was started meanwhile owns the files
-	if lockErr != nil {
-		return last, errors.Join(err, lockErr)
-	}
-	for _, file := range missing {
-		err = errors.Join(err, os.RemoveAll(file), atomicfile.SyncDir(home.DataDir()))
-	}
-	return last, errors.Join(err, unlock())
 }
 
 // stageBackup extracts a backup's data for finishRestore.

@@ -30,20 +30,23 @@ func Rebuild(ctx context.Context, c config.Config, home string, archives []*arch
 		return nil, err
 	}
 	r := &rebuilding{Node: n, archives: archives, progress: progress}
-	derived := missingSignState(n.home)
-	for _, step := range []func() error{n.prepare, r.check, n.openLedger, n.openChain, func() error { return r.run(ctx) }} {
+	for _, step := range []func() error{n.prepare, r.check, n.openLedger, r.openChainForReplay, func() error { return r.run(ctx) }} {
 		if err = step(); err != nil {
 			break
 		}
 	}
 	n.quiet.Store(true)
-	if n.store != nil { // its lock keeps a node out
-		err = errors.Join(err, removeSignState(n.home, derived))
-	}
 	if err := errors.Join(err, n.release()); err != nil {
 		return nil, err
 	}
 	return joinedAt(r.state.LastBlockHeight, r.state.LastBlockID.Hash), nil
+}
+
+// openChainForReplay opens the chain without leaving a derived last-sign state. The files are
+// removed before the replay, because a rerun after a crash could not tell them from real ones.
+func (r *rebuilding) openChainForReplay() error {
+	derived := missingSignState(r.home)
+	return errors.Join(r.openChain(), removeSignState(r.home, derived))
 }
 
 // missingSignState lists the signer's files that do not exist, if the last-sign state is lost.
