@@ -29,12 +29,18 @@ func (b *Backend) FullReceiptProof(hash crypto.Hash) (*wire.FullReceiptProof, er
 	if err != nil {
 		return nil, b.damage(fmt.Errorf("prove receipt %s: %w", hash, err))
 	}
-	p := &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: b.History.Genesis, Links: []wire.ProofLink{}, Receipt: *receipt}
-	for _, link := range chainproof.Shorten(b.History.Founders, append(signed, lastLink(receipt))) {
+	return FullProof(b.History.Genesis, b.History.Founders, signed, receipt), nil
+}
+
+// FullProof adds the path from the genesis validators to a receipt proof. signed has the blocks up
+// to the receipt's that change the validator set.
+func FullProof(genesis string, founders *types.ValidatorSet, signed []*types.LightBlock, receipt *wire.ReceiptProof) *wire.FullReceiptProof {
+	p := &wire.FullReceiptProof{Format: wire.FullReceiptProofFormat, Genesis: genesis, Links: []wire.ProofLink{}, Receipt: *receipt}
+	for _, link := range chainproof.Shorten(founders, append(signed, lastLink(receipt))) {
 		commit, validators := proofVotes(link.Commit, link.ValidatorSet)
 		p.Links = append(p.Links, wire.ProofLink{Header: proofHeader(link.Header), Commit: commit, Validators: validators})
 	}
-	return p, nil
+	return p
 }
 
 // lastLink is the block that proves a receipt, with who signed it there.

@@ -60,28 +60,41 @@ func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof
 	if at >= len(block.Txs) {
 		return nil, fmt.Errorf("block %d has %d transactions, and number %d is wanted", height, len(block.Txs), at)
 	}
+	commit, set, err := b.loadCommit(next)
+	if err != nil {
+		return nil, err
+	}
+	signed := &types.SignedHeader{Header: &next.Header, Commit: commit}
+	return ProveExecuted(b.Net, block, all, at, &types.LightBlock{SignedHeader: signed, ValidatorSet: set})
+}
+
+// ProveExecuted proves the receipt of the transaction at an index in block, without a node's
+// stores. all has the block's results, and next is the following block, which commits to them.
+func ProveExecuted(net *ledger.Network, block *types.Block, all []ledger.TxResult, at int, next *types.LightBlock) (*wire.ReceiptProof, error) {
 	raw := block.Txs[at]
 	proof := &wire.ReceiptProof{
 		Format: wire.ReceiptProofFormat, Hash: crypto.Keccak256(raw), Raw: wire.Bytes(raw),
-		Header: proofHeader(&block.Header), NextHeader: proofHeader(&next.Header),
+		Header: proofHeader(&block.Header), NextHeader: proofHeader(next.Header),
 	}
+	var err error
 	if proof.TransactionPath, err = pathTo(block.DataHash, raw.Hash(), block.Txs.Proof(at).Proof); err != nil {
-		return nil, fmt.Errorf("the transactions of block %d: %w", height, err)
+		return nil, fmt.Errorf("the transactions of block %d: %w", block.Height, err)
 	}
 	proved := app.ProvedResults(all)
 	leaf, err := proved[at].Marshal()
 	if err != nil {
-		return nil, fmt.Errorf("encode result %d of block %d: %w", at, height, err)
+		return nil, fmt.Errorf("encode result %d of block %d: %w", at, block.Height, err)
 	}
-	if proof.ResultPath, err = pathTo(next.Header.LastResultsHash, leaf, proved.ProveResult(at)); err != nil {
-		return nil, fmt.Errorf("the results of block %d: %w", height, err)
+	if proof.ResultPath, err = pathTo(next.LastResultsHash, leaf, proved.ProveResult(at)); err != nil {
+		return nil, fmt.Errorf("the results of block %d: %w", block.Height, err)
 	}
-	b.addOutcome(proof, &all[at])
-	return proof, b.addCommit(proof, next)
+	addOutcome(net, proof, &all[at])
+	proof.Commit, proof.Validators = proofVotes(next.Commit, next.ValidatorSet)
+	return proof, nil
 }
 
-// addOutcome says what became of the transaction.
-func (b *Backend) addOutcome(p *wire.ReceiptProof, r *ledger.TxResult) {
+// addOutcome adds the transaction's result to its proof.
+func addOutcome(net *ledger.Network, p *wire.ReceiptProof, r *ledger.TxResult) {
 	p.Code, p.BodyHash, p.Outcome, p.Events = uint32(r.Code), r.BodyHash, r.Outcome(), make([]wire.Event, len(r.Events))
 	for i := range r.Events {
 		p.Events[i].Event = r.Events[i]
@@ -89,19 +102,19 @@ func (b *Backend) addOutcome(p *wire.ReceiptProof, r *ledger.TxResult) {
 	if r.BodyHash == (crypto.Hash{}) {
 		return // the bytes are not to be read on any network
 	}
-	p.Network = &wire.ProofNetwork{ChainID: b.Net.ChainID}
-	plain, err := ledger.NewNetwork(b.Net.ID, b.Net.ChainID, crypto.Address{}, 0)
+	p.Network = &wire.ProofNetwork{ChainID: net.ChainID}
+	plain, err := ledger.NewNetwork(net.ID, net.ChainID, crypto.Address{}, 0)
 	if err == nil {
 		tx, _ := ledger.Decode(plain, p.Raw)
 		if tx.RecoverSigners(); tx.BodyHash == r.BodyHash {
 			return
 		}
 	}
-	p.Network.Settlement = &wire.ProofSettlement{Asset: b.Net.Settlement, Decimals: b.Net.SettlementDecimals}
+	p.Network.Settlement = &wire.ProofSettlement{Asset: net.Settlement, Decimals: net.SettlementDecimals}
 }
 
-// addCommit says who signed the header of the next block.
-func (b *Backend) addCommit(p *wire.ReceiptProof, next *types.BlockMeta) error {
+// loadCommit returns the commit of the block next and its validators.
+func (b *Backend) loadCommit(next *types.BlockMeta) (*types.Commit, *types.ValidatorSet, error) {
 	height := next.Header.Height
 	commit := b.Blocks.LoadBlockCommit(height)
 	if commit == nil { // it is the newest block
@@ -109,13 +122,12 @@ func (b *Backend) addCommit(p *wire.ReceiptProof, next *types.BlockMeta) error {
 	}
 	set, err := LoadValidators(b.States, height)
 	if err != nil {
-		return fmt.Errorf("read the validators of height %d: %w", height, err)
+		return nil, nil, fmt.Errorf("read the validators of height %d: %w", height, err)
 	}
 	if commit == nil || !commit.BlockID.Equals(next.BlockID) || len(commit.Signatures) != len(set.Validators) || !bytes.Equal(set.Hash(), next.Header.ValidatorsHash) {
-		return fmt.Errorf("the commit of block %d is not there, or not by its %d validators", height, len(set.Validators))
+		return nil, nil, fmt.Errorf("the commit of block %d is not there, or not by its %d validators", height, len(set.Validators))
 	}
-	p.Commit, p.Validators = proofVotes(commit, set)
-	return nil
+	return commit, set, nil
 }
 
 // proofVotes is a commit by a set of validators.
