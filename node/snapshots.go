@@ -157,6 +157,19 @@ func Runs(home nodehome.Dir) (bool, error) {
 	return false, unlock()
 }
 
+// AskSnapshot requests a snapshot from the node that runs in home, which may run as another user.
+func AskSnapshot(home nodehome.Dir) error {
+	dir := home.SnapshotsDir()
+	err := os.Mkdir(dir, 0o700)
+	if err == nil {
+		err = giveTo(dir, home.DataDir())
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return snapshot.Ask(dir)
+}
+
 // startIndex says where an index begins whose node has not all blocks: with the oldest snapshot
 // above which it has them.
 func (n *Node) startIndex() (*index.Start, error) {

@@ -113,7 +113,7 @@ func requestSnapshot(c *cobra.Command, home string, timeout time.Duration) (*sna
 	if err := r.Running(); err != nil {
 		return nil, err
 	}
-	if err := snapshot.Ask(r.Dir); err != nil {
+	if err := node.AskSnapshot(nodehome.Dir(home)); err != nil {
 		return nil, inHome(err, home, "run the command as the node's user")
 	}
 	return r.Await(c.Context())
