@@ -154,7 +154,8 @@ func writeArchive(ctx context.Context, c config.Config, home nodehome.Dir, order
 	if err != nil {
 		return Advised(err, home.DataDir())
 	}
-	dbs := &databases{dir: home.DataDir(), bufferBytes: c.State.BufferBytes}
+	// Files that root created in the databases might be unreadable for the node's user.
+	dbs := &databases{dir: home.DataDir(), bufferBytes: c.State.BufferBytes, readOnly: true}
 	chain, err := dbs.chain()
 	if err == nil {
 		job := archiveJob{home: home, chain: chain, order: order, notify: o.Notify, alive: func() {}}

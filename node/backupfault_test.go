@@ -63,7 +63,12 @@ func TestBackupFaults(t *testing.T) {
 		t.Errorf("the time of the backup is not exported: %v", err)
 	}
 	net.stop(0)
+	databaseFiles := filepath.Join(f.home.DataDir(), "*.db", "*")
+	before, _ := filepath.Glob(databaseFiles)
 	noErrors(t, Archive(t.Context(), config.Default(), f.home, f.archive))
+	if after, _ := filepath.Glob(databaseFiles); fmt.Sprint(after) != fmt.Sprint(before) {
+		t.Errorf("archiving a stopped node changed its database files from %v to %v", before, after)
+	}
 	t.Run("corrupt source", f.corruptSource)
 	t.Run("source behind", f.sourceBehind)
 	t.Run("later blocks in the archive", f.laterBlocks)

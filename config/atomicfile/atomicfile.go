@@ -32,6 +32,19 @@ func WriteFile(path string, mode fs.FileMode, data []byte) error {
 	return nil
 }
 
+// WritePublic is WriteFile with mode 0644 regardless of the umask, for files that root writes and
+// a node that runs as another user reads.
+func WritePublic(path string, data []byte) error {
+	err := Write(path, 0o644, func(to io.Writer) error {
+		_ = to.(*os.File).Chmod(0o644) // some file systems have no modes
+		return Bytes(data)(to)
+	})
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
 // Bytes returns a content function that writes data.
 func Bytes(data []byte) func(io.Writer) error {
 	return func(to io.Writer) error {

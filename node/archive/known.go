@@ -55,7 +55,7 @@ func (k Known) Add(dir string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.WriteFile(string(k), 0o644, append(text, '\n'))
+	return atomicfile.WritePublic(string(k), append(text, '\n'))
 }
 
 func absolute(dir string) string {

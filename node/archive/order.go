@@ -47,7 +47,7 @@ func (f OrderFile) write(o Order) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.WriteFile(string(f), 0o644, text)
+	return atomicfile.WritePublic(string(f), text)
 }
 
 // Submit places an order and waits for the answer. It cancels the order if ctx ends, running

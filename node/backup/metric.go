@@ -20,10 +20,7 @@ var lastSuccessMetric = prometheus.NewDesc("tallystick_backup_last_success_times
 // Record stores the time of a successful backup. The file is world-readable because root may run
 // the backup for a node that runs as another user.
 func (l LastSuccess) Record(at time.Time) error {
-	if err := atomicfile.WriteFile(string(l), 0o644, []byte(at.UTC().Format(time.RFC3339)+"\n")); err != nil {
-		return err
-	}
-	return os.Chmod(string(l), 0o644) // despite the umask
+	return atomicfile.WritePublic(string(l), []byte(at.UTC().Format(time.RFC3339)+"\n"))
 }
 
 // Describe implements prometheus.Collector.
