@@ -37,19 +37,19 @@ func readAccess(c config.RPC, home nodehome.Dir, log *slog.Logger) (jsonrpc.Acce
 }
 
 // CheckFiles reads the files that the configuration of a node in home names, its API
-// keys, its certificate, its webhooks with their secrets, and its archive, and reports all
-// that is wrong with them, and with CometBFT's own settings. What is only unwise goes to log.
+// keys, its certificate and its webhooks with their secrets. It reports every problem with them or
+// with CometBFT's settings that would prevent the node from starting, and logs warnings.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
 	_, settings := cometConfig(c, home)
 	_, keys := readAccess(c.RPC, home, log)
 	_, certificate := readCertificate(c.RPC, home, log)
 	_, webhooks := readWebhooks(c.Webhooks, home, log)
-	return errors.Join(settings, keys, certificate, webhooks, checkArchive(c.Storage, home), checkSigner(c, home))
+	return errors.Join(settings, keys, certificate, webhooks, checkSigner(c, home))
 }
 
-// checkArchive finds what would keep the node from extending its archive. An archive that
-// the node has never written may be missing.
-func checkArchive(c config.Storage, home nodehome.Dir) error {
+// CheckArchive reports a problem that would prevent the node from extending its archive, though
+// not from starting. An archive that the node has never written may be missing.
+func CheckArchive(c config.Storage, home nodehome.Dir) error {
 	if c.Archive == "" {
 		return nil
 	}

@@ -58,7 +58,8 @@ func newConfigCheck() *cobra.Command {
 		if err != nil {
 			return noConfig(*home, err)
 		}
-		if err := node.CheckFiles(settings, nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})); err != nil {
+		dir, log := nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
+		if err := errors.Join(node.CheckFiles(settings, dir, log), node.CheckArchive(settings.Storage, dir)); err != nil {
 			return fails(exitConfig, err, "correct the file, or the setting, and check again")
 		}
 		return show(c, map[string]any{"file": file, "ok": true}, file+" is in order\n")

@@ -142,6 +142,9 @@ func newStatus() *cobra.Command {
 
 func statusText(s *wire.Status) string {
 	state := "up to date"
+	if s.Height == 0 {
+		state = "no blocks yet"
+	}
 	if s.CatchingUp {
 		state = "catching up with the network"
 	}

@@ -41,6 +41,9 @@ func configuration(e *evidence) []Finding {
 	if err != nil {
 		out = append(out, Finding{Severity: Failure, Problem: err.Error(), Cost: e.ifRestarted(), Remedy: remedy})
 	}
+	if err := node.CheckArchive(e.settings.Storage, e.home); err != nil && e.archive.err == nil { // otherwise see configuredArchive
+		out = append(out, Finding{Severity: Failure, Problem: err.Error(), Cost: "blocks are not archived or pruned", Remedy: remedy})
+	}
 	for _, problem := range unwise {
 		out = append(out, Finding{Severity: Warning, Problem: problem, Cost: "callers are refused, or others learn what they should not", Remedy: "do as it says"})
 	}

@@ -93,6 +93,9 @@ func TestArchiveAndConflicts(t *testing.T) {
 
 	move(dir, aside)
 	expect("the archive is not mounted", "archive", dir, "cannot be read")
+	if text := examine(t, home).Text(); strings.Contains(text, noStart) {
+		t.Errorf("the node does start without its archive:\n%s", text)
+	}
 	move(aside, dir)
 
 	if err := fork.SaveConflict(home.ConflictsDir(), fork.Conflict{Peer: "0123456789012345678901234567890123456789", Height: 2, LocalHash: []byte{1}, PeerHash: []byte{2}}); err != nil {

@@ -22,9 +22,9 @@ type damage struct {
 
 // database is one of a node's, and how it comes back.
 type database struct {
-	path         string // within data
-	needed       bool   // the node does not make it anew where it is missing
-	cost, remedy string
+	path   string // within data
+	needed bool   // the node does not make it anew where it is missing
+	remedy string
 }
 
 const (
@@ -34,11 +34,11 @@ const (
 )
 
 var databases = []database{
-	{"blockstore.db", true, noStart, joinAgain},
-	{"state.db", true, noStart, joinAgain},
-	{"evidence.db", false, noStart, "move data/evidence.db away: the node makes a new one"},
-	{"ledger/state.db", false, noStart, "move data/ledger away: the node makes the state again from its blocks"},
-	{"index/index.db", false, noStart, "move data/index away: the node makes it again from its blocks"},
+	{"blockstore.db", true, joinAgain},
+	{"state.db", true, joinAgain},
+	{"evidence.db", false, "move data/evidence.db away: the node makes a new one"},
+	{"ledger/state.db", false, "move data/ledger away: the node makes the state again from its blocks"},
+	{"index/index.db", false, "move data/index away: the node makes it again from its blocks"},
 }
 
 // lookAtStores reads the databases of a stopped node that has run. The node may start meanwhile,
@@ -93,7 +93,8 @@ func readDatabase(dir string) error {
 // damagedStores finds databases that cannot be read.
 func damagedStores(e *evidence) (out []Finding) {
 	for _, d := range e.stores {
-		out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("%s cannot be read: %v", filepath.Join(e.home.DataDir(), d.path), d.err), Cost: d.cost, Remedy: d.remedy})
+		out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("%s cannot be read: %v", filepath.Join(e.home.DataDir(), d.path), d.err),
+			Cost: "the node does not start, or stops when it reads the damaged part", Remedy: d.remedy})
 	}
 	return out
 }

@@ -127,7 +127,7 @@ func (s *Signer) Open(chain Chain) (err error) {
 	}
 	// A precommit binds the validator in the later rounds of its height, and the log alone has it.
 	if s.unlogged > chain.Height() {
-		s.holdFor(s.unlogged, "its consensus log is lost, and with it to which block its newest votes bind it")
+		s.holdFor(s.unlogged, fmt.Sprintf("it has signed at height %d, and the consensus WAL with those votes is lost", s.unlogged))
 	}
 	s.seeChain()
 	return nil

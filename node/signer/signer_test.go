@@ -347,6 +347,9 @@ func TestLostLog(t *testing.T) {
 	v.bare = false // killed again when consensus has begun another log
 	v.start()
 	v.withholds(prevote, 20, 1)
+	if why, _ := v.Held(); !strings.Contains(why, "signed at height 20") {
+		t.Errorf("the reason does not reveal how far the chain had got: %s", why)
+	}
 	v.withholds(prevote, 20+quietHeights, 0)
 	v.must(prevote, 21+quietHeights, 0, 2)
 }
