@@ -110,7 +110,7 @@ func TestCopiesApart(t *testing.T) {
 	_, archive := archiveWriter(t.Context(), home, provable{}, filepath.Join(home.DataDir(), "archive"), 0)
 	settings := config.Default()
 	settings.Storage.Archive = "data"
-	for name, err := range map[string]error{"backup": backup, "archive": archive, "setting": checkArchive(settings.Storage, home)} {
+	for name, err := range map[string]error{"backup": backup, "archive": archive, "setting": CheckArchive(settings.Storage, home)} {
 		if err == nil || !strings.Contains(err.Error(), "within the node's own data") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/genesis"
 	"github.com/tallystick/tallystick/node/nodehome"
 	"github.com/tallystick/tallystick/node/snapshot"
@@ -196,6 +197,9 @@ func (j *joining) disconnected() func(silence time.Duration) error {
 // mustBeNew refuses a home whose node has blocks.
 func (j *joining) mustBeNew() error {
 	_, top, err := keptBlocks(j.home, j.config.State)
+	if _, damaged := errors.AsType[*pebbledb.FailedError](err); damaged {
+		return fmt.Errorf("%w; move the contents of %s aside, except priv_validator_*.json, and try again", err, j.home.DataDir())
+	}
 	if err != nil || top == 0 {
 		return err
 	}

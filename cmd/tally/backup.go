@@ -48,6 +48,9 @@ func newBackup() *cobra.Command {
 			}
 			return fails(exitFailed, err, hint)
 		}
+		if b.Previous == nil {
+			warn(c, "%s had no backup, so a new one was started; if you expected one, check that its volume is mounted", dir)
+		}
 		apart := notInBackup(settings, *home)
 		return show(c, struct {
 			Height ledger.Height `json:"height"`

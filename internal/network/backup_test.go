@@ -51,7 +51,9 @@ func TestBackup(t *testing.T) {
 	n, dir := New(t, 4, Options{}), filepath.Join(t.TempDir(), "backup")
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})
-	for range 3 {
+	load.WaitReceipts(50)
+	n.tallyWith(nil, 0, "check that its volume is mounted", "backup", "--home", string(n.Home(lost)), dir)
+	for range 2 {
 		load.WaitReceipts(50)
 		n.backUp(lost, dir)
 		n.killBackup(lost, dir)

@@ -65,8 +65,8 @@ func (a *Archive) read(r Range, use func(io.Reader) error) error {
 	return fmt.Errorf("%s is cut short or changed (%w): %s", a.File(r), err, again)
 }
 
-// again is how a file is mended.
-const again = "copy it again from another copy of the archive, or from an archive of another node, where it has the same name"
+// again says how to repair a block file.
+const again = "copy it again from another copy of the archive, or run `tally archive create` for this directory on a node that has its blocks"
 
 // Blocks reads the blocks of a range, ascending. Check has found the file in order.
 func (a *Archive) Blocks(r Range, use func(*Block) error) error {
