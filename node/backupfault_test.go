@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -188,8 +189,18 @@ func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 	source := backupcheck.Source{Chain: prunedChain{chain}, Keep: config.Keep{Blocks: 1}, Archive: copyOfDir(t, f.archive)}
 	files, err := filepath.Glob(filepath.Join(source.Archive, "blocks-*"))
 	noErrors(t, err, source.MayReplace(f.backup.Manifest))
-	noErrors(t, os.Remove(files[0]))
+
+	manifest := filepath.Join(source.Archive, "manifest.json")
+	text, err := os.ReadFile(manifest)
+	forked := regexp.MustCompile(`"block":"0x[0-9a-f]{8}`).ReplaceAll(text, []byte(`"block":"0x00000000`))
+	noErrors(t, err, os.WriteFile(manifest, forked, 0o600))
+	errorContains(t, source.MayReplace(f.backup.Manifest), "is not the node's")
+
+	noErrors(t, os.WriteFile(manifest, text, 0o600), os.Remove(files[0]))
 	errorContains(t, source.MayReplace(f.backup.Manifest), "not confirmed to be in its archive")
+	onlyBlock2 := *f.backup.Manifest
+	onlyBlock2.Base, onlyBlock2.Previous = 2, nil
+	errorContains(t, source.MayReplace(&onlyBlock2), "not confirmed to be in its archive")
 	noErrors(t, dbs.Close())
 }
 

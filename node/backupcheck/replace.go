@@ -51,7 +51,7 @@ func (s Source) MayReplace(existing *backup.Manifest) error {
 		return fmt.Errorf("the node has diverged from the existing backup: block %d is 0x%x on the node and %s in the backup; "+
 			"compare it with another member's, and if the node is right, %s", existing.Height, hash, existing.Hash, newDirectory)
 	}
-	if err := s.checkRetention(firstBlock(existing)); err != nil {
+	if err := s.checkRetention(existing); err != nil {
 		return err
 	}
 	if s.Chain.Base() > 1 && !s.HasSnapshot && snapshotHeight(existing) > 0 {
@@ -71,24 +71,25 @@ func (s Source) hashAt(height int64) []byte {
 	return nil
 }
 
-// checkRetention refuses a source that lacks blocks from first on, unless pruning explains it.
-func (s Source) checkRetention(first ledger.Height) error {
-	base := ledger.Height(s.Chain.Base())
-	if base <= first {
+// checkRetention refuses a source that lacks blocks of the existing backup, unless pruning explains
+// it and any configured archive has them. That includes the blocks of the previous generation,
+// which this backup deletes.
+func (s Source) checkRetention(existing *backup.Manifest) error {
+	base, first := ledger.Height(s.Chain.Base()), firstBlock(existing)
+	lacks := func() string {
+		return fmt.Sprintf("the node lacks blocks %d to %d, which the existing backup has", first, base-1)
+	}
+	if base > first && !s.prunable(int64(base)-1) {
+		return fmt.Errorf("%s, and storage.keep does not allow pruning them (this is expected after `tally join`): %s", lacks(), newDirectory)
+	}
+	if existing.Previous != nil {
+		first = min(first, firstBlock(existing.Previous))
+	}
+	if base <= first || s.Archive == "" {
 		return nil
 	}
-	lacks := fmt.Sprintf("the node lacks blocks %d to %d, which the existing backup has", first, base-1)
-	if !s.prunable(int64(base) - 1) {
-		return fmt.Errorf("%s, and storage.keep does not allow pruning them (this is expected after `tally join`): %s", lacks, newDirectory)
-	}
-	if s.Archive == "" {
-		return nil
-	}
-	if first > 1 { // the archive of a node that joined may start after the snapshot's block
-		first++
-	}
-	if err := checkArchived(s.Archive, first, base-1); err != nil {
-		return fmt.Errorf("%s, and they are not confirmed to be in its archive: %w; mount or repair the archive, or %s", lacks, err, newDirectory)
+	if err := s.checkArchived(first, base-1); err != nil {
+		return fmt.Errorf("%s, and they are not confirmed to be in its archive: %w; mount or repair the archive, or %s", lacks(), err, newDirectory)
 	}
 	return nil
 }
@@ -104,11 +105,15 @@ func (s Source) prunable(height int64) bool {
 	return s.Keep.Period > 0 && first != nil && last != nil && last.Header.Time.Sub(first.Header.Time) >= s.Keep.Period
 }
 
-// checkArchived checks that intact files of the archive in dir contain the blocks first to last.
-func checkArchived(dir string, first, last ledger.Height) error {
-	a, err := archive.Open(dir)
+// checkArchived checks that intact files of the archive contain the source's blocks first to last,
+// where last is the block before the source's first.
+func (s Source) checkArchived(first, last ledger.Height) error {
+	a, err := archive.Open(s.Archive)
 	if err != nil {
 		return err
+	}
+	if first > 1 && a.First() == first+1 { // a node that joined starts its archive after the snapshot's block
+		first++
 	}
 	for height := first; height <= last; {
 		found, blocks, err := archive.Find([]*archive.Archive{a}, height)
@@ -116,7 +121,10 @@ func checkArchived(dir string, first, last ledger.Height) error {
 			return err
 		}
 		if found == nil {
-			return fmt.Errorf("%s lacks block %d", dir, height)
+			return fmt.Errorf("%s lacks block %d", s.Archive, height)
+		}
+		if blocks.Last >= last && !bytes.Equal(s.hashAt(int64(blocks.Last)), blocks.Block[:]) {
+			return fmt.Errorf("block %d in %s is not the node's", blocks.Last, s.Archive)
 		}
 		height = blocks.Last + 1
 	}

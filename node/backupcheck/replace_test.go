@@ -57,9 +57,11 @@ func TestMayReplace(t *testing.T) {
 		"pruned by age":           {full, Source{Chain: chain(50, 200), Keep: config.Keep{Period: 150 * time.Minute}}, ""},
 		"joined within the age":   {full, Source{Chain: chain(51, 200), Keep: config.Keep{Period: 150 * time.Minute}}, "storage.keep"},
 		"archive unreadable":      {full, Source{Chain: chain(50, 200), Keep: config.Keep{Blocks: 10}, Archive: t.TempDir()}, "mount or repair"},
-		"same base":               {pruned, Source{Chain: chain(50, 200), HasSnapshot: true}, ""},
-		"joined again":            {pruned, Source{Chain: chain(60, 200), HasSnapshot: true}, "lacks blocks 50 to 59"},
-		"snapshot lost":           {pruned, Source{Chain: chain(50, 200)}, "lost its snapshots"},
+		"only in the previous generation": {&backup.Manifest{Base: 50, Height: 100, Hash: hashOf(100), Previous: full},
+			Source{Chain: chain(50, 200), Keep: config.Keep{Blocks: 10}, Archive: t.TempDir()}, "lacks blocks 1 to 49"},
+		"same base":     {pruned, Source{Chain: chain(50, 200), HasSnapshot: true}, ""},
+		"joined again":  {pruned, Source{Chain: chain(60, 200), HasSnapshot: true}, "lacks blocks 50 to 59"},
+		"snapshot lost": {pruned, Source{Chain: chain(50, 200)}, "lost its snapshots"},
 	} {
 		err := c.source.MayReplace(c.existing)
 		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
