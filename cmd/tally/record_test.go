@@ -13,6 +13,8 @@ import (
 	"github.com/tallystick/tallystick/client/nonces"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func TestARecordBelongsToOneRunningCommand(t *testing.T) {
@@ -20,7 +22,12 @@ func TestARecordBelongsToOneRunningCommand(t *testing.T) {
 	first, second := &recordWriter{path: path}, &recordWriter{path: path}
 	record := &txFile{Format: recordFormat, NetworkID: "test", ChainID: 7077,
 		Tx: ledger.Body{Sender: crypto.Address{1}, Op: &ledger.PauseAsset{Asset: crypto.Address{2}}}}
+	network, _ := record.network()
+	key := ledgertest.Key("payer")
+	signer := key.Address()
 	for record.Tx.Nonce = range 2 {
+		signature := key.Sign(network.BodyHash(&record.Tx))
+		record.Signatures = []wire.Signature{{Scheme: uint8(ledger.SchemeBodyHash), Signature: signature[:], Signer: &signer}}
 		if err := first.write(record); err != nil {
 			t.Fatal(err)
 		}

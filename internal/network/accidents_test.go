@@ -61,6 +61,7 @@ type installation struct {
 	safe            string // the operator's copy of the keys, and the stale copies that accidents put back
 	backup, archive string // the directories of the scheduled jobs
 	commands        int
+	nonce           ledger.Nonce // of the next payment
 
 	blocks  blockSet // all blocks of which an intact copy exists
 	mayFork bool     // nothing that the validator can see shows that it has lost blocks
@@ -138,10 +139,9 @@ func (s *installation) commit(raw []byte) {
 // pay makes some payments, each in its own block.
 func (s *installation) pay(count int) {
 	s.t.Helper()
-	var payer wire.Account
-	s.Read(soleValidator, &payer, Ask("ledger_getAccount", address(0).String()))
-	for i := range uint64(count) {
-		s.commit(s.Transfer(0, ledger.Nonce(payer.NextNonce+i), 1+s.random.Uint64N(1000), 0))
+	for range count {
+		s.commit(s.Transfer(0, s.nonce, 1+s.random.Uint64N(1000), 0))
+		s.nonce++
 	}
 }
 
