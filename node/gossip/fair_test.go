@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -180,7 +179,8 @@ func TestBehindSendsEverythingOnce(t *testing.T) {
 func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 	network(t, func(t *testing.T) {
 		const size, messages = 1000, 40
-		a, b := newMember(t), newMember(t)
+		// With several workers, the order would also depend on the operating system's scheduler.
+		a, b := newMember(t), newMemberWith(t, func(r *Reactor) { r.workers = 1 })
 		_, ba := connect(t, a, b)
 		a.established(t, 1)
 		b.established(t, 1)
@@ -209,7 +209,7 @@ func TestFloodDoesNotDelayOthersAtTheReceiver(t *testing.T) {
 			}
 		}
 		// What had come before it was sorted, and a turn of the other's for each worker.
-		if most := (calmBytes + (runtime.GOMAXPROCS(0)+2)*batchBytes) / size; place > most {
+		if most := (calmBytes + (b.workers+2)*batchBytes) / size; place > most {
 			t.Errorf("it is judged after %d of %d, want %d at most", place, n, most)
 		}
 		synctest.Wait()

@@ -59,6 +59,7 @@ type Reactor struct {
 	running sync.WaitGroup
 	// relayAfter is how long what came from a peer waits before others are told.
 	relayAfter time.Duration
+	workers    int // goroutines that validate transactions
 
 	mu    sync.Mutex
 	peers map[p2p.ID]*peer // mu
@@ -71,7 +72,7 @@ var _ p2p.Reactor = (*Reactor)(nil)
 func New(pool Pool, syncing func() bool, metrics prometheus.Registerer) *Reactor {
 	r := &Reactor{
 		pool: pool, syncing: syncing, queue: newQueue(), wake: make(chan struct{}, 1),
-		peers: make(map[p2p.ID]*peer), relayAfter: relayAfter,
+		peers: make(map[p2p.ID]*peer), relayAfter: relayAfter, workers: runtime.GOMAXPROCS(0),
 		dropped: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tallystick_node_gossip_dropped_total",
 			Help: "Messages with transactions from peers that found the queue full. The peer is asked again.",
@@ -92,7 +93,7 @@ func (*Reactor) GetChannels() []*p2p.ChannelDescriptor {
 
 // OnStart implements service.Service.
 func (r *Reactor) OnStart() error {
-	for range runtime.GOMAXPROCS(0) {
+	for range r.workers {
 		r.running.Go(r.work)
 	}
 	r.running.Go(r.send)

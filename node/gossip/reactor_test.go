@@ -166,9 +166,13 @@ func newMember(t *testing.T) *member { return newPatientMember(t, relayAfter) }
 
 // newPatientMember tells hashes after another time than the usual.
 func newPatientMember(t *testing.T, relay time.Duration) *member {
+	return newMemberWith(t, func(r *Reactor) { r.relayAfter = relay })
+}
+
+func newMemberWith(t *testing.T, configure func(*Reactor)) *member {
 	m := &member{pool: newListPool()}
 	m.Reactor = New(m.pool, m.syncing.Load, prometheus.NewRegistry())
-	m.relayAfter = relay
+	configure(m.Reactor)
 	if err := m.Start(); err != nil {
 		t.Fatal(err)
 	}
