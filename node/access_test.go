@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"crypto/tls"
+	"errors"
 	"io"
 	"log/slog"
 	"net/http"
@@ -111,6 +112,7 @@ func TestCheckFiles(t *testing.T) {
 	settings.Storage.Archive = "webhooks.toml"
 	var log bytes.Buffer
 	err := CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
+	err = errors.Join(err, CheckArchive(settings.Storage, nodehome.Dir(dir)))
 	for _, want := range []string{"none.toml", "erp.secret", "frobnicate", "storage.archive", "webhooks.toml is a file"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
@@ -118,6 +120,7 @@ func TestCheckFiles(t *testing.T) {
 	}
 	settings.RPC.KeysFile, settings.Comet, settings.Storage.Archive = "", nil, "made-later"
 	put(t, dir, "erp.secret", []byte("0123456789abcdef \n"), 0o600)
+	noErrors(t, CheckArchive(settings.Storage, nodehome.Dir(dir)))
 	if err := CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil || !strings.Contains(log.String(), "webhook=erp") {
 		t.Errorf("%v, and the log says %q", err, log.String())
 	}
