@@ -68,6 +68,13 @@ func (l *link) take(list *[]proto.Message) (taken []proto.Message) {
 	return taken
 }
 
+// grow replaces the local chain. Timers call IsRunning before they read it, so l.mu orders the two.
+func (l *link) grow(local, to *chain) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	*local = *to
+}
+
 type linkSwitch struct{ p2p.Switcher }
 
 func (linkSwitch) StopPeerGracefully(p p2p.Peer) {
@@ -222,7 +229,8 @@ func TestPeerThatConnectedBeforeTheFork(t *testing.T) {
 			l := connect(t, newGuard(t, ours), atFirst, legacy)
 			sent := l.send(l.status())
 			l.respond()
-			l.remote, *ours = other, *common.extended(t, "ours", 5)
+			l.remote = other
+			l.grow(ours, common.extended(t, "ours", 5))
 			l.expect(append(sent, l.send(&cmtcons.NewRoundStep{Height: 10})...)...)
 			l.send(other.vote(6, 0))
 			l.respond()
@@ -246,7 +254,7 @@ func TestCatchingUpAndKeepingUpNeedNoRequests(t *testing.T) {
 		l.expect(sent...)
 		for h := int64(3); h <= 9; h++ {
 			l.expect(l.send(&cmtcons.NewRoundStep{Height: max(h, 7)}, &cmtcons.BlockPart{Height: h}, all.vote(h, 0))...)
-			*ours = *all.extended(t, "", h)
+			l.grow(ours, all.extended(t, "", h))
 		}
 		if requests := l.take(&l.requests); len(requests) > 0 {
 			t.Errorf("sent %v", requests)
@@ -282,7 +290,8 @@ func TestPollingFindsALaterForkAndARepairedPeerReturns(t *testing.T) {
 		g := newGuard(t, ours)
 		l := connect(t, g, common, false)
 		l.respond()
-		l.remote, *ours = common.extended(t, "other", 4), *common.extended(t, "ours", 4)
+		l.remote = common.extended(t, "other", 4)
+		l.grow(ours, common.extended(t, "ours", 4))
 		advance(pollEvery)
 		l.respond()
 		if !g.Refuses(string(peerID)) {
