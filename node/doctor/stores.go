@@ -23,7 +23,7 @@ type damage struct {
 // database is one of a node's, and how it comes back.
 type database struct {
 	path   string // within data
-	needed bool   // the node does not make it anew where it is missing
+	needed bool   // the node cannot rebuild it if it is missing
 	remedy string
 }
 
