@@ -243,7 +243,8 @@ func TestReceiptGoesWhileItIsProved(t *testing.T) {
 	net.reach(0, height+2)
 	b := *n.backend
 	b.Blocks = prunedMeanwhile{b.Blocks, func(int64) {
-		if err := n.index.Prune(t.Context(), height); err != nil {
+		// The index publishes its base before it deletes a block's records, so wait for one more.
+		if err := n.index.Prune(t.Context(), height+1); err != nil {
 			t.Error(err)
 		}
 	}}
