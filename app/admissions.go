@@ -7,8 +7,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// keptAdmissions is the number of recently admitted transaction hashes that are
-// retained.
+// keptAdmissions is the number of recently admitted transaction hashes that are retained.
 const keptAdmissions = 16 << 10
 
 // admissions is a ring buffer of the hashes of the transactions most recently added to
@@ -36,8 +35,8 @@ func (a *admissions) add(hash crypto.Hash) {
 	}
 }
 
-// after returns up to limit hashes that follow entry number. upTo is the number of the
-// last entry that was returned, or skipped because it is no longer retained.
+// after returns up to `limit` hashes that follow the entry with the given number. The result upTo is the number
+// from which to resume. Entries that are no longer retained are skipped.
 func (a *admissions) after(number uint64, limit int) (hashes []crypto.Hash, upTo uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -51,7 +50,7 @@ func (a *admissions) after(number uint64, limit int) (hashes []crypto.Hash, upTo
 	return hashes, number
 }
 
-// wait blocks until there is an entry after number, or ctx is done.
+// wait blocks until there is an entry after the one with the given number, or ctx is done.
 func (a *admissions) wait(ctx context.Context, number uint64) error {
 	for {
 		a.mu.Lock()
@@ -72,11 +71,10 @@ func (a *admissions) wait(ctx context.Context, number uint64) error {
 	}
 }
 
-// Admitted returns up to limit hashes of transactions that this node added to its
-// mempool, from clients or peers, after the given sequence number. It also returns the
-// sequence number of the last one. The transactions may no longer be pending. Only the
-// last 16,384 are retained, and older ones are skipped. Numbering restarts with the
-// process.
+// Admitted returns up to limit hashes of the transactions admitted after the given sequence number. These are
+// the transactions from clients or peers that this node added to its mempool. It also returns the sequence
+// number from which to resume. The transactions may no longer be pending. Only the last 16,384 hashes are
+// retained, and older ones are skipped. Numbering restarts with the process.
 func (a *Application) Admitted(behind uint64, limit int) (hashes []crypto.Hash, upTo uint64) {
 	return a.pending.admissions.after(behind, limit)
 }

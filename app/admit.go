@@ -15,7 +15,7 @@ import (
 const (
 	// CodespaceLedger marks a code as a ledger.Code.
 	CodespaceLedger = "ledger"
-	// CodespaceApp marks a code as one of this package's, which are not ledger results.
+	// CodespaceApp marks a code that this package defines, as opposed to a ledger result.
 	CodespaceApp = "app"
 )
 
@@ -36,15 +36,15 @@ var Token = []byte("tallystick: transactions wait")
 // CheckTx accepts only Token, because nothing else belongs in CometBFT's mempool.
 func (a *Application) CheckTx(_ context.Context, req *abci.RequestCheckTx) (*abci.ResponseCheckTx, error) {
 	if string(req.Tx) != string(Token) || a.pending.len() == 0 {
-		return &abci.ResponseCheckTx{Code: CodeUnsupported, Codespace: CodespaceApp, Log: "transactions do not wait in this pool"}, nil
+		return &abci.ResponseCheckTx{Code: CodeUnsupported, Codespace: CodespaceApp, Log: "CometBFT's mempool does not accept transactions"}, nil
 	}
 	return &abci.ResponseCheckTx{}, nil
 }
 
 // Errors returned when a transaction cannot be considered for admission.
 var (
-	ErrNotReady = errors.New("the chain has not begun on this node")
-	ErrPoolFull = errors.New("as many transactions wait as this node holds")
+	ErrNotReady = errors.New("the chain has not started on this node")
+	ErrPoolFull = errors.New("the mempool is full")
 )
 
 // Admission is the result of submitting a transaction to the mempool.
@@ -53,33 +53,33 @@ type Admission struct {
 	// Tx is the decoded transaction, or nil if it is too large. Its signers are
 	// recovered if validation got that far. It may be shared and must not be modified.
 	Tx *ledger.Tx
-	// Code is Applied if the transaction was added or was already pending.
+	// Code is ledger.Applied if the transaction was added or was already pending.
 	Code ledger.Code
 	// Holder is the pending transaction with the same nonce, if Code is
 	// CodeDuplicateNonce.
 	Holder *ledger.Tx
 }
 
-// Admit validates a transaction from a client of this node and adds it to the mempool.
-// The transaction must be includable now, be the only pending one with its nonce,
-// succeed in a simulation, and have no keyless recipient. Admit is safe for concurrent
-// use. The error is ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota or an
-// environment failure.
+// Admit validates a transaction from a client of this node and adds it to the mempool. The transaction
+// must be includable now, must not share a nonce with another pending transaction of its sender, and must
+// succeed in a simulation. It must not pay an address that is known to have no private key. Admit is safe for
+// concurrent use. The error is ErrNotReady, ErrPoolFull, ErrAccountQuota, ErrMemberQuota or an environment
+// failure.
 func (a *Application) Admit(raw []byte) (Admission, error) {
 	return a.admit(raw, "", func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		result, err := ledger.Simulate(c.net, c.time, c.reader, tx)
 		if err != nil || result.Code != ledger.Applied {
 			return result.Code, err
 		}
-		// Checked last, so that a committed transaction is reported by its spent nonce.
+		// Check the recipients last, so that resubmitting a committed transaction reports a spent nonce, not a bad
+		// recipient.
 		code, _, err := ledger.CheckRecipients(c.net, c.reader, &tx.Body, a.options.HoldHistory)
 		return code, err
 	})
 }
 
-// Offer is Admit for a transaction from a peer, without the simulation and the
-// recipient check. The peer has already accepted the transaction, so its sender
-// expects a receipt.
+// Offer is like Admit, but handles a transaction from a peer, and skips the simulation and the recipient
+// check. The peer has already accepted the transaction, so its sender expects a receipt.
 func (a *Application) Offer(raw []byte, peer string) (Admission, error) {
 	return a.admit(raw, peer, func(c *committed, tx *ledger.Tx) (ledger.Code, error) {
 		return ledger.Includable(c.net, c.time, c.reader, tx)
@@ -98,18 +98,18 @@ func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission
 		return v, ErrNotReady
 	case len(raw) > a.options.MaxTxBytes:
 		v.Code = ledger.CodeTooLarge
-		return v, a.admitted(v.Code)
+		return v, a.countAdmission(v.Code)
 	}
 	if v.Tx = a.pending.get(v.Hash); v.Tx != nil {
 		return v, nil
 	}
 	if v.Tx = a.cache.get(v.Hash); v.Tx == nil {
 		if v.Tx, v.Code = ledger.DecodeHashed(net, raw, v.Hash); v.Code != ledger.Applied {
-			return v, a.admitted(v.Code)
+			return v, a.countAdmission(v.Code)
 		}
 	}
-	// A wrong member affects only this early check. The quotas are checked again when
-	// the transaction is added.
+	// Ignore an error in looking up the sender's sponsor, because a wrong sponsor affects only this early
+	// quota check. The quotas are checked again when the transaction is added.
 	member, _ := a.latest.Load().memberOf(v.Tx.Sender)
 	if err := a.quotaError(a.pending.precheck(v.Tx, member)); err != nil {
 		return v, err
@@ -136,10 +136,10 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 			if a.latest.Load() != c { // c may have been dropped from the store's history
 				continue
 			}
-			return a.fail(fmt.Errorf("judge transaction %s: %w", v.Hash, err))
+			return a.fail(fmt.Errorf("validate transaction %s: %w", v.Hash, err))
 		}
 		if v.Code != ledger.Applied {
-			return a.admitted(v.Code)
+			return a.countAdmission(v.Code)
 		}
 		what, first := addition(0), false
 		switch what, v.Holder, first = a.pending.add(v.Tx, member, c.height, from); what {
@@ -154,7 +154,7 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 		if first {
 			a.raise()
 		}
-		return a.admitted(v.Code)
+		return a.countAdmission(v.Code)
 	}
 }
 
@@ -189,8 +189,8 @@ func (c *committed) memberOf(account crypto.Address) (crypto.Address, error) {
 	return record.Member, err
 }
 
-// admitted records an admission result in the metrics. It always returns nil.
-func (a *Application) admitted(code ledger.Code) error {
+// countAdmission records an admission result in the metrics. It always returns nil.
+func (a *Application) countAdmission(code ledger.Code) error {
 	if code == ledger.Applied {
 		a.metrics.admitted.Inc()
 	} else {

@@ -49,15 +49,15 @@ type Options struct {
 	AccountBytes int64
 	MemberTxs    int
 	MemberBytes  int64
-	// Pace is the target latency, as a percentage of the usual latency, for a member
-	// that sends few transactions while another sends more than fit in a block. This
-	// node shrinks its proposals to meet the target. 0 disables pacing.
+	// Pace protects members that send few transactions while another member sends more than fit in a block. Pace
+	// is the target latency for those low-volume members, as a percentage of the usual latency. This node shrinks
+	// its proposals to meet the target. 0 disables pacing.
 	Pace int
 	// Linger is the maximum time that this node waits for transactions before it
 	// proposes, so that a quiet network produces fewer blocks. 0 disables waiting.
 	Linger time.Duration
-	// MaxBlockTimeAge is the age of a block's time above which this node proposes an
-	// empty block, so that the time catches up first. 0 disables the check.
+	// MaxBlockTimeAge limits how far the next block's time may lag real time. Beyond the limit,
+	// this node proposes an empty block, so that block time catches up first. 0 disables the check.
 	MaxBlockTimeAge time.Duration
 	// MaxTxBytes limits the size of one transaction. It defaults to ledger.MaxTxBytes.
 	MaxTxBytes int
@@ -65,7 +65,7 @@ type Options struct {
 	HoldHistory ledger.HoldHistory
 	// Version is the software's version, for Info.
 	Version string
-	// Committed is called after each commit is durable and visible to reads,
+	// The Committed callback runs after each commit is durable and visible to reads,
 	// in order of height. It must not block: consensus waits for it.
 	Committed func(ledger.Height)
 	// MembersChanged is called after a commit that changed a member's record. It must
@@ -73,9 +73,8 @@ type Options struct {
 	MembersChanged func()
 	// Protocols lists the supported protocol versions. It defaults to ledger.Protocols.
 	Protocols []uint64
-	// SkipUpgrades lists the heights of upgrades that this node votes to skip. An
-	// upgrade is skipped once validators with more than two thirds of the voting power
-	// do so.
+	// SkipUpgrades lists the heights of upgrades that this node votes to skip. An upgrade is skipped once
+	// validators with more than two thirds of the voting power vote to skip it.
 	SkipUpgrades []ledger.Height
 	// CatchingUp reports whether the node is fetching blocks with block sync instead of
 	// taking part in consensus. If it is nil, the node is never catching up.
@@ -111,7 +110,7 @@ type Application struct {
 	signal atomic.Pointer[Signal]    // nil until SetSignal
 
 	outdatedOnce  sync.Once
-	missedUpgrade atomic.Pointer[OutdatedError] // set if the network applied an unsupported upgrade that this node was to skip
+	missedUpgrade atomic.Pointer[OutdatedError] // set if the network applied an unsupported upgrade that this node is configured to skip
 	releaseOnce   sync.Once
 	released      chan struct{} // closed by Release
 
@@ -245,10 +244,10 @@ func (a *Application) Network() *ledger.Network {
 	return nil
 }
 
-// Decode decodes a transaction and recovers its signers, whether or not it is valid.
-// Calling RecoverSigners on the result returns the cached code. A transaction that was
-// previously found includable may come from the cache. Decode must not be called before
-// genesis. The result retains raw, may be shared and must not be modified.
+// Decode decodes a transaction, valid or not, and recovers its signers. Calling RecoverSigners on the result
+// reports any decoding or signature error, without repeating the work. The result may come from the cache of
+// includable transactions. Decode must not be called before genesis. The result retains raw, may be shared and
+// must not be modified.
 func (a *Application) Decode(raw []byte) *ledger.Tx {
 	return a.decode(a.Network(), raw)
 }
@@ -271,13 +270,13 @@ func (a *Application) fail(err error) error {
 	a.failOnce.Do(func() {
 		a.failure = err
 		close(a.failed)
-		a.log.Error("application stopped: the machine beneath failed", "err", err)
+		a.log.Error("application stopped after a storage or system failure", "err", err)
 	})
 	return err
 }
 
-// enter starts a consensus method by locking mu. The caller must call leave even if
-// enter returns an error, which means that the application has failed or is closed.
+// enter starts a consensus method by locking mu. It returns an error if the application
+// has failed or is closed. The caller must call leave even after an error.
 func (a *Application) enter() error {
 	a.mu.Lock()
 	if err := a.Err(); err != nil {

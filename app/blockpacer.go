@@ -13,23 +13,23 @@ import (
 const (
 	// smallWeight is the maximum weight of a small block: 32 payments.
 	smallWeight = 32 * 256
-	// minPacedWeight and maxPacedWeight are the range of the limit on a paced block,
-	// and firstPacedWeight is its initial value: 64, 4,096 and 256 payments.
+	// The weight limit of a paced block starts at firstPacedWeight (256 payments), and
+	// stays between minPacedWeight (64 payments) and maxPacedWeight (4,096 payments).
 	minPacedWeight   = 64 * 256
 	maxPacedWeight   = 4096 * 256
 	firstPacedWeight = 256 * 256
-	// lightPart defines a light member: one whose pending transactions weigh at most
-	// 1/lightPart of a paced block.
+	// A member counts as light (low-volume) if its pending transactions weigh at most 1/lightPart of a paced
+	// block's weight limit.
 	lightPart = 4
 	// pacingPeriod is how long pacing stays active after a transaction arrives from a
 	// light member.
 	pacingPeriod = 10 * time.Second
 )
 
-// blockPacer keeps blocks small while one member sends more than fits in a block and
-// another, a light member, sends little. This keeps the light member's latency close to
-// normal. At other times blocks are not paced, because full-size blocks give the
-// highest throughput and delay no other member.
+// blockPacer keeps blocks small while one member sends more transactions than fit in a block and another
+// member sends few. The second member is called a light member. Small blocks keep the light member's latency
+// close to normal. At other times blocks are not paced, because full-size blocks give the highest throughput
+// and delay no other member.
 //
 // The pacer measures how long transactions are pending on this node before they are
 // committed, and adjusts the block size until the latency of light members meets the
@@ -94,9 +94,9 @@ func (p *blockPacer) committed(w blockLatency) {
 	}
 }
 
-// updateUsualLatency folds a block's mean latency into the usual latency. A lower value
-// always counts. A higher value counts only for a small block, because overload
-// increases everyone's latency. The caller must hold mu.
+// updateUsualLatency folds a block's mean latency into the usual latency. A mean below
+// the usual latency always counts. A higher mean counts only for a small block, because
+// overload increases everyone's latency. The caller must hold mu.
 func (p *blockPacer) updateUsualLatency(mean time.Duration, weight uint64) {
 	switch {
 	case p.usual == 0:
@@ -108,20 +108,19 @@ func (p *blockPacer) updateUsualLatency(mean time.Duration, weight uint64) {
 	}
 }
 
-// raiseUsualLatency slowly raises the usual latency if light members exceed it even at
-// the minimum block size, in which case block size is not the cause. Otherwise, once a
-// network had become slower, a flood of transactions would keep blocks at the minimum
-// size for as long as it lasted, and delay everything that did not fit. The usual
-// latency takes about 200 such blocks to double. The caller must hold mu.
+// raiseUsualLatency slowly raises the estimate of the usual latency if light members wait longer than the
+// estimate even at the minimum block size. The network itself has then become slower, and an outdated estimate
+// would keep blocks at the minimum size under load, delaying every transaction that does not fit. The estimate
+// takes about 200 such blocks to double. The caller must hold mu.
 func (p *blockPacer) raiseUsualLatency(light time.Duration, weight uint64) {
 	if p.limit == minPacedWeight && weight <= 2*minPacedWeight && light > p.usual {
 		p.usual += min(light-p.usual, p.usual) / 256
 	}
 }
 
-// adjustLimit adjusts the limit by the ratio of target latency to observed latency.
+// adjustLimit scales the block weight limit by the ratio of target latency to observed latency.
 // Each step is damped, because a new limit takes a few blocks to show its effect. The
-// limit does not rise while blocks are smaller than it. The caller must hold mu.
+// limit does not rise while blocks stay below the limit. The caller must hold mu.
 func (p *blockPacer) adjustLimit(ratio float64, weight uint64) {
 	if ratio > 1 && weight < p.limit {
 		return
@@ -143,9 +142,9 @@ func (p *blockPacer) recordArrival(now time.Time, member crypto.Address, weight 
 	}
 }
 
-// weightLimit returns the weight limit for the next block, or 0 if pacing is inactive.
-// The limit applies only if a member other than light has more than that weight
-// pending.
+// weightLimit returns the next block's weight limit (0 if pacing is inactive) and the light member that most
+// recently sent a transaction. The caller applies the limit only if a different member's pending transactions
+// exceed it.
 func (p *blockPacer) weightLimit(now time.Time) (limit uint64, light crypto.Address) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// maxCatchUpBlocks bounds the consecutive empty blocks that one proposer spends
-// on a stale block time. One is normally enough. A second is needed if the first
-// was committed with votes signed before the halt.
+// maxCatchUpBlocks limits how many consecutive empty blocks one node proposes to bring a stale block time up
+// to date. One block is normally enough. A second block is needed if the first was committed with votes signed
+// before the chain halted.
 const maxCatchUpBlocks = 3
 
 // timeGuard decides whether a block's time is too stale to include transactions.
@@ -18,8 +18,8 @@ const maxCatchUpBlocks = 3
 // See docs/decisions/0036-stale-block-time.md. Application.mu guards all fields.
 type timeGuard struct {
 	decidedAt time.Time     // when this process last finalized a block; zero before the first
-	excused   time.Duration // age that empty blocks did not remove: clock skew, or slow blocks
-	catchUps  int           // this node's catch-up blocks decided since it last saw a fresh time
+	excused   time.Duration // lag that is tolerated because empty blocks did not remove it: clock skew, or slow blocks
+	catchUps  int           // this node's catch-up blocks that were decided since block time was last current
 	proposer  []byte        // this node's address if it proposed a catch-up block at the current height
 }
 
@@ -33,8 +33,8 @@ func (g *timeGuard) age(now, blockTime time.Time) time.Duration {
 	return age
 }
 
-// needsCatchUp reports whether proposer, this node, should propose an empty
-// block. A limit of 0 disables the check.
+// needsCatchUp reports whether this node, whose address is proposer, should propose an empty block. A limit
+// of 0 disables the check.
 func (g *timeGuard) needsCatchUp(age, limit time.Duration, proposer []byte) bool {
 	switch {
 	case limit == 0 || age <= limit:
@@ -51,8 +51,8 @@ func (g *timeGuard) needsCatchUp(age, limit time.Duration, proposer []byte) bool
 	return false
 }
 
-// decided records a finalized block. Only this node's own blocks count as
-// attempts: proposals in failed rounds, or at heights that the network has
+// decided records a finalized block. Only this node's own decided blocks count towards
+// maxCatchUpBlocks: proposals in failed rounds, or at heights that the network has
 // already passed, cannot advance the block time.
 func (g *timeGuard) decided(now time.Time, proposer []byte) {
 	if g.proposer != nil && bytes.Equal(g.proposer, proposer) {
@@ -61,9 +61,9 @@ func (g *timeGuard) decided(now time.Time, proposer []byte) {
 	g.decidedAt, g.proposer = now, nil
 }
 
-// withoutMissedDeadlines removes the candidates that meet the deadline of a hold
-// or proposal only because the block time at is earlier than now. They stay
-// pending, and a later block refuses them with a receipt.
+// withoutMissedDeadlines removes the candidates that depend on a hold or proposal whose deadline has passed
+// in real time (`now`), but not yet in block time (`at`). The removed transactions stay pending, and a later
+// block refuses them with a receipt.
 func withoutMissedDeadlines(r ledger.Reader, candidates []*pendingTx, at, now ledger.UnixTime) ([]*pendingTx, error) {
 	if now <= at {
 		return candidates, nil

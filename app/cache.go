@@ -10,9 +10,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// txCache is an LRU cache of decoded transactions with their recovered signers. It
-// stores only a pure function of the bytes, never a validation result that depends on
-// state.
+// txCache is an LRU cache of decoded transactions with their recovered signers. It stores only values derived
+// from a transaction's bytes, never a validation result that depends on state.
 type txCache struct {
 	bound int64 // capacity in bytes
 

@@ -10,9 +10,8 @@ import (
 	"github.com/cometbft/cometbft/proxy"
 )
 
-// ClientCreator connects CometBFT to the application in the same process. Unlike
-// CometBFT's local client, its clients add no lock, which would make concurrent calls
-// wait for each other.
+// ClientCreator connects CometBFT to the application in the same process. Unlike CometBFT's local client, the
+// clients that it creates take no lock, because a lock would make concurrent calls wait for each other.
 func (a *Application) ClientCreator() proxy.ClientCreator { return clientCreator{a} }
 
 type clientCreator struct{ app *Application }

@@ -5,23 +5,21 @@ import (
 	"time"
 )
 
-// lateBlockThreshold is how long a block may take before it is assumed to be too large
-// for the network links between validators. A healthy network needs less time, wherever
-// its members are located.
+// lateBlockThreshold is how long a block may take to be decided before it is assumed to
+// be too large for the network links between validators. A healthy network needs less
+// time, wherever its members are located.
 const lateBlockThreshold = 2 * time.Second
 
-// congestion limits blocks to a size that the links between validators can carry within
-// one round. If a proposal has not arrived by the end of a round, it is proposed again
-// with the transactions that arrived meanwhile. On a slow or lossy link, each proposal
-// would then be larger than one that was already too large, and none would ever be
-// decided.
+// congestion limits blocks to a size that the links between validators can carry within one
+// round. If a proposal has not reached the validators by the end of a round, the next proposal
+// also includes the transactions that arrived meanwhile. On a slow or lossy link, each proposal
+// would then be even larger than the previous proposal, and none would ever be decided.
 //
-// When a block is late, the node therefore proposes at most the weight of the last
-// block, and halves that for each further lateBlockThreshold. A block that was decided
-// after the first round indicates the links' capacity and becomes the limit, which then
-// grows by half with each block. A block below minPacedWeight is ignored, because no
-// limit made it that small, and an offline validator also causes extra rounds. The
-// limit affects only the blocks that this node proposes.
+// When a block is late, the node therefore limits its proposal to the weight of the last block, and halves that
+// limit each time another lateBlockThreshold passes. If a block needed more than one round, its weight indicates
+// the links' capacity and becomes the limit, which then grows by half with each block. A block below
+// minPacedWeight never sets the limit: such a block is already small, so its extra rounds may have a cause other
+// than size, such as an offline validator. The limit affects only the blocks that this node proposes.
 type congestion struct {
 	mu     sync.Mutex // guards the fields below
 	limit  uint64     // maximum block weight; 0 if only the consensus limits apply
@@ -47,7 +45,7 @@ func (c *congestion) committed(now time.Time, weight uint64, round int32, maxWei
 }
 
 // weightLimit returns the maximum weight of a block proposed now, or 0 if only the
-// consensus limits apply. waiting is the arrival time of the oldest pending
+// consensus limits apply. pendingSince is the arrival time of the oldest pending
 // transaction.
 func (c *congestion) weightLimit(now, pendingSince time.Time) uint64 {
 	c.mu.Lock()

@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// lookup decodes raw and returns the result of the stateless checks. known is true if
-// the transaction came from the mempool or the cache, in which case it is shared and
-// its signers are already recovered.
+// lookup decodes raw and returns the result of the stateless checks. The result `known` is true if the
+// transaction came from the mempool or the cache, in which case tx is shared and its signers are already
+// recovered.
 func (a *Application) lookup(net *ledger.Network, raw []byte) (tx *ledger.Tx, code ledger.Code, known bool) {
 	hash := crypto.Keccak256(raw)
 	if tx := a.pending.get(hash); tx != nil {
@@ -39,7 +39,7 @@ func (a *Application) recoverSigners(tx *ledger.Tx) ledger.Code {
 	return tx.RecoverSigners()
 }
 
-// count adds an uncached transaction's signatures to the recovery metric, if recovery
+// count adds an uncached transaction's signatures to the metric of recovered signatures, if signer recovery
 // was attempted.
 func (a *Application) count(tx *ledger.Tx) {
 	if tx.Recovered() {
@@ -47,12 +47,12 @@ func (a *Application) count(tx *ledger.Tx) {
 	}
 }
 
-// batch is the number of items that a goroutine claims at a time: large enough to make
-// claiming cheap, and small enough to balance the load at the end.
+// batch is the number of items that a goroutine claims at a time: large enough to make claiming cheap, and
+// small enough to balance the load among goroutines as the work runs out.
 const batch = 16
 
-// parallel calls do for 0 to n-1 on up to Workers goroutines, including the caller's.
-// It stops early if a call returns false.
+// parallel calls the `do` function for each index from 0 to n-1, on up to Workers goroutines, including the
+// caller's. It stops early if a call returns false.
 func (a *Application) parallel(n int, do func(i int) bool) {
 	var taken atomic.Int64
 	var stopped atomic.Bool
@@ -102,8 +102,8 @@ func (a *Application) decodeBlock(net *ledger.Network, raws [][]byte) *decodedBl
 	return b
 }
 
-// recoverBlock recovers the signers of the uncached transactions. If stopAtFault is
-// true, it stops at the first failure. Otherwise, b can be shared afterwards.
+// recoverBlock recovers the signers of the uncached transactions. If stopAtFault is true, it stops at the
+// first failure. If stopAtFault is false, it attempts every transaction, so b can be shared afterwards.
 func (a *Application) recoverBlock(b *decodedBlock, stopAtFault bool) {
 	a.parallel(len(b.unseen), func(n int) bool {
 		i := b.unseen[n]
@@ -122,7 +122,7 @@ func (b *decodedBlock) fault() *objection {
 	return nil
 }
 
-// firstObjection returns an objection for the first transaction that check rejects, or
+// firstObjection returns an objection for the first transaction that the `check` function rejects, or
 // nil. An error indicates an environment failure.
 func (b *decodedBlock) firstObjection(check func(*ledger.Tx) (ledger.Code, error)) (*objection, error) {
 	for i, tx := range b.txs {

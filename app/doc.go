@@ -1,14 +1,14 @@
 // Package app exposes the ledger to CometBFT as an ABCI 2.0 application. It defines no
 // consensus rules: those are in package ledger, and durable state is in package
-// ledger/store. This package calls them at the right time, from the right goroutine,
-// and no more often than necessary.
+// ledger/store. This package calls both packages at the right time, from the right
+// goroutine, and no more often than necessary.
 //
 // # Block lifecycle
 //
 //   - Admit and Offer add a transaction from a client or a peer to this node's mempool.
 //     They reject transactions that could not be included in the next block. A node has
 //     at most one pending transaction per sender and nonce. CometBFT's own mempool
-//     contains none of them; it contains Token while any are pending.
+//     never contains transactions; it contains only Token, while any transaction is pending.
 //   - PrepareProposal selects a block from the pending transactions, and
 //     ProcessProposal validates a proposed block. Both use ledger.BlockCheck, which
 //     depends only on committed state and the block time, so all honest nodes reach the

@@ -21,8 +21,8 @@ type proposed struct {
 	ledger.Block
 }
 
-func blockOf(hash []byte, height int64, at ledger.UnixTime, txs []*ledger.Tx, caught []abci.Misbehavior) proposed {
-	return proposed{bytes.Clone(hash), ledger.Block{Height: ledger.Height(height), Time: at, Txs: txs, Evidence: evidenceOf(caught)}}
+func blockOf(hash []byte, height int64, at ledger.UnixTime, txs []*ledger.Tx, misbehavior []abci.Misbehavior) proposed {
+	return proposed{bytes.Clone(hash), ledger.Block{Height: ledger.Height(height), Time: at, Txs: txs, Evidence: evidenceOf(misbehavior)}}
 }
 
 // execution is the execution of one block against the committed state. It has no
@@ -44,7 +44,7 @@ type execution struct {
 	lastRound int32 // round in which the previous block was decided; set by FinalizeBlock
 }
 
-// is reports whether e executes the block with the given hash. It returns false if e is
+// The `is` method reports whether e executes the block with the given hash. It returns false if e is
 // nil.
 func (e *execution) is(hash []byte) bool {
 	return e != nil && len(hash) > 0 && bytes.Equal(e.block.hash, hash)
@@ -81,13 +81,13 @@ func (a *Application) drop() {
 		e.staged.Discard()
 	}
 	if e.err != nil && !errors.Is(e.err, errCancelled) {
-		// The block was not decided, but an environment failure is still fatal.
-		a.fail(fmt.Errorf("execute block %d early: %w", e.block.Height, e.err))
+		// An environment failure is fatal even in a block that consensus has not decided.
+		a.fail(fmt.Errorf("execute block %d before it is decided: %w", e.block.Height, e.err))
 	}
 	a.metrics.executions.WithLabelValues("dropped").Inc()
 }
 
-// run executes e on c.
+// run executes e's block against the committed state c.
 func (a *Application) run(e *execution, c *committed) {
 	defer close(e.done)
 	applied := a.timed("apply")
@@ -97,7 +97,7 @@ func (a *Application) run(e *execution, c *committed) {
 		e.err = err
 		return
 	}
-	// Build the response while the tree is hashed.
+	// Build the response while the state tree is being hashed.
 	response := make(chan *abci.ResponseFinalizeBlock, 1)
 	go func() {
 		defer a.timed("respond")()
@@ -147,10 +147,10 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 	defer a.timed("finalize")()
 	c := a.latest.Load()
 	if c.net == nil || req.Height != c.next() || req.Time.Unix() < 0 {
-		return nil, a.fail(fmt.Errorf("finalize block %d of %s: it does not follow the committed height %d", req.Height, req.Time, c.height))
+		return nil, a.fail(fmt.Errorf("finalize block %d with time %s: the block does not follow the committed height %d", req.Height, req.Time, c.height))
 	}
 	for _, m := range req.Misbehavior {
-		a.log.Warn("a validator is proved to have cheated, and loses its power",
+		a.log.Warn("block contains evidence of validator misbehaviour; the validator loses its voting power",
 			"kind", m.Type.String(), "validator", hex.EncodeToString(m.Validator.Address), "height", m.Height)
 	}
 	kind := "joined"

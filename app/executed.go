@@ -29,7 +29,7 @@ type recentTable struct {
 	bytes  int                    // sum of sizes; guarded by mu
 }
 
-// add caches b and evicts the oldest blocks that exceed the limits.
+// add caches b and evicts the oldest blocks while the cache exceeds its limits.
 func (r *recentTable) add(b ledger.ExecutedBlock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -56,9 +56,9 @@ func (r *recentTable) get(height ledger.Height) (ledger.ExecutedBlock, bool) {
 	return r.blocks[height-r.blocks[0].Height], true
 }
 
-// Executed returns the committed block at height with its results, if this process
-// executed it and it is one of the last eight blocks (fewer if they exceed 64 MiB). A
-// block is available before Options.Committed is called for it.
+// Executed returns the committed block at height with its results, if this process executed the block and
+// still caches it. The cache holds the last eight blocks, or fewer if they exceed 64 MiB. A block is
+// available before Options.Committed is called for it.
 func (a *Application) Executed(height ledger.Height) (ledger.ExecutedBlock, bool) {
 	return a.recent.get(height)
 }

@@ -8,17 +8,16 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// candidates lists the pending transactions to consider for a block. The list ends with
-// the transaction that reaches the given bytes or signatures. That transaction may
-// exceed them, because a paced block can be smaller than one transaction.
+// candidates lists the pending transactions to consider for a block. The `bytes` and `signatures` arguments
+// limit the list's total size and signature count. The last transaction may exceed these limits, because a
+// paced block can be smaller than one transaction.
 //
-// The list is in fair order: each transaction comes from the member with the least
-// weight listed so far and, within that member, from the account whose turn it is. A
-// member with few pending transactions therefore has all of them listed before another
-// gets much more, and the same holds for the accounts of one member. Accounts without a
-// sponsor are treated as one member.
+// The list is in fair order: the next transaction comes from the member whose transactions in the list so far
+// weigh the least. Within a member, accounts take turns. A member with many pending transactions therefore
+// cannot crowd out a member with few, and a busy account cannot crowd out its member's other accounts. Accounts
+// without a sponsor are treated as one member.
 //
-// It visits only the transactions that it lists, plus one sender per member.
+// candidates visits only the transactions that it lists, plus one sender per member.
 func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint64) []*pendingTx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -33,8 +32,8 @@ func (p *pendingTable) candidates(params *ledger.Params, bytes, signatures uint6
 	return listed
 }
 
-// hasHeavierMember reports whether any member other than besides has more than weight
-// pending.
+// hasHeavierMember reports whether the pending transactions of any member exceed the given weight. It ignores
+// the member given in the `besides` argument.
 func (p *pendingTable) hasHeavierMember(weight uint64, besides crypto.Address) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,8 +45,8 @@ func (p *pendingTable) hasHeavierMember(weight uint64, besides crypto.Address) b
 	return false
 }
 
-// weights converts a transaction's signatures and legs to bytes. A transaction's weight
-// is its largest share of any block limit, expressed in bytes.
+// weights converts a transaction's signatures and legs to bytes. A transaction's weight is the largest
+// fraction that it uses of any block limit (bytes, signatures or legs), scaled to bytes.
 type weights struct {
 	signature uint64 // weight of one signature
 	leg       uint64 // weight of one leg
@@ -142,8 +141,8 @@ func (g *memberQueue) nextSender() (s senderQueue) {
 	return s
 }
 
-// groupHeap is a min-heap of members, ordered by listed weight and then by the arrival
-// of their first transaction.
+// groupHeap is a min-heap of members, ordered by the total weight of the transactions that the queue has
+// returned for each member. Ties go to the member whose first transaction arrived earliest.
 type groupHeap []*memberQueue
 
 func (h groupHeap) Len() int { return len(h) }

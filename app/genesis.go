@@ -41,7 +41,7 @@ func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (
 		return nil, err
 	}
 	if height := a.store.Height(); height != 0 {
-		return nil, fmt.Errorf("init chain: the store is already at height %d: it belongs to a chain that has begun", height)
+		return nil, fmt.Errorf("init chain: the store is already at height %d: it belongs to a chain that has already started", height)
 	}
 	params, err := checkGenesisRequest(req)
 	if err != nil {
@@ -56,7 +56,7 @@ func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (
 		return nil, fmt.Errorf("init chain: %w", err)
 	}
 	if state.Network.ID != req.ChainId {
-		return nil, fmt.Errorf("init chain: chain_id %q and app_state.networkId %q differ: they must be the same text", req.ChainId, state.Network.ID)
+		return nil, fmt.Errorf("init chain: chain_id %q and app_state.networkId %q differ: they must be identical", req.ChainId, state.Network.ID)
 	}
 	validators, err := FoundingValidators(doc.Members, req.Validators)
 	if err != nil {
@@ -68,10 +68,10 @@ func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (
 	return &abci.ResponseInitChain{ConsensusParams: params, Validators: validators, AppHash: bytes.Clone(a.genesis.root[:])}, nil
 }
 
-// FoundingValidators returns the initial validator set, in the order of members, which
-// Genesis.Build must have validated. It returns nil if there are no members, in which
-// case CometBFT uses the validators listed in the genesis document. If the document
-// lists both members and validators, they must match. Errors name the invalid field.
+// FoundingValidators returns the initial validator set, in the same order as the members argument.
+// Genesis.Build must already have validated the members. The result is nil if there are no members, in which
+// case CometBFT uses the validators listed in the genesis document. If the document lists both members and
+// validators, they must match. Errors name the invalid field.
 func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorUpdate) ([]abci.ValidatorUpdate, error) {
 	powers := map[ledger.ConsensusKey]int64{}
 	var validators []abci.ValidatorUpdate
@@ -91,22 +91,22 @@ func FoundingValidators(members []ledger.GenesisMember, listed []abci.ValidatorU
 		}
 		power, known := powers[key]
 		if !known {
-			return nil, fmt.Errorf("validators[%d].pub_key: %s is no consensusKey of a member with power in app_state.members, or is listed twice (%s)", i, key, omitValidatorsHint)
+			return nil, fmt.Errorf("validators[%d].pub_key: %s either is listed twice, or is not the consensusKey of a member with voting power in app_state.members (%s)", i, key, omitValidatorsHint)
 		}
 		if power != v.Power {
-			return nil, fmt.Errorf("validators[%d].power: is %d, but that of its member in app_state.members is %d (%s)", i, v.Power, power, omitValidatorsHint)
+			return nil, fmt.Errorf("validators[%d].power: is %d, but its member's power in app_state.members is %d (%s)", i, v.Power, power, omitValidatorsHint)
 		}
 		delete(powers, key)
 	}
 	if len(powers) > 0 {
-		return nil, fmt.Errorf("validators: %d of the members with power in app_state.members are missing (%s)", len(powers), omitValidatorsHint)
+		return nil, fmt.Errorf("validators: %d of the members with voting power in app_state.members are missing (%s)", len(powers), omitValidatorsHint)
 	}
 	return validators, nil
 }
 
-const omitValidatorsHint = "leave validators empty, and the members' are taken"
+const omitValidatorsHint = "leave validators empty to use the members' validators"
 
-// holdGenesis installs state as the basis for reads and for block 1.
+// holdGenesis keeps the genesis state in memory, as the basis for reads and for block 1.
 func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime) error {
 	a.drop()
 	staged, err := a.store.Stage(state.Changes)
@@ -139,11 +139,11 @@ func checkGenesisRequest(req *abci.RequestInitChain) (*cmtproto.ConsensusParams,
 	case req.InitialHeight > 1:
 		return nil, fmt.Errorf("initial_height is %d: the first block of this ledger is 1", req.InitialHeight)
 	case req.Time.Unix() <= 0:
-		return nil, fmt.Errorf("genesis_time is %s: it must be set, to a time after 1970", req.Time.Format(time.RFC3339))
+		return nil, fmt.Errorf("genesis_time is %s: it must be set to a time after 1970", req.Time.Format(time.RFC3339))
 	case p == nil || p.Block == nil:
 		return nil, fmt.Errorf("consensus_params.block is missing")
 	case p.Block.MaxBytes != -1:
-		return nil, fmt.Errorf("consensus_params.block.max_bytes is %d: it must be -1, because the ledger's own limit (app_state.params.maxBlockBytes) leaves large transactions for a later block without holding up the small ones behind them", p.Block.MaxBytes)
+		return nil, fmt.Errorf("consensus_params.block.max_bytes is %d: it must be -1, because the ledger enforces the block size itself (app_state.params.maxBlockBytes), so that large transactions do not delay small ones", p.Block.MaxBytes)
 	case p.Block.MaxGas != -1:
 		return nil, fmt.Errorf("consensus_params.block.max_gas is %d: it must be -1, because this ledger has no gas", p.Block.MaxGas)
 	case p.Abci != nil && p.Abci.VoteExtensionsEnableHeight != 0:
@@ -151,7 +151,7 @@ func checkGenesisRequest(req *abci.RequestInitChain) (*cmtproto.ConsensusParams,
 	case p.Version == nil || p.Version.App == 0:
 		return &cmtproto.ConsensusParams{Version: &cmtproto.VersionParams{App: ledger.FirstProtocol}}, nil
 	case p.Version.App != ledger.FirstProtocol:
-		return nil, fmt.Errorf("consensus_params.version.app is %d: networks begin with the rules of version %d", p.Version.App, ledger.FirstProtocol)
+		return nil, fmt.Errorf("consensus_params.version.app is %d: a network must start with protocol version %d", p.Version.App, ledger.FirstProtocol)
 	}
 	return nil, nil
 }

@@ -6,13 +6,12 @@ import (
 	"time"
 )
 
-// lingerPolicy decides how long a proposer waits for transactions. Every block costs
-// each validator the same signatures, disk syncs and few kilobytes, regardless of its
-// contents. Without waiting, each payment on a quiet network would need its own block,
-// plus another that only records the new state root.
+// lingerPolicy decides how long a proposer waits for transactions. Even an empty block costs each validator
+// several signatures and disk syncs, and a few kilobytes of storage. Without waiting, each payment on a quiet
+// network would need its own block, plus a second block that only records the new state root.
 //
-// It needs no lock, because only PrepareProposal and Commit use it, and consensus calls
-// them sequentially.
+// A lingerPolicy needs no lock, because only PrepareProposal and Commit use it, and
+// consensus calls them sequentially.
 type lingerPolicy struct {
 	stateChanged bool      // the last block changed the state, so the next must record its root
 	recentTxs    [3]int    // transaction counts of the last three blocks, newest first
@@ -26,12 +25,12 @@ func (p *lingerPolicy) recordCommit(changed bool, txs int) {
 	p.stateChanged, p.recentTxs, p.committedAt = changed, [3]int{txs, p.recentTxs[0], p.recentTxs[1]}, time.Now()
 }
 
-// secondTxTimeout returns how long a lone pending transaction should wait for a second
-// one. It does not wait if the last three blocks averaged at least two transactions, so
-// under steady traffic three of every seven payments wait.
+// secondTxTimeout returns how long a lone pending transaction should wait for a second one. The timeout is
+// zero if the last three blocks averaged at least two transactions. Under steady traffic, waiting therefore
+// pauses regularly, and only three of every seven payments wait.
 //
-// Each timeout also makes more proposals skip the wait. If a client sends each payment
-// only after the previous one is committed, the proposer soon almost never waits.
+// Each time a wait expires, the proposer also skips the wait for a growing number of proposals. If a client
+// sends each payment only after the previous one is committed, the proposer soon almost never waits.
 func (p *lingerPolicy) secondTxTimeout(maxWait time.Duration) time.Duration {
 	left := maxWait*2/5 - time.Since(p.committedAt)
 	if p.recentTxs[0]+p.recentTxs[1]+p.recentTxs[2] > 5 || left <= 0 {
@@ -55,9 +54,9 @@ func (p *lingerPolicy) recordWait(secondArrived bool) {
 	p.skipsLeft = p.backoff
 }
 
-// linger briefly delays a proposal. If the block would only record a state root, which
-// only proofs need, it waits for a first transaction. If exactly one transaction is
-// pending, it may then wait for a second.
+// linger briefly delays a proposal. If the block would contain no transactions and serve only to record a state
+// root, linger waits for a first transaction. If exactly one transaction is pending, linger may then wait for a
+// second.
 func (a *Application) linger(ctx context.Context) {
 	maxWait := a.options.Linger
 	if maxWait == 0 || a.lingerPolicy.stateChanged && !a.await(ctx, 1, maxWait) || a.pending.len() != 1 {

@@ -10,15 +10,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 )
 
-// Nodes returns the node IDs that the committed state allows on the network: those of
-// active members, and those of members whose validators still vote. governed is false
-// on a network without members, whose state does not restrict peers. It costs one read
-// per member, or two for an inactive member without power.
+// Nodes returns the node IDs that the committed state allows on the network: those of active members, and those
+// of members whose validators still vote. governed is false on a network without members, because its state does
+// not restrict peers. Nodes costs one state read per member, or two for an inactive member without voting power.
 //
-// A suspended or removed member loses its power over several blocks, or immediately,
-// however large the power, if it has also double-signed. Its power after block h
-// applies to block h+2, and its votes are needed until then. If it had a third of the
-// power and were disconnected earlier, the chain would halt.
+// A suspended or removed member loses its voting power over several blocks. If it has
+// also double-signed, it loses all its power at once. A change of power in block h
+// takes effect in block h+2, so the member's votes are needed until then. If a member
+// with a third of the power were disconnected earlier, the chain would halt.
 func (a *Application) Nodes() (nodes map[ledger.NodeID]bool, governed bool, err error) {
 	c := a.latest.Load()
 	if c.net == nil {
@@ -79,8 +78,8 @@ func (a *Application) Voters() ([]Voter, error) {
 	return voters, nil
 }
 
-// stillVotes reports whether a member that has no power in c is still a validator of
-// the next block. It returns true if the state before c is unavailable.
+// stillVotes reports whether a member that has no voting power in state c is still a validator of the next
+// block. It returns true if the state before c is unavailable.
 func (a *Application) stillVotes(c *committed, member crypto.Address) (bool, error) {
 	if c.height <= 1 { // block 2 uses the genesis validators, and the genesis state is not retained
 		return true, nil

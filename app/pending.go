@@ -13,8 +13,8 @@ import (
 )
 
 // pendingTable is this node's mempool. It is the only place where pending transactions
-// are stored; CometBFT's mempool contains none. Every transaction in it was includable
-// in the state at height, and no two have the same sender and nonce.
+// are stored; CometBFT's mempool contains none. Every transaction in the table was
+// includable at the table's height, and no two have the same sender and nonce.
 //
 // A commit updates the table without scanning it. Spent transactions are found by hash
 // and by (sender, nonce), expired ones through a heap, and those affected by an account
@@ -42,12 +42,12 @@ type pendingTable struct {
 
 	admissions admissions // recent arrivals, whether or not still pending
 
-	// added has capacity 1. It signals that a client's transaction was added since it
-	// was last read.
+	// The `added` channel has capacity 1. It signals that a client's transaction was added since the channel was
+	// last read.
 	added chan struct{}
 }
 
-// pendingTx is an entry in the mempool. Only at and removed change after insertion.
+// pendingTx is an entry in the mempool. Only the fields `at` and `removed` change after insertion.
 type pendingTx struct {
 	tx      *ledger.Tx
 	seq     uint64    // arrival sequence number, from 1
@@ -70,7 +70,7 @@ type senderPending struct {
 	arrived list.List     // of *pendingTx, in order of arrival
 	group   *group        // the group of the sender's member
 	place   *list.Element // its element in the group's list of senders
-	refused bool          // it exceeded its quota, and half of the quota is not yet free
+	refused bool          // the sender hit its quota, and has not yet freed half of it
 }
 
 func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
@@ -95,9 +95,9 @@ const (
 	stale                  // a block was committed after the transaction was validated
 )
 
-// add inserts tx, which was found includable at height and whose sender is sponsored by
-// member. If the nonce is taken, other is the conflicting pending transaction. first is
-// true if the pool was previously empty.
+// add inserts tx into the mempool. height is the height at which tx was found includable, and member is its
+// sender's sponsor. If a pending transaction already uses the nonce, add returns that transaction as `other`.
+// The result `first` is true if the pool was previously empty.
 func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.Height, from string) (what addition, other *ledger.Tx, first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,11 +199,11 @@ func (p *pendingTable) remove(e *pendingTx) {
 	}
 }
 
-// minSweep is the number of removed entries that arrived may always retain, however
-// small the pool is.
+// minSweep is the number of removed entries that may remain in pendingTable.arrived without triggering a
+// sweep, however small the pool is.
 const minSweep = 1024
 
-// sweep deletes removed entries from arrived. The caller must hold mu.
+// sweep deletes removed entries from p.arrived. The caller must hold mu.
 func (p *pendingTable) sweep() {
 	kept := make([]*pendingTx, 0, len(p.hashes)+minSweep)
 	for _, e := range p.arrived {
@@ -245,17 +245,17 @@ func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledge
 	return nil
 }
 
-// after calls f for each pending transaction that arrived after seq, in order of
-// arrival, until f returns false. It returns the seq from which to resume: the one
-// before the entry that f declined or, if there is none, that of the latest arrival. f
-// must be fast and must not call back into the table.
+// The `after` method calls f for each pending transaction that arrived after seq, in order of arrival, until f
+// returns false. It returns the sequence number from which to resume. If f returned false, that number is just
+// before the entry that f rejected; otherwise it is the newest entry's number. f must be fast and must not call
+// back into the table.
 func (p *pendingTable) after(seq uint64, f func(*pendingTx) bool) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.afterLocked(seq, f)
 }
 
-// afterLocked is like after, but the caller must hold mu.
+// afterLocked is like p.after, but the caller must hold mu.
 func (p *pendingTable) afterLocked(seq uint64, f func(*pendingTx) bool) uint64 {
 	at := sort.Search(len(p.arrived), func(i int) bool { return p.arrived[i].seq > seq })
 	for _, e := range p.arrived[at:] {

@@ -93,9 +93,8 @@ func (a *Application) Arrivals() <-chan struct{} { return a.pending.added }
 // is rejected because the pool is full, and true again when the pool is half empty.
 func (a *Application) HasRoom() bool { return a.pending.hasRoom() }
 
-// QuotaReleases counts how often an account or member that exceeded its quota has since
-// freed half of it. Transactions that were rejected for a quota can be offered again
-// when the count increases.
+// QuotaReleases counts how many times an account or member has exceeded its quota and then dropped to half of
+// that quota. Transactions that were rejected for a quota can be offered again when the count increases.
 func (a *Application) QuotaReleases() uint64 { return a.pending.quotaReleases() }
 
 // WaitReason explains why a pending transaction is not yet in a block. It is based on
@@ -135,15 +134,15 @@ type waitReasons struct {
 	at     time.Time
 	height ledger.Height
 	seq    uint64                // seq of the latest arrival at that time
-	of     map[uint64]WaitReason // by seq; omits transactions that are in the queue
+	of     map[uint64]WaitReason // by seq; omits transactions whose reason is WaitsInQueue
 }
 
-// PendingTxs lists up to limit pending transactions that arrived after the given
-// sequence number, in order of arrival. If sender is not nil, it lists only that
-// sender's. It also returns the total number pending, from all senders.
+// PendingTxs lists up to limit pending transactions that arrived after the given sequence number, in order of
+// arrival. If sender is not nil, it lists only that sender's transactions. It also returns the total number
+// of pending transactions from all senders.
 //
-// The cost is proportional to the length of the list. If more is pending than fits in a
-// block, some calls also do work proportional to the size of a block.
+// The cost is proportional to the length of the list. If more transactions are pending than fit in a block,
+// some calls also do work proportional to the size of a block.
 func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int) (list []PendingTx, all int, err error) {
 	c, now := a.latest.Load(), time.Now()
 	if c.net == nil {
@@ -176,9 +175,9 @@ func (a *Application) PendingTxs(sender *crypto.Address, after uint64, limit int
 	return list, len(p.hashes), nil
 }
 
-// each calls f for each pending transaction with a seq above after, in order of
-// arrival, until f returns false. If sender is not nil, it visits only that sender's.
-// The caller must hold mu.
+// The `each` method calls f for every pending transaction whose seq is greater than `after`, in order of
+// arrival, until f returns false. If sender is not nil, it visits only that sender's transactions. The caller
+// must hold mu.
 func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendingTx) bool) {
 	if sender == nil {
 		p.afterLocked(after, f)
@@ -195,8 +194,8 @@ func (p *pendingTable) each(sender *crypto.Address, after uint64, f func(*pendin
 	}
 }
 
-// computeWaitReasons computes which transactions would be in the next block, given the
-// weight limit paced. It returns nil if all of them fit. The caller must hold mu.
+// computeWaitReasons computes which transactions would be in the next block, whose weight
+// limit is `paced`. It returns nil if all pending transactions fit. The caller must hold mu.
 func (p *pendingTable) computeWaitReasons(params *ledger.Params, paced uint64, now time.Time) *waitReasons {
 	var weight uint64
 	for _, g := range p.groups {

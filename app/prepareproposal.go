@@ -19,11 +19,10 @@ import (
 // less space left is full.
 const minTxBytes = 64
 
-// PrepareProposal builds a block from the pending transactions. They appear in order of
-// arrival, except that each sender's are sorted by nonce. If not all fit, members share
-// the space fairly (see candidates). A transaction that does not fit is skipped, and
-// smaller ones after it may still be included. It takes a few microseconds per
-// transaction whose signers are cached.
+// PrepareProposal builds a block from the pending transactions. The block lists them in order of arrival,
+// except that each sender's transactions are sorted by nonce. If not all fit, members share the space fairly
+// (see candidates). A transaction that does not fit is skipped, and smaller ones after it may still be
+// included. PrepareProposal takes a few microseconds per transaction whose signers are cached.
 func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrepareProposal) (*abci.ResponsePrepareProposal, error) {
 	if err := a.checkNextBlock(); err != nil {
 		return nil, err
@@ -41,7 +40,7 @@ func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrep
 	}
 	c := a.latest.Load()
 	if c.net == nil || req.Height != c.next() || req.Time.Unix() < 0 {
-		a.log.Warn("proposing an empty block: asked for one that does not follow the committed state",
+		a.log.Warn("proposing an empty block: the requested block does not follow the committed state",
 			"height", req.Height, "committed", c.height)
 		return &abci.ResponsePrepareProposal{}, nil
 	}
@@ -72,13 +71,13 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	space := &blockSpace{params: &params, wire: req.MaxTxBytes, weights: weightsOf(&params)}
 	now := time.Now()
 	space.maxWeight = a.congestion.weightLimit(now, a.pending.oldest())
-	if most, light := a.pacer.weightLimit(now); most > 0 && a.pending.hasHeavierMember(most, light) && (space.maxWeight == 0 || most < space.maxWeight) {
+	if paced, light := a.pacer.weightLimit(now); paced > 0 && a.pending.hasHeavierMember(paced, light) && (space.maxWeight == 0 || paced < space.maxWeight) {
 		a.metrics.paced.Inc()
-		space.maxWeight = most
+		space.maxWeight = paced
 	}
 	bytes, signatures := params.MaxBlockBytes, params.MaxBlockSignatures
-	if most := space.maxWeight; most > 0 {
-		bytes, signatures = min(bytes, most), min(signatures, max(most/space.weights.signature, 1))
+	if limit := space.maxWeight; limit > 0 {
+		bytes, signatures = min(bytes, limit), min(signatures, max(limit/space.weights.signature, 1))
 	}
 	at, present := blockTime(req.Time), req.Time.Add(a.timeGuard.age(now, req.Time))
 	candidates := withoutExpired(a.pending.candidates(&params, 2*bytes, 2*signatures), now)
@@ -88,18 +87,17 @@ func (a *Application) choose(c *committed, req *abci.RequestPrepareProposal) ([]
 	return a.pick(c, at, space, candidates)
 }
 
-// withoutExpired removes the transactions that have expired according to this node's
-// clock. The ledger uses block time, and the first block after a halt is dated at the
-// start of the halt. That block could otherwise include a payment that its sender has
-// already given up on and sent again.
+// withoutExpired removes the transactions that have expired according to this node's clock. The ledger uses
+// block time, and the first block after a halt is dated at the start of the halt. Without this filter, that
+// block could include a payment that its sender has already given up on and sent again.
 func withoutExpired(from []*pendingTx, now time.Time) []*pendingTx {
 	return slices.DeleteFunc(from, func(e *pendingTx) bool {
 		return e.tx.ValidUntil != 0 && uint64(e.tx.ValidUntil) < uint64(now.Unix())
 	})
 }
 
-// pick builds a block with the given time on top of c. It allocates space in the order
-// of from, but returns the transactions in order of arrival.
+// pick builds a block with the given time on top of the committed state c. It allocates space in the order
+// of the candidates in `from`, but returns the transactions in order of arrival.
 func (a *Application) pick(c *committed, at ledger.UnixTime, space *blockSpace, from []*pendingTx) ([][]byte, error) {
 	check, err := ledger.NewBlockCheck(c.net, at, c.reader)
 	if err != nil {
@@ -176,7 +174,7 @@ func (r *blockSpace) full() bool {
 		r.signatures >= r.params.MaxBlockSignatures || r.legs >= r.params.MaxBlockLegs
 }
 
-// take adds tx to the block if it is includable and fits. Otherwise it returns the
+// take adds tx to the block if tx is includable and fits. Otherwise take returns the
 // reason, which is CodeBlockLimit if tx may fit in another block.
 func (r *blockSpace) take(tx *ledger.Tx) (ledger.Code, error) {
 	size := wireSize(tx.Raw)

@@ -24,10 +24,9 @@ type objection struct {
 	reason string
 }
 
-// ProcessProposal validates a proposed block, which is untrusted input. The result
-// depends only on the block and the committed state, so all honest nodes agree on it.
-// The exception is an upgrade height, at which Options.SkipUpgrades also applies. If it
-// accepts the block, it starts executing it in the background.
+// ProcessProposal validates a proposed block, which is untrusted input. The result depends only on the
+// block and the committed state, so all honest nodes agree on it. The exception is an upgrade height,
+// at which Options.SkipUpgrades also applies. An accepted block starts executing in the background.
 func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
 	if err := a.checkNextBlock(); err != nil {
 		return nil, err
@@ -43,12 +42,12 @@ func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProces
 	if a.proposer != nil && bytes.Equal(req.ProposerAddress, a.proposer) {
 		return accept, nil
 	}
-	txs, against, err := a.validate(a.latest.Load(), req)
+	txs, problem, err := a.validate(a.latest.Load(), req)
 	if err != nil {
 		return nil, a.fail(fmt.Errorf("process proposal %d: %w", req.Height, err))
 	}
-	if against != nil {
-		a.logRejection(req, against)
+	if problem != nil {
+		a.logRejection(req, problem)
 		return reject, nil
 	}
 	block := blockOf(req.Hash, req.Height, blockTime(req.Time), txs, req.Misbehavior)
@@ -62,14 +61,14 @@ func (a *Application) ProcessProposal(_ context.Context, req *abci.RequestProces
 func (a *Application) validate(c *committed, req *abci.RequestProcessProposal) ([]*ledger.Tx, *objection, error) {
 	switch {
 	case c.net == nil:
-		return nil, &objection{index: -1, reason: "the chain has not begun on this node"}, nil
+		return nil, &objection{index: -1, reason: "the chain has not started on this node"}, nil
 	case req.Height != c.next():
-		return nil, &objection{index: -1, reason: fmt.Sprintf("it does not follow the committed height %d", c.height)}, nil
+		return nil, &objection{index: -1, reason: fmt.Sprintf("the block does not follow the committed height %d", c.height)}, nil
 	case req.Time.Unix() < 0:
-		return nil, &objection{index: -1, reason: "its time is before 1970"}, nil
+		return nil, &objection{index: -1, reason: "the block's time is before 1970"}, nil
 	}
-	if against := a.checkSkip(c, req.Txs); against != nil {
-		return nil, against, nil
+	if problem := a.checkSkip(c, req.Txs); problem != nil {
+		return nil, problem, nil
 	}
 	if c.skipped(req.Txs) {
 		return a.decodeBlock(c.net, req.Txs).txs, nil, nil
@@ -78,12 +77,12 @@ func (a *Application) validate(c *committed, req *abci.RequestProcessProposal) (
 	if err != nil {
 		return nil, nil, err
 	}
-	b, against := a.decodeProposal(c, req.Txs, &params)
-	if against != nil {
-		return nil, against, nil
+	b, problem := a.decodeProposal(c, req.Txs, &params)
+	if problem != nil {
+		return nil, problem, nil
 	}
-	if against, err = a.validateDecoded(c, b, blockTime(req.Time)); against != nil || err != nil {
-		return nil, against, err
+	if problem, err = a.validateDecoded(c, b, blockTime(req.Time)); problem != nil || err != nil {
+		return nil, problem, err
 	}
 	for _, i := range b.unseen {
 		a.cache.put(b.txs[i])
@@ -113,10 +112,9 @@ func (a *Application) decodeProposal(c *committed, raws [][]byte, params *ledger
 	return b, nil
 }
 
-// validateDecoded validates a block with the given time against committed state. If any
-// signers are unknown, it first runs the checks that do not need them on every
-// transaction, so that signatures without a valid sender cost nothing. It then recovers
-// the signers in parallel, and finally runs the full check.
+// validateDecoded validates a block with the given time against committed state. If any signers are unknown,
+// it first runs every transaction through the checks that need no signers, so that no signature is recovered
+// for an invalid sender. It then recovers the signers in parallel, and finally runs the full check.
 func (a *Application) validateDecoded(c *committed, b *decodedBlock, at ledger.UnixTime) (*objection, error) {
 	check, err := ledger.NewBlockCheck(c.net, at, c.reader)
 	if err != nil {

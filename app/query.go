@@ -52,7 +52,7 @@ func (a *Application) Query(_ context.Context, req *abci.RequestQuery) (*abci.Re
 	}
 	var refused *queryError
 	if !errors.As(err, &refused) {
-		refused = &queryError{CodeInternal, "the node failed; it stops"}
+		refused = &queryError{CodeInternal, "internal error; the node is stopping"}
 		a.fail(fmt.Errorf("query %q: %w", req.Path, err))
 	}
 	return &abci.ResponseQuery{Code: refused.code, Codespace: CodespaceApp, Log: refused.text}, nil
@@ -74,10 +74,10 @@ func (a *Application) query(req *abci.RequestQuery) (*abci.ResponseQuery, error)
 		}
 		return a.queryStore(c, req, key)
 	}
-	return nil, invalidQuery("there is no query %q: use /store/<key>, /store with the key as data, or /network (without data or proof)", req.Path)
+	return nil, invalidQuery("unknown query path %q: use /store/<key>, /store with the key as data, or /network (without data or proof)", req.Path)
 }
 
-// queryKey takes the key from the path or else from the data.
+// queryKey returns the state key to read, which is given either in the query's path or in its Data field.
 func queryKey(text string, data []byte) ([]byte, error) {
 	key := data
 	if text != "" {
@@ -140,14 +140,14 @@ func heightError(c *committed, height int64, err error) error {
 	case errors.Is(err, store.ErrUnknownHeight):
 		return heightUnavailable(c, height)
 	case errors.Is(err, store.ErrNotProvable):
-		return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is no longer provable: proofs are kept for the last few heights up to %d, and for those of the last seconds", height, c.height)}
+		return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is no longer provable: proofs are available only for the most recent heights, up to %d", height, c.height)}
 	}
 	return err
 }
 
 func heightUnavailable(c *committed, height int64) error {
 	first := max(int64(c.height)-store.HistoryHeights+1, 1)
-	return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is not held: this node answers for heights %d to %d, and 0 is the latest", height, first, c.height)}
+	return &queryError{CodeHeightUnavailable, fmt.Sprintf("height %d is not available: this node serves heights %d to %d, and 0 means the latest", height, first, c.height)}
 }
 
 // networkJSON is the response to /network.

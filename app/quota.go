@@ -11,8 +11,8 @@ import (
 // Errors for a transaction that exceeds a quota. The same transaction can be
 // resubmitted later.
 var (
-	ErrAccountQuota = errors.New("as many transactions of this account wait as one account may have waiting now")
-	ErrMemberQuota  = errors.New("as many transactions of this member's accounts wait as one member may have waiting now")
+	ErrAccountQuota = errors.New("the account has reached its quota of pending transactions")
+	ErrMemberQuota  = errors.New("the member has reached its quota of pending transactions")
 )
 
 // Divisors of the pool size that give the default account and member quotas.
@@ -21,20 +21,19 @@ const (
 	memberPart  = 2
 )
 
-// floor is the minimum of a default quota. memberFloor and accountFloor are the amounts
-// below which a member's and an account's limits do not shrink as the pool fills.
+// The variable `floor` is the smallest default quota. As the pool fills, a member's limit shrinks, but
+// not below memberFloor, and an account's limit shrinks, but not below accountFloor.
 var (
 	floor        = bound{64, 4 << 20}
 	memberFloor  = floor
 	accountFloor = bound{4, 256 << 10}
 )
 
-// PendingBytes returns the size that a pending transaction of the given length counts
-// towards every byte limit. It approximates the most memory that the transaction can
-// use: the raw bytes, the decoded form, its index entries and those of its sender. The
-// decoded form takes up to three times the raw size (twenty legs in a slice with spare
-// capacity). A 180-byte payment that is its sender's only pending transaction uses
-// 1,400 bytes.
+// PendingBytes returns how many bytes a pending transaction of the given length counts for in the mempool's
+// byte limits. The result approximates the most memory that the transaction can use: the raw bytes, the
+// decoded form, its index entries and those of its sender. The decoded form takes up to three times the raw
+// size (twenty legs in a slice with spare capacity). A 180-byte payment that is its sender's only pending
+// transaction uses 1,400 bytes.
 //
 // The result depends only on the length, so new kinds of operation are covered without
 // a change here. TestPendingBytes measures the actual usage.
@@ -63,8 +62,8 @@ func (b bound) halfFree(txs int, bytes int64) bool {
 	return 2*txs <= b.txs && 2*bytes <= b.bytes
 }
 
-// withDefaults returns b with each unset field replaced by 1/part of whole, but at
-// least floor.
+// withDefaults fills in each unset field of b. A field's default is its value in `whole` divided by `part`, but
+// at least its value in `floor`.
 func (b bound) withDefaults(whole bound, part int) bound {
 	if b.txs <= 0 {
 		b.txs = max(whole.txs/part, floor.txs)
@@ -78,7 +77,7 @@ func (b bound) withDefaults(whole bound, part int) bound {
 // remaining returns the capacity that remains in b after the given usage.
 func (b bound) remaining(txs int, bytes int64) bound { return bound{b.txs - txs, b.bytes - bytes} }
 
-// cappedAt returns b, capped at the larger of free and floor.
+// cappedAt returns b with each field capped at the larger of its values in `free` and `floor`.
 func (b bound) cappedAt(free, floor bound) bound {
 	return bound{min(b.txs, max(free.txs, floor.txs)), min(b.bytes, max(free.bytes, floor.bytes))}
 }
@@ -86,8 +85,8 @@ func (b bound) cappedAt(free, floor bound) bound {
 // pendingLimits contains the limits for the whole pool, one sender and one member.
 type pendingLimits struct{ all, account, member bound }
 
-// limits returns the limits that o configures. Every quota is large enough for the
-// largest transaction, which could otherwise never be submitted.
+// limits returns the mempool limits that o configures. Every quota is at least the maximum transaction size,
+// so that any valid transaction can be submitted.
 func (o *Options) limits() pendingLimits {
 	all := bound{o.PendingTxs, o.PendingBytes}
 	l := pendingLimits{
@@ -108,7 +107,7 @@ type group struct {
 	bytes   int64
 	weight  uint64
 	senders list.List // of *senderPending, least recently served first
-	refused bool      // it exceeded its quota, and half of the quota is not yet free
+	refused bool      // the member hit its quota, and has not yet freed half of it
 }
 
 // precheck checks the pool's capacity and the quotas before the signers are recovered.
@@ -124,7 +123,7 @@ func (p *pendingTable) precheck(tx *ledger.Tx, member crypto.Address) addition {
 }
 
 // checkQuotas returns the limit that one more transaction of the given size from sender
-// and member would exceed, or added if there is none. The caller must hold mu.
+// and member would exceed, or the constant `added` if it fits. The caller must hold mu.
 func (p *pendingTable) checkQuotas(sender, member crypto.Address, size int64) addition {
 	if g := p.groups[member]; g != nil && p.hasMembers && !p.memberLimit().fits(g.txs, g.bytes, size) {
 		g.refused = true
@@ -137,8 +136,8 @@ func (p *pendingTable) checkQuotas(sender, member crypto.Address, size int64) ad
 	return p.checkCapacity(size)
 }
 
-// checkCapacity returns full if a transaction of the given size does not fit in the
-// pool, and added otherwise. The caller must hold mu.
+// checkCapacity returns `full` if a transaction of the given size does not fit in the
+// pool, and `added` otherwise. The caller must hold mu.
 func (p *pendingTable) checkCapacity(size int64) addition {
 	if p.limits.all.fits(len(p.hashes), p.bytes, size) {
 		return added
@@ -147,9 +146,9 @@ func (p *pendingTable) checkCapacity(size int64) addition {
 	return full
 }
 
-// memberLimit returns a member's current limit: its quota, capped at the pool's free
-// space. However many members flood the pool, they leave as much free for others as
-// each of them uses. The caller must hold mu.
+// memberLimit returns a member's current limit: its quota, capped at the pool's free space. No matter how
+// many members flood the pool, the space left for the other members is as large as the space that one flooding
+// member uses. The caller must hold mu.
 func (p *pendingTable) memberLimit() bound {
 	return p.limits.member.cappedAt(p.limits.all.remaining(len(p.hashes), p.bytes), memberFloor)
 }
@@ -209,8 +208,8 @@ func (p *pendingTable) updateUsage(s *senderPending, txs int, bytes int64) {
 	p.releaseQuota(s.group)
 }
 
-// releaseQuota counts a release if a member that exceeded its quota now has half of it
-// free. The caller must hold mu.
+// releaseQuota increments the count of quota releases if a member that exceeded its quota now uses at most
+// half of it. The caller must hold mu.
 func (p *pendingTable) releaseQuota(g *group) {
 	if g.refused && p.memberLimit().halfFree(g.txs, g.bytes) {
 		g.refused = false

@@ -15,15 +15,14 @@ import (
 // transaction is no longer includable, and keeping it would make the network produce
 // blocks continuously.
 const (
-	droppedSpent         = "nonceSpent" // another transaction of its sender and nonce was committed
+	droppedSpent         = "nonceSpent" // another transaction with the same sender and nonce was committed
 	droppedExpired       = "expired"
 	droppedNotIncludable = "notIncludable" // the state that it depends on has changed
 )
 
-// updatePool publishes now, the state after a block, and removes the pending
-// transactions that the block included or invalidated. Both steps are atomic with
-// respect to admission, so a transaction that was validated against before, the
-// previous state, is validated again before it is added.
+// updatePool publishes the state after a block (`now`) and removes the pending transactions that the
+// block included or invalidated. Both steps are atomic with respect to admission, so a transaction
+// that was validated against the previous state (`before`) is validated again before it is added.
 func (a *Application) updatePool(e *execution, before, now *committed) error {
 	p := a.pending
 	p.mu.Lock()
@@ -37,12 +36,12 @@ func (a *Application) updatePool(e *execution, before, now *committed) error {
 	a.dropped(droppedExpired, p.expire(now.time))
 	affected, err := p.affected(e.changes, before, now)
 	if err != nil {
-		return fmt.Errorf("update the transaction pool: %w", err)
+		return fmt.Errorf("update the mempool: %w", err)
 	}
 	for _, s := range affected {
 		code, err := ledger.Includable(now.net, now.time, now.reader, s.tx)
 		if err != nil {
-			return fmt.Errorf("recheck a waiting transaction: %w", err)
+			return fmt.Errorf("recheck a pending transaction: %w", err)
 		}
 		a.metrics.rechecks.WithLabelValues(code.String()).Inc()
 		if code != ledger.Applied {
@@ -87,19 +86,16 @@ func (p *pendingTable) measureLatency(txs []*ledger.Tx, now time.Time) (w blockL
 // oldest returns the arrival time of the oldest pending transaction, or the zero time
 // if there is none.
 func (p *pendingTable) oldest() (since time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, e := range p.arrived {
-		if !e.removed {
-			return e.since
-		}
-	}
+	p.after(0, func(e *pendingTx) bool {
+		since = e.since
+		return false
+	})
 	return since
 }
 
-// spend removes the block's transactions, and other transactions whose nonce the block
-// spent. It returns the number of the latter. Each sender in the block moves to the
-// back of its member's queue. The caller must hold mu.
+// spend removes the block's transactions from the mempool. It also drops any other pending transaction whose
+// nonce the block spent, and returns the number dropped. Each sender in the block moves to the back of its
+// member's queue. The caller must hold mu.
 func (p *pendingTable) spend(txs []*ledger.Tx, codes []ledger.Code) (dropped int) {
 	for i, tx := range txs {
 		if s := p.senders[tx.Sender]; s != nil {
@@ -130,8 +126,8 @@ func (p *pendingTable) expire(time ledger.UnixTime) (dropped int) {
 	return dropped
 }
 
-// markForRecheck schedules tx to be rechecked at the next commit, because it was not
-// includable in a block that this node proposed.
+// markForRecheck schedules tx to be rechecked at the next commit, because tx failed validation while this node
+// was building a block proposal.
 func (p *pendingTable) markForRecheck(tx *ledger.Tx) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,9 +139,8 @@ func (p *pendingTable) markForRecheck(tx *ledger.Tx) {
 // affected returns, without duplicates, the pending transactions that the block's
 // changes may have made non-includable. It also regroups senders whose sponsor changed.
 //
-// ledger.Includable depends only on the parameters, accounts and their sponsors: that
-// is, on the sender's nonces and on who can sign for the sender and the other
-// authorising accounts. The caller must hold mu.
+// ledger.Includable depends only on the parameters, accounts and their sponsors. Specifically, it depends on the
+// sender's nonces and on who can sign for the sender and the other authorising accounts. The caller must hold mu.
 func (p *pendingTable) affected(changes []ledger.Change, before, now *committed) ([]*pendingTx, error) {
 	found, anyMoved := p.toRecheck, false
 	p.toRecheck = nil
@@ -212,7 +207,7 @@ func distinct(found []*pendingTx) []*pendingTx {
 	return slices.Compact(found)
 }
 
-// all appends every pending transaction to found. The caller must hold mu.
+// The `all` method appends every pending transaction to `found`. The caller must hold mu.
 func (p *pendingTable) all(found []*pendingTx) []*pendingTx {
 	for _, e := range p.hashes {
 		found = append(found, e)
@@ -220,8 +215,8 @@ func (p *pendingTable) all(found []*pendingTx) []*pendingTx {
 	return found
 }
 
-// all appends the sender's pending transactions to found, and recomputes its lowest
-// nonce.
+// The `all` method appends the sender's pending transactions to `found`, and recomputes the sender's
+// lowest nonce.
 func (s *senderPending) all(found []*pendingTx) []*pendingTx {
 	first := true
 	for nonce, e := range s.nonces {
@@ -248,7 +243,7 @@ func accountOf(key []byte) (address crypto.Address, ok bool) {
 	return address, true
 }
 
-// compareAccounts decodes the account record in c. moved is true if the account's
+// compareAccounts decodes the account record in the change c. The result `moved` is true if the account's
 // status, sponsor or authority changed.
 func compareAccounts(before ledger.Reader, c ledger.Change) (now ledger.Account, moved bool, err error) {
 	was, err := before.Get(c.Key)

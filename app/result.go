@@ -14,10 +14,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// EventTx is the type of the first event of every result. Its attributes are hash and
-// bodyHash, in 0x-prefixed lowercase hex, plus sender and nonce if the transaction
-// spent its nonce. Otherwise the sender is omitted, because it has not authorised
-// anything.
+// EventTx is the type of the first event of every result. Its attributes are hash and bodyHash, in
+// 0x-prefixed lowercase hex. The event also has sender and nonce attributes if the transaction spent its nonce.
+// Otherwise they are omitted, because the sender has not authorised anything.
 const EventTx = "tx"
 
 // toResponse converts a block's block-level events and transaction results to their
@@ -58,8 +57,7 @@ func fillResult(out *abci.ExecTxResult, tx *ledger.Tx, r *ledger.TxResult) {
 	out.Events = appendEvents(out.Events, r.Events)
 }
 
-// ProvedResults returns the parts of a block's results to which the next header's
-// LastResultsHash commits.
+// ProvedResults returns the parts of a block's results that the next header's LastResultsHash covers.
 func ProvedResults(results []ledger.TxResult) types.ABCIResults {
 	out := make(types.ABCIResults, len(results))
 	for i := range results {
@@ -69,8 +67,8 @@ func ProvedResults(results []ledger.TxResult) types.ABCIResults {
 	return out
 }
 
-// eventOfTx builds a result's first event. Its values share one string to save
-// allocations, because a block has many of these events.
+// eventOfTx builds a result's first event. The event's attribute values are slices of one string, which saves
+// allocations in large blocks.
 func eventOfTx(tx *ledger.Tx, r *ledger.TxResult) abci.Event {
 	const hash, address, digits = 2 + 2*crypto.HashSize, 2 + 2*crypto.AddressSize, 20
 	text := make([]byte, 0, 2*hash+address+digits)
@@ -107,11 +105,11 @@ func ResultFromABCI(in *abci.ExecTxResult) (ledger.TxResult, error) {
 	case r.Code.Info().Name == "unknown":
 		return ledger.TxResult{}, fmt.Errorf("result: unknown code %d", in.Code)
 	case in.Codespace != wantSpace:
-		return ledger.TxResult{}, fmt.Errorf("result: codespace %q beside code %d", in.Codespace, in.Code)
+		return ledger.TxResult{}, fmt.Errorf("result: codespace %q does not match code %d", in.Codespace, in.Code)
 	case in.Log != "" || in.Info != "" || in.GasWanted != 0 || in.GasUsed != 0:
 		return ledger.TxResult{}, errors.New("result: log, info or gas is not empty")
 	case len(in.Events) == 0:
-		return ledger.TxResult{}, errors.New("result: it has no events")
+		return ledger.TxResult{}, errors.New("result: the event list is empty")
 	}
 	var err error
 	if r.BodyHash, err = bodyHashOf(&in.Events[0], r.Code); err != nil {
@@ -137,12 +135,12 @@ func bodyHashOf(e *abci.Event, code ledger.Code) (crypto.Hash, error) {
 	}
 	for i, key := range keys {
 		if a := &e.Attributes[i]; a.Key != key || a.Index {
-			return crypto.Hash{}, fmt.Errorf("result: attribute %d of the first event is %q, not a plain %q", i, a.Key, key)
+			return crypto.Hash{}, fmt.Errorf("result: attribute %d of the first event is %q, but must be an unindexed %q", i, a.Key, key)
 		}
 	}
 	h, err := crypto.ParseHash(e.Attributes[1].Value)
 	if err == nil && h.String() != e.Attributes[1].Value {
-		err = errors.New("it is not in lower case")
+		err = errors.New("the value is not in lower case")
 	}
 	if err != nil {
 		return crypto.Hash{}, fmt.Errorf("result: body hash: %w", err)
@@ -174,7 +172,7 @@ func eventFromABCI(in *abci.Event) (ledger.Event, error) {
 	}
 	event, ok := ledger.ParseEvent(in.Type, attributes)
 	if !ok {
-		return ledger.Event{}, fmt.Errorf("%q is not an event of the ledger in its one form", in.Type)
+		return ledger.Event{}, fmt.Errorf("%q is not a ledger event in canonical form", in.Type)
 	}
 	return event, nil
 }

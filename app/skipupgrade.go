@@ -21,9 +21,8 @@ import (
 // validators are configured. Any node that replays the block later gets the same
 // result, regardless of its settings and release.
 
-// SkipMark is the only content of a block that skips the upgrade at its height. In any
-// other block it is simply an invalid transaction, and it gets the result of an invalid
-// transaction in the skipping block too.
+// SkipMark is the only content of a block that skips the upgrade at its height. It has no special
+// meaning in any other block. In every block, its result is that of an invalid transaction.
 var SkipMark = []byte("tallystick: this block is run without the upgrade")
 
 // due returns the upgrade scheduled for the block after c, or nil.
@@ -47,15 +46,15 @@ func (a *Application) skips(c *committed) bool {
 	return u != nil && slices.Contains(a.options.SkipUpgrades, u.Height)
 }
 
-// checkSkip returns an objection if the block after c and this node's configuration
-// disagree about skipping the upgrade.
+// checkSkip returns an objection if the block after c skips an upgrade that this node is not configured to
+// skip, or does not skip an upgrade that this node is configured to skip.
 func (a *Application) checkSkip(c *committed, txs [][]byte) *objection {
 	reason := ""
 	switch skipped := c.skipped(txs); {
 	case skipped && !a.skips(c):
-		reason = "it goes on without the upgrade to protocol version %d, and this node was not told to"
+		reason = "the block skips the upgrade to protocol version %d, but this node is not configured to skip it"
 	case !skipped && a.skips(c):
-		reason = "it follows protocol version %d, and this node was told to go on without that upgrade"
+		reason = "the block applies the upgrade to protocol version %d, but this node is configured to skip it"
 	default:
 		return nil
 	}
@@ -63,16 +62,16 @@ func (a *Application) checkSkip(c *committed, txs [][]byte) *objection {
 }
 
 // logPendingSkip logs that the node is waiting for enough validators to skip the
-// upgrade, if it is configured to skip it.
+// upgrade. It logs nothing unless this node is configured to skip that upgrade.
 func (a *Application) logPendingSkip(c *committed) {
 	if a.skips(c) {
-		a.log.Warn("the next block is to go on without the upgrade, as this node was told: it comes when validators with more than two thirds of the power were told the same",
+		a.log.Warn("waiting to skip the upgrade: validators with more than two thirds of the voting power must set consensus.skip_upgrades",
 			"height", c.upgrade.Height, "protocol", c.upgrade.Version, "release", c.upgrade.Name)
 	}
 }
 
-// announceSkip reverts the version that was announced to CometBFT one block earlier, so
-// that headers after the skipping block continue to carry the active version.
+// announceSkip reverts the application version that was announced to CometBFT one block earlier. After an
+// upgrade is skipped, block headers therefore continue to carry the active version.
 func announceSkip(response *abci.ResponseFinalizeBlock, c *committed) error {
 	version, err := ledger.ReadProtocol(c.reader)
 	response.ConsensusParamUpdates = versionUpdate(version)

@@ -6,7 +6,7 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 )
 
-// ListSnapshots tells peers which snapshots this node has.
+// ListSnapshots lists the snapshots that peers can download.
 func (a *Application) ListSnapshots(context.Context, *abci.RequestListSnapshots) (*abci.ResponseListSnapshots, error) {
 	res := &abci.ResponseListSnapshots{}
 	if a.options.Snapshots != nil {

@@ -21,7 +21,7 @@ func (*Application) ApplySnapshotChunk(context.Context, *abci.RequestApplySnapsh
 }
 
 // InsertTx rejects every transaction. It is part of ABCI's application-side mempool
-// interface, which this application does not use, so the transaction would be lost.
+// interface, which this application does not use, so an accepted transaction would be lost.
 func (*Application) InsertTx(context.Context, *abci.RequestInsertTx) (*abci.ResponseInsertTx, error) {
 	return &abci.ResponseInsertTx{Code: CodeUnsupported}, nil
 }

@@ -26,28 +26,28 @@ type OutdatedError struct {
 // what is wrong, what still works and what to do.
 func (e *OutdatedError) Error() string {
 	var t strings.Builder
-	follows := fmt.Sprintf("block %d follows", e.Needs.Height)
+	subject := fmt.Sprintf("block %d requires", e.Needs.Height)
 	if e.Needs.Height <= e.Committed {
-		follows = fmt.Sprintf("the blocks stored here, up to %d, follow", e.Committed)
+		subject = fmt.Sprintf("the stored blocks, up to %d, require", e.Committed)
 	}
 	release := ""
 	if e.Release != "" {
 		release = " (release " + e.Release + ")"
 	}
-	fmt.Fprintf(&t, "%s protocol version %d, and this program%s knows only %s: ", follows, e.Needs.Version, release, versions(e.Known))
+	fmt.Fprintf(&t, "%s protocol version %d, but this binary%s supports only %s: ", subject, e.Needs.Version, release, versions(e.Known))
 	fmt.Fprintf(&t, "every block up to %d is committed and nothing is lost; ", e.Committed)
 	if e.Starting {
-		t.WriteString("the node does not start with this program; ")
+		t.WriteString("the node cannot start with this binary; ")
 	} else {
-		t.WriteString("the node goes on answering reads and giving blocks to its peers, and runs no further block; ")
+		t.WriteString("the node has halted, but still serves reads and sends blocks to peers; ")
 	}
 	install := "the release that the other validators run"
 	if e.Needs.Name != "" {
-		install = fmt.Sprintf("release %q, or a later one", e.Needs.Name)
+		install = fmt.Sprintf("release %q or later", e.Needs.Name)
 	}
-	fmt.Fprintf(&t, "install %s, and start it on the same directory", install)
+	fmt.Fprintf(&t, "install %s and start it on the same directory", install)
 	if e.Needs.Height > e.Committed {
-		fmt.Fprintf(&t, "; if there is none, the operators can agree to go on without this upgrade: each sets consensus.skip_upgrades = [%d] and starts the node again", e.Needs.Height)
+		fmt.Fprintf(&t, "; if no such release exists, the operators can agree to skip the upgrade: each sets consensus.skip_upgrades = [%d] and restarts the node", e.Needs.Height)
 	}
 	return t.String()
 }
@@ -81,7 +81,7 @@ func (a *Application) warnUnsupportedUpgrade(before, now *committed) {
 	if u == nil || a.supportsProtocol(u.Version) || slices.Contains(a.options.SkipUpgrades, u.Height) || before.upgrade != nil && *before.upgrade == *u {
 		return
 	}
-	a.log.Warn("the members have agreed on rules that this program does not know: it stops before the first block that follows them; install the release before then",
+	a.log.Warn("the members approved a protocol version that this binary does not support; the node will halt at the upgrade height, so install the release before then",
 		"height", u.Height, "protocol", u.Version, "release", u.Name, "known", a.options.Protocols, "committed", now.height)
 }
 
@@ -114,7 +114,7 @@ func (a *Application) checkProtocol() error {
 	return nil
 }
 
-// starting marks err as a startup error if it is an OutdatedError.
+// If err is an OutdatedError, the `starting` function marks it as having occurred during startup.
 func starting(err error) error {
 	if outdated, is := err.(*OutdatedError); is {
 		outdated.Starting = true
@@ -152,7 +152,7 @@ func (a *Application) logUpgradeStatus(e *execution, before, now *committed) {
 	a.warnUnsupportedUpgrade(before, now)
 	a.logPendingSkip(now)
 	if e.block.WithoutUpgrade {
-		a.log.Warn("the validators have gone on without an upgrade", "height", now.height, "protocol", before.upgrade.Version, "release", before.upgrade.Name)
+		a.log.Warn("the validators skipped an upgrade", "height", now.height, "protocol", before.upgrade.Version, "release", before.upgrade.Name)
 	}
 	if !a.catchingUp() { // during block sync, the next block already exists and may skip the upgrade
 		a.logOutdated()
@@ -164,7 +164,7 @@ func (a *Application) catchingUp() bool { return a.options.CatchingUp != nil && 
 // logOutdated logs once that this release cannot execute the next block.
 func (a *Application) logOutdated() {
 	if err := a.Outdated(); err != nil {
-		a.outdatedOnce.Do(func() { a.log.Error("this program is too old for the next block", "err", err) })
+		a.outdatedOnce.Do(func() { a.log.Error("this binary is too old for the next block", "err", err) })
 	}
 }
 
@@ -182,11 +182,10 @@ func (a *Application) checkDecidedBlock(txs [][]byte) error {
 	return a.checkNextBlock()
 }
 
-// checkNextBlock checks that this release can execute the next block. During consensus,
-// returning an error stops only consensus. During block sync, CometBFT would panic on
-// an error and end the process. In that case checkNextBlock blocks, as if the block had
-// not arrived, until Release is called. It then terminates the calling goroutine, which
-// holds no locks, instead of returning.
+// checkNextBlock checks that this release can execute the next block. If not, the outcome depends on the
+// node's mode. During consensus, checkNextBlock returns an error, which stops only consensus. During block
+// sync, an error would make CometBFT panic, so checkNextBlock instead waits until Release is called, and then
+// terminates the calling goroutine, which holds no locks.
 func (a *Application) checkNextBlock() error {
 	err := a.Outdated()
 	if err == nil {

@@ -99,22 +99,22 @@ func TestOldProgramStops(t *testing.T) {
 // TestOutdatedErrorText: an operator reads what is wrong, what is not, and what to do.
 func TestOutdatedErrorText(t *testing.T) {
 	next := ledger.Upgrade{Version: 2, Height: 1200, Name: "v2.0.0"}
-	const without = "; if there is none, the operators can agree to go on without this upgrade: each sets consensus.skip_upgrades = [1200] and starts the node again"
+	const without = "; if no such release exists, the operators can agree to skip the upgrade: each sets consensus.skip_upgrades = [1200] and restarts the node"
 	for want, e := range map[string]OutdatedError{
-		`block 1200 follows protocol version 2, and this program (release v1.4.1) knows only version 1: ` +
+		`block 1200 requires protocol version 2, but this binary (release v1.4.1) supports only version 1: ` +
 			`every block up to 1199 is committed and nothing is lost; ` +
-			`the node goes on answering reads and giving blocks to its peers, and runs no further block; ` +
-			`install release "v2.0.0", or a later one, and start it on the same directory` + without: {
+			`the node has halted, but still serves reads and sends blocks to peers; ` +
+			`install release "v2.0.0" or later and start it on the same directory` + without: {
 			Needs: next, Committed: 1199, Known: []uint64{1}, Release: "v1.4.1",
 		},
-		`block 1200 follows protocol version 2, and this program knows only version 1, 3: ` +
-			`every block up to 1199 is committed and nothing is lost; the node does not start with this program; ` +
-			`install release "v2.0.0", or a later one, and start it on the same directory` + without: {
+		`block 1200 requires protocol version 2, but this binary supports only version 1, 3: ` +
+			`every block up to 1199 is committed and nothing is lost; the node cannot start with this binary; ` +
+			`install release "v2.0.0" or later and start it on the same directory` + without: {
 			Needs: next, Committed: 1199, Known: []uint64{1, 3}, Starting: true,
 		},
-		`the blocks stored here, up to 1300, follow protocol version 2, and this program (release v1.4.1) knows only version 1: ` +
-			`every block up to 1300 is committed and nothing is lost; the node does not start with this program; ` +
-			`install the release that the other validators run, and start it on the same directory`: {
+		`the stored blocks, up to 1300, require protocol version 2, but this binary (release v1.4.1) supports only version 1: ` +
+			`every block up to 1300 is committed and nothing is lost; the node cannot start with this binary; ` +
+			`install the release that the other validators run and start it on the same directory`: {
 			Needs: ledger.Upgrade{Version: 2, Height: 1300}, Committed: 1300, Known: []uint64{1}, Release: "v1.4.1", Starting: true,
 		},
 	} {

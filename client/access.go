@@ -15,17 +15,17 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/gorilla/websocket"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Options configure how a client authenticates to nodes and how it verifies
-// them. The zero value sends no API key and trusts the system's root
-// certificates.
+// Options configure how a client authenticates to nodes and how it verifies their TLS certificates. The zero
+// value sends no API key and trusts the system's root certificates.
 type Options struct {
 	// APIKey is sent to every node whose URL does not contain a key. A URL
-	// contains a key if its path is /key/KEY; that key is sent as a header and
-	// never appears in errors.
+	// contains a key if its path is /key/KEY. A key from a URL is sent as a header
+	// and never appears in errors.
 	APIKey string
 	// Authorities are the certificate authorities to trust for https and wss,
 	// such as a consortium's private CA. If nil, the system's roots are used.
@@ -55,25 +55,20 @@ func SplitKey(address string) (without, key string) {
 }
 
 // withoutSecrets redacts a URL, which may be malformed, for errors and logs. It
-// removes an API key anywhere in the path, and credentials before the host.
+// removes any API key from the path, and any user name and password.
 func withoutSecrets(address string) string {
 	if at := strings.Index(address, keyPath); at >= 0 && len(address) > at+len(keyPath) {
 		address = address[:at+len(keyPath)] + "…"
 	}
-	scheme, rest, found := strings.Cut(address, "://")
-	if !found {
-		scheme, rest = "", address
-	} else {
-		scheme += "://"
+	start := 0
+	if at := strings.Index(address, "://"); at >= 0 {
+		start = at + len("://")
 	}
-	host, path, cut := strings.Cut(rest, "/")
+	host, _, _ := strings.Cut(address[start:], "/")
 	if at := strings.LastIndexByte(host, '@'); at >= 0 {
-		host = "…" + host[at:]
+		return address[:start] + "…" + address[start+at:]
 	}
-	if cut {
-		path = "/" + path
-	}
-	return scheme + host + path
+	return address
 }
 
 // TLS returns the client's TLS configuration.
@@ -92,17 +87,16 @@ func Header(key string) http.Header {
 
 // idleConns is the number of idle connections kept per node, so that repeated
 // bursts of concurrent calls do not reconnect.
-const idleConns = 32
+const idleConns = maxPaymentsInFlight
 
-// handshakeWithin is the timeout for a WebSocket handshake. Tests shorten it.
-var handshakeWithin = patience
+// handshakeTimeout is the timeout for a WebSocket handshake. Tests shorten it.
+var handshakeTimeout = requestTimeout
 
-// dialOptions returns the options for go-ethereum's client. If the application
-// has replaced http.DefaultTransport with a custom type, that transport is
-// used, unless the node has custom certificate authorities.
+// dialOptions returns the options for go-ethereum's client. If the application has replaced
+// http.DefaultTransport with a custom type, that transport is used, unless Options.Authorities is set.
 func (n *node) dialOptions() []rpc.ClientOption {
 	// Cancelling the context does not interrupt a WebSocket handshake.
-	dialer := websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeWithin}
+	dialer := websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeTimeout}
 	if n.authorities != nil {
 		dialer.TLSClientConfig = Options{Authorities: n.authorities}.TLS()
 	}
@@ -116,7 +110,7 @@ func (n *node) dialOptions() []rpc.ClientOption {
 	default:
 		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}
 	}
-	transport.MaxIdleConnsPerHost = idleConns
+	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConns, idleConns
 	n.http = &http.Client{Transport: transport}
 	if n.authorities != nil {
 		transport.TLSClientConfig = Options{Authorities: n.authorities}.TLS()
@@ -124,19 +118,12 @@ func (n *node) dialOptions() []rpc.ClientOption {
 	return append(options, rpc.WithHTTPClient(n.http))
 }
 
-// refusedKey returns the error for a request whose API key the node rejected,
-// or nil if err is any other error. The response body of a failed WebSocket
-// handshake is not available, so that error is reconstructed from the status.
+// refusedKey returns the error for a request whose API key the node rejected, or nil if err is any other error.
+// The response body of a failed WebSocket handshake is not available, so in that case refusedKey builds the error
+// from the HTTP status.
 func refusedKey(url string, keyed bool, err error) *Error {
-	var status rpc.HTTPError
-	if errors.As(err, &status) {
-		var body struct {
-			Error *struct {
-				Code    int            `json:"code"`
-				Message string         `json:"message"`
-				Data    wire.ErrorData `json:"data"`
-			} `json:"error"`
-		}
+	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
+		var body struct{ Error *wire.NoticeError }
 		if status.StatusCode != http.StatusUnauthorized || json.Unmarshal(status.Body, &body) != nil || body.Error == nil || body.Error.Data.Name == "" {
 			return nil
 		}
@@ -147,7 +134,7 @@ func refusedKey(url string, keyed bool, err error) *Error {
 		return nil
 	}
 	e := &Error{Code: wire.CodeInvalidInput, Name: "keyMissing", Node: url, cause: err, unsent: true,
-		Message: fmt.Sprintf("node %s asks for an API key", url), Hint: "ask the node's operator for a key"}
+		Message: fmt.Sprintf("node %s requires an API key", url), Hint: "ask the node's operator for a key"}
 	if keyed {
 		e.Name, e.Message = "keyUnknown", fmt.Sprintf("node %s does not know the API key", url)
 		e.Hint = "compare it with the key that the node's operator gave you, or ask for a new one"
@@ -164,22 +151,15 @@ const (
 )
 
 // waitRetryAfter waits for the delay that a rate-limiting node requested. It
-// returns false if err is another error, the delay exceeds maxRateWait, or ctx
-// would end first.
+// returns false if err is not a rate-limit error, if the delay exceeds
+// maxRateWait, or if ctx would end first.
 func waitRetryAfter(ctx context.Context, err error) bool {
-	var e *Error
-	if !errors.As(err, &e) || e.RetryAfter <= 0 || e.RetryAfter > maxRateWait {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.RetryAfter <= 0 || e.RetryAfter > maxRateWait {
 		return false
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.RetryAfter {
 		return false
 	}
-	timer := time.NewTimer(e.RetryAfter)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return awake.Sleep(ctx, e.RetryAfter)
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// NonceAllocator reserves nonces for transactions that are not committed yet. Every
-// Client has one in memory; PayOptions can name one that several processes share.
+// NonceAllocator reserves nonces for transactions that are not committed yet. Every Client has an in-memory
+// allocator; PayOptions.Nonces can replace it with one that several processes share.
 type NonceAllocator interface {
 	// Reserve reserves a nonce of sender until validUntil. next is the account's next
 	// nonce, and the search for a free one should start at next+skip.
 	Reserve(sender crypto.Address, next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce
-	// Release frees a nonce under which nothing was sent.
+	// Release frees a reserved nonce that no submitted transaction uses.
 	Release(sender crypto.Address, nonce ledger.Nonce)
 }
 
@@ -24,7 +24,7 @@ type NonceAllocator interface {
 type memoryAllocator struct {
 	mu        sync.Mutex // guards the fields below
 	accounts  map[crypto.Address]nonces.Reservations
-	sweepSize int // the number of accounts at which idle ones are next removed
+	sweepSize int // sweep runs when this many accounts are tracked
 }
 
 func (a *memoryAllocator) Reserve(sender crypto.Address, next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {

@@ -9,23 +9,22 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// DefaultValidFor is how long a transaction can be included by default.
+// DefaultValidFor is the default time until a transaction expires.
 const DefaultValidFor = 10 * time.Minute
 
-// BuildOptions complete a transaction. The zero value works.
+// BuildOptions set the nonce, expiry and memo of a transaction. The zero value works.
 type BuildOptions struct {
 	Nonce *ledger.Nonce // nil: the sender's next nonce that this Client has not reserved
-	// ValidFor is how long the transaction can be included, by this machine's clock.
-	// 0 means DefaultValidFor, and a negative value means indefinitely.
+	// ValidFor is the time until the transaction expires, by this machine's clock. 0
+	// means DefaultValidFor, and a negative value means no expiry.
 	ValidFor time.Duration
 	Memo     string // up to ledger.MaxMemoBytes
 }
 
-// Build creates an unsigned transaction for Sign, and runs the checks that need
-// no state. Unless a nonce is given, it reserves one until the transaction
-// expires, so every call on one Client builds a separate payment. Identical
-// bodies from different Clients are one payment; Pay does not have this limit.
-// The error is an *Error.
+// Build creates an unsigned transaction for Sign, and runs the checks that need no state. Unless a nonce is
+// given, Build reserves a nonce until the transaction expires, so every call on one Client builds a separate
+// payment. If two Clients build identical bodies, only one payment is made; use Pay to avoid that. The error
+// is an *Error.
 func (c *Client) Build(ctx context.Context, sender crypto.Address, op ledger.Operation, o BuildOptions) (ledger.Body, error) {
 	body := ledger.Body{Sender: sender, Memo: o.Memo, Op: op, ValidUntil: validUntil(o.ValidFor)}
 	if o.Nonce != nil {
@@ -54,7 +53,7 @@ func validUntil(validFor time.Duration) ledger.UnixTime {
 	return ledger.UnixTime(time.Now().Add(cmp.Or(validFor, DefaultValidFor)).Unix())
 }
 
-// checkBody rejects a body that is invalid on any state.
+// checkBody rejects a body that is invalid regardless of the ledger's state.
 func (c *Client) checkBody(body *ledger.Body) *Error {
 	if code := ledger.CheckBody(c.network, body); code != ledger.Applied {
 		return InvalidBody(body, code)
@@ -62,7 +61,7 @@ func (c *Client) checkBody(body *ledger.Body) *Error {
 	return nil
 }
 
-// InvalidBody is Rejected for a code from ledger.CheckBody. It names the leg at fault.
+// InvalidBody is like Rejected, for a code from ledger.CheckBody. The error names the leg at fault.
 func InvalidBody(body *ledger.Body, code ledger.Code) *Error {
 	e := Rejected(code)
 	if at := ledger.LocateInvalid(body, code); at.List != "" {

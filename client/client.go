@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,14 +19,14 @@ type Client struct {
 	network *ledger.Network
 	current atomic.Int32 // index of the node that reads go to first
 
-	// The clients that At returns share these.
+	// The following fields are shared with the clients that the At method returns.
 	nonces       *memoryAllocator
 	paymentSlots chan struct{} // one element for each running call of Pay
 }
 
-// patience is the timeout for one read from one node, so that a node that
+// requestTimeout is the timeout for one read from one node, so that a node that
 // accepts connections but never responds does not prevent failover.
-const patience = 10 * time.Second
+const requestTimeout = 10 * time.Second
 
 // Dial connects to the nodes at urls (http, https, ws or wss). At least one
 // node must respond, and all that respond must belong to the same network.
@@ -38,7 +39,7 @@ func Dial(ctx context.Context, urls ...string) (*Client, error) {
 // DialWith is Dial with options.
 func DialWith(ctx context.Context, o Options, urls ...string) (*Client, error) {
 	if len(urls) == 0 {
-		return nil, &Error{Name: NameUnreachable, Message: "no node's address was given"}
+		return nil, &Error{Name: NameUnreachable, Message: "no node URL was given"}
 	}
 	c := &Client{network: o.Network, nonces: &memoryAllocator{}, paymentSlots: make(chan struct{}, maxPaymentsInFlight)}
 	for _, u := range urls {
@@ -69,7 +70,7 @@ func (c *Client) identify(ctx context.Context) error {
 		answers[i] = make(chan answer, 1)
 		go func() {
 			var a answer
-			a.err = n.attempt(ctx, patience, &a.status, "ledger_status")
+			a.err = n.attempt(ctx, requestTimeout, &a.status, "ledger_status")
 			answers[i] <- a
 		}()
 	}
@@ -79,18 +80,16 @@ func (c *Client) identify(ctx context.Context) error {
 		a := <-answers[i]
 		switch {
 		case a.err != nil:
-			if failure == nil {
-				failure = a.err
-			}
+			failure = cmp.Or(failure, a.err)
 		case first == nil:
 			first = &a.status
 			c.current.Store(int32(i))
 			n.identified.Store(true)
 		case first.NetworkID != a.status.NetworkID || first.ChainID != a.status.ChainID:
 			return &Error{Name: NameNetwork, Node: n.url, Message: fmt.Sprintf(
-				"node %s is of the network %q (chain %d), but node %s is of %q (chain %d)", n.url, a.status.NetworkID,
+				"node %s belongs to network %q (chain %d), but node %s belongs to %q (chain %d)", n.url, a.status.NetworkID,
 				a.status.ChainID, c.nodes[c.current.Load()].url, first.NetworkID, first.ChainID),
-				Hint: "name only nodes of one network"}
+				Hint: oneNetworkHint}
 		default:
 			n.identified.Store(true)
 		}
@@ -155,8 +154,8 @@ func (c *Client) Close() {
 	}
 }
 
-// attempt calls a method on one node. It first checks the node's network if
-// that has not been done, because the node was unreachable during Dial.
+// attempt calls a method on one node. If the node was unreachable during Dial, attempt first checks which
+// network the node belongs to.
 func (c *Client) attempt(ctx context.Context, at int, limit time.Duration, result any, method string, args ...any) error {
 	n := c.nodes[at]
 	if c.network != nil && !n.identified.Load() {
@@ -182,12 +181,12 @@ func (c *Client) sameNetwork(node string, s *wire.Status) error {
 	if own == nil || s.NetworkID == own.ID && s.ChainID == own.ChainID {
 		return nil
 	}
-	return &Error{Name: NameNetwork, Node: node, Message: fmt.Sprintf("node %s is of the network %q (chain %d), not of %q (chain %d)",
-		node, s.NetworkID, s.ChainID, own.ID, own.ChainID), Hint: "name only nodes of one network"}
+	return &Error{Name: NameNetwork, Node: node, Message: fmt.Sprintf("node %s belongs to network %q (chain %d), not %q (chain %d)",
+		node, s.NetworkID, s.ChainID, own.ID, own.ChainID), Hint: oneNetworkHint}
 }
 
-// read calls a read-only method on each node in turn until one gives a definite
-// answer. If it is rate limited, it waits and retries up to rateRounds times.
+// read calls a read-only method on each node in turn until one gives a definite answer. If the call is rate
+// limited, read waits and retries up to rateRounds times.
 func (c *Client) read(ctx context.Context, result any, method string, args ...any) error {
 	for round := 1; ; round++ {
 		err := c.readRound(ctx, result, method, args...)
@@ -201,18 +200,15 @@ func (c *Client) read(ctx context.Context, result any, method string, args ...an
 func (c *Client) readRound(ctx context.Context, result any, method string, args ...any) error {
 	var failure error
 	for _, next := range c.order() {
-		err := c.attempt(ctx, next, patience, result, method, args...)
+		err := c.attempt(ctx, next, requestTimeout, result, method, args...)
 		if err == nil {
 			c.current.Store(int32(next))
 			return nil
 		}
-		var e *Error
-		if !errors.As(err, &e) || e.final() {
+		if e, ok := errors.AsType[*Error](err); !ok || e.final() {
 			return err
 		}
-		if failure == nil {
-			failure = err
-		}
+		failure = cmp.Or(failure, err)
 	}
 	return failure
 }

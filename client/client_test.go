@@ -70,7 +70,7 @@ func TestDialRefuses(t *testing.T) {
 		"not a URL":        {[]string{"127.0.0.1:8545"}, NameAddress, "http://127.0.0.1:8545"},
 		"another scheme":   {[]string{"ftp://127.0.0.1"}, NameAddress, "ftp"},
 		"two networks":     {[]string{a.URL, b.URL}, NameNetwork, "net-b"},
-		"a web page":       {[]string{html.URL}, NameAnswer, "not understood"},
+		"a web page":       {[]string{html.URL}, NameAnswer, "invalid response"},
 		"not found":        {[]string{missing.URL}, NameAnswer, "404"},
 		"a public chain":   {[]string{public.URL}, NameNetwork, "Ethereum"},
 		"another software": {[]string{foreign.URL}, "error", "no method"},

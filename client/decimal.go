@@ -10,8 +10,8 @@ import (
 
 // ParseDecimal parses a decimal amount such as "12.34", and returns it in the
 // smallest unit of an asset with the given decimals (0..18). It accepts only
-// digits and one decimal point. More decimals than the asset has are an error,
-// because the amount would have to be rounded.
+// digits and one decimal point. It returns an error, instead of rounding, if
+// text has more decimals than the asset.
 func ParseDecimal(text string, decimals uint8) (ledger.Amount, error) {
 	whole, fraction, point := strings.Cut(text, ".")
 	if whole == "" || (point && fraction == "") {
@@ -26,7 +26,7 @@ func ParseDecimal(text string, decimals uint8) (ledger.Amount, error) {
 		if decimals == 0 {
 			return ledger.Amount{}, fmt.Errorf("amount %q: this asset has no decimals: write a whole number", text)
 		}
-		return ledger.Amount{}, fmt.Errorf("amount %q has %d decimals: this asset has %d", text, len(fraction), decimals)
+		return ledger.Amount{}, fmt.Errorf("amount %q has %d decimals, but this asset allows only %d", text, len(fraction), decimals)
 	}
 	if len(whole) > 1 && whole[0] == '0' {
 		return ledger.Amount{}, fmt.Errorf("amount %q has a leading zero", text)

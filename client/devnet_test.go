@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"github.com/tallystick/tallystick/node/devnet"
-	"github.com/tallystick/tallystick/node/devnet/layout"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
 // startDevnet runs a network of two validators in this process, and returns

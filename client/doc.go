@@ -17,11 +17,11 @@
 //
 // # Outcomes and retries
 //
-// A payment is paid, has failed, or has an unknown outcome. Error.Outcome distinguishes
-// the last two. Only wire.OutcomeFailed makes it safe to sign the payment again. After
-// wire.OutcomeUnknown, resend the same bytes: with ResumePayment if they came from Pay,
-// and otherwise with SubmitAndWait. To survive a crash, store the bytes before they are
-// sent (PayOptions.Record). docs/PAYMENTS.md explains the rule.
+// A payment is paid, has failed, or has an unknown outcome. After an error, Error.Outcome says whether it
+// failed or is unknown. Only wire.OutcomeFailed makes it safe to sign the payment again. After
+// wire.OutcomeUnknown, resend the same bytes: with ResumePayment if they came from Pay, and otherwise with
+// SubmitAndWait. To survive a crash, store the bytes before they are sent (PayOptions.Record).
+// docs/PAYMENTS.md explains the rule.
 //
 // # Several nodes
 //
@@ -35,6 +35,15 @@
 // Follow reads the ledger as one stream of notices, each with a cursor, and resumes
 // automatically when a connection or node is lost. A program that stores the cursor
 // atomically with the effects of each notice processes every notice exactly once.
+//
+// # Bound API keys
+//
+// An API key can be bound to a customer's accounts. A call about another account then fails with
+// NameNotPermitted, and is not retried. Other customers' transactions and holds look like missing ones. A
+// receipt or transaction from which the node has removed other customers' data has Partial set.
+//
+// Pay simulates the operation, so the key must be bound to the sender and to every payer. To sign together
+// with another customer, use Build, Sign and SubmitAndWait.
 //
 // # Errors
 //

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,7 +24,7 @@ import (
 const (
 	NameUnreachable = "unreachable" // no node answered
 	NameTimeout     = "timeout"     // the context, or the node's own limit, ended the wait
-	NameNetwork     = "network"     // the nodes belong to different networks, or to an invalid one
+	NameNetwork     = "network"     // the nodes belong to different networks, or report an invalid network
 	NameNotFound    = "notFound"    // the requested object is not on the ledger
 	NameAnswer      = "answer"      // the node's response is not valid for the method
 	NameSigner      = "signer"      // a signer failed, or signed something else
@@ -34,15 +35,31 @@ const (
 	NameTooManyDrafts = "tooManyDrafts" // Build has no nonce left to reserve
 )
 
-// nameForeign is the name given to a JSON-RPC error without a name, such as a
+// NameNotPermitted names the error with which a node denies a call because the API key is bound to other
+// accounts. The error says nothing about the account or payment that the call concerned.
+const NameNotPermitted = "notPermitted"
+
+// IsNotPermitted reports whether err is an *Error with the name NameNotPermitted.
+func IsNotPermitted(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e != nil && e.Name == NameNotPermitted
+}
+
+// nameUnknown is the name given to a JSON-RPC error without a name, such as a
 // gateway's.
-const nameForeign = "error"
+const nameUnknown = "error"
 
 const codeMethodNotFound = -32601
 
-// nameHalted is the error of a node that executes no more blocks until its
-// operator intervenes. Another node may still be running; if none is, waiting
-// does not help.
+const (
+	oneNetworkHint  = "use only nodes of the same network"
+	endpointHint    = "check that the URL is the node's JSON-RPC endpoint"
+	unreachableHint = "check that the node is running and that the URL is correct"
+	urlFormHint     = "use a URL such as http://127.0.0.1:8545 or ws://127.0.0.1:8545"
+)
+
+// nameHalted names the error from a node that executes no more blocks until its operator intervenes. Another
+// node may still be running, but if all are halted, waiting does not help.
 const nameHalted = "halted"
 
 // Error describes why a call failed.
@@ -56,19 +73,18 @@ type Error struct {
 	Hint    string // what to do next; may be empty
 	// LedgerCode is the ledger's result code if Code is wire.CodeRejected.
 	LedgerCode ledger.Code
-	// Hash identifies the transaction that the error is about. For nonceSpent and
-	// duplicateNonce, Hash and BodyHash identify the transaction that has the
-	// nonce.
+	// Hash identifies the transaction that the error is about. For nonceSpent and duplicateNonce, Hash and BodyHash
+	// identify the transaction that already uses the nonce.
 	Hash, BodyHash *crypto.Hash
 	// Submitted is the hash of the submitted bytes, if any.
 	Submitted *crypto.Hash
 	// Outcome is set by the calls that pay or submit. wire.OutcomeFailed means that
-	// the payment was not made and never will be; only then is it safe to sign it
-	// under a new nonce. Otherwise it is wire.OutcomeUnknown.
+	// the payment was not made and never will be; only then is it safe to sign the
+	// payment under a new nonce. Otherwise Outcome is wire.OutcomeUnknown.
 	Outcome string
-	// Pending reports that the outcome is unknown and that a node may hold the
-	// transaction. False does not imply failure, because an earlier call may have
-	// sent the same body: use Outcome to decide whether to sign again.
+	// Pending reports that the outcome is unknown and that a node may hold the transaction. If Pending is false, the
+	// payment may still succeed, because an earlier call may have sent the same body: use Outcome to decide whether
+	// to sign again.
 	Pending bool
 	// Leg is the index, from 0, of the leg that was rejected, and Address is the
 	// account, asset or hold that caused the rejection. Each is nil if unknown.
@@ -97,8 +113,8 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Raw returns the argument for ResumePayment after Pay ended with an unknown outcome.
-// For other errors it is empty.
+// Raw returns the signed bytes to pass to ResumePayment if Pay ended with an unknown
+// outcome. For other errors the result is empty.
 func (e *Error) Raw() []byte { return []byte(e.raw) }
 
 // Unwrap returns the underlying cause, such as a context's error, or nil.
@@ -108,20 +124,21 @@ func (e *Error) Unwrap() error { return e.cause }
 // no node answered, or a node reported that it is temporarily unavailable.
 func (e *Error) Temporary() bool { return e.Code == wire.CodeUnavailable || e.Name == NameUnreachable }
 
-// final reports whether asking another node is pointless: a node understood the call
-// and rejected it, or the context ended.
+// The final method reports whether asking another node is pointless: a node understood the call and rejected it,
+// or the context ended.
 func (e *Error) final() bool {
 	return !e.retryable() && !e.accessDenied() && e.Name != NameNetwork && e.Name != nameHalted
 }
 
 // retryable reports whether the call may succeed if it is repeated on the same node.
 func (e *Error) retryable() bool {
-	return e.Temporary() && e.Name != nameHalted || e.Name == NameAnswer || e.Name == nameForeign
+	return e.Temporary() && e.Name != nameHalted || e.Name == NameAnswer || e.Name == nameUnknown
 }
 
-// accessDenied reports whether the node rejected the client's API key.
+// accessDenied reports whether the node rejected the client's API key, or denied this call to it. Another node may
+// have been given another key.
 func (e *Error) accessDenied() bool {
-	return e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing"
+	return e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing" || e.Name == NameNotPermitted
 }
 
 // overloaded reports whether the node declined to validate a transaction.
@@ -150,33 +167,28 @@ func Rejected(code ledger.Code) *Error {
 
 // asError converts an error from go-ethereum's client to an Error.
 func asError(ctx context.Context, url string, err error) *Error {
-	var ours *Error
-	if errors.As(err, &ours) {
-		return ours
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e
 	}
 	if cause := ctx.Err(); cause != nil {
-		return &Error{Name: NameTimeout, Message: fmt.Sprintf("node %s: no answer in time", url), Node: url, cause: cause}
+		return &Error{Name: NameTimeout, Message: fmt.Sprintf("node %s: timed out waiting for a response", url), Node: url, cause: cause}
 	}
-	var called rpc.Error
-	if errors.As(err, &called) {
+	if called, ok := errors.AsType[rpc.Error](err); ok {
 		return fromNode(url, called)
 	}
 	var status rpc.HTTPError
 	if errors.As(err, &status) && status.StatusCode < 500 && status.StatusCode != 429 {
-		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url,
-			Hint: "check the address: it should be that of the node's JSON-RPC", cause: err}
+		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: endpointHint, cause: err}
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(status.Body), []byte("<")) { // omit a gateway's HTML page
-		return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url,
-			Hint: "check that the node runs and that the address is right", cause: err}
+		return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: unreachableHint, cause: err}
 	}
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
 	if errors.As(err, &syntax) || errors.As(err, &kind) {
 		return badAnswer(url, err)
 	}
-	e := &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: %s", url, reason(err)), Node: url,
-		Hint: "check that the node runs and that the address is right", cause: err}
+	e := &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: %s", url, reason(err)), Node: url, Hint: unreachableHint, cause: err}
 	var dial *net.OpError
 	e.unsent = errors.As(err, &dial) && dial.Op == "dial"
 	return e
@@ -195,13 +207,13 @@ func reason(err error) string {
 }
 
 func badAnswer(url string, err error) *Error {
-	return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: answer not understood: %v", url, err), Node: url,
-		Hint: "check that the address is that of a Tallystick node, and that its version fits", cause: err}
+	return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: invalid response: %v", url, err), Node: url,
+		Hint: "check that the URL belongs to a Tallystick node with a compatible version", cause: err}
 }
 
 // fromNode converts a JSON-RPC error returned by a node.
 func fromNode(url string, called rpc.Error) *Error {
-	e := &Error{Code: called.ErrorCode(), Name: nameForeign, Message: called.Error(), Node: url}
+	e := &Error{Code: called.ErrorCode(), Name: nameUnknown, Message: called.Error(), Node: url}
 	with, ok := called.(rpc.DataError)
 	if !ok || with.ErrorData() == nil {
 		return e
@@ -211,9 +223,7 @@ func fromNode(url string, called rpc.Error) *Error {
 	if err != nil || json.Unmarshal(text, &data) != nil {
 		return e
 	}
-	if data.Name != "" {
-		e.Name = data.Name
-	}
+	e.Name = cmp.Or(data.Name, nameUnknown)
 	e.RetryAfter = time.Duration(min(data.RetryAfterMs, 1<<31)) * time.Millisecond
 	e.Hint, e.LedgerCode, e.Hash, e.BodyHash = data.Hint, ledger.Code(data.Code), data.Hash, data.BodyHash
 	e.Leg, e.Address = data.Leg, data.Address

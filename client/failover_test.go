@@ -168,15 +168,15 @@ func TestALateNodeIsUsed(t *testing.T) {
 // A node that takes the bytes and falls silent costs what one of several is waited
 // for, not all of the time there is.
 func TestASilentNodeIsLeft(t *testing.T) {
-	one, slack := oneWait, answerSlack
-	t.Cleanup(func() { oneWait, answerSlack = one, slack })
+	one, slack := failoverWait, answerSlack
+	t.Cleanup(func() { failoverWait, answerSlack = one, slack })
 	a, b := newFake(t, "net-a"), newFake(t, "net-a")
 	c := dial(t, a, b)
 	tx := signed(t, c)
 	deafen(t, a, sync_)
 	b.gives(ledger.Applied)
 	c.current.Store(0)
-	oneWait, answerSlack = 100*time.Millisecond, 100*time.Millisecond
+	failoverWait, answerSlack = 100*time.Millisecond, 100*time.Millisecond
 	if r, err := c.SubmitAndWait(t.Context(), tx.Raw); err != nil || r.Hash != tx.Hash { // if need be, after several rounds
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -262,9 +262,9 @@ func TestTheSameBytesEverywhere(t *testing.T) {
 
 // A node that takes a connection and never opens the WebSocket is passed over too.
 func TestSilentHandshakeIsPassedOver(t *testing.T) {
-	usual := handshakeWithin
-	t.Cleanup(func() { handshakeWithin = usual })
-	handshakeWithin = 100 * time.Millisecond
+	usual := handshakeTimeout
+	t.Cleanup(func() { handshakeTimeout = usual })
+	handshakeTimeout = 100 * time.Millisecond
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
 	t.Cleanup(silent.Close)
 	c, err := Dial(t.Context(), "ws"+strings.TrimPrefix(silent.URL, "http"), newFake(t, "net-a").URL)

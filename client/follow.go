@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -19,10 +20,10 @@ const (
 
 // Reconnection delays of Follow.
 const (
-	// firstRest is the delay after all nodes have failed once. It doubles up to
-	// lastRest.
-	firstRest = 100 * time.Millisecond
-	lastRest  = 10 * time.Second
+	// minRetryDelay is the delay after all nodes have failed once. It doubles up to
+	// maxRetryDelay.
+	minRetryDelay = 100 * time.Millisecond
+	maxRetryDelay = 10 * time.Second
 )
 
 // Follow streams the ledger from options.Cursor, or from the latest block,
@@ -67,23 +68,23 @@ type follower struct {
 // returns nil if the caller stops iterating.
 func (f *follower) run(ctx context.Context) error {
 	nodes := f.client.nodes
-	next, rest := int(f.client.current.Load()), firstRest
+	next, delay := int(f.client.current.Load()), minRetryDelay
 	tried, refused := 0, 0 // nodes tried in this round, and how many returned a permanent error
 	for {
 		before, began := f.seen, f.began
-		err := f.on(ctx, nodes[next])
+		err := f.followNode(ctx, nodes[next])
 		if f.done {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return &Error{Name: NameTimeout, Message: "following has ended", cause: ctx.Err()}
+			return &Error{Name: NameTimeout, Message: "the subscription's context ended", cause: ctx.Err()}
 		}
 		if f.seen != before || f.began != began {
-			tried, refused, rest = 0, 0, firstRest
+			tried, refused, delay = 0, 0, minRetryDelay
 			continue // retry the same node: the others may be lagging
 		}
 		if e, is := errors.AsType[*Error](err); is && !e.Temporary() {
-			if !e.elsewhere() {
+			if !e.nodeSpecific() {
 				return err
 			}
 			refused++
@@ -95,22 +96,18 @@ func (f *follower) run(ctx context.Context) error {
 		if refused == len(nodes) {
 			return err
 		}
-		select {
-		case <-time.After(rest/2 + rand.N(rest)):
-			tried, refused, rest = 0, 0, min(2*rest, lastRest)
-		case <-ctx.Done():
-		}
+		awake.Sleep(ctx, delay/2+rand.N(delay)) // the next round reports a cancelled context
+		tried, refused, delay = 0, 0, min(2*delay, maxRetryDelay)
 	}
 }
 
-// elsewhere reports whether another node might respond differently.
-func (e *Error) elsewhere() bool {
+// nodeSpecific reports whether another node might respond differently.
+func (e *Error) nodeSpecific() bool {
 	return e.Code == wire.CodeNotFound || e.Name == NameAnswer || e.Name == NameNetwork
 }
 
-// on follows the ledger over one connection to a node, until the connection is
-// lost.
-func (f *follower) on(ctx context.Context, n *node) error {
+// followNode follows the ledger over one connection to a node, until the connection is lost.
+func (f *follower) followNode(ctx context.Context, n *node) error {
 	socket, err := n.openSocket(ctx)
 	if err != nil {
 		return asError(ctx, n.url, err)
@@ -121,7 +118,7 @@ func (f *follower) on(ctx context.Context, n *node) error {
 		return asError(ctx, n.url, err)
 	}
 	for {
-		message, err := socket.read()
+		message, err := socket.read(idleTimeout)
 		if err != nil {
 			return asError(ctx, n.url, err)
 		}
@@ -154,8 +151,8 @@ func (f *follower) begin(w *socket) error {
 	return w.call(&id, "ledger_subscribe", f.kind, f.options)
 }
 
-// take yields a notice unless it is a duplicate. Every connection starts with a
-// notice of its starting position, and only the first of those is new.
+// take yields a notice unless it is a duplicate. Every connection starts with a notice of its starting
+// position, so each reconnection produces a duplicate.
 func (f *follower) take(n wire.Notice) {
 	if f.began && n.Cursor.Compare(f.seen) <= 0 {
 		return

@@ -86,7 +86,7 @@ func TestWholeHistoryEnds(t *testing.T) {
 		next := "again"
 		return wire.HistoryPage{Items: []wire.HistoryItem{}, Next: &next}, nil
 	})
-	if errs := read(); len(errs) != 1 || !strings.Contains(wants(t, errs[0], NameAnswer).Error(), "does not end") {
+	if errs := read(); len(errs) != 1 || !strings.Contains(wants(t, errs[0], NameAnswer).Error(), "made no progress") {
 		t.Errorf("%v", errs)
 	}
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/json"
@@ -34,20 +35,16 @@ type node struct {
 // newNode checks the address; it does not connect.
 func newNode(address string, o Options) (*node, error) {
 	address, key := SplitKey(address)
-	if key == "" {
-		key = o.APIKey
-	}
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" {
-		return nil, &Error{Name: NameAddress, Message: fmt.Sprintf("node address %q is no URL", withoutSecrets(address)),
-			Hint: "write it as http://127.0.0.1:8545 or ws://127.0.0.1:8545"}
+		return nil, &Error{Name: NameAddress, Message: fmt.Sprintf("node address %q is not a URL", withoutSecrets(address)), Hint: urlFormHint}
 	}
 	switch u.Scheme {
 	case "http", "https", "ws", "wss":
-		return &node{url: withoutSecrets(address), dialled: address, key: key, authorities: o.Authorities}, nil
+		return &node{url: withoutSecrets(address), dialled: address, key: cmp.Or(key, o.APIKey), authorities: o.Authorities}, nil
 	}
-	return nil, &Error{Name: NameAddress, Message: fmt.Sprintf("node address %q: %q is none of http, https, ws, wss", withoutSecrets(address), u.Scheme),
-		Hint: "write it as http://127.0.0.1:8545 or ws://127.0.0.1:8545"}
+	return nil, &Error{Name: NameAddress, Hint: urlFormHint,
+		Message: fmt.Sprintf("node address %q: the scheme %q is not http, https, ws or wss", withoutSecrets(address), u.Scheme)}
 }
 
 // CheckAddress returns an *Error if address is not a usable node URL. It does
@@ -76,15 +73,15 @@ func (n *node) connect(ctx context.Context) (*rpc.Client, error) {
 // 4096 legs is about 2 MiB.
 const maxAnswerBytes = 32 << 20
 
-// attempt calls a method on this node with the timeout limit. A node that times
+// attempt calls a method on this node and waits at most limit. A node that times
 // out is reported as unreachable, unless ctx itself has ended.
 func (n *node) attempt(ctx context.Context, limit time.Duration, result any, method string, args ...any) error {
 	within, cancel := awake.WithTimeout(ctx, limit)
 	defer cancel()
 	err := n.call(within, result, method, args...)
 	if err != nil && within.Err() != nil && ctx.Err() == nil {
-		return &Error{Name: NameUnreachable, Node: n.url, cause: err, Hint: "ask another node, and tell this one's operator",
-			Message: fmt.Sprintf("node %s took the call and did not answer within %s", n.url, limit)}
+		return &Error{Name: NameUnreachable, Node: n.url, cause: err, Hint: "use another node, and notify this node's operator",
+			Message: fmt.Sprintf("node %s did not respond within %s", n.url, limit)}
 	}
 	return err
 }
@@ -102,10 +99,7 @@ func (n *node) call(ctx context.Context, result any, method string, args ...any)
 	}
 	var raw json.RawMessage
 	if err := conn.CallContext(ctx, &raw, method, args...); err != nil {
-		if e := refusedKey(n.url, n.key != "", err); e != nil {
-			return e
-		}
-		return asError(ctx, n.url, err)
+		return cmp.Or(refusedKey(n.url, n.key != "", err), asError(ctx, n.url, err))
 	}
 	if err := json.Unmarshal(raw, result); err != nil {
 		return badAnswer(n.url, err)

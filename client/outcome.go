@@ -10,9 +10,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Outcome reports whether a transaction body was paid, can never be paid, or is
-// undecided, whoever signed it. It sends nothing. It asks one node after another until
-// one has a final outcome, and returns an error only if no node answers.
+// Outcome reports whether a transaction body was paid, can never be paid, or is undecided. It
+// ignores who signed the body, and submits nothing. It asks one node after another until one has a
+// final outcome, and returns an error only if no node answers.
 func (c *Client) Outcome(ctx context.Context, body ledger.Body) (*wire.Outcome, error) {
 	if e := c.checkBody(&body); e != nil {
 		return nil, e
@@ -20,7 +20,7 @@ func (c *Client) Outcome(ctx context.Context, body ledger.Body) (*wire.Outcome, 
 	return c.outcome(ctx, &ledger.Tx{Body: body, BodyHash: c.network.BodyHash(&body)}, byBody)
 }
 
-// PaymentOutcome is Outcome for the bytes that Pay passed to PayOptions.Record. An
+// PaymentOutcome is like Outcome, but takes the bytes that Pay passed to PayOptions.Record. An
 // identical body with other signatures counts as another sender's payment.
 func (c *Client) PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome, error) {
 	tx, code := ledger.Decode(c.network, raw)
@@ -30,17 +30,17 @@ func (c *Client) PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome,
 	return c.outcome(ctx, tx, bySignatures)
 }
 
-// identity says which committed transactions count as a given payment.
+// identity is the rule for deciding whether a committed transaction is a given payment.
 type identity int
 
 const (
-	// byBody: any transaction with the same body. Co-signers can send one body with
-	// different subsets of their signatures.
+	// byBody matches any transaction with the same body. Co-signers can send one
+	// body with different subsets of their signatures.
 	byBody identity = iota
-	// bySignatures: only the same bytes. Pay's randomised signatures are all that
-	// distinguishes two identical payments from senders that share a key.
+	// bySignatures matches only the same bytes. If two senders share a key and make identical payments, only Pay's
+	// randomised signatures tell the payments apart.
 	bySignatures
-	// byEnvelope: only the same Ethereum transaction. One that differs only in its gas
+	// byEnvelope matches only the same Ethereum transaction. A transaction that differs only in its gas
 	// fields can be a wallet's replacement or a separate payment.
 	byEnvelope
 )
@@ -105,13 +105,20 @@ func (c *Client) outcomeByNonce(ctx context.Context, tx *ledger.Tx) (*wire.Outco
 	return wire.OutcomeOf(tx.BodyHash, spender), nil
 }
 
-// twinOutcome decides the outcome of tx after its body was committed under
-// another hash. It fetches that transaction first, so that a corrupted hash is
-// not mistaken for another transaction.
+// twinOutcome decides the outcome of tx after its body was committed under another hash. It first fetches and
+// verifies the committed transaction, because a corrupted hash in the node's response could make tx look like
+// another sender's transaction.
 func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o *wire.Outcome) (*wire.Outcome, error) {
 	found, err := required[wire.Transaction](ctx, c, "transaction "+o.Receipt.Hash.String(), "ledger_getTransaction", o.Receipt.Hash)
 	if err != nil {
 		return nil, err
+	}
+	if found.Partial { // a co-signer's API key cannot read the signatures
+		if id != byBody && o.Outcome == wire.OutcomePaid {
+			o.Outcome, o.Reason = wire.OutcomeUnknown, wire.ReasonNonceSpent
+			o.Message = fmt.Sprintf("transaction %s made an identical payment under the same nonce, and may be this payment", o.Receipt.Hash)
+		}
+		return o, nil
 	}
 	twin, code := ledger.Decode(c.network, found.Raw)
 	if code != ledger.Applied || twin.Hash != o.Receipt.Hash {
@@ -120,7 +127,7 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o 
 	if id == byBody {
 		return o, nil
 	}
-	// Anyone who saw tx could have combined its signatures with another sender's.
+	// If twin shares a signature with tx, twin may be this payment: anyone can copy signatures from tx.
 	shared := slices.ContainsFunc(twin.Signatures, func(s ledger.Signature) bool { return slices.Contains(tx.Signatures, s) })
 	if (shared || id == byEnvelope) && o.Outcome == wire.OutcomePaid {
 		o.Outcome, o.Message = wire.OutcomeUnknown, fmt.Sprintf("transaction %s made an identical payment under the same nonce, and may be this payment", twin.Hash)
@@ -131,8 +138,8 @@ func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o 
 	return o, nil
 }
 
-// validReceipt reports whether a receipt's status matches its code. A reply that lost
-// its code would otherwise read as applied.
+// validReceipt reports whether a receipt's status matches its code. Without this check, a missing code would
+// decode as 0, which means applied.
 func validReceipt(r *wire.Receipt) bool {
 	return (r.Status == "applied") == (ledger.Code(r.Code) == ledger.Applied)
 }

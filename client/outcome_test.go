@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math/big"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -204,8 +205,8 @@ func TestCheckFindsMissingAndSuperfluousSigners(t *testing.T) {
 	twoOfThree := wire.Authority{Threshold: 2}
 	var signers []Signer
 	for i := range byte(3) {
-		twoOfThree.Keys = append(twoOfThree.Keys, ledger.Key{Address: crypto.Address{i}, Weight: 1})
-		signers = append(signers, NewExternalSigner(crypto.Address{i}, FormDER, nil))
+		twoOfThree.Keys = append(twoOfThree.Keys, ledger.Key{Address: crypto.Address{i + 1}, Weight: 1})
+		signers = append(signers, NewExternalSigner(crypto.Address{i + 1}, FormDER, nil))
 	}
 	n.returns("ledger_simulate", wire.Simulation{Authorisers: []wire.Authority{twoOfThree}})
 	body := signed(t, c).Body
@@ -213,5 +214,21 @@ func TestCheckFindsMissingAndSuperfluousSigners(t *testing.T) {
 	wants(t, c.Check(t.Context(), body, signers...), ledger.CodeSuperfluous.String())
 	if err := c.Check(t.Context(), body, signers[1:]...); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestARateLimitedSubmissionDoesNotQueryItsOutcome(t *testing.T) {
+	n := newFake(t, "net-a")
+	c := dial(t, n)
+	tx := signed(t, c)
+	var sent atomic.Int32
+	n.on(sync_, func([]json.RawMessage) (any, *fakeError) {
+		if sent.Add(1) == 1 {
+			return nil, &fakeError{wire.CodeUnavailable, "too often", wire.ErrorData{Name: "rateLimited"}}
+		}
+		return receiptOf(tx, ledger.Applied), nil
+	})
+	if _, err := c.ResumePayment(t.Context(), tx.Raw); err != nil || n.count("ledger_getOutcome") != 0 {
+		t.Errorf("%v after %d queries", err, n.count("ledger_getOutcome"))
 	}
 }

@@ -14,7 +14,7 @@ import (
 // Together these limits keep a client's nonces inside ledger.WindowAbove.
 const (
 	maxPaymentsInFlight = 512 // calls of Pay per Client; further calls wait
-	maxNonceSkip        = 256 // nonces skipped to avoid senders on other machines
+	maxNonceSkip        = 256 // the most nonces to skip, to avoid conflicts with other machines
 )
 
 // PayOptions configure Pay. The zero value works.
@@ -35,7 +35,7 @@ type PayOptions struct {
 // Pay builds, simulates, signs and submits an operation, and waits for its receipt.
 // Every successful call is a separate payment, even if other goroutines or machines
 // make identical calls with the same key. If another transaction takes the nonce, Pay
-// signs again under a new one, but only once the first attempt can never be paid.
+// signs again under a new nonce, but only once the first attempt can never be paid.
 //
 // A nil error means that the operation was applied. Otherwise the error is an *Error,
 // and its Outcome says what to do:
@@ -45,9 +45,9 @@ type PayOptions struct {
 //   - wire.OutcomeUnknown: do not call Pay again. Pass Error.Raw to ResumePayment
 //     until the outcome is known.
 //
-// Pay tells identical payments apart by their randomised signatures. With an external
-// signer that is deterministic, identical payments from two Clients can be one
-// payment; give each payment a unique reference or memo in that case.
+// Pay tells identical payments apart by their randomised signatures. With an external signer that is
+// deterministic, identical payments from two Clients may result in a single payment; give each payment a
+// unique reference or memo in that case.
 func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Operation, o PayOptions, signers ...Signer) (*wire.Receipt, error) {
 	select {
 	case c.paymentSlots <- struct{}{}:
@@ -78,10 +78,15 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 	}
 }
 
-// ResumePayment finishes a call of Pay that crashed or ended with an unknown outcome.
-// raw is Error.Raw, or the last transaction passed to PayOptions.Record. That call must
-// have ended, because it could otherwise sign again. ResumePayment resends raw, never
-// signs, and returns the same results as Pay.
+// SignPayment signs a body as Pay does, with randomised signatures. It is for callers that choose nonces
+// themselves: store the transaction durably, then send it with ResumePayment.
+func (c *Client) SignPayment(ctx context.Context, body ledger.Body, signers ...Signer) (*ledger.Tx, error) {
+	return c.Sign(context.WithValue(ctx, randomizeKey{}, true), body, ledger.SchemeTypedData, signers...)
+}
+
+// ResumePayment finishes a call of Pay that crashed or ended with an unknown outcome. raw is Error.Raw, or
+// the last transaction passed to PayOptions.Record. The call of Pay must have ended, because a running Pay
+// could sign again. ResumePayment resends raw, never signs, and returns the same results as Pay.
 func (c *Client) ResumePayment(ctx context.Context, raw []byte) (*wire.Receipt, error) {
 	s := c.newSubmission(raw, bySignatures)
 	s.inDoubt = true
@@ -111,8 +116,8 @@ type payCall struct {
 	maxSkip ledger.Nonce // the next attempt skips a random number of nonces up to this
 }
 
-// widenSkip spreads out senders that compete for nonces. If all of them took the
-// account's next nonce again, only one would succeed per block.
+// widenSkip widens the range from which the next attempt picks a random nonce. If competing senders all retried
+// with the account's next nonce, only one would succeed per block.
 func (p *payCall) widenSkip() { p.maxSkip = min(max(4*p.maxSkip, 16), maxNonceSkip) }
 
 // attempt makes the payment under one nonce.
@@ -137,8 +142,8 @@ func (p *payCall) attempt(ctx context.Context) (*wire.Receipt, *Error) {
 	return receipt, e
 }
 
-// prepare reserves a nonce under which the payment passes simulation on some node. A
-// rejection here is a definite failure, which a rejection of signed bytes is not.
+// prepare reserves a nonce under which the payment passes simulation on some node. A rejection at this stage
+// proves that the payment failed, because no signed transaction has been sent yet.
 func (p *payCall) prepare(ctx context.Context) *Error {
 	var pause backoff
 	for {
@@ -193,13 +198,13 @@ func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
 
 // sign signs the body with randomised signatures and records the transaction.
 func (p *payCall) sign(ctx context.Context) (*ledger.Tx, *Error) {
-	tx, err := p.client.Sign(context.WithValue(ctx, randomizeKey{}, true), p.body, ledger.SchemeTypedData, p.signers...)
+	tx, err := p.client.SignPayment(ctx, p.body, p.signers...)
 	if err != nil {
 		return nil, asError(ctx, "", err)
 	}
 	if p.options.Record != nil {
 		if err := p.options.Record(tx); err != nil {
-			return nil, &Error{Name: NameRecord, Message: fmt.Sprintf("record the payment: %v", err), Hint: "nothing was paid", cause: err}
+			return nil, &Error{Name: NameRecord, Message: fmt.Sprintf("cannot record the payment: %v", err), Hint: "nothing was paid", cause: err}
 		}
 	}
 	return tx, nil

@@ -88,11 +88,11 @@ func (c *Client) AllAssets(ctx context.Context) ([]wire.Asset, error) {
 	return everyPage(ctx, c, "ledger_listAssets", func(p *wire.AssetPage) ([]wire.Asset, *string) { return p.Items, p.Next })
 }
 
-// errEndless is returned if pagination makes no progress.
-var errEndless = &Error{Name: NameAnswer, Message: "the list does not end: the node gave the same cursor twice"}
+// errNoProgress is returned if pagination makes no progress.
+var errNoProgress = &Error{Name: NameAnswer, Message: "pagination made no progress: the node returned the same cursor twice"}
 
-// everyPage fetches all pages of a list. parts returns a page's items and the
-// cursor of the next page.
+// everyPage fetches all pages of a list. The parts function returns a page's items and the cursor of the next
+// page.
 func everyPage[P, T any](ctx context.Context, c *Client, method string, parts func(*P) (items []T, next *string)) ([]T, error) {
 	all := []T{}
 	page := wire.Page{Limit: 1000}
@@ -107,13 +107,13 @@ func everyPage[P, T any](ctx context.Context, c *Client, method string, parts fu
 			return all, nil
 		}
 		if *next == page.Cursor {
-			return nil, errEndless
+			return nil, errNoProgress
 		}
 		page.Cursor = *next
 	}
 }
 
-// at appends height to a method's parameters, unless it is nil.
+// The at function appends height to an RPC method's parameters, unless height is nil.
 func at(height *ledger.Height, args ...any) []any {
 	if height == nil {
 		return args
@@ -121,7 +121,7 @@ func at(height *ledger.Height, args ...any) []any {
 	return append(args, uint64(*height))
 }
 
-// answer calls a method whose result is never null.
+// The answer function calls an RPC method whose result is never null.
 func answer[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	v := new(T)
 	if err := c.read(ctx, v, method, args...); err != nil {
@@ -130,7 +130,7 @@ func answer[T any](ctx context.Context, c *Client, method string, args ...any) (
 	return v, nil
 }
 
-// optional calls a method whose result may be null.
+// The optional function calls an RPC method whose result may be null.
 func optional[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	var v *T
 	if err := c.read(ctx, &v, method, args...); err != nil {
@@ -139,9 +139,8 @@ func optional[T any](ctx context.Context, c *Client, method string, args ...any)
 	return v, nil
 }
 
-// findOnAny is like optional, for history that a pruned or lagging node may
-// lack: it asks every node until one has the value. Later reads go to that
-// node.
+// findOnAny is like the optional function, for history that a pruned or lagging node may lack: it asks every node
+// until one has the value. Later reads go to that node.
 func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any) (*T, error) {
 	var failure, mayExist error
 	absent := false
@@ -167,17 +166,14 @@ func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any
 	return nil, failure
 }
 
-// required is like optional, but turns a null result into a NameNotFound error
-// that names the object as what.
+// The required function calls an RPC method, and turns a null result into a NameNotFound error. The argument
+// named what describes the object in the error message.
 func required[T any](ctx context.Context, c *Client, what, method string, args ...any) (*T, error) {
 	v, err := optional[T](ctx, c, method, args...)
 	if err == nil && v == nil {
 		err = &Error{Code: wire.CodeNotFound, Name: NameNotFound, Message: what + " is not on the ledger"}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return v, nil
+	return v, err
 }
 
 // Authority returns the keys that must sign an account's transactions. If the
@@ -186,8 +182,8 @@ func (c *Client) Authority(ctx context.Context, account crypto.Address) (*wire.A
 	return required[wire.Authority](ctx, c, fmt.Sprintf("account %s", account), "ledger_getAuthority", account)
 }
 
-// Hold returns an open hold. If the hold has ended or never existed, the error
-// has the name NameNotFound.
+// Hold returns an open hold. If the hold has ended or never existed, or a bound API key
+// is not a party to it, the error has the name NameNotFound.
 func (c *Client) Hold(ctx context.Context, hold crypto.Address) (*wire.OpenHold, error) {
 	return required[wire.OpenHold](ctx, c, fmt.Sprintf("hold %s", hold), "ledger_getHold", hold)
 }
@@ -249,7 +245,7 @@ func (c *Client) WholeHistory(ctx context.Context, of wire.Subject) iter.Seq2[*w
 		for {
 			p, err := c.History(ctx, of, page)
 			if err == nil && p.Next != nil && *p.Next == page.Cursor {
-				err = errEndless
+				err = errNoProgress
 			}
 			if err != nil {
 				yield(nil, err)
@@ -268,8 +264,8 @@ func (c *Client) WholeHistory(ctx context.Context, of wire.Subject) iter.Seq2[*w
 	}
 }
 
-// Pending returns a page of the pending transactions of the node that answers,
-// in order of arrival. Other nodes may have different pending transactions.
+// Pending returns a page of one node's pending transactions, in order of
+// arrival. Other nodes may have different pending transactions.
 func (c *Client) Pending(ctx context.Context, of wire.PendingFilter, page wire.Page) (*wire.PendingPage, error) {
 	return answer[wire.PendingPage](ctx, c, "ledger_pending", of, page)
 }
@@ -300,7 +296,7 @@ func (c *Client) Contents(ctx context.Context, height ledger.Height) (*wire.Bloc
 			return whole, nil
 		}
 		if *part.Next <= from {
-			return nil, fmt.Errorf("block %d: the node's parts do not go on at %d", height, *part.Next)
+			return nil, fmt.Errorf("block %d: pagination made no progress at offset %d", height, *part.Next)
 		}
 		from = *part.Next
 	}
@@ -322,7 +318,7 @@ func (c *Client) SignedBlock(ctx context.Context, height ledger.Height) (*wire.S
 			return part, nil
 		}
 		if *part.Next <= from {
-			return nil, fmt.Errorf("block %d: the node's parts do not go on at %d", height, *part.Next)
+			return nil, fmt.Errorf("block %d: pagination made no progress at offset %d", height, *part.Next)
 		}
 		from = *part.Next
 	}
@@ -361,9 +357,9 @@ func (c *Client) ContentsOfAny(ctx context.Context, height ledger.Height) (*wire
 	}
 	switch {
 	case pruned == len(c.nodes):
-		return nil, &Error{Code: wire.CodeNotFound, Name: NamePruned, Message: fmt.Sprintf("none of the nodes keeps block %d", height)}
+		return nil, &Error{Code: wire.CodeNotFound, Name: NamePruned, Message: fmt.Sprintf("all nodes have pruned block %d", height)}
 	case pruned > 0 || behind == 0:
-		return nil, &Error{Name: NameUnreachable, Message: fmt.Sprintf("no node that answers has block %d at present", height), cause: failure}
+		return nil, &Error{Name: NameUnreachable, Message: fmt.Sprintf("no reachable node has block %d", height), cause: failure}
 	}
 	return nil, nil
 }
@@ -374,15 +370,15 @@ func notFound(err error) bool {
 	return is && e.Code == wire.CodeNotFound
 }
 
-// StateProof returns a value from the committed state with its proof. It does
-// not verify the proof, whose root is the appHash of the next block.
+// StateProof returns a value from the committed state with its proof. It does not verify the proof. The
+// proof's root is the appHash of the next block.
 func (c *Client) StateProof(ctx context.Context, key []byte) (*wire.StateProof, error) {
 	return answer[wire.StateProof](ctx, c, "ledger_getStateProof", wire.Bytes(key))
 }
 
 // ReceiptProof returns a transaction's outcome with a proof that package
 // client/proof can verify, or nil if no committed transaction has this hash.
-// Until the block after the transaction's is committed, the error is Temporary
+// Until the block that follows the transaction's block is committed, the error is Temporary
 // and has the name notYetProvable.
 func (c *Client) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
 	return findOnAny[wire.ReceiptProof](ctx, c, "ledger_getReceiptProof", hash)

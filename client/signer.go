@@ -35,11 +35,12 @@ func NewLocalSigner(key *crypto.PrivateKey) LocalSigner { return LocalSigner{key
 // Address implements Signer.
 func (s LocalSigner) Address() crypto.Address { return s.key.Address() }
 
-// randomizeKey marks the context of a signature for Pay. Unlike an optional method, a
-// context value also reaches a LocalSigner inside an application's own Signer.
+// randomizeKey is the context key with which Pay requests a randomised signature. Unlike an optional
+// interface method, a context value also reaches a LocalSigner that is wrapped in an application's own
+// Signer.
 type randomizeKey struct{}
 
-// SignDigest implements Signer. The signature is deterministic, except within Pay.
+// SignDigest implements Signer. The signature is deterministic, except within Pay and SignPayment.
 func (s LocalSigner) SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error) {
 	if err := ctx.Err(); err != nil {
 		return crypto.Signature{}, err
@@ -87,7 +88,7 @@ func SignDigest(ctx context.Context, s Signer, digest crypto.Hash) (crypto.Signa
 	}
 	address, err := crypto.Recover(digest, signature)
 	if err == nil && address != s.Address() {
-		err = fmt.Errorf("it answered with a signature by %s, or over something else", address)
+		err = fmt.Errorf("its signature recovers to %s, so it used another key or signed other data", address)
 	}
 	if err != nil {
 		return crypto.Signature{}, signerError(s, err)
@@ -102,8 +103,8 @@ func signerError(s Signer, err error) *Error {
 	e := &Error{Name: NameSigner, Message: fmt.Sprintf("the signer of %s: %v", s.Address(), err), cause: err,
 		Hint: "nothing was sent"}
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		e.Message = fmt.Sprintf("the signer of %s did not answer in time", s.Address())
-		e.Hint = "nothing was sent; what it signs later is worth nothing unless it is sent"
+		e.Message = fmt.Sprintf("the signer of %s timed out", s.Address())
+		e.Hint = "nothing was sent; a late signature has no effect unless someone submits it"
 	}
 	return e
 }
@@ -133,10 +134,9 @@ type ExternalSigner struct {
 	sign    SignFunc
 }
 
-// NewExternalSigner returns a signer for the address of the service's key,
-// which crypto.AddressFromPKIX derives from the public key. sign must be safe
-// for concurrent use and should return when its context ends. If it does not,
-// the signer still returns and discards the late result.
+// NewExternalSigner returns a signer for the service's key. Use crypto.AddressFromPKIX to derive address
+// from the public key. sign must be safe for concurrent use and should return when its context ends. If sign
+// keeps running, SignDigest returns without waiting and discards the late result.
 func NewExternalSigner(address crypto.Address, form SignatureForm, sign SignFunc) *ExternalSigner {
 	return &ExternalSigner{address, form, sign}
 }
@@ -177,7 +177,7 @@ func (s *ExternalSigner) complete(answer []byte, digest crypto.Hash) (crypto.Sig
 		}
 		return crypto.CompleteSignature([32]byte(answer[:32]), [32]byte(answer[32:]), digest, s.address)
 	}
-	return crypto.Signature{}, fmt.Errorf("signature: no form has the number %d", s.form)
+	return crypto.Signature{}, fmt.Errorf("signature: unknown SignatureForm %d", s.form)
 }
 
 // PassphraseFunc returns the passphrase of the key file for an address, for
@@ -196,9 +196,8 @@ type KeystoreSigner struct {
 	key *crypto.PrivateKey // nil while locked
 }
 
-// OpenKeystore reads a key file without decrypting it. If address is zero, the
-// file must contain its address, as wallet key files do. If both specify an
-// address, they must match.
+// OpenKeystore reads a key file without decrypting it. If address is zero, the file must contain its address,
+// as wallet key files do. If the caller and the file both specify an address, the two must match.
 func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*KeystoreSigner, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -214,7 +213,7 @@ func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*Key
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", path, err)
 	case named.IsZero() && address.IsZero():
-		return nil, fmt.Errorf("%s names no address: say which it is for", path)
+		return nil, fmt.Errorf("%s does not contain its address: specify the address", path)
 	case !named.IsZero() && !address.IsZero() && named != address:
 		return nil, fmt.Errorf("%s: %w: it is for %s, not %s", path, keystore.ErrAddress, named, address)
 	case address.IsZero():

@@ -157,9 +157,9 @@ func TestSignRefusesWrongSigners(t *testing.T) {
 		want   error // nil: any
 		text   string
 	}{
-		"another key": {wrong(other.Sign), nil, "signature by " + other.Address().String()},
+		"another key": {wrong(other.Sign), nil, "recovers to " + other.Address().String()},
 		"another digest": {wrong(func(crypto.Hash) crypto.Signature { return key.Sign(crypto.Hash{1}) }),
-			nil, "over something else"},
+			nil, "signed other data"},
 		"nothing": {wrong(func(crypto.Hash) crypto.Signature { return crypto.Signature{} }), crypto.ErrSignatureR, ""},
 		"v as Ethereum's": {wrong(func(d crypto.Hash) crypto.Signature {
 			s := key.Sign(d)
@@ -181,7 +181,7 @@ func TestSignRefusesWrongSigners(t *testing.T) {
 		"a module that says nothing": {external(FormDER, func(crypto.Hash) ([]byte, error) { return nil, nil }), crypto.ErrSignatureDER, ""},
 		"another form":               {NewExternalSigner(key.Address(), FormDER, (&hsm{key: key}).raw), crypto.ErrSignatureDER, ""},
 		"a short form":               {external(FormRS, func(crypto.Hash) ([]byte, error) { return make([]byte, 63), nil }), nil, "63 bytes"},
-		"no form":                    {NewExternalSigner(key.Address(), 9, (&hsm{key: key}).raw), nil, "no form"},
+		"no form":                    {NewExternalSigner(key.Address(), 9, (&hsm{key: key}).raw), nil, "unknown SignatureForm"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tx, err := c.Sign(t.Context(), payment(key), ledger.SchemeTypedData, c2.signer)
@@ -206,7 +206,7 @@ func TestSignEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer cancel()
 		_, err := c.Sign(ctx, payment(key), ledger.SchemeTypedData, NewExternalSigner(key.Address(), FormDER, f))
-		if e := wants(t, err, NameSigner); !errors.Is(e, context.DeadlineExceeded) || !strings.Contains(e.Error(), "in time") {
+		if e := wants(t, err, NameSigner); !errors.Is(e, context.DeadlineExceeded) || !strings.Contains(e.Error(), "timed out") {
 			t.Errorf("%s: %v", name, e)
 		}
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Simulate reports what a body would do if it were signed and alone in the next block.
+// Simulate reports what a body would do if it were signed and were the only transaction in the next block.
 func (c *Client) Simulate(ctx context.Context, body ledger.Body) (*wire.Simulation, error) {
 	return answer[wire.Simulation](ctx, c, "ledger_simulate", body)
 }
 
 // Check simulates a body and returns the ledger's rejection, if any, as an *Error. For
 // a transfer the error names the leg and the address. If signers are given, Check also
-// verifies that none is missing or superfluous; it does not ask them to sign.
+// verifies that no signer is missing or superfluous; it does not ask them to sign.
 func (c *Client) Check(ctx context.Context, body ledger.Body, signers ...Signer) error {
 	s, err := c.Simulate(ctx, body)
 	if err != nil {
@@ -37,28 +37,24 @@ func (c *Client) Check(ctx context.Context, body ledger.Body, signers ...Signer)
 	return e
 }
 
-// checkSigners predicts the ledger's rule: every account reaches its threshold, and
-// without any one signer some account would not.
+// checkSigners applies the ledger's rule: every account must reach its threshold, and
+// every signer must be needed by some account.
 func checkSigners(accounts []wire.Authority, signers []Signer) error {
-	needed := map[crypto.Address]bool{}
+	var addresses, needed []crypto.Address
+	for _, s := range signers {
+		addresses = append(addresses, s.Address())
+	}
 	for _, account := range accounts {
-		signing := slices.DeleteFunc(slices.Clone(account.Keys), func(k ledger.Key) bool {
-			return !slices.ContainsFunc(signers, func(s Signer) bool { return s.Address() == k.Address })
-		})
-		var weight uint64
-		for _, k := range signing {
-			weight += uint64(k.Weight)
-		}
-		if weight < account.Threshold {
+		authority := ledger.Authority{Keys: account.Keys, Threshold: account.Threshold}
+		keys, ok := authority.NeededSigners(account.Account, addresses)
+		if !ok {
 			e := Rejected(ledger.CodeUnauthorized)
 			e.Message, e.Address = fmt.Sprintf("%s (account %s)", e.Message, account.Account), &account.Account
 			return e
 		}
-		for _, k := range signing {
-			needed[k.Address] = needed[k.Address] || weight-uint64(k.Weight) < account.Threshold
-		}
+		needed = append(needed, keys...)
 	}
-	if slices.ContainsFunc(signers, func(s Signer) bool { return !needed[s.Address()] }) {
+	if slices.ContainsFunc(addresses, func(a crypto.Address) bool { return !slices.Contains(needed, a) }) {
 		return Rejected(ledger.CodeSuperfluous)
 	}
 	return nil

@@ -23,20 +23,20 @@ type socket struct {
 	id   int    // ID of the last call
 }
 
-// silence is the read timeout of an idle connection. Nodes ping every 30 s.
-const silence = 75 * time.Second
+// idleTimeout is the read timeout of an idle connection. Nodes ping every 30 s.
+const idleTimeout = 75 * time.Second
 
 // openSocket opens a dedicated WebSocket to the node. This also works for http
 // URLs, because nodes serve both protocols on one address.
 func (n *node) openSocket(ctx context.Context) (*socket, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	address := n.url
 	if rest, ok := strings.CutPrefix(address, "http"); ok {
 		address = "ws" + rest
 	}
 	dialer := websocket.Dialer{
-		Proxy: http.ProxyFromEnvironment, HandshakeTimeout: patience, TLSClientConfig: Options{Authorities: n.authorities}.TLS(),
+		Proxy: http.ProxyFromEnvironment, HandshakeTimeout: requestTimeout, TLSClientConfig: Options{Authorities: n.authorities}.TLS(),
 	}
 	conn, response, err := dialer.DialContext(ctx, address, Header(n.key))
 	if errors.Is(err, websocket.ErrBadHandshake) {
@@ -44,10 +44,10 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 		if refused := refusedKey(n.url, n.key != "", rpc.HTTPError{StatusCode: response.StatusCode, Status: response.Status, Body: body}); refused != nil {
 			return nil, refused
 		}
-	}
-	if errors.Is(err, websocket.ErrBadHandshake) && response.StatusCode < 500 && response.StatusCode != http.StatusTooManyRequests {
-		return nil, &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: no WebSocket: HTTP status %s", n.url, response.Status), Node: n.url,
-			Hint: "check the address: it should be that of the node's JSON-RPC", cause: err}
+		if response.StatusCode < 500 && response.StatusCode != http.StatusTooManyRequests {
+			return nil, &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: WebSocket handshake failed: HTTP status %s", n.url, response.Status), Node: n.url,
+				Hint: endpointHint, cause: err}
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 	s := &socket{conn: conn, node: n.url}
 	answer := conn.PingHandler()
 	conn.SetPingHandler(func(data string) error {
-		if err := s.expectMore(silence); err != nil {
+		if err := s.expectMore(idleTimeout); err != nil {
 			return err
 		}
 		return answer(data)
@@ -95,15 +95,13 @@ func (s *socket) expectMore(within time.Duration) error {
 	return s.conn.SetReadDeadline(time.Now().Add(within))
 }
 
-func (s *socket) read() (*message, error) { return s.readWithin(silence) }
-
-func (s *socket) readWithin(limit time.Duration) (*message, error) {
+func (s *socket) read(limit time.Duration) (*message, error) {
 	if err := s.expectMore(limit); err != nil {
 		return nil, err
 	}
 	_, raw, err := s.conn.ReadMessage()
 	if errors.Is(err, websocket.ErrReadLimit) { // retrying would hit the same limit
-		return nil, badAnswer(s.node, fmt.Errorf("a message of it has more than %d bytes", maxAnswerBytes))
+		return nil, badAnswer(s.node, fmt.Errorf("a message exceeds %d bytes", maxAnswerBytes))
 	}
 	if err != nil {
 		return nil, err
@@ -122,14 +120,14 @@ func (s *socket) call(result any, method string, params ...any) error {
 	if params == nil {
 		params = []any{}
 	}
-	if err := s.conn.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return err
 	}
 	if err := s.conn.WriteJSON(map[string]any{"jsonrpc": "2.0", "id": s.id, "method": method, "params": params}); err != nil {
 		return err
 	}
 	for {
-		m, err := s.readWithin(patience)
+		m, err := s.read(requestTimeout)
 		if err != nil {
 			return err
 		}

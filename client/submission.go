@@ -10,17 +10,17 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Tests shorten these.
+// These timeouts are variables so that tests can shorten them.
 var (
-	// oneWait is how long one of several nodes waits for a receipt before the bytes
-	// go to the next. It is the delay that an unresponsive node causes.
-	oneWait = 5 * time.Second
+	// failoverWait is how long to wait for a receipt from one node before sending the transaction to the next
+	// node. An unresponsive node therefore causes this much delay.
+	failoverWait = 5 * time.Second
 	// answerSlack is the time that a node may need beyond the requested wait.
 	answerSlack = 3 * time.Second
 )
 
-// onlyWait replaces oneWait if there is no other node.
-const onlyWait = 20 * time.Second
+// singleNodeWait replaces failoverWait if there is no other node.
+const singleNodeWait = 20 * time.Second
 
 var errWrongTransaction = errors.New("the result is incomplete or belongs to another transaction")
 
@@ -100,11 +100,11 @@ func (s *submission) transient(e *Error) bool {
 	return e.Temporary() && e.Name != nameHalted || nonceConflict && sameBody
 }
 
-// waitOn makes one waiting call to one node.
+// waitOn makes one call to one node, and waits for the receipt.
 func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) {
-	c, limit := s.client, oneWait
+	c, limit := s.client, failoverWait
 	if len(c.nodes) == 1 {
-		limit = onlyWait
+		limit = singleNodeWait
 	}
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, time.Until(deadline)), time.Millisecond)
@@ -117,7 +117,7 @@ func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) 
 		return nil, badAnswer(c.nodes[at].url, errWrongTransaction)
 	}
 	if code := ledger.Code(receipt.Code); s.tx != nil && !code.SpendsNonce() {
-		// An earlier transaction in the block invalidated this one. Its bytes are now
+		// An earlier transaction in the block invalidated the submitted transaction. The invalidated transaction is now
 		// public and its nonce is unspent, so a later block can still apply it.
 		s.inDoubt = true
 		return nil, Rejected(code)
@@ -125,15 +125,16 @@ func (s *submission) waitOn(ctx context.Context, at int) (*wire.Receipt, error) 
 	return receipt, nil
 }
 
-// note records what a failed attempt implies about where the bytes may be. Pay treats
-// "not in doubt" as a failure, so for Pay every request that reached a node is in doubt:
-// even a rejected API key can be a gateway's second attempt, after a first that succeeded.
+// The note method records whether a node may hold the bytes after a failed attempt. Pay reports a definite
+// failure if inDoubt is false. During Pay, this method therefore sets inDoubt for every request that reached a
+// node, even if the API key was rejected: a gateway may have retried a request that had already succeeded.
 func (s *submission) note(ctx context.Context, err error) *Error {
 	e := asError(ctx, "", err)
 	if e.unsent || e.Name == NameNetwork {
 		return e
 	}
-	// A transaction that decodes is too large only for this node's mempool.
+	// If the transaction decodes, CodeTooLarge refers to this node's mempool limit; other nodes may accept
+	// it.
 	invalid := e.invalidAsSigned() && (s.tx == nil || e.LedgerCode != ledger.CodeTooLarge)
 	s.inDoubt = s.inDoubt || s.identity == bySignatures || !e.accessDenied() && !e.overloaded() && !invalid
 	return e
@@ -142,7 +143,8 @@ func (s *submission) note(ctx context.Context, err error) *Error {
 // resolve determines the outcome after a failed attempt. It returns the receipt if the
 // transaction was committed, and otherwise an error that states the outcome.
 func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Error) {
-	if s.tx == nil || ctx.Err() != nil || !s.inDoubt && e.Code != wire.CodeRejected {
+	// Under a rate limit, outcome queries would use up the calls that concurrent submissions need for sending.
+	if s.tx == nil || ctx.Err() != nil || e.Name == "rateLimited" || !s.inDoubt && e.Code != wire.CodeRejected {
 		return nil, s.report(e, wire.OutcomeUnknown)
 	}
 	o, err := s.client.outcome(ctx, s.tx, s.identity)
@@ -160,8 +162,9 @@ func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Err
 	return nil, s.report(e, wire.OutcomeUnknown)
 }
 
-// provesFailure reports whether a rejection alone shows that the transaction can never
-// be paid. Callers with a submit-only API key or an older node have no other proof.
+// provesFailure reports whether a rejection alone shows that the transaction can never be paid. The client relies
+// on this check when it cannot query the outcome, because the API key is submit-only or the node runs an older
+// release.
 func (s *submission) provesFailure(e *Error) bool {
 	if e.Code != wire.CodeRejected || e.Name != e.LedgerCode.String() {
 		return false
@@ -169,11 +172,11 @@ func (s *submission) provesFailure(e *Error) bool {
 	if e.LedgerCode == ledger.CodeNonceSpent {
 		return e.Hash != nil && *e.Hash != s.hash && e.BodyHash != nil && *e.BodyHash != s.tx.BodyHash
 	}
-	// The ledger checks the nonce first, so "expired" implies that it is unspent.
+	// The ledger checks the nonce first, so "expired" implies that the nonce is unspent.
 	return e.LedgerCode == ledger.CodeExpired
 }
 
-// failureCodes are the ledger's codes for the reasons that leave no receipt.
+// failureCodes maps failure reasons to the ledger's result codes, for failures that have no receipt.
 var failureCodes = map[string]ledger.Code{
 	wire.ReasonNonceSpent:   ledger.CodeNonceSpent,
 	wire.ReasonExpired:      ledger.CodeExpired,
@@ -200,7 +203,7 @@ func (s *submission) report(e *Error, outcome string) *Error {
 		out.Hint = resendHint
 	}
 	if s.ambiguous {
-		out.Hint = "check whether another sender claims that transaction before you pay again"
+		out.Hint = "before you pay again, check whether another sender claims that transaction as its own payment"
 	}
 	return &out
 }

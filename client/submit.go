@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -18,7 +19,7 @@ func (c *Client) Submit(ctx context.Context, raw []byte) (crypto.Hash, error) {
 	var failure *Error
 	for _, at := range c.order() {
 		var admitted crypto.Hash
-		err := c.attempt(ctx, at, patience, &admitted, "ledger_sendRawTransaction", wire.Bytes(raw))
+		err := c.attempt(ctx, at, requestTimeout, &admitted, "ledger_sendRawTransaction", wire.Bytes(raw))
 		if err == nil && admitted != s.hash {
 			err = badAnswer(c.nodes[at].url, errWrongTransaction)
 		}
@@ -36,27 +37,27 @@ func (c *Client) Submit(ctx context.Context, raw []byte) (crypto.Hash, error) {
 	return s.hash, failure
 }
 
-// SubmitTypedData is Submit for a body and signatures that a wallet made. They
-// are sorted and encoded here, so that every node receives the same bytes.
+// SubmitTypedData is like Submit, for a body and the signatures that a wallet made. It sorts the signatures
+// and encodes the transaction itself, so that every node receives the same bytes.
 func (c *Client) SubmitTypedData(ctx context.Context, body ledger.Body, signatures []wire.Signature) (crypto.Hash, error) {
-	made := make([]ledger.Signature, len(signatures))
+	parsed := make([]ledger.Signature, len(signatures))
 	for i, s := range signatures {
 		signature, err := crypto.ParseSignature(s.Signature)
 		if err != nil {
 			return crypto.Hash{}, Rejected(ledger.CodeInvalidSignature)
 		}
-		made[i] = ledger.Signature{Scheme: ledger.Scheme(s.Scheme), Signature: signature}
+		parsed[i] = ledger.Signature{Scheme: ledger.Scheme(s.Scheme), Signature: signature}
 	}
-	tx, code := ledger.Build(c.network, body, made)
+	tx, code := ledger.Build(c.network, body, parsed)
 	if code != ledger.Applied {
 		return crypto.Hash{}, Rejected(code)
 	}
 	return c.Submit(ctx, tx.Raw)
 }
 
-// SubmitAndWait submits signed bytes and returns the receipt of their body, which has
-// another transaction hash if the body was committed with other signatures. A
-// transaction that a block refused is not an error: check the receipt's Code.
+// SubmitAndWait submits signed bytes and returns the receipt. If the same body was committed with other
+// signatures, it returns that transaction's receipt, which has a different hash. A transaction that a block
+// refused is not an error: check the receipt's Code.
 //
 // It resends the same bytes, skipping nodes that are offline or busy, until it has
 // the receipt, a node rejects the bytes, or ctx ends. It is safe to call repeatedly.
@@ -65,14 +66,14 @@ func (c *Client) SubmitAndWait(ctx context.Context, raw []byte) (*wire.Receipt, 
 	return plain(c.newSubmission(raw, byBody).wait(ctx))
 }
 
-// WaitReceipt waits until ctx ends for the receipt of a transaction that was
-// submitted earlier. After an error the outcome is unknown.
+// WaitReceipt waits for the receipt of a previously submitted transaction, or
+// until ctx ends. After an error the outcome is unknown.
 func (c *Client) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 	s := &submission{client: c, hash: hash, method: "ledger_waitReceipt", argument: hash, inDoubt: true}
 	return plain(s.wait(ctx))
 }
 
-// plain converts a nil *Error to a nil error.
+// The plain function converts a nil *Error to a nil error.
 func plain(receipt *wire.Receipt, e *Error) (*wire.Receipt, error) {
 	if e != nil {
 		return nil, e
@@ -93,10 +94,5 @@ type backoff time.Duration
 func (b *backoff) wait(ctx context.Context) bool {
 	pause := min(max(2*time.Duration(*b), firstPause), lastPause)
 	*b = backoff(pause)
-	select {
-	case <-time.After(pause):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return awake.Sleep(ctx, pause)
 }

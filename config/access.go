@@ -5,18 +5,19 @@ import (
 	"net/url"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 )
 
 const (
-	originForm  = `"scheme://host" in lower case, with ":port" where it is not the scheme's own, or "*"`
-	proxyForm   = `an IP network such as "10.1.2.0/24" or "fd00::/8", or an IP address`
-	mostOrigins = 1000
-	mostProxies = 100
-	mostRate    = 1_000_000 // calls a second
+	originForm = `"scheme://host" in lower case, with ":port" unless it is the scheme's default, or "*"`
+	proxyForm  = `an IP network such as "10.1.2.0/24" or "fd00::/8", or an IP address`
+	maxOrigins = 1000
+	maxProxies = 100
+	maxRate    = 1_000_000 // calls per second
 )
 
-// originKey accepts an origin as browsers write it.
+// originKey accepts a web origin in the form that browsers send in the Origin header.
 func originKey(s string) (string, bool) {
 	if s == "*" {
 		return s, true
@@ -25,19 +26,17 @@ func originKey(s string) (string, bool) {
 	if err != nil || u.Scheme == "" || u.Host == "" || strings.ToLower(s) != s {
 		return "", false
 	}
-	standard := map[string]string{"http": "80", "https": "443"}[u.Scheme]
-	return s, s == u.Scheme+"://"+u.Host && u.Hostname() != "" && (u.Port() == "" || u.Port() != standard)
+	defaultPort := map[string]string{"http": "80", "https": "443"}[u.Scheme]
+	return s, s == u.Scheme+"://"+u.Host && u.Hostname() != "" && (u.Port() == "" || u.Port() != defaultPort)
 }
 
-// proxyKey accepts an address or a network whose address has no bits beyond its
-// mask: "10.1.2.3/8" more likely means one of the two.
+// proxyKey accepts an address, or a network without host bits. It rejects "10.1.2.3/8" as ambiguous.
 func proxyKey(s string) (string, bool) {
 	p, ok := ParseNetwork(s)
 	return p.String(), ok
 }
 
-// ParseNetwork reads one of RPC.TrustedProxies. An address is the network of
-// itself alone.
+// ParseNetwork parses an entry of RPC.TrustedProxies or Explorer.AddressBookViewers. An address is a single-host network.
 func ParseNetwork(s string) (netip.Prefix, bool) {
 	if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
 		a = a.Unmap()
@@ -47,8 +46,19 @@ func ParseNetwork(s string) (netip.Prefix, bool) {
 	return p, err == nil && p == p.Masked() && !p.Addr().Is4In6()
 }
 
-// In makes a path of the configuration absolute: a relative one begins at home,
-// the node's directory. An empty one stays so.
+// BasePathForm describes the values that ParseBasePath accepts.
+const BasePathForm = `a path such as "/ledger", made of letters, digits, "-", "_" and "."`
+
+var basePath = regexp.MustCompile(`^(/[\w-][\w.-]*)*/?$`)
+
+// ParseBasePath parses Explorer.BasePath, and returns it without a trailing slash.
+func ParseBasePath(s string) (string, bool) {
+	return strings.TrimSuffix(s, "/"), basePath.MatchString(s)
+}
+
+func goodBasePath(s string) bool { return basePath.MatchString(s) }
+
+// The In function resolves a configured path against home, the node's directory. An empty path stays empty.
 func In(home, path string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path
@@ -59,9 +69,9 @@ func In(home, path string) string {
 // Change is a setting that differs between two configurations.
 type Change struct {
 	Key string
-	// Was and Is are the values as TOML; empty for the comet table.
+	// Was and Is are the old and new values in TOML syntax. Both are empty for the [comet] table.
 	Was, Is string
-	// Live says that a running node takes it; any other needs a restart.
+	// Live reports whether a running node can reload the setting without a restart.
 	Live bool
 }
 

@@ -1,37 +1,30 @@
-// Package config is the node's typed configuration: one TOML file, the
-// environment over it, and defaults beneath it.
+// Package config loads, validates and writes the node's configuration.
 //
-// # Where a value comes from
+// # Precedence
 //
-// Every key has a default (Default). The file replaces defaults, and the
-// environment replaces the file: key rpc.max_batch is read from
-// TALLY_RPC_MAX_BATCH. A list is written there with commas. An environment
-// variable that is set but empty is a value too: TALLY_METRICS_LISTEN= turns
-// the metrics server off.
+// The TOML file overrides the defaults, and the environment overrides the file. For example,
+// TALLY_RPC_MAX_BATCH sets rpc.max_batch. Lists in variables are comma-separated. An empty
+// variable also overrides the file: TALLY_METRICS_LISTEN= disables the metrics server.
 //
-// # Strictness
+// # Validation
 //
-// A setting that is not obeyed is worse than one that is refused, so nothing
-// is dropped or guessed. An unknown key, an unknown TALLY_ variable of a known
-// section, a wrong type, a value out of range: each is an error that names the
-// key, the value and the form expected, and all of them are reported at once.
-// Keys are lower-case; the [comet] table is passed on as it stands, for the
-// node to check against CometBFT's own settings.
+// Rejecting a setting is safer than silently ignoring it. Unknown keys, unknown TALLY_
+// variables of a known section, wrong types and out-of-range values are all reported at once,
+// each with the key, the value and the expected form. Keys are in lower case. The [comet]
+// table is passed through for the node to check against CometBFT's settings.
 //
 // # Reserved variables
 //
-// TALLY_HOME (the node's directory), TALLY_PASSPHRASE (the keystore's
-// passphrase), TALLY_RPC, TALLY_API_KEY and TALLY_RPC_CA (for talking to a node)
-// belong to the commands; this package passes over them, and over what Kubernetes
-// injects for a service whose name begins with "tally".
+// The command line uses TALLY_HOME, TALLY_PASSPHRASE, TALLY_RPC, TALLY_API_KEY and
+// TALLY_RPC_CA. This package ignores them, and also the variables that Kubernetes injects for
+// a service whose name starts with "tally".
 //
 // # Adding a setting
 //
-// Give Config a field, and the list of settings a row (keys.go): name, default, meaning and
-// range. Then run go test ./config -update.
+// Add a field to Config and a row to settings in keys.go, then run go test ./config -update.
 //
-// The package reads and writes that one file and looks at nothing else. Of the project's
-// other packages it imports only those below it.
+// The package accesses only the configuration file, and imports no other Tallystick package except
+// its subpackages.
 package config
 
 import (
@@ -40,9 +33,8 @@ import (
 	"time"
 )
 
-// Config is everything an operator can set. The zero value is not valid: start
-// from Default or Load. What each field means, and from where to where it may be, its row
-// in the list of settings says (keys.go).
+// Config holds all node settings. The zero value is invalid: start from Default or Load.
+// The settings table in keys.go gives the meaning and range of each field.
 type Config struct {
 	Moniker   string
 	P2P       P2P
@@ -58,24 +50,22 @@ type Config struct {
 	Mempool   Mempool
 	Consensus Consensus
 	Admission Admission
-	// Comet holds raw CometBFT settings by their own names, nested as in the
-	// file: bool, int64, float64, string, []any and map[string]any. It is nil
-	// when there are none. The node refuses what CometBFT does not know.
+	// Comet holds raw CometBFT settings, nested as in the file, or nil if there are none. Values
+	// are bool, int64, float64, string, []any or map[string]any. The node rejects unknown names.
 	Comet map[string]any
 }
 
-// P2P is how validators reach each other.
+// P2P configures peer connections.
 type P2P struct {
 	Listen, External string
 	Peers            []string
 }
 
-// Signer is who has the validator's consensus key, where that is not on the node's machine. Its
-// Listen is empty where it is.
+// Signer configures a remote signer. Listen is empty if the node holds its own consensus key.
 type Signer struct{ Listen, Key, ID string }
 
-// ConsensusKey is the public half of the validator's key, 32 bytes; nil where it is on the
-// node's machine. The settings must be valid.
+// ConsensusKey returns the validator's 32-byte public key, or nil if there is no remote signer.
+// The settings must be valid.
 func (s Signer) ConsensusKey() []byte {
 	if s.Listen == "" {
 		return nil
@@ -84,7 +74,7 @@ func (s Signer) ConsensusKey() []byte {
 	return key
 }
 
-// RPC is the wallets' JSON-RPC server and its limits.
+// RPC configures the JSON-RPC server and its limits.
 type RPC struct {
 	Listen string
 
@@ -100,37 +90,41 @@ type RPC struct {
 	TrustedProxies  []string
 }
 
-// Webhooks are the servers that are told what happens.
+// Webhooks names the file that defines the webhooks.
 type Webhooks struct{ File string }
 
-// Metrics is the operators' HTTP server: /metrics, /healthz and /readyz.
+// Metrics configures the HTTP server for /metrics, /healthz and /readyz.
 type Metrics struct{ Listen string }
 
-// Explorer is for readers: pages and a REST API over an index of all blocks,
-// which the node keeps beside its own stores.
-type Explorer struct{ Listen, Database string }
+// Explorer configures the embedded explorer.
+type Explorer struct {
+	Listen, Database   string
+	BasePath           string // see ParseBasePath
+	KeysFile           string
+	AddressBook        string
+	AddressBookViewers []string // see ParseNetwork
+}
 
-// Log is what the node writes to standard error.
+// Log configures logging to standard error.
 type Log struct{ Format, Level string }
 
-// State is the store of committed state.
+// State configures the store of committed state.
 type State struct {
 	CacheBytes, BufferBytes int64
 	ProvableHeights         int
 	ProvablePeriod          time.Duration
 }
 
-// Snapshot is what newcomers begin with.
+// Snapshot configures the state snapshots that new nodes sync from.
 type Snapshot struct{ Interval time.Duration }
 
-// Storage is what stays of the chain (ParseKeep), and where its archive is.
+// Storage configures block retention (see ParseKeep) and archiving.
 type Storage struct{ Keep, Archive string }
 
-// Mempool bounds the transactions that wait for a block on this node: all of them, those of
-// one account, and those of the accounts of one member.
+// Mempool limits pending transactions in total, per account and per member.
 type Mempool struct {
 	MaxTxs       int
-	MaxBytes     int64 // counted by app.PendingBytes, as the two below
+	MaxBytes     int64 // measured by app.PendingBytes, like AccountBytes and MemberBytes
 	MaxTxBytes   int
 	AccountTxs   int
 	AccountBytes int64
@@ -139,8 +133,8 @@ type Mempool struct {
 	Pace         int
 }
 
-// Consensus is the timing of blocks. It is local to the node; what all nodes
-// must share, such as the size of a block, is a consensus parameter instead.
+// Consensus configures this node's block timing. Values that all nodes must share, such as the
+// block size, are consensus parameters instead.
 type Consensus struct {
 	HeartbeatInterval                       time.Duration
 	TimeoutPropose, TimeoutProposeDelta     time.Duration
@@ -150,14 +144,13 @@ type Consensus struct {
 	SkipUpgrades                            []uint64
 }
 
-// Admission is the checking of transactions before they enter the mempool.
+// Admission configures transaction checks before the mempool.
 type Admission struct {
 	Workers          int
 	SignerCacheBytes int64
 }
 
-// Default returns the settings of a low-latency network of known members. Each
-// call returns a value of its own, which the caller may change.
+// Default returns a new copy of the defaults, which suit a low-latency permissioned network.
 func Default() (c Config) {
 	for _, s := range settings {
 		if s.reset != nil {

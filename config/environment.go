@@ -7,27 +7,26 @@ import (
 	"strings"
 )
 
-// environmentPrefix begins the name of every variable that this package reads.
+// environmentPrefix is the prefix of every variable that this package reads.
 const environmentPrefix = "TALLY_"
 
-// reserved are the variables with that prefix that are not keys.
+// reserved lists the TALLY_ variables that are not settings.
 var reserved = []string{"TALLY_HOME", "TALLY_PASSPHRASE", "TALLY_API_KEY", "TALLY_RPC", "TALLY_RPC_CA"}
 
-// serviceVariable matches what Kubernetes sets in every container for a service
-// called tally-something. No key ends like that.
+// serviceVariable matches the variables that Kubernetes sets in every container for a service
+// named tally-something. No setting has such a suffix.
 var serviceVariable = regexp.MustCompile(
 	`_SERVICE_(HOST|PORT(_.*)?)$|_PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$`)
 
-// injected reports whether Kubernetes set the variable. The one name that an
-// operator could have meant, …_PORT, is told apart by its value, a URL.
+// injected reports whether Kubernetes set the variable. A name that ends in _PORT could also be
+// an operator's mistake, so such a variable counts as injected only if its value is a URL.
 func injected(name, value string) bool {
 	return serviceVariable.MatchString(name) ||
 		strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
 }
 
-// unknownVariables reports the variables among environ ("NAME=value") that look
-// like settings and are none: those of a known section, and those that are
-// nearly the name of a key.
+// unknownVariables reports the entries of environ ("NAME=value") that look like misspelled
+// settings: their name has the prefix of a known section, or is close to a setting's name.
 func unknownVariables(environ []string) []error {
 	known := make([]string, len(settings))
 	for i, s := range settings {
@@ -47,43 +46,39 @@ func unknownVariables(environ []string) []error {
 	return problems
 }
 
-// unknownVariable judges one variable that is neither known nor reserved.
+// unknownVariable returns an error if name, which is not a setting, looks like one.
 func unknownVariable(name string, known []string) error {
 	upper := strings.ToUpper(name)
 	if strings.HasPrefix(upper, environmentPrefix+"COMET_") {
 		return fmt.Errorf("%s: CometBFT's settings are not read from the environment; set them in the [comet] table", name)
 	}
 	nearest := Nearest(upper, known)
-	const slip = 2
-	if !ofKnownSection(upper) && (nearest == "" || edits(upper, nearest) > slip) {
+	const maxTypos = 2
+	if !ofKnownSection(upper) && (nearest == "" || edits(upper, nearest) > maxTypos) {
 		return nil
 	}
-	return fmt.Errorf("%s: no such setting%s", name, question(nearest))
+	return fmt.Errorf("%s: no such setting%s", name, didYouMean(nearest))
 }
 
 func ofKnownSection(variable string) bool {
-	for _, s := range sections {
-		if s.name != "" && strings.HasPrefix(variable, environmentPrefix+strings.ToUpper(s.name)+"_") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(sections, func(s section) bool {
+		return s.name != "" && strings.HasPrefix(variable, environmentPrefix+strings.ToUpper(s.name)+"_")
+	})
 }
 
-// question asks whether the nearest key was meant, if there is one.
-func question(nearest string) string {
+// didYouMean returns the suggestion to append to an error, or "" if nearest is empty.
+func didYouMean(nearest string) string {
 	if nearest == "" {
 		return ""
 	}
 	return fmt.Sprintf("; did you mean %s?", nearest)
 }
 
-// Nearest returns the one of known that takes the fewest edits (a character
-// added, removed or replaced, or two neighbours swapped) to become unknown, the
-// first of equals. It returns "" if none is within 1 and half of unknown's length.
-// Its cost is the product of the lengths, for each of known.
+// Nearest returns the first of the known strings with the smallest edit distance to the unknown string. An edit
+// adds, removes or replaces a character, or swaps two neighbours. It returns "" if every distance exceeds 1 +
+// len(unknown)/2. Each comparison costs the product of the two lengths.
 func Nearest(unknown string, known []string) string {
-	const longest = 200 // a longer one is no slip of the keyboard
+	const longest = 200 // longer input is not a typo
 	if len(unknown) > longest {
 		return ""
 	}

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// Keep is how much of the chain stays on a node: the zero value is all of it.
+// Keep is the block retention policy. The zero value keeps all blocks.
 type Keep struct {
-	Blocks uint64        // at least so many of the newest
-	Period time.Duration // or at least those of this last period
+	Blocks uint64        // keep at least this many recent blocks
+	Period time.Duration // or at least the blocks of this period
 }
 
 const keepForm = `"all", a time such as "90d", or a number of blocks such as "100000 blocks"`
 
-// ParseKeep reads what storage.keep says.
+// ParseKeep parses the value of storage.keep.
 func ParseKeep(text string) (Keep, bool) {
 	if text == "all" {
 		return Keep{}, true

@@ -15,20 +15,18 @@ import (
 	"github.com/tallystick/tallystick/config/tomlfile"
 )
 
-// MaxFileBytes is the largest file that Load reads. The TOML parser recurses,
-// so this bounds its stack, as its own limit does.
+// MaxFileBytes is the largest file that Load reads. It also bounds the TOML parser's recursion.
 const MaxFileBytes = 64 << 10
 
-// Load reads the file at path, applies the environment over it and validates
-// the result. The error names every problem found, one a line; it wraps
-// fs.ErrNotExist where there is no file. A file without any text is refused,
-// because it is more likely a damaged one than a wish for all defaults.
+// Load reads the file at path, applies the environment and validates the result. The error
+// lists every problem, one per line, and wraps fs.ErrNotExist if the file is missing.
+// An empty file is rejected, because it is probably damaged.
 func Load(path string) (Config, error) {
 	c, _, err := load(path)
 	return c, err
 }
 
-// load is Load, with the source of every setting by its name.
+// load is like Load, but also returns the source of each setting, keyed by name.
 func load(path string) (Config, map[string]Source, error) {
 	data, err := readFile(path)
 	if err != nil {
@@ -41,7 +39,7 @@ func load(path string) (Config, map[string]Source, error) {
 	return c, sources, nil
 }
 
-// readFile reads a file of at most MaxFileBytes, whose text is UTF-8 then.
+// readFile reads a file of at most MaxFileBytes and converts it to UTF-8.
 func readFile(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -61,11 +59,11 @@ func readFile(path string) ([]byte, error) {
 	return data, nil
 }
 
-// parse makes a Config of the text of a file. environ ("NAME=value") is searched
-// for unknown variables; the values of known ones viper reads by itself.
+// parse builds a Config from a file's content. It uses environ ("NAME=value") only to find
+// unknown variables, because viper reads the known ones from the process environment.
 func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
-		return Config{}, nil, errors.New("the file is empty; write a new one with `tally init`, or one comment to take every default")
+		return Config{}, nil, errors.New("the file is empty; create a new one with `tally init`, or add a comment line to use the defaults")
 	}
 	tree := strictTOML{}
 	v := viper.NewWithOptions(viper.WithDecoderRegistry(tree))
@@ -97,8 +95,7 @@ func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	return c, sources, errors.Join(problems...)
 }
 
-// take moves the setting's value from viper, if there is one, and says where it
-// was found.
+// take copies the setting's value, if set, from viper to c and returns its source.
 func (s setting) take(v *viper.Viper, c *Config) (Source, error) {
 	_, inEnvironment := os.LookupEnv(s.environment())
 	raw := v.Get(s.name)
@@ -117,7 +114,8 @@ func (s setting) take(v *viper.Viper, c *Config) (Source, error) {
 	return source, nil
 }
 
-// subject names the setting in an error: by the variable that set it, if one did.
+// subject returns the name to use in errors: the variable's name if the value came from the environment, and
+// otherwise the setting's name.
 func (s setting) subject(source Source) string {
 	if source == FromEnvironment {
 		return s.environment()
@@ -125,31 +123,30 @@ func (s setting) subject(source Source) string {
 	return s.name
 }
 
-// unknownKeys reports every key of the file that is no setting, and every
-// section that is no table.
+// unknownKeys reports keys that are not settings, and sections that are not tables.
 func unknownKeys(tree map[string]any) []error {
 	known := knownNames()
 	var problems []error
 	for _, name := range slices.Sorted(maps.Keys(tree)) {
 		value := tree[name]
 		table, isTable := value.(map[string]any)
-		section := name == "comet" || isSection(name)
+		isKnown := name == "comet" || isSection(name)
 		switch {
-		case section && !isTable:
+		case isKnown && !isTable:
 			problems = append(problems, fmt.Errorf("%s = %w", name, wrong(value, "a table, ["+name+"]")))
 		case name == "comet":
-		case section:
+		case isKnown || len(table) > 0:
 			for _, inner := range slices.Sorted(maps.Keys(table)) {
 				problems = append(problems, unknownKey(name+"."+inner, known)...)
 			}
 		default:
-			problems = append(problems, unknownName(name, table, isTable, known)...)
+			problems = append(problems, unknownKey(name, known)...)
 		}
 	}
 	return problems
 }
 
-// knownNames are all keys and all tables.
+// knownNames returns the names of all keys and tables.
 func knownNames() []string {
 	names := []string{"comet"}
 	for _, s := range settings {
@@ -161,42 +158,23 @@ func knownNames() []string {
 	return names
 }
 
-// unknownName judges a name outside every section: a key of none, or a section
-// that there is not.
-func unknownName(name string, table map[string]any, isTable bool, known []string) []error {
-	if !isTable || len(table) == 0 {
-		return unknownKey(name, known)
-	}
-	var problems []error
-	for _, inner := range slices.Sorted(maps.Keys(table)) {
-		problems = append(problems, unknownKey(name+"."+inner, known)...)
-	}
-	return problems
-}
-
 func unknownKey(name string, known []string) []error {
 	if slices.Contains(known, name) {
 		return nil
 	}
-	return []error{fmt.Errorf("%s: no such key%s", name, question(Nearest(name, known)))}
+	return []error{fmt.Errorf("%s: unknown setting%s", name, didYouMean(Nearest(name, known)))}
 }
 
 func isSection(name string) bool {
-	for _, s := range sections {
-		if name != "" && s.name == name {
-			return true
-		}
-	}
-	return false
+	return name != "" && slices.ContainsFunc(sections, func(s section) bool { return s.name == name })
 }
 
-// strictTOML decodes TOML for viper and keeps what it decoded. It refuses what
-// viper would change or lose: names that differ in case only, names with dots
-// in quotes, and values of types that no setting has. TOML itself refuses a key
-// that stands twice.
+// strictTOML decodes TOML for viper and retains the result. It rejects input that viper would
+// alter or lose: names that differ only in case, quoted names with dots, and unsupported types.
+// The TOML parser itself rejects duplicate keys.
 type strictTOML map[string]any
 
-// Decoder returns the receiver itself, which knows one format.
+// Decoder implements viper.DecoderRegistry for TOML only.
 func (t strictTOML) Decoder(string) (viper.Decoder, error) { return t, nil }
 
 // Decode reads data into the receiver and, for viper, into tree.

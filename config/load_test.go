@@ -150,17 +150,17 @@ var refusedFiles = []struct{ name, file, want string }{
 	{"quoted dot", "\"rpc.max_batch\"=1", `"rpc.max_batch": want a key of lower-case`},
 	{"quoted dot in comet", "[comet]\n\"p2p.pex\"=true", `comet."p2p.pex": want a key of lower-case`},
 	{"empty key", "\"\"=1", `"": want a key of lower-case`},
-	{"date", "[comet]\nx = 2026-01-01", "comet.x = 2026-01-01: want text"},
-	{"infinity", "[comet]\nx = inf", "comet.x = +Inf: want text, a whole number, a finite number"},
-	{"deep", "[comet]\nx = " + strings.Repeat("[", 40) + strings.Repeat("]", 40), "want at most 16 tables or arrays inside one another"},
+	{"date", "[comet]\nx = 2026-01-01", "comet.x = 2026-01-01: want a string"},
+	{"infinity", "[comet]\nx = inf", "comet.x = +Inf: want a string, a whole number, a finite number"},
+	{"deep", "[comet]\nx = " + strings.Repeat("[", 40) + strings.Repeat("]", 40), "want at most 16 levels of nested tables or arrays"},
 	{"very deep", "x = " + strings.Repeat("[", 60_000), "line 1, column 10005: arrays and inline tables are nested more"},
 
-	{"unknown section", "[rcp]\nlisten='a:1'", "rcp.listen: no such key; did you mean rpc.listen?"},
-	{"unknown key", "[rpc]\nmax_batches=1", "rpc.max_batches: no such key; did you mean rpc.max_batch?"},
-	{"unknown top key", "monicker='x'", "monicker: no such key; did you mean moniker?"},
-	{"key without its section", "listen='x'", "listen: no such key; did you mean p2p.listen?"},
-	{"nothing near", "zzzzzzzzzzzzzzzz=1", "zzzzzzzzzzzzzzzz: no such key"},
-	{"unknown empty section", "[metric]", "metric: no such key; did you mean metrics?"},
+	{"unknown section", "[rcp]\nlisten='a:1'", "rcp.listen: unknown setting; did you mean rpc.listen?"},
+	{"unknown key", "[rpc]\nmax_batches=1", "rpc.max_batches: unknown setting; did you mean rpc.max_batch?"},
+	{"unknown top key", "monicker='x'", "monicker: unknown setting; did you mean moniker?"},
+	{"key without its section", "listen='x'", "listen: unknown setting; did you mean p2p.listen?"},
+	{"nothing near", "zzzzzzzzzzzzzzzz=1", "zzzzzzzzzzzzzzzz: unknown setting"},
+	{"unknown empty section", "[metric]", "metric: unknown setting; did you mean metrics?"},
 	{"key within a key", "[rpc.max_batch]\nx=1", "rpc.max_batch = map[x:1]: want a whole number from 1 to 10000"},
 	{"section as a value", "rpc = 'x'", `rpc = "x": want a table, [rpc]`},
 	{"section as a list", "[[rpc]]\nmax_batch=1", "want a table, [rpc]"},
@@ -175,12 +175,12 @@ var refusedFiles = []struct{ name, file, want string }{
 	{"duration without a unit", "[rpc]\nwait_timeout='30'", `rpc.wait_timeout = "30": want a duration`},
 	{"duration of words", "[rpc]\nwait_timeout='soon'", `rpc.wait_timeout = "soon": want a duration`},
 	{"huge duration", "[rpc]\nwait_timeout='9999999h'", `rpc.wait_timeout = "9999999h": want a duration`},
-	{"text for a list", "[p2p]\npeers='x'", `p2p.peers = "x": want a list of "nodeID@host:port"`},
-	{"number in a list", "[p2p]\npeers=[1]", "p2p.peers = [1]: want a list of"},
-	{"text for heights", "[consensus]\nskip_upgrades='7'", `consensus.skip_upgrades = "7": want a list of heights of blocks`},
-	{"text among heights", "[consensus]\nskip_upgrades=['7']", "consensus.skip_upgrades = [7]: want a list of heights"},
-	{"a negative height", "[consensus]\nskip_upgrades=[-7]", "consensus.skip_upgrades = [-7]: want a list of heights"},
-	{"table for a text", "[moniker]\nx=1", "moniker.x: no such key"},
+	{"text for a list", "[p2p]\npeers='x'", `p2p.peers = "x": want a list in which each entry is "nodeID@host:port"`},
+	{"number in a list", "[p2p]\npeers=[1]", "p2p.peers = [1]: want a list"},
+	{"text for heights", "[consensus]\nskip_upgrades='7'", `consensus.skip_upgrades = "7": want a list of distinct block heights`},
+	{"text among heights", "[consensus]\nskip_upgrades=['7']", "consensus.skip_upgrades = [7]: want a list of distinct block heights"},
+	{"a negative height", "[consensus]\nskip_upgrades=[-7]", "consensus.skip_upgrades = [-7]: want a list of distinct block heights"},
+	{"table for a text", "[moniker]\nx=1", "moniker.x: unknown setting"},
 	{"long value is cut", "[log]\nlevel='" + strings.Repeat("é", 5000) + "'", `…: want "debug", "info", "warn" or "error"`},
 }
 
@@ -208,7 +208,7 @@ func TestEveryProblemAtOnce(t *testing.T) {
 	path := fileOf(t, "x=1\n[rpc]\nmax_batch=0\nlisten=5\n[comet]\n")
 	_, err := Load(path)
 	want := `config file ` + path + `:
-x: no such key
+x: unknown setting
 TALLY_RPC_MAX_BACH: no such setting; did you mean TALLY_RPC_MAX_BATCH?
 rpc.listen = 5: want "host:port" with a host (0.0.0.0 for every interface) and a port from 0 to 65535
 TALLY_RPC_MAX_WAITING = "many": want a whole number from 1 to 1000000

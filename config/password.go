@@ -5,18 +5,17 @@ import (
 	"strings"
 )
 
-// hidden stands where a password was.
+// hidden replaces a password.
 const hidden = "…"
 
-// WithoutPassword is a database's path or URL as it may be shown, logged or compared:
-// with … in place of each password that is in it. Where it cannot be read it hides too
-// much sooner than too little.
-func WithoutPassword(where string) string {
-	scheme, rest, ok := strings.Cut(where, "://")
+// WithoutPassword returns a database path or URL with each password replaced by …, for display,
+// logging and comparison. If the URL is malformed, it errs on the side of hiding too much.
+func WithoutPassword(dsn string) string {
+	scheme, rest, ok := strings.Cut(dsn, "://")
 	if !ok {
-		return where
+		return dsn
 	}
-	if u, err := url.Parse(where); err != nil || u.User != nil {
+	if u, err := url.Parse(dsn); err != nil || u.User != nil {
 		if at := strings.LastIndexByte(rest, '@'); at >= 0 {
 			if user, _, has := strings.Cut(rest[:at], ":"); has {
 				rest = user + ":" + hidden + rest[at:]
@@ -37,8 +36,8 @@ func WithoutPassword(where string) string {
 	return scheme + "://" + before + "?" + strings.Join(pairs, "&")
 }
 
-// database makes a setting of a database one whose password is never shown. The file
-// itself has it.
+// database hides the password of a database setting in errors and in the result of Show. The file keeps the
+// password.
 func database(s setting, field func(*Config) *string) setting {
 	check := s.check
 	without := func(c *Config) Config {

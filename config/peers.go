@@ -10,10 +10,8 @@ import (
 	"github.com/tallystick/tallystick/config/tomlfile"
 )
 
-// AddPeers adds nodes to p2p.peers in the file at path and leaves the rest of its
-// text as it is. A node that is listed already gets the address given; no
-// node is removed. The file is replaced in one step, and only if it then says
-// what it should.
+// AddPeers adds nodes to p2p.peers in the file at path, or updates their addresses, and leaves
+// the rest of the file unchanged. It verifies the edit and then replaces the file atomically.
 func AddPeers(path string, peers []string) error {
 	data, err := readFile(path)
 	if err != nil {
@@ -30,7 +28,7 @@ func AddPeers(path string, peers []string) error {
 	line := "peers = " + tomlList(all)
 	changed := withPeers(string(data), line)
 	if now, err := peersIn([]byte(changed)); err != nil || !slices.Equal(now, all) || len(changed) > MaxFileBytes {
-		return fmt.Errorf("config file %s: p2p.peers is written in a way that cannot be changed here: set it to %s", path, tomlList(all))
+		return fmt.Errorf("config file %s: p2p.peers cannot be updated automatically: edit the file and set it to %s", path, tomlList(all))
 	}
 	if err := atomicfile.Write(path, 0o644, atomicfile.Bytes([]byte(changed))); err != nil {
 		return fmt.Errorf("write config file %s: %w", path, err)
@@ -38,7 +36,7 @@ func AddPeers(path string, peers []string) error {
 	return nil
 }
 
-// peersIn reads p2p.peers, whatever else there is.
+// peersIn reads p2p.peers and ignores all other keys.
 func peersIn(data []byte) ([]string, error) {
 	var file struct {
 		P2P struct {
@@ -49,7 +47,7 @@ func peersIn(data []byte) ([]string, error) {
 	return file.P2P.Peers, err
 }
 
-// joinPeers keeps the order of old, and appends what is new.
+// joinPeers appends new peers to the old list, and updates the peers that are already listed.
 func joinPeers(old, added []string) []string {
 	all := slices.Clone(old)
 	for _, peer := range added {
@@ -64,12 +62,14 @@ func joinPeers(old, added []string) []string {
 	return all
 }
 
-func tomlList(items []string) string {
+func tomlList(items []string) string { return "[" + joinQuoted(items, ", ") + "]" }
+
+func joinQuoted(items []string, separator string) string {
 	quoted := make([]string, len(items))
 	for i, item := range items {
 		quoted[i] = tomlString(item)
 	}
-	return "[" + strings.Join(quoted, ", ") + "]"
+	return strings.Join(quoted, separator)
 }
 
 var (
@@ -78,8 +78,8 @@ var (
 	peersLine = regexp.MustCompile(`^\s*peers\s*=\s*\[[^\]]*\]\s*(#.*)?$`)
 )
 
-// withPeers puts line in the place of the one that sets p2p.peers, or beneath
-// the head of its table, or at the end with a head of its own.
+// withPeers replaces the line that sets p2p.peers. If there is no such line, it inserts one
+// below the [p2p] header, and appends that header first if it is missing.
 func withPeers(text, line string) string {
 	lines := strings.Split(text, "\n")
 	head := slices.IndexFunc(lines, p2pHead.MatchString)

@@ -9,36 +9,34 @@ import (
 	"time"
 )
 
-// A setting is one key: its name and meaning, and how to move its value between
-// the file, the environment and a Config.
+// A setting describes one key and converts its value between the file, the environment and a Config.
 type setting struct {
 	// name is the key with its section: "rpc.max_batch".
 	name string
-	// doc says what the key means, as it stands in the file's comments.
+	// doc is the description in the file's comments.
 	doc string
-	// form is the value expected, to complete "want …".
+	// form describes the expected value. It appears after the word "want" in error messages.
 	form string
-	// reset stores the default; nil where that is zero.
+	// reset stores the default. It is nil for lists.
 	reset func(*Config)
-	// decode stores a value that the TOML decoder made; false if the type is wrong.
+	// decode stores a value from the TOML decoder and reports whether its type is right.
 	decode func(*Config, any) bool
-	// parse stores a value written as text; false if it cannot be read.
+	// parse stores a value from the environment and reports whether it is well-formed.
 	parse func(*Config, string) bool
 	// render writes the value as TOML.
 	render func(*Config) string
-	// show is render where something of the value is not to be seen; nil where all is.
+	// show, if not nil, is like render, but hides secrets.
 	show func(*Config) string
-	// check judges the value; nil is good.
+	// check validates the value.
 	check func(*Config) error
-	// live says that a running node takes a new value.
+	// live reports whether a running node can reload the setting.
 	live bool
 }
 
-// live makes a setting one that a running node takes, and says so to who reads
-// the file.
+// live marks a setting as reloadable and says so in the setting's description.
 func live(s setting) setting {
 	s.live = true
-	s.doc += "\nA running node takes it on SIGHUP."
+	s.doc += "\nReloaded on SIGHUP."
 	return s
 }
 
@@ -47,7 +45,7 @@ func (s setting) environment() string {
 	return environmentPrefix + strings.ToUpper(strings.ReplaceAll(s.name, ".", "_"))
 }
 
-// wrong is the one form in which a bad value is reported.
+// The wrong function returns the error for an invalid value.
 func wrong(value any, form string) error {
 	text := fmt.Sprintf("%v", value)
 	if s, ok := value.(string); ok {
@@ -60,12 +58,12 @@ func wrong(value any, form string) error {
 	return fmt.Errorf("%s: want %s", text, form)
 }
 
-// A form is how values of a type are written, whether they stand alone or in a list.
+// A form converts values of one type, alone or in a list, to and from text.
 type form[T any] struct {
-	// written is the text of a value that the TOML decoder made; false if the type is wrong.
+	// The written function converts a value from the TOML decoder to text; ok is false if its type is wrong.
 	written func(raw any) (text string, ok bool)
 	parse   func(text string) (T, error)
-	shown   func(T) any // as inlineTOML writes it
+	shown   func(T) any // the argument for inlineTOML
 }
 
 func asText(raw any) (string, bool) { text, ok := raw.(string); return text, ok }
@@ -78,8 +76,8 @@ var (
 	heightForm   = form[uint64]{asNumber, func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) }, func(n uint64) any { return n }}
 )
 
-// one makes a setting of a value that good accepts.
-func one[T any](name string, standard T, doc, want string, of form[T], field func(*Config) *T, good func(T) bool) setting {
+// scalar defines a single-valued setting, whose value is validated by the function named good.
+func scalar[T any](name string, defaultValue T, doc, want string, of form[T], field func(*Config) *T, good func(T) bool) setting {
 	parse := func(c *Config, text string) (ok bool) {
 		v, err := of.parse(text)
 		*field(c) = v
@@ -87,7 +85,7 @@ func one[T any](name string, standard T, doc, want string, of form[T], field fun
 	}
 	return setting{
 		name: name, doc: doc, form: want,
-		reset: func(c *Config) { *field(c) = standard },
+		reset: func(c *Config) { *field(c) = defaultValue },
 		decode: func(c *Config, raw any) bool {
 			text, ok := of.written(raw)
 			return ok && parse(c, text)
@@ -103,8 +101,8 @@ func one[T any](name string, standard T, doc, want string, of form[T], field fun
 	}
 }
 
-// whole makes a setting of an integer from low to high.
-func whole[T int | int64](name string, standard T, doc, unit string, field func(*Config) *T, low, high T) setting {
+// The whole function defines an integer setting with the range [low, high].
+func whole[T int | int64](name string, defaultValue T, doc, unit string, field func(*Config) *T, low, high T) setting {
 	want := strings.TrimSpace(fmt.Sprintf("a whole number from %d to %d %s", low, high, unit))
 	parse := func(text string) (T, error) {
 		n, err := strconv.ParseInt(text, 10, 64)
@@ -114,21 +112,22 @@ func whole[T int | int64](name string, standard T, doc, unit string, field func(
 		return T(n), err
 	}
 	of := form[T]{asNumber, parse, func(n T) any { return n }}
-	return one(name, standard, doc, want, of, field, func(n T) bool { return n >= low && n <= high })
+	return scalar(name, defaultValue, doc, want, of, field, func(n T) bool { return n >= low && n <= high })
 }
 
-// text makes a setting of a string that good accepts.
-func text(name, standard, doc, want string, field func(*Config) *string, good func(string) bool) setting {
-	return one(name, standard, doc, want, textForm, field, good)
+// The text function defines a string setting, whose value is validated by the function named good.
+func text(name, defaultValue, doc, want string, field func(*Config) *string, good func(string) bool) setting {
+	return scalar(name, defaultValue, doc, want, textForm, field, good)
 }
 
-// duration makes a setting of a time span from low to high.
-func duration(name string, standard time.Duration, doc string, field func(*Config) *time.Duration, low, high time.Duration) setting {
+// duration defines a duration setting with the range [low, high].
+func duration(name string, defaultValue time.Duration, doc string, field func(*Config) *time.Duration, low, high time.Duration) setting {
 	want := fmt.Sprintf(`a duration from %s to %s, such as "%s"`, durationText(low), durationText(high), durationText(high/2))
-	return one(name, standard, doc, want, durationForm, field, func(d time.Duration) bool { return d >= low && d <= high })
+	return scalar(name, defaultValue, doc, want, durationForm, field, func(d time.Duration) bool { return d >= low && d <= high })
 }
 
-// many makes a setting of a list, without its check. An empty list is nil.
+// The many function defines a list setting. The caller must set the setting's check function. An empty list is
+// nil.
 func many[T any](name, doc, want string, of form[T], field func(*Config) *[]T, render func([]T) string) setting {
 	add := func(c *Config, text string) bool {
 		v, err := of.parse(text)
@@ -161,26 +160,26 @@ func many[T any](name, doc, want string, of form[T], field func(*Config) *[]T, r
 	}
 }
 
-// list makes a setting of a list of strings, none the same as another by key,
-// at most limit of them.
+// list defines a setting of at most limit strings. The key function validates an item and returns its identifier,
+// which must be unique in the list.
 func list(name, doc, want string, field func(*Config) *[]string, limit int, key func(string) (string, bool)) setting {
-	s := many(name, doc, "a list of "+want, textForm, field, listText)
+	s := many(name, doc, "a list in which each entry is "+want, textForm, field, listText)
 	s.check = func(c *Config) error { return checkList(*field(c), want, limit, key) }
 	return s
 }
 
 const (
-	mostHeights = 100
-	heightsForm = "a list of heights of blocks, each once, such as [120000]"
+	maxHeights  = 100
+	heightsForm = "a list of distinct block heights, such as [120000]"
 )
 
-// heights makes a setting of a list of blocks' heights.
+// heights defines a list of block heights.
 func heights(name, doc string, field func(*Config) *[]uint64) setting {
 	s := many(name, doc, heightsForm, heightForm, field, heightsText)
 	s.check = func(c *Config) error {
 		list := *field(c)
-		if len(list) > mostHeights {
-			return fmt.Errorf("%d items: want at most %d", len(list), mostHeights)
+		if len(list) > maxHeights {
+			return fmt.Errorf("%d items: want at most %d", len(list), maxHeights)
 		}
 		for i, height := range list {
 			if height == 0 || height > 1<<63-1 || slices.Contains(list[:i], height) {
@@ -208,23 +207,19 @@ func checkList(items []string, form string, limit int, key func(string) (string,
 			return fmt.Errorf("item %d is %w", i+1, wrong(item, form))
 		}
 		if first, again := seen[k]; again {
-			return fmt.Errorf("item %d names the same as item %d (%s): want each once", i+1, first, k)
+			return fmt.Errorf("item %d duplicates item %d (%s): remove one of them", i+1, first, k)
 		}
 		seen[k] = i + 1
 	}
 	return nil
 }
 
-// listText writes a list as TOML, an item a line when there are several.
+// listText formats a list as TOML, with one item per line if there are several.
 func listText(items []string) string {
-	quoted := make([]string, len(items))
-	for i, item := range items {
-		quoted[i] = tomlString(item)
-	}
 	if len(items) < 2 {
-		return "[" + strings.Join(quoted, "") + "]"
+		return tomlList(items)
 	}
-	return "[\n  " + strings.Join(quoted, ",\n  ") + ",\n]"
+	return "[\n  " + joinQuoted(items, ",\n  ") + ",\n]"
 }
 
 // durationText is Duration.String without trailing zero units: 2m, not 2m0s.
@@ -239,14 +234,13 @@ func durationText(d time.Duration) string {
 	return s
 }
 
-// mostCount bounds what is counted; it fits an int on every platform.
-const mostCount = 10_000_000
+// maxCount bounds transaction counts. It fits in an int on every platform.
+const maxCount = 10_000_000
 
-// errDuration says how people write durations.
 var errDuration = errors.New("want a duration such as 90s, 10m, 72h or 7d")
 
-// ParseDuration reads a duration as time.ParseDuration does, and days of 24 hours
-// before the other units: 7d, 1d12h. Its error says which forms there are.
+// ParseDuration is time.ParseDuration with an optional leading number of 24-hour days, such as
+// 7d or 1d12h. Its error lists the accepted forms.
 func ParseDuration(text string) (time.Duration, error) {
 	days, rest, found := strings.Cut(text, "d")
 	if !found {
@@ -256,13 +250,13 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 		return d, nil
 	}
-	const most = 100_000 // days, so that nothing wraps
+	const limit = 100_000 // days, to prevent overflow
 	n, err := strconv.ParseUint(days, 10, 64)
 	var d time.Duration
 	if err == nil && rest != "" {
 		d, err = time.ParseDuration(rest)
 	}
-	if err != nil || n > most || strings.ContainsAny(rest, "+-") || d >= 24*time.Hour {
+	if err != nil || n > limit || strings.ContainsAny(rest, "+-") || d >= 24*time.Hour {
 		return 0, errDuration
 	}
 	return time.Duration(n)*24*time.Hour + d, nil

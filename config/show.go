@@ -10,7 +10,7 @@ import (
 // Source is where an effective value came from.
 type Source string
 
-// The three sources, the later replacing the earlier.
+// The sources, in increasing order of precedence.
 const (
 	FromDefault     Source = "default"
 	FromFile        Source = "file"
@@ -21,18 +21,16 @@ const (
 type Setting struct {
 	// Key is the dotted name, "rpc.max_batch".
 	Key string `json:"key"`
-	// Value is the value as TOML, a database's without its password.
+	// Value is the value as TOML, with any database password hidden.
 	Value string `json:"value"`
-	// Source is where it came from.
+	// Source is where the value came from.
 	Source Source `json:"source"`
-	// Variable is the environment variable that overrides the key, empty for
-	// CometBFT's own.
+	// Variable is the environment variable that overrides the key. It is empty for [comet] keys.
 	Variable string `json:"variable,omitempty"`
 }
 
-// Show loads the file at path as Load does, and lists every setting with its
-// effective value and source, in the order of the file; those of CometBFT last,
-// in the order of their names.
+// Show loads the file at path like Load and lists every setting with its effective value and
+// source, in file order. CometBFT's settings come last, sorted by name.
 func Show(path string) ([]Setting, error) {
 	c, sources, err := load(path)
 	if err != nil {
@@ -65,7 +63,7 @@ func showTree(path string, tree map[string]any) []Setting {
 	return shown
 }
 
-// inlineTOML writes a checked value on one line.
+// inlineTOML writes a validated value on one line.
 func inlineTOML(value any) string {
 	switch v := value.(type) {
 	case string:

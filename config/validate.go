@@ -11,14 +11,12 @@ import (
 	"unicode/utf8"
 )
 
-// Validate reports every value that the node could not run with, all at once:
-// an error that joins one line a problem, each naming the key, the value and
-// what is expected. It returns nil where there is none.
+// Validate reports all invalid values, one per line, each with its key and the expected form.
 func (c Config) Validate() error {
 	return c.validate(func(s setting) string { return s.name })
 }
 
-// validate is Validate, with problems named by subject.
+// validate is like Validate, but calls the subject function to name the setting in each error.
 func (c Config) validate(subject func(setting) string) error {
 	var problems []error
 	for _, s := range settings {
@@ -33,7 +31,7 @@ func (c Config) validate(subject func(setting) string) error {
 	return errors.Join(problems...)
 }
 
-// conflicts reports values that are good each by itself but not together.
+// conflicts reports values that are valid individually but not together.
 func (c Config) conflicts() []error {
 	var problems []error
 	const envelopeBytes = 4096
@@ -46,31 +44,36 @@ func (c Config) conflicts() []error {
 	for _, q := range []struct {
 		key   string
 		bytes int64
-		orNot string // what else is good
+		orNot string // the alternative, for the message
 	}{
 		{"mempool.max_bytes", c.Mempool.MaxBytes, ""},
 		{"mempool.account_bytes", c.Mempool.AccountBytes, "0 or "}, {"mempool.member_bytes", c.Mempool.MemberBytes, "0 or "},
 	} {
 		if q.bytes < least && (q.bytes != 0 || q.orNot == "") {
 			problems = append(problems, fmt.Errorf(
-				"%s = %d: want %sat least %d, which a transaction of mempool.max_tx_bytes counts for",
+				"%s = %d: want %sat least %d, so that a transaction of mempool.max_tx_bytes fits",
 				q.key, q.bytes, q.orNot, least))
 		}
 	}
 	if (c.RPC.TLSCert == "") != (c.RPC.TLSKey == "") {
 		problems = append(problems, fmt.Errorf(
-			"rpc.tls_cert = %q, rpc.tls_key = %q: want both, for TLS, or neither", c.RPC.TLSCert, c.RPC.TLSKey))
+			"rpc.tls_cert = %q, rpc.tls_key = %q: set both to enable TLS, or neither", c.RPC.TLSCert, c.RPC.TLSKey))
 	}
 	if (c.Signer.Listen == "") != (c.Signer.Key == "") || c.Signer.Listen == "" && c.Signer.ID != "" {
 		problems = append(problems, fmt.Errorf(
-			"signer.listen = %q, signer.key = %q: want both, where a signer has the validator's key, or nothing of [signer]", c.Signer.Listen, c.Signer.Key))
+			"signer.listen = %q, signer.key = %q: set both to use a remote signer, or leave all of [signer] empty", c.Signer.Listen, c.Signer.Key))
 	}
 	if c.RPC.Burst != 0 && c.RPC.Rate == 0 {
-		problems = append(problems, fmt.Errorf("rpc.burst = %d: want a rpc.rate with it, or 0", c.RPC.Burst))
+		problems = append(problems, fmt.Errorf("rpc.burst = %d: set rpc.rate too, or set rpc.burst to 0", c.RPC.Burst))
+	}
+	if c.Explorer.AddressBook != "" && len(c.Explorer.AddressBookViewers) == 0 && c.Explorer.KeysFile == "" {
+		problems = append(problems, fmt.Errorf(
+			"explorer.address_book = %q: set explorer.address_book_viewers to the networks that may see the names, or set explorer.keys_file",
+			c.Explorer.AddressBook))
 	}
 	if keep, _ := ParseKeep(c.Storage.Keep); keep != (Keep{}) && c.Snapshot.Interval == 0 {
 		problems = append(problems, fmt.Errorf(
-			"storage.keep = %q: want a snapshot.interval with it, since what stays begins with a snapshot", c.Storage.Keep))
+			"storage.keep = %q: pruning requires snapshots, so snapshot.interval must not be 0s", c.Storage.Keep))
 	}
 	listeners := []struct{ key, address string }{
 		{"p2p.listen", c.P2P.Listen}, {"rpc.listen", c.RPC.Listen}, {"metrics.listen", c.Metrics.Listen},
@@ -80,18 +83,17 @@ func (c Config) conflicts() []error {
 		for _, b := range listeners[:i] {
 			if collide(a.address, b.address) {
 				problems = append(problems, fmt.Errorf(
-					"%s = %q: want another port than that of %s, %q", a.key, a.address, b.key, b.address))
+					"%s = %q: the port is already used by %s, %q", a.key, a.address, b.key, b.address))
 			}
 		}
 	}
 	return problems
 }
 
-// pendingBytes is what a waiting transaction of a length counts for: that is
-// app.PendingBytes, as a test of node checks.
+// pendingBytes duplicates app.PendingBytes. A test in package node checks that they agree.
 func pendingBytes(length int) int64 { return 1280 + 4*int64(length) }
 
-// collide reports whether one process cannot listen on both addresses.
+// collide reports whether two listen addresses conflict, so that a process cannot bind both.
 func collide(a, b string) bool {
 	hostA, portA, okA := splitAddress(a)
 	hostB, portB, okB := splitAddress(b)
@@ -106,14 +108,13 @@ func everyInterface(host string) bool {
 	return err == nil && ip.IsUnspecified()
 }
 
-// plainName is a key that a person cannot take for another, nor for one of another table:
-// names do not differ in case only, and have no dots.
+// plainName matches unambiguous keys: upper case and dots are not allowed.
 var plainName = regexp.MustCompile(`^[a-z0-9_-]{1,100}$`)
 
-// deepest is the most tables and arrays that may stand inside one another.
-const deepest = 16
+// maxDepth limits the nesting of tables and arrays.
+const maxDepth = 16
 
-// checkTree reports the names under path, and the values of types, that no setting can have.
+// checkTree reports invalid names and unsupported value types under path.
 func checkTree(path string, tree map[string]any, depth int) []error {
 	var problems []error
 	for _, name := range slices.Sorted(maps.Keys(tree)) {
@@ -128,10 +129,10 @@ func checkTree(path string, tree map[string]any, depth int) []error {
 }
 
 func checkValue(path string, value any, depth int) []error {
-	if depth > deepest {
-		return []error{fmt.Errorf("%s: want at most %d tables or arrays inside one another", path, deepest)}
+	if depth > maxDepth {
+		return []error{fmt.Errorf("%s: want at most %d levels of nested tables or arrays", path, maxDepth)}
 	}
-	const form = "text, a whole number, a finite number, true or false, an array or a table"
+	const form = "a string, a whole number, a finite number, true or false, an array or a table"
 	good := true
 	switch v := value.(type) {
 	case bool, int64:
@@ -156,7 +157,7 @@ func checkValue(path string, value any, depth int) []error {
 	return nil
 }
 
-// joined is the dotted name of a key in the section at path, "" for none.
+// joined returns the dotted name of a key in the table at path, which is "" for the top level.
 func joined(path, name string) string {
 	if path == "" {
 		return name
@@ -164,7 +165,7 @@ func joined(path, name string) string {
 	return path + "." + name
 }
 
-// CheckAddress refuses a text that is no address which other nodes can dial.
+// CheckAddress returns an error unless other nodes can dial address.
 func CheckAddress(address string) error {
 	if !goodDial(address) {
 		return fmt.Errorf("%q: want %s", address, dialForm)

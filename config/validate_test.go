@@ -59,6 +59,10 @@ func TestRefusedValues(t *testing.T) {
 		{"external port 0", func(c *Config) { c.P2P.External = "a:0" }, "p2p.external = "},
 		{"explorer", func(c *Config) { c.Explorer.Listen = "on" }, `explorer.listen = "on": want an empty string or "host:port"`},
 		{"explorer's database", func(c *Config) { c.Explorer.Database = "mysql://db" }, `explorer.database = "mysql://db": want an empty string, a path or a URL`},
+		{"base path without a slash", func(c *Config) { c.Explorer.BasePath = "ledger" }, `explorer.base_path = "ledger": want`},
+		{"base path that is a host", func(c *Config) { c.Explorer.BasePath = "//a.example" }, "explorer.base_path = "},
+		{"base path with dots", func(c *Config) { c.Explorer.BasePath = "/a/.." }, "explorer.base_path = "},
+		{"address book without viewers", func(c *Config) { c.Explorer.AddressBook = "a.csv" }, "set explorer.address_book_viewers"},
 		{"metrics", func(c *Config) { c.Metrics.Listen = "off" }, `metrics.listen = "off": want an empty string or "host:port"`},
 		{"log format", func(c *Config) { c.Log.Format = "JSON" }, `log.format = "JSON": want "text" or "json"`},
 		{"log level", func(c *Config) { c.Log.Level = "trace" }, `log.level = "trace": want`},
@@ -73,8 +77,8 @@ func TestRefusedValues(t *testing.T) {
 		{"peer with two at signs", peer(someID + "@@a:1"), "p2p.peers = item 1 is "},
 		{"empty peer", peer(someID+"@a:1", ""), `p2p.peers = item 2 is "": want`},
 		{"two peers in one", peer(someID + "@a:1," + someID + "@b:1"), "p2p.peers = item 1 is "},
-		{"peer twice", peer(someID+"@a:1", someID+"@b:1"), "p2p.peers = item 2 names the same as item 1 (" + someID + ")"},
-		{"too many peers", peer(make([]string, mostPeers+1)...), "p2p.peers = 1001 items: want at most 1000"},
+		{"peer twice", peer(someID+"@a:1", someID+"@b:1"), "p2p.peers = item 2 duplicates item 1 (" + someID + ")"},
+		{"too many peers", peer(make([]string, maxPeers+1)...), "p2p.peers = 1001 items: want at most 1000"},
 
 		{"negative batch", func(c *Config) { c.RPC.MaxBatch = -1 }, "rpc.max_batch = -1: want"},
 		{"no waiting", func(c *Config) { c.RPC.MaxWaiting = 0 }, "rpc.max_waiting = 0: want"},
@@ -83,8 +87,8 @@ func TestRefusedValues(t *testing.T) {
 		{"no wait", func(c *Config) { c.RPC.WaitTimeout = 0 }, `rpc.wait_timeout = "0s": want`},
 		{"negative wait", func(c *Config) { c.RPC.WaitTimeout = -time.Second }, `rpc.wait_timeout = "-1s": want`},
 		{"no read", func(c *Config) { c.RPC.ReadTimeout = 0 }, "rpc.read_timeout = "},
-		{"certificate without a key", func(c *Config) { c.RPC.TLSCert = "c.pem" }, `rpc.tls_cert = "c.pem", rpc.tls_key = "": want both`},
-		{"key without a certificate", func(c *Config) { c.RPC.TLSKey = "k.pem" }, "want both"},
+		{"certificate without a key", func(c *Config) { c.RPC.TLSCert = "c.pem" }, `rpc.tls_cert = "c.pem", rpc.tls_key = "": set both`},
+		{"key without a certificate", func(c *Config) { c.RPC.TLSKey = "k.pem" }, "set both"},
 		{"path with a newline", func(c *Config) { c.RPC.KeysFile = "a\nb" }, "rpc.keys_file = "},
 		{"origin without a scheme", origin("app.example"), "rpc.allowed_origins = item 1"},
 		{"origin with a path", origin("https://app.example/"), "rpc.allowed_origins = item 1"},
@@ -93,15 +97,15 @@ func TestRefusedValues(t *testing.T) {
 		{"origin in capitals", origin("https://App.example"), "rpc.allowed_origins = item 1"},
 		{"origin with the standard port", origin("https://app.example:443"), "rpc.allowed_origins = item 1"},
 		{"origin that is a port", origin("http://:80"), "rpc.allowed_origins = item 1"},
-		{"origin with a star inside", origin("https://app.example", "*", "*"), "item 3 names the same as item 2"},
+		{"origin with a star inside", origin("https://app.example", "*", "*"), "item 3 duplicates item 2"},
 		{"the origin null", origin("null"), "rpc.allowed_origins = item 1"},
 		{"negative rate", func(c *Config) { c.RPC.Rate = -1 }, "rpc.rate = -1: want"},
-		{"burst without a rate", func(c *Config) { c.RPC.Burst = 5 }, "rpc.burst = 5: want a rpc.rate"},
+		{"burst without a rate", func(c *Config) { c.RPC.Burst = 5 }, "rpc.burst = 5: set rpc.rate too"},
 		{"proxy by name", proxies("proxy.example"), "rpc.trusted_proxies = item 1"},
 		{"proxy with bits beyond its mask", proxies("10.1.2.3/8"), "rpc.trusted_proxies = item 1"},
 		{"proxy with a zone", proxies("fe80::1%eth0"), "rpc.trusted_proxies = item 1"},
 		{"proxy with a port", proxies("10.1.2.3:80"), "rpc.trusted_proxies = item 1"},
-		{"proxy twice", proxies("10.1.2.3", "10.1.2.3/32"), "item 2 names the same as item 1"},
+		{"proxy twice", proxies("10.1.2.3", "10.1.2.3/32"), "item 2 duplicates item 1"},
 		{"mapped network", proxies("::ffff:10.0.0.0/104"), "rpc.trusted_proxies = item 1"},
 		{"endless idling", func(c *Config) { c.RPC.IdleTimeout = 2 * time.Hour }, `rpc.idle_timeout = "2h": want`},
 		{"negative cache", func(c *Config) { c.State.CacheBytes = -1 }, "state.cache_bytes = -1: want"},
@@ -115,8 +119,8 @@ func TestRefusedValues(t *testing.T) {
 		{"no delta", func(c *Config) { c.Consensus.TimeoutPrevoteDelta = 0 }, "consensus.timeout_prevote_delta = "},
 		{"slow commit", func(c *Config) { c.Consensus.TimeoutCommit = time.Hour }, "consensus.timeout_commit = "},
 		{"height 0", func(c *Config) { c.Consensus.SkipUpgrades = []uint64{0} }, "consensus.skip_upgrades = "},
-		{"height twice", func(c *Config) { c.Consensus.SkipUpgrades = []uint64{7, 8, 7} }, `consensus.skip_upgrades = [7, 8, 7]: want a list of heights`},
-		{"many heights", func(c *Config) { c.Consensus.SkipUpgrades = make([]uint64, mostHeights+1) }, "consensus.skip_upgrades = 101 items"},
+		{"height twice", func(c *Config) { c.Consensus.SkipUpgrades = []uint64{7, 8, 7} }, `consensus.skip_upgrades = [7, 8, 7]: want a list of distinct block heights`},
+		{"many heights", func(c *Config) { c.Consensus.SkipUpgrades = make([]uint64, maxHeights+1) }, "consensus.skip_upgrades = 101 items"},
 		{"no heartbeat", func(c *Config) { c.Consensus.HeartbeatInterval = 0 }, "consensus.heartbeat_interval = "},
 		{"negative workers", func(c *Config) { c.Admission.Workers = -1 }, "admission.workers = -1: want"},
 		{"no signers", func(c *Config) { c.Admission.SignerCacheBytes = 0 }, "admission.signer_cache_bytes = 0: want"},
@@ -126,7 +130,7 @@ func TestRefusedValues(t *testing.T) {
 		{"pool without room", func(c *Config) { c.Mempool.MaxBytes = 2 << 20 }, "mempool.max_bytes = 2097152: want at least 2098432"},
 		{"account without room", func(c *Config) { c.Mempool.AccountBytes = 1000 }, "mempool.account_bytes = 1000: want 0 or at least 2098432"},
 		{"member without room", func(c *Config) { c.Mempool.MemberBytes = 1000 }, "mempool.member_bytes = 1000: want 0 or at least 2098432"},
-		{"one port twice", func(c *Config) { c.Metrics.Listen = c.RPC.Listen }, `metrics.listen = "127.0.0.1:8545": want another port than that of rpc.listen`},
+		{"one port twice", func(c *Config) { c.Metrics.Listen = c.RPC.Listen }, `metrics.listen = "127.0.0.1:8545": the port is already used by rpc.listen`},
 		{"one port on every interface", func(c *Config) { c.P2P.Listen = "0.0.0.0:8545" }, "rpc.listen = "},
 
 		{"comet int", func(c *Config) { c.Comet = map[string]any{"x": 1} }, "comet.x = 1: want"},
@@ -189,5 +193,13 @@ func TestNearest(t *testing.T) {
 	}
 	if Nearest("x", nil) != "" {
 		t.Error("a suggestion from nothing")
+	}
+}
+
+func TestKeysFileReplacesAddressBookViewers(t *testing.T) {
+	c := Default()
+	c.Explorer.AddressBook, c.Explorer.KeysFile = "names.csv", "keys.toml"
+	if err := c.Validate(); err != nil {
+		t.Error(err)
 	}
 }

@@ -10,36 +10,34 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
-const fileHead = `# Tallystick's configuration.
+const fileHead = `# Tallystick node configuration.
 #
-# Every key may be left out; its default then holds. An unknown key is an error.
-# The environment overrides this file: rpc.listen is TALLY_RPC_LISTEN, and a
-# list is written there with commas. Durations are written like "500ms", "10s"
-# or "2m"; sizes are whole numbers of bytes.
+# Every setting is optional. An unknown setting is an error.
+# Environment variables override this file: TALLY_RPC_LISTEN sets rpc.listen.
+# Lists in variables are comma-separated. Durations look like "500ms", "10s"
+# or "2m". Sizes are in bytes.
 #
-# See what is in force with: tally config show
+# To see the effective values, run: tally config show
 `
 
 const cometHead = `
-# CometBFT's own settings, by its own names, for what the keys above do not
-# cover; they are not read from the environment. For example:
+# Raw CometBFT settings that are not covered above, under CometBFT's names.
+# They cannot be set by environment variables. For example:
 #
 #   [comet.p2p]
 #   send_rate = 20000000
 `
 
-// Write renders c with every key, its meaning, range and default, and puts it
-// at path in one step: after a crash there is the old file or the new one. An
-// existing file is replaced, keeping nothing. It refuses a c that Validate
-// refuses. What it wrote, Load reads back as c, but for lists and tables that
-// are empty: those are read as nil.
+// Write validates c and atomically creates or replaces the file at path. The file lists every key
+// with its description, range and default. Load reads it back as c, except that empty lists and
+// tables become nil.
 func Write(path string, c Config) error {
 	if err := c.Validate(); err != nil {
 		return fmt.Errorf("write config file %s:\n%w", path, err)
 	}
 	data := render(c)
 	if len(data) > MaxFileBytes {
-		return fmt.Errorf("write config file %s: %d bytes, more than the %d that are read again", path, len(data), MaxFileBytes)
+		return fmt.Errorf("write config file %s: %d bytes, which exceeds the limit of %d", path, len(data), MaxFileBytes)
 	}
 	if err := atomicfile.Write(path, 0o644, atomicfile.Bytes(data)); err != nil {
 		return fmt.Errorf("write config file %s: %w", path, err)
@@ -51,7 +49,7 @@ func Write(path string, c Config) error {
 func render(c Config) []byte {
 	var b strings.Builder
 	b.WriteString(fileHead)
-	standard := Default()
+	defaults := Default()
 	for _, section := range sections {
 		if section.name != "" {
 			fmt.Fprintf(&b, "\n# %s\n[%s]\n", section.doc, section.name)
@@ -61,8 +59,8 @@ func render(c Config) []byte {
 			if table != section.name {
 				continue
 			}
-			fmt.Fprintf(&b, "\n# %s\n# Wanted: %s. Default: %s.\n%s = %s\n",
-				strings.ReplaceAll(s.doc, "\n", "\n# "), s.form, s.render(&standard), key, s.render(&c))
+			fmt.Fprintf(&b, "\n# %s\n# Allowed: %s. Default: %s.\n%s = %s\n",
+				strings.ReplaceAll(s.doc, "\n", "\n# "), s.form, s.render(&defaults), key, s.render(&c))
 		}
 	}
 	b.WriteString(cometHead)
@@ -72,8 +70,7 @@ func render(c Config) []byte {
 	return []byte(b.String())
 }
 
-// renderTable writes a checked table: its values first, then its tables, each
-// in the order of their names.
+// renderTable writes a validated table: first its values and then its subtables, both sorted by name.
 func renderTable(b *strings.Builder, path string, table map[string]any) {
 	fmt.Fprintf(b, "\n[%s]\n", path)
 	names := slices.Sorted(maps.Keys(table))
@@ -89,7 +86,7 @@ func renderTable(b *strings.Builder, path string, table map[string]any) {
 	}
 }
 
-// splitName takes "section.key" apart; the section is "" where there is none.
+// splitName splits "section.key". The section is "" for a top-level key.
 func splitName(name string) (section, key string) {
 	section, key, found := strings.Cut(name, ".")
 	if !found {
@@ -98,8 +95,7 @@ func splitName(name string) (section, key string) {
 	return section, key
 }
 
-// tomlString writes valid UTF-8 as a basic string of TOML 1.0: a quotation mark,
-// a backslash and every control character escaped.
+// tomlString formats valid UTF-8 as a TOML 1.0 basic string.
 func tomlString(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')

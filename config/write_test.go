@@ -49,6 +49,8 @@ func full() Config {
 	c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile = "tls/cert.pem", "/etc/tls/key.pem", "apikeys.toml"
 	c.RPC.AllowedOrigins = []string{"https://app.example", "http://localhost:3000"}
 	c.RPC.Rate, c.RPC.Burst, c.RPC.TrustedProxies = 100, 300, []string{"10.0.0.0/8"}
+	c.Explorer.BasePath, c.Explorer.AddressBook, c.Explorer.AddressBookViewers = "/ledger", "names.csv", []string{"10.1.0.0/16"}
+	c.Explorer.KeysFile = "customers.toml"
 	c.Comet = map[string]any{
 		"filter_peers": true,
 		"p2p":          map[string]any{"send_rate": int64(1), "libp2p": map[string]any{"scaler": map[string]any{}}},
@@ -103,7 +105,7 @@ func TestWriteReplacesInOneStep(t *testing.T) {
 	}
 	large := Default()
 	large.Comet = map[string]any{"x": strings.Repeat("x", MaxFileBytes)}
-	if err := Write(path, large); err == nil || !strings.Contains(err.Error(), "more than the 65536") {
+	if err := Write(path, large); err == nil || !strings.Contains(err.Error(), "exceeds the limit of 65536") {
 		t.Errorf("wrote a file that Load refuses: %v", err)
 	}
 	if data, _ := os.ReadFile(path); string(data) != "precious" {

@@ -19,10 +19,9 @@ var ErrChecksum = errors.New("wrong EIP-55 checksum")
 // ErrPublicKey is returned for bytes that are not an uncompressed curve point.
 var ErrPublicKey = errors.New("not an uncompressed secp256k1 public key")
 
-// Address identifies an account or an asset. It is the last 20 bytes of the Keccak-256
-// hash of an uncompressed public key or, for an asset, of the data from which its
-// address is derived. Its text form is EIP-55: 0x and 40 hexadecimal digits, whose case
-// is a checksum. The zero address identifies nothing.
+// Address identifies an account or an asset. It is the last 20 bytes of a Keccak-256 hash. The hash covers an
+// account's uncompressed public key, or the data that identifies an asset. An address's text form is EIP-55: 0x
+// and 40 hexadecimal digits, whose case is a checksum. The zero address identifies nothing.
 type Address [AddressSize]byte
 
 // String returns the EIP-55 text of a. It costs one hash.

@@ -11,12 +11,11 @@
 //     external.go convert that to a recoverable signature.
 //   - Wallets sign digests of EIP-712 typed data. The building blocks are in eip712.go.
 //
-// Signature recovery is consensus-critical: every validator must accept exactly the
-// same signatures and recover the same signer from each. The curve arithmetic uses
-// libsecp256k1 if cgo is enabled, and btcec otherwise. Neither library defines which
-// signatures are valid. Signature.Check does that before either library is called, and
-// any failure in a library is reported as ErrRecover. A differential fuzz test checks
-// that the two libraries agree.
+// Signature recovery is consensus-critical: every validator must accept exactly the same signatures and recover
+// the same signer from each. The curve arithmetic uses libsecp256k1 if cgo is enabled, and btcec otherwise.
+// Neither library defines which signatures are valid. Signature.Check decides validity before either library is
+// called, and any failure in a library is reported as ErrRecover. A differential fuzz test checks that the two
+// libraries agree.
 //
 // The package does no I/O other than reading the system's random source, has no state
 // other than a pool of hashers, and is safe for concurrent use. Key files and mnemonics

@@ -22,9 +22,9 @@ var domainTypeHash = TypeHash(domainType)
 // the type itself, then the types it refers to, sorted by name.
 func TypeHash(encodedType string) Hash { return Keccak256([]byte(encodedType)) }
 
-// StructHash returns hashStruct: the hash of the type hash and the encoded members, in
-// the order of the type string. A member that is itself a structured type is encoded as
-// its own StructHash. It costs one Keccak permutation per 136 bytes.
+// StructHash returns hashStruct: the hash of the type hash and the encoded members, in the order of the type
+// string. A member that is itself a structured type is encoded as its own StructHash. A call costs one Keccak
+// permutation per 136 bytes.
 func StructHash(typeHash Hash, members ...[32]byte) Hash {
 	encoded := make([]byte, 0, HashSize*(1+len(members)))
 	encoded = append(encoded, typeHash[:]...)
@@ -34,14 +34,14 @@ func StructHash(typeHash Hash, members ...[32]byte) Hash {
 	return Keccak256(encoded)
 }
 
-// EncodeUint encodes a member of any unsigned integer type that can represent v.
+// EncodeUint encodes v as a struct member of an unsigned integer type. All widths have the same encoding.
 func EncodeUint(v uint64) [32]byte {
 	var word [32]byte
 	binary.BigEndian.PutUint64(word[24:], v)
 	return word
 }
 
-// EncodeBool encodes a member of type bool.
+// EncodeBool encodes an EIP-712 struct member of type bool.
 func EncodeBool(v bool) [32]byte {
 	if v {
 		return EncodeUint(1)
@@ -49,18 +49,18 @@ func EncodeBool(v bool) [32]byte {
 	return [32]byte{}
 }
 
-// EncodeAddress encodes a member of type address.
+// EncodeAddress encodes an EIP-712 struct member of type address.
 func EncodeAddress(a Address) [32]byte {
 	var word [32]byte
 	copy(word[len(word)-AddressSize:], a[:])
 	return word
 }
 
-// EncodeBytes32 encodes a member of type bytes32, which is its own encoding. A
-// big-endian uint256 is encoded in the same way.
+// EncodeBytes32 encodes a struct member of type bytes32 by returning it unchanged. A big-endian uint256 is
+// encoded in the same way.
 func EncodeBytes32(v [32]byte) [32]byte { return v }
 
-// EncodeString encodes a member of type string: the hash of its UTF-8 bytes.
+// EncodeString encodes an EIP-712 struct member of type string as the hash of its UTF-8 bytes.
 func EncodeString(s string) [32]byte {
 	if s == "" { // the usual case for memos and references
 		return emptyHash
@@ -70,11 +70,11 @@ func EncodeString(s string) [32]byte {
 
 var emptyHash = Keccak256()
 
-// EncodeBytes encodes a member of type bytes: the hash of its content.
+// EncodeBytes encodes an EIP-712 struct member of type bytes as the hash of its content.
 func EncodeBytes(b []byte) [32]byte { return Keccak256(b) }
 
-// EncodeArray encodes a member of an array type: the hash of its concatenated encoded
-// elements. It costs one Keccak permutation per 136 bytes.
+// EncodeArray encodes an array-valued struct member as the hash of its concatenated encoded elements. It costs
+// one Keccak permutation per 136 bytes.
 func EncodeArray(elements ...[32]byte) [32]byte {
 	encoded := make([]byte, 0, HashSize*len(elements))
 	for i := range elements {

@@ -23,11 +23,10 @@ var (
 // integers, each with a two-byte header.
 const maxDERSize = 2 + 2*(2+33)
 
-// SignatureFromDER converts a DER-encoded ECDSA signature to a Signature. The input
-// must be SEQUENCE { r INTEGER, s INTEGER } (RFC 3279) in strict DER, with no trailing
-// bytes. High-level PKCS #11 libraries, AWS KMS and Google Cloud KMS return this
-// format. It otherwise behaves like CompleteSignature, except that the error may also
-// wrap ErrSignatureDER.
+// SignatureFromDER converts a DER-encoded ECDSA signature to a Signature. The input must be SEQUENCE { r
+// INTEGER, s INTEGER } (RFC 3279) in strict DER, with no trailing bytes. High-level PKCS #11 libraries, AWS KMS
+// and Google Cloud KMS return this format. SignatureFromDER decodes r and s and then behaves like
+// CompleteSignature. Its error may also wrap ErrSignatureDER.
 func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error) {
 	var pair struct{ R, S *big.Int }
 	if len(der) > maxDERSize {
@@ -36,8 +35,8 @@ func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error
 	if _, err := asn1.Unmarshal(der, &pair); err != nil {
 		return Signature{}, fmt.Errorf("%w: %w", ErrSignatureDER, err)
 	}
-	// asn1.Unmarshal ignores data after the sequence, and after the two integers inside
-	// it.
+	// asn1.Unmarshal ignores data after the sequence, and after the two integers inside it. To detect such
+	// data, re-encode the integers and compare the result with the input.
 	if canonical, err := asn1.Marshal(pair); err != nil || !bytes.Equal(canonical, der) {
 		return Signature{}, fmt.Errorf("%w: more than two numbers, or bytes after them", ErrSignatureDER)
 	}
@@ -57,9 +56,8 @@ func SignatureFromDER(der []byte, digest Hash, signer Address) (Signature, error
 // lower half of its range, as Check requires, and finds the v for which digest recovers
 // to signer. The result therefore passes Check, and Recover returns signer for it.
 //
-// The error is ErrSignatureR or ErrSignatureS if a number is out of range, and wraps
-// ErrSigner if the signature is by another key or over another digest. It costs one or
-// two recoveries.
+// The error is ErrSignatureR or ErrSignatureS if a number is out of range, and wraps ErrSigner if the signature
+// is by another key or over another digest. A call performs one or two public key recoveries.
 func CompleteSignature(r, s [32]byte, digest Hash, signer Address) (Signature, error) {
 	order, number := new(big.Int).SetBytes(curveOrder[:]), new(big.Int).SetBytes(s[:])
 	if number.Sign() == 0 || number.Cmp(order) >= 0 {
@@ -68,16 +66,16 @@ func CompleteSignature(r, s [32]byte, digest Hash, signer Address) (Signature, e
 	if number.Cmp(new(big.Int).SetBytes(halfOrder[:])) > 0 {
 		number.Sub(order, number).FillBytes(s[:])
 	}
-	var made Signature
-	copy(made[:], r[:])
-	copy(made[signatureS:], s[:])
-	if err := made.Check(); err != nil {
+	var signature Signature
+	copy(signature[:], r[:])
+	copy(signature[signatureS:], s[:])
+	if err := signature.Check(); err != nil {
 		return Signature{}, err
 	}
 	for v := range byte(2) {
-		made[signatureV] = v
-		if address, err := Recover(digest, made); err == nil && address == signer {
-			return made, nil
+		signature[signatureV] = v
+		if address, err := Recover(digest, signature); err == nil && address == signer {
+			return signature, nil
 		}
 	}
 	return Signature{}, fmt.Errorf("%w: want the key of %s", ErrSigner, signer)
@@ -102,9 +100,9 @@ func AddressFromPKIX(der []byte) (Address, error) {
 	case err != nil:
 		return Address{}, fmt.Errorf("%w: %w", ErrPublicKey, err)
 	case len(rest) > 0:
-		return Address{}, fmt.Errorf("%w: %d bytes after it", ErrPublicKey, len(rest))
+		return Address{}, fmt.Errorf("%w: %d trailing bytes", ErrPublicKey, len(rest))
 	case !info.Algorithm.Algorithm.Equal(ecPublicKey) || !info.Algorithm.Curve.Equal(curveOfKey):
-		return Address{}, fmt.Errorf("%w: not of the curve secp256k1, but algorithm %s, curve %s",
+		return Address{}, fmt.Errorf("%w: the key has algorithm %s, curve %s",
 			ErrPublicKey, info.Algorithm.Algorithm, info.Algorithm.Curve)
 	case info.Key.BitLength != 8*publicKeySize:
 		return Address{}, fmt.Errorf("%w: %d bits, want the %d of an uncompressed point", ErrPublicKey, info.Key.BitLength, 8*publicKeySize)

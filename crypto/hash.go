@@ -23,7 +23,7 @@ const maxQuoted = 80
 var (
 	ErrPrefix = errors.New(`the text does not start with "0x"`)
 	ErrLength = errors.New("the text has the wrong length")
-	ErrHex    = errors.New("the text holds a character that is not a hexadecimal digit")
+	ErrHex    = errors.New("the text contains a character that is not a hexadecimal digit")
 )
 
 // Hash is a Keccak-256 hash. Its text form is 0x and 64 lower-case hexadecimal
@@ -89,8 +89,7 @@ type sponge interface {
 	io.Reader
 }
 
-// hasher is one pooled Keccak-256 state and the buffer its input passes
-// through: four blocks of 136 bytes.
+// hasher is a pooled Keccak-256 state with an input buffer of four 136-byte blocks.
 type hasher struct {
 	sponge sponge
 	buffer [4 * 136]byte
@@ -115,11 +114,10 @@ func decodeHex(dst []byte, s string) error {
 	return nil
 }
 
-// Quote formats invalid input for an error message, quoted and truncated. If the input
-// could be a private key, Quote returns a placeholder instead, because people paste
-// keys into address fields and errors end up in logs. This applies to any input with
-// nearly as many hexadecimal digits as a key, or more, since a digit may be mistyped or
-// missing.
+// Quote formats invalid input for an error message, quoted and truncated. If the input could be a private key,
+// Quote returns a placeholder instead, because people paste keys into address fields and errors end up in logs.
+// A key may be mistyped, so Quote also hides hexadecimal input that is slightly shorter than a key, or longer
+// than one.
 func Quote(s string) string {
 	const fewest = 2*PrivateKeySize - 4
 	digits := 0

@@ -61,13 +61,12 @@ func PrivateKeyFromBytes(b []byte) (*PrivateKey, error) {
 		return nil, fmt.Errorf("%w: %d bytes, expected %d", ErrPrivateKey, len(b), PrivateKeySize)
 	}
 	if bytes.Equal(b, zero32[:]) || bytes.Compare(b, curveOrder[:]) >= 0 {
-		return nil, fmt.Errorf("%w: the number is not above 0 and below the curve's order", ErrPrivateKey)
+		return nil, fmt.Errorf("%w: the value must be above 0 and below the curve order", ErrPrivateKey)
 	}
 	return newPrivateKey(btcec.PrivKeyFromBytes(b)), nil
 }
 
-// newPrivateKey takes the public key as an argument because deriving it is the most
-// expensive step.
+// newPrivateKey takes the public key as an argument because deriving the public key is the most expensive step.
 func newPrivateKey(key *btcec.PrivateKey, public *btcec.PublicKey) *PrivateKey {
 	return &PrivateKey{key: key, address: addressOfPoint(public.SerializeUncompressed())}
 }
@@ -91,7 +90,7 @@ func (k *PrivateKey) Sign(digest Hash) Signature {
 	copy(s[:], compact[1:])
 	s[signatureV] = compact[0] - compactOffset
 	if err := s.Check(); err != nil {
-		// This requires a nonce point whose X coordinate is at least n. The probability
+		// This error occurs only if the X coordinate of the nonce point is at least n. The probability of that
 		// is 2^-127, so assume that the library is broken.
 		panic("crypto: sign: " + err.Error())
 	}
@@ -110,8 +109,8 @@ func (k *PrivateKey) SignRandomized(digest Hash) Signature {
 	return k.signWithExtra(digest, extra)
 }
 
-// signWithExtra computes ECDSA from btcec's primitives, because btcec's signing
-// functions accept no additional input. With a nil extra it equals Sign.
+// signWithExtra computes ECDSA from btcec's primitives, because btcec's signing functions accept no additional
+// input. If the `extra` argument is nil, the result equals that of Sign.
 func (k *PrivateKey) signWithExtra(digest Hash, extra []byte) Signature {
 	secret := k.key.Key.Bytes()
 	defer clear(secret[:])
@@ -133,7 +132,7 @@ func (k *PrivateKey) signWithExtra(digest Hash, extra []byte) Signature {
 	return signature
 }
 
-// Format writes the key's address for every verb, and never its secret.
+// Format implements fmt.Formatter. For every format verb, it writes the key's address and never the secret.
 func (k PrivateKey) Format(f fmt.State, _ rune) { fmt.Fprint(f, k.String()) }
 
 // String returns "PrivateKey(address)", without the secret.

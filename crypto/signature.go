@@ -10,14 +10,13 @@ import (
 // SignatureSize is the number of bytes in a Signature.
 const SignatureSize = 65
 
-// Errors for invalid signatures. Signature.Check tests for the first three in this
-// order, and Recover adds the fourth. The messages do not depend on which library is
-// compiled in.
+// Errors for invalid signatures. Signature.Check tests for the first three in this order, and only Recover
+// returns the fourth. The messages do not depend on which library is compiled in.
 var (
 	ErrSignatureV = errors.New("signature: v is neither 0 nor 1")
-	ErrSignatureR = errors.New("signature: r is not above 0 and below the curve's order n")
-	ErrSignatureS = errors.New("signature: s is not above 0 and at most n/2")
-	ErrRecover    = errors.New("signature: no public key can have made it over this digest")
+	ErrSignatureR = errors.New("signature: r must be above 0 and below the curve order n")
+	ErrSignatureS = errors.New("signature: s must be above 0 and at most n/2")
+	ErrRecover    = errors.New("signature: no public key can be recovered for this digest")
 )
 
 // ErrSignatureLength is returned for input that is not SignatureSize bytes long.

@@ -1,8 +1,8 @@
-# Alerts for Prometheus. Each says what to do; runbook_url has the rest.
+# Prometheus alert rules. Each description gives the first steps, and runbook_url has the details.
 #
 #   rule_files: [alerts.yml]
 #   scrape_configs:
-#     - job_name: tallystick                                # TallystickDown asks for this name
+#     - job_name: tallystick                                # TallystickDown selects this job
 #       static_configs: [{targets: ["127.0.0.1:9464"]}]     # metrics.listen of each node
 groups:
   - name: tallystick
@@ -12,8 +12,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Is the process there? `journalctl -u tally` has why it stopped."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "Check that the process is running. `journalctl -u tally` shows why it stopped."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/DEPLOYMENT.md#systemd
 
       - alert: TallystickNotReady
@@ -22,17 +22,18 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is not ready for clients"
-          description: "`tally health --home /srv/tally --ready` says every reason. Send clients to another node meanwhile."
+          description: "`tally health --home /srv/tally --ready` lists the reasons. Meanwhile, send clients to another node."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/MONITORING.md#health-checks
 
-      # Six heartbeats: a larger consensus.heartbeat_interval needs a larger number.
+      # The threshold is six heartbeats. Raise it if you raise
+      # consensus.heartbeat_interval.
       - alert: TallystickNoBlocks
         expr: tallystick_node_seconds_since_commit > 60
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has had no block for {{ $value | humanizeDuration }}"
-          description: "On all nodes: the chain stands still. `tally status` names the validators whose votes are missing; call their operators. On this one alone: it is cut off."
+          summary: "{{ $labels.instance }} has not committed a block for {{ $value | humanizeDuration }}"
+          description: "If all nodes are affected, the chain has halted: `tally status` lists the validators whose votes are missing, so contact their operators. If only this node is affected, check its connections."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#halted-chain
 
       - alert: TallystickBehind
@@ -50,7 +51,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The receipt index of {{ $labels.instance }} is {{ $value }} blocks behind"
-          description: "Clients get receipts late. The disk is slow or the index is being made anew; the log says which."
+          description: "Receipts are delayed. The log shows whether the disk is slow or the index is being rebuilt."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
       - alert: TallystickPeersMissing
@@ -58,8 +59,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is connected with {{ $value }} peers, fewer than configured"
-          description: "`tally peers` names the missing ones. Is their node down, their address new, or a firewall between?"
+          summary: "{{ $labels.instance }} is connected to {{ $value }} peers, fewer than configured"
+          description: "`tally peers` lists the missing peers. Check whether they are down, have changed address, or are blocked by a firewall."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#host-and-network-failures
 
       - alert: TallystickVotesHeld
@@ -67,8 +68,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The validator {{ $labels.instance }} does not vote"
-          description: "Its log says why. Is its signer away? Start that. Or it may have forgotten votes, and goes on after four blocks without it; if the chain waits for it, make sure that its key runs nowhere else, then `tally resume-votes`."
+          summary: "The validator {{ $labels.instance }} is not voting"
+          description: "The log has the reason. If the remote signer is offline, start it. If double-sign protection has paused voting, it resumes after four blocks. If the chain is halted, make sure that no other machine uses the key, then run `tally resume-votes`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/KEYS.md#double-sign-protection
 
       # A single commit often lacks a healthy validator's vote, so these two count consecutive blocks.
@@ -156,16 +157,16 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full within 7 days"
-          description: "The node stops before that. Make room, set `storage.keep`, or move the directory to a larger disk."
+          summary: "The disk of {{ $labels.instance }} will be full within 7 days"
+          description: "The node stops before the disk is full. Free some space, enable pruning with `storage.keep`, or move the home directory to a larger disk."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
       - alert: TallystickCertificateExpires
         expr: (tallystick_node_tls_certificate_expiry_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The TLS certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
-          description: "Put the new one in its place, and `systemctl reload tally`."
+          summary: "The TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          description: "Install the new certificate and run `systemctl reload tally`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#reloading-settings
 
       - alert: TallystickClockOff
@@ -173,16 +174,16 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the other nodes'"
-          description: "Synchronise it by NTP. A node that is a minute behind takes no blocks."
+          summary: "The clock of {{ $labels.instance }} differs from the other nodes' clocks by {{ $value | humanizeDuration }}"
+          description: "Synchronise the clock with NTP. A node that is more than a minute behind rejects blocks."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#clock-skew
 
       - alert: TallystickReloadRefused
         expr: tallystick_node_reload_failed == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has not taken its new settings"
-          description: "It goes on with the old ones: an API key that was to be revoked still works. `journalctl -u tally` says what is wrong; correct it, and `systemctl reload tally`."
+          summary: "{{ $labels.instance }} failed to reload its settings"
+          description: "The old settings remain in effect, so a revoked API key still works. Find the error with `journalctl -u tally`, correct it, and run `systemctl reload tally`."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ACCESS.md#reloading-settings
 
       - alert: TallystickWebhookLate
@@ -191,7 +192,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The webhook {{ $labels.webhook }} of {{ $labels.instance }} is {{ $value }} blocks behind"
-          description: "Its receiver is down, slow, or refuses; the log says which. Nothing is lost: it gets everything once it answers."
+          description: "The log shows whether the receiver is down, slow or rejecting deliveries. Nothing is lost: delivery resumes when the receiver recovers."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/WEBHOOKS.md#managing-webhooks
 
       - alert: TallystickExplorerWrong
@@ -199,5 +200,5 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The explorer of {{ $labels.instance }} differs from the ledger in {{ $value }} places"
-          description: "Its page /network#differences lists them. Index again with `--from 0`; if they come back, report it."
-          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#when-something-is-wrong
+          description: "The explorer's /network#differences page lists the differences. Reindex with `--from 0`, and report a bug if they reappear."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/EXPLORER.md#troubleshooting

@@ -2,7 +2,7 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
-  # Each instance has one trouble, and its alert alone fires.
+  # Each instance has one problem, and only the matching alert fires.
   - interval: 1m
     input_series:
       - {series: 'up{job="tallystick", instance="down"}', values: 0x1500}
@@ -14,7 +14,7 @@ tests:
       - {series: 'tallystick_node_peers_connected{instance="peers"}', values: 2x1500}
       - {series: 'tallystick_node_peers_configured{instance="peers"}', values: 3x1500}
       - {series: 'tallystick_node_votes_held{instance="held"}', values: 1x1500}
-      # 10 MB a minute: 100 GB last for 7 days less an hour or two.
+      # At 10 MB a minute, 100 GB lasts just under 7 days.
       - {series: 'tallystick_node_disk_available_bytes{instance="disk"}', values: 1e11-1e7x1500}
       - {series: 'tallystick_node_tls_certificate_expiry_seconds{instance="certificate"}', values: 1200000x1500}
       - {series: 'tallystick_node_clock_offset_seconds{instance="clock"}', values: -6x1500}
@@ -58,7 +58,7 @@ tests:
           - {labels: '{alertname="TallystickBackupOld", instance="backup"}', value: 1}
           - {labels: '{alertname="TallystickOtherValidatorNotSigning"}', value: 1}
 
-  # A node that is well, on an idle network and without TLS, alerts nobody.
+  # A healthy node on an idle network without TLS triggers no alerts.
   - interval: 1m
     input_series:
       - {series: 'up{job="tallystick"}', values: 1x1500}

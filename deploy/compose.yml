@@ -1,5 +1,5 @@
-# Four members on this machine, each in a container of its own. In this directory, with the image
-# and `tally` of docs/DEPLOYMENT.md#docker:
+# A trial network of four members on one machine, each in its own container. Build the image and `tally`
+# as in docs/DEPLOYMENT.md#docker, then run in this directory:
 #
 #   export TALLY_PASSPHRASE='only for trying it out' TALLY_USER="$(id -u):$(id -g)"
 #   for m in bank-a bank-b bank-c bank-d; do
@@ -9,12 +9,12 @@
 #   tally genesis create --network-id trial-1 --settlement "EUR:2:Euro:bank-a" bank-?.json
 #   for m in bank-a bank-b bank-c bank-d; do tally genesis install --home $m genesis.json; done
 #   docker compose up -d
-#   tally status --rpc http://127.0.0.1:8545     # bank-a; the next ones at 8546, 8547 and 8548
+#   tally status --rpc http://127.0.0.1:8545     # bank-a; the others use 8546, 8547 and 8548
 name: tallystick
 
 x-member: &member
   image: tallystick
-  user: ${TALLY_USER:?say as whom the nodes run}
+  user: ${TALLY_USER:?set TALLY_USER to the uid:gid that the nodes run as}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

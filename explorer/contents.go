@@ -11,7 +11,7 @@ import (
 
 var flags = map[string]VoteFlag{"signed": VoteSigned, "nil": VoteNil, "missing": VoteMissing}
 
-// votes reads the votes of a commit.
+// votes converts the votes of a commit.
 func votes(list []wire.CommitVote) ([]Vote, error) {
 	if len(list) == 0 {
 		return nil, nil
@@ -19,18 +19,18 @@ func votes(list []wire.CommitVote) ([]Vote, error) {
 	out := make([]Vote, len(list))
 	for i, v := range list {
 		if len(v.ConsensusAddress) != len(out[i].Validator) {
-			return nil, fmt.Errorf("vote %d is by %x, which is no consensus address", i, v.ConsensusAddress)
+			return nil, fmt.Errorf("vote %d has invalid consensus address %x", i, v.ConsensusAddress)
 		}
 		flag, ok := flags[v.Vote]
 		if !ok {
-			return nil, fmt.Errorf("vote %d is %q, which is no vote", i, v.Vote)
+			return nil, fmt.Errorf("vote %d has unknown value %q", i, v.Vote)
 		}
 		out[i] = Vote{ledger.ConsensusAddress(v.ConsensusAddress), v.Power, flag}
 	}
 	return out, nil
 }
 
-// FromHeader reads what the native RPC tells of a block itself, and not what it did.
+// FromHeader converts a JSON-RPC block, without its transactions and events.
 func FromHeader(c *wire.BlockContents) (*Block, error) {
 	out := &Block{
 		ExecutedBlock: ledger.ExecutedBlock{Height: ledger.Height(c.Block.Height), Hash: c.Block.Hash, Time: ledger.UnixTime(c.Block.Time)},
@@ -48,8 +48,8 @@ func FromHeader(c *wire.BlockContents) (*Block, error) {
 	return out, err
 }
 
-// FromContents reads a block as the native RPC tells it. The signers are recovered
-// here, on all processors: they are not taken on trust.
+// FromContents converts a JSON-RPC block. It recovers the signers itself, in parallel, instead of
+// trusting the node.
 func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	out, err := FromHeader(c)
 	if err != nil {
@@ -57,7 +57,7 @@ func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	}
 	out.Txs, out.Results, out.Events = make([]*ledger.Tx, len(c.Transactions)), make([]ledger.TxResult, len(c.Transactions)), events(c.Events)
 	for i, tx := range c.Transactions {
-		out.Txs[i], _ = ledger.Decode(net, tx.Raw) // one at fault stands in a block all the same
+		out.Txs[i], _ = ledger.Decode(net, tx.Raw) // a block can contain malformed transactions
 		out.Results[i] = ledger.TxResult{Code: ledger.Code(tx.Code), BodyHash: tx.BodyHash, Events: events(tx.Events)}
 	}
 	recoverAll(out.Txs)
@@ -85,18 +85,18 @@ func recoverAll(txs []*ledger.Tx) {
 	group.Wait()
 }
 
-// params reads parameters by their names: each must be there.
+// params converts named parameters. All parameters must be present.
 func params(p *wire.Params) (*ledger.Params, error) {
 	out := &ledger.Params{}
 	for _, n := range p.Parameters {
 		if !out.Set(n.Name, n.Value) {
-			return nil, fmt.Errorf("there is no parameter %q", n.Name)
+			return nil, fmt.Errorf("unknown parameter %q", n.Name)
 		}
 	}
 	for _, t := range p.Thresholds {
 		kind, ok := ledger.ParseActionKind(t.Action)
 		if !ok {
-			return nil, fmt.Errorf("there is no action %q", t.Action)
+			return nil, fmt.Errorf("unknown action %q", t.Action)
 		}
 		out.Thresholds[kind-1] = ledger.Threshold{Numerator: t.Numerator, Denominator: t.Denominator}
 	}

@@ -1,15 +1,14 @@
-// Package explorer is for readers: everything that a ledger's blocks say, in tables that
-// can be asked any question.
+// Package explorer defines the data source of the block explorer, which indexes a ledger's blocks
+// in SQL tables and serves them as web pages and a REST API.
 //
-// Its index is built from committed blocks alone, which a Source supplies: the
-// node in its own process, or a node elsewhere over JSON-RPC. It never stands on
-// the way of consensus, may be deleted at any time, and may lag; it always says by
-// how much. Below this package, store is the database (SQLite or PostgreSQL),
-// index follows the chain and writes, and query reads.
+// The index is built only from committed blocks. A Source supplies them, from the node in the same process or
+// from remote nodes over JSON-RPC. The index never blocks consensus and can be deleted at any time. It can lag
+// behind the node, and always reports its lag. Package store is the database (SQLite or PostgreSQL), index
+// writes to it, and query reads from it.
 //
-// The tables hold what the events say, and nothing else: that events suffice is a
-// rule of the ledger. What they come to is compared with proofs of the node's own
-// state, and a difference is recorded and shown, never mended.
+// The tables are derived from events alone; the ledger guarantees that events describe every change. The
+// tables' contents are compared with proofs of the node's state. A difference is recorded and displayed, but
+// never repaired automatically.
 package explorer
 
 import (
@@ -22,89 +21,84 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Source is the chain as a node tells it. Methods may be called from several
-// goroutines. An error is one of those named, or says that the source failed; the
-// index tries again later.
+// Source supplies committed blocks and proofs, and is safe for concurrent use. Any error that a
+// method does not list means that the source failed, and the indexer retries later.
 type Source interface {
-	// Network is the ledger's identity.
+	// Network returns the network's identity.
 	Network() *ledger.Network
-	// Height is the highest block that Block has.
+	// Height returns the height of the newest available block.
 	Height(ctx context.Context) (ledger.Height, error)
-	// WaitHeight waits until Height is at least height, or for ctx. It may return
-	// nil early: the caller asks again.
+	// WaitHeight waits until Height is at least height, or until ctx ends. It can return nil early, so
+	// the caller must check the height again.
 	WaitHeight(ctx context.Context, height ledger.Height) error
-	// Block is a committed block with all that it did; height 0 is the genesis,
-	// whose Events are what the network began with. nil above Height.
-	// Errors: ErrPruned, ErrArchive.
+	// Block returns a committed block with its results, or nil if the block does not exist yet. Height 0 is
+	// genesis, whose events describe the initial state. Errors: ErrPruned, ErrArchive.
 	Block(ctx context.Context, height ledger.Height) (*Block, error)
-	// Proof is a value of the committed state with its proof, as recent as the
-	// source can prove it. Who asks must check it. Error: ErrNoProof.
+	// Proof returns a committed state value with its proof, at the newest provable height. The caller
+	// must verify it. Error: ErrNoProof.
 	Proof(ctx context.Context, key []byte) (*Proof, error)
 	Prover
 }
 
-// ErrPruned: the source does not keep the block any more.
-var ErrPruned = errors.New("the block is not kept any more")
+// ErrPruned means that the source no longer retains the block.
+var ErrPruned = errors.New("the block has been pruned")
 
-// ErrArchive: the source has the block from an archive alone, and that cannot be read or run.
-var ErrArchive = errors.New("an archive is of no use")
+// ErrArchive means that the block exists only in an archive that cannot be read or replayed.
+var ErrArchive = errors.New("an archive is unusable")
 
-// ErrNoProof: the source can prove nothing now, and perhaps later.
-var ErrNoProof = errors.New("no proof at present")
+// ErrNoProof means that the proof is not available now, but may be later.
+var ErrNoProof = errors.New("no proof is available yet")
 
-// Block is a committed block and all that it did. Nothing in it is changed by
-// either side afterwards.
+// Block is a committed block with its results and events. It must not be modified.
 type Block struct {
 	ledger.ExecutedBlock
 	ParentHash  crypto.Hash             // zero for the first block
-	AppHash     crypto.Hash             // of the header: the state's root after the block before this
-	ResultsHash crypto.Hash             // of the header: the results of the block before this
-	Millis      uint16                  // the part of the second that Time leaves out, 0..999
+	AppHash     crypto.Hash             // from the header: the state root after the previous block
+	ResultsHash crypto.Hash             // from the header: the hash of the previous block's results
+	Millis      uint16                  // the fraction of a second after Time, 0..999
 	Proposer    ledger.ConsensusAddress // zero for the genesis
-	SizeBytes   uint64                  // of the block as it is stored
+	SizeBytes   uint64                  // the stored size
 
-	// Params are what the network began with; of the genesis alone.
+	// Params are the initial parameters. Only genesis has them.
 	Params *ledger.Params
-	// LastCommit is who signed the block before this one, a vote for each of that
-	// block's validators, in the order of their set. Empty for genesis and block 1.
+	// LastCommit has each validator's vote on the previous block, in validator set order. It is empty
+	// for genesis and block 1.
 	LastCommit []Vote
 }
 
-// Vote is what a commit shows of one validator.
+// Vote is one validator's entry in a commit.
 type Vote struct {
 	Validator ledger.ConsensusAddress
 	Power     uint64
 	Vote      VoteFlag
 }
 
-// VoteFlag says how a validator voted on a block.
+// VoteFlag records how a validator voted on a block.
 type VoteFlag byte
 
-// The votes.
+// The values of VoteFlag.
 const (
-	VoteMissing VoteFlag = 0 // not in the commit: it may have come later
+	VoteMissing VoteFlag = 0 // absent from the commit; the vote may have arrived late
 	VoteSigned  VoteFlag = 1
-	VoteNil     VoteFlag = 2 // for no block: it had not seen this one in time
+	VoteNil     VoteFlag = 2 // a nil vote: the validator did not receive the block in time
 )
 
-// Proof is a value of the state, and why it is one.
+// Proof is a state value with its Merkle proof.
 type Proof struct {
-	// Height is of the state; the proof holds against the AppHash of the header
-	// of the next height.
+	// Height is the state's height. The proof verifies against the AppHash in the next block's header.
 	Height ledger.Height
-	Value  []byte // nil where the key is absent
-	// Proof is an ics23.CommitmentProof in protobuf, by ics23.SmtSpec.
+	Value  []byte // nil if the key is absent
+	// Proof is a protobuf-encoded ics23.CommitmentProof for ics23.SmtSpec.
 	Proof []byte
 }
 
-// memoryLimit is how much the Go side of an explorer keeps to. The caches of SQLite
-// are beside it: with them the process stays below 200 MB.
+// memoryLimit is the soft limit for the Go runtime. SQLite's caches do not count towards this limit. Even with
+// those caches, the process stays below 200 MB.
 const memoryLimit = 84 << 20
 
-// KeepMemory makes the garbage collector keep to what an explorer promises. It is for
-// a process that is nothing else, and leaves the choice to GOMEMLIMIT where that is
-// set.
-func KeepMemory() {
+// LimitMemory sets the Go runtime's memory limit, unless GOMEMLIMIT is set. Call it only in a
+// process that runs nothing but the explorer.
+func LimitMemory() {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit)
 	}

@@ -18,7 +18,7 @@ type AccountStatus uint8
 // Account statuses.
 const (
 	StatusActive          AccountStatus = 1 // may send and receive
-	StatusFrozen          AccountStatus = 2 // frozen by its sponsor's registrar; may do neither
+	StatusFrozen          AccountStatus = 2 // frozen by its sponsor's registrar; cannot send or receive
 	StatusFrozenByNetwork AccountStatus = 3 // frozen by a vote of the members
 	StatusFrozenByBoth    AccountStatus = 4
 	StatusClosed          AccountStatus = 5 // permanently closed; has no balances or holds
@@ -41,9 +41,9 @@ func (s AccountStatus) String() string {
 	return "unknown"
 }
 
-// Frozen returns the status after a freeze. The argument by is StatusFrozen for a
-// freeze by the sponsor's registrar, or StatusFrozenByNetwork for a freeze by vote. ok
-// is false if that party has already frozen the account, or if the account is closed.
+// Frozen returns the status after a freeze. The `by` argument is StatusFrozen for a freeze by the sponsor's
+// registrar, or StatusFrozenByNetwork for a freeze by vote. ok is false if that party has already frozen the
+// account, or if the account is closed.
 func (s AccountStatus) Frozen(by AccountStatus) (frozen AccountStatus, ok bool) {
 	switch s {
 	case StatusActive:
@@ -87,10 +87,11 @@ type Account struct {
 	Authority Authority
 	Member    crypto.Address // the sponsoring member; zero if none
 	Balances  uint64         // number of balances; zero for a closed account
-	Holds     uint64         // number of holds of which it is the payer or payee
+	Holds     uint64         // number of holds in which the account is the payer or payee
 }
 
-// weight returns the weight of key in the authority of the account at self.
+// weight returns the signing weight of key. The `self` argument is the address of the account that has this
+// authority.
 func (a *Authority) weight(self, key crypto.Address) uint64 {
 	if len(a.Keys) == 0 {
 		if key == self {
@@ -106,7 +107,7 @@ func (a *Authority) weight(self, key crypto.Address) uint64 {
 	return 0
 }
 
-// threshold is the weight that must be reached.
+// threshold returns the total key weight needed to sign for the account.
 func (a *Authority) threshold() uint64 {
 	if len(a.Keys) == 0 {
 		return 1
@@ -114,11 +115,11 @@ func (a *Authority) threshold() uint64 {
 	return a.Threshold
 }
 
-// Check validates an authority for the account at self. An authority that consists only
-// of the account's own key must be written as the zero value.
+// Check validates an authority for the account at the address `self`. An authority that consists only of the
+// account's own key must be written as the zero value.
 func (a *Authority) Check(self crypto.Address) error {
 	if len(a.Keys) == 1 && a.Keys[0] == (Key{self, 1}) && a.Threshold == 1 {
-		return fmt.Errorf("the account's own key alone is the default: leave keys and threshold out")
+		return fmt.Errorf("the account's own key is the default: omit keys and threshold")
 	}
 	return a.check()
 }
@@ -127,17 +128,17 @@ func (a *Authority) Check(self crypto.Address) error {
 func (a *Authority) check() error {
 	if len(a.Keys) == 0 {
 		if a.Threshold != 0 {
-			return fmt.Errorf("threshold %d without keys", a.Threshold)
+			return fmt.Errorf("threshold is %d, but there are no keys", a.Threshold)
 		}
 		return nil
 	}
 	if len(a.Keys) > MaxAuthorityKeys {
-		return fmt.Errorf("%d keys: at most %d", len(a.Keys), MaxAuthorityKeys)
+		return fmt.Errorf("there are %d keys: the limit is %d", len(a.Keys), MaxAuthorityKeys)
 	}
 	var sum uint64
 	for i, k := range a.Keys {
 		if k.Weight == 0 || k.Address.IsZero() {
-			return fmt.Errorf("key %s with weight %d: neither may be zero", k.Address, k.Weight)
+			return fmt.Errorf("key %s with weight %d: the address and the weight must not be zero", k.Address, k.Weight)
 		}
 		if i > 0 && a.Keys[i-1].Address.Compare(k.Address) >= 0 {
 			return fmt.Errorf("keys are not in ascending order at %s", k.Address)

@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Fields of account and member events. A list is stored in an event as a single string,
-// in the canonical form that the parsers below accept. This keeps events comparable,
-// and an attribute must be a single string anyway.
+// Fields of account and member events. A list is stored in an event as a single string, in the canonical form
+// that the parsers below accept. Using a string keeps Event comparable with ==, and an event attribute must be
+// a single string anyway.
 var (
 	fieldMember    = addressField("member", func(e *Event) *crypto.Address { return &e.Other })
 	fieldThreshold = numberField("threshold", MaxAuthorityKeys*maxKeyWeight, func(e *Event) *uint64 { return &e.Number })
@@ -33,8 +33,8 @@ func keysText(keys []Key) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseKeys parses the keys of an authorityChanged event. The empty string means that
-// only the account's own key can sign. ok is false if no such event could contain text.
+// ParseKeys parses the keys of an authorityChanged event. The empty string means that only the account's
+// own key can sign. ok is false if text is not a canonical key list.
 func ParseKeys(text string) (keys []Key, ok bool) {
 	if text == "" {
 		return nil, true
@@ -71,8 +71,7 @@ func nodesText(nodes []NodeID) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseNodes parses the node IDs of a member event. ok is false if no such event could
-// contain text.
+// ParseNodes parses the node IDs of a member event. ok is false if text is not a canonical node list.
 func ParseNodes(text string) (nodes []NodeID, ok bool) {
 	if text == "" {
 		return nil, true
@@ -102,9 +101,9 @@ func authorityChanged(account crypto.Address, a *Authority) Event {
 	return Event{Type: EventAuthorityChanged, Account: account, Number: a.Threshold, Keys: keysText(a.Keys)}
 }
 
-// memberAdmitted returns the event that fully describes a new member, whose status is
-// always active. The event contains the target power. A founding member has that power
-// immediately; a later member reaches it gradually.
+// memberAdmitted returns the event that fully describes a new member, whose status is always active. The event
+// contains the member's target voting power. A founding member has that power immediately; the power of a
+// member admitted later rises gradually to the target.
 func memberAdmitted(admin crypto.Address, m *Member) Event {
 	e := Event{Type: EventMemberAdmitted, Other: admin, Name: m.Name, Flags: uint32(m.Roles), Number: m.Target, Nodes: nodesText(m.Nodes)}
 	if !m.Key.IsZero() {

@@ -63,9 +63,9 @@ func (s *state) registrar(admin crypto.Address) Code {
 	return Applied
 }
 
-// apply checks the member and then its role. For an existing account, it then checks
-// that the account is not closed and that its sponsor was removed. For a new account,
-// it checks that the address is not an asset and then the block's new account limit.
+// apply checks that the sender's member is active and has the registrar role. For an existing account, it then
+// checks that the account is not closed and that its sponsor was removed. For a new account, it checks that the
+// address is not an asset and that the block has not reached its limit on new accounts.
 func (o *AdmitAccount) apply(s *state, b *Body) Code {
 	if code := s.registrar(b.Sender); code != Applied {
 		return code
@@ -102,7 +102,7 @@ func (s *state) orphaned(a *Account) Code {
 	return Applied
 }
 
-// admissible checks that an account can be created at an address that has none.
+// admissible checks that an account can be created at an address that has no account yet.
 func (s *state) admissible(address crypto.Address) Code {
 	asset := s.asset(address)
 	switch {
@@ -114,8 +114,8 @@ func (s *state) admissible(address crypto.Address) Code {
 	return Applied
 }
 
-// apply checks, in order: the member, its role, that the account exists, its sponsor,
-// that it is not the admin account, and its status.
+// apply first checks that the sender's member is an active registrar. It then checks, in order, that the
+// account exists, is sponsored by that member, is not the admin account, and can be frozen.
 func (o *FreezeAccount) apply(s *state, b *Body) Code {
 	c, code := s.registered(o.Account, b.Sender)
 	if code != Applied {
@@ -135,9 +135,9 @@ func (o *UnfreezeAccount) apply(s *state, b *Body) Code {
 		Event{Type: EventAccountUnfrozen, Account: o.Account, Other: b.Sender, Reference: o.Reference})
 }
 
-// apply performs the same checks as FreezeAccount.apply, then checks for balances and
-// then for holds. A frozen account can be closed regardless of who froze it, because
-// closing does not undo the effect of a freeze.
+// apply performs the same checks as FreezeAccount.apply, then checks that the account has no balances and no
+// holds, in that order. A frozen account can be closed regardless of who froze it, because closing does not
+// undo the effect of a freeze.
 func (o *CloseAccount) apply(s *state, b *Body) Code {
 	c, code := s.registered(o.Account, b.Sender)
 	if code != Applied {
@@ -156,9 +156,8 @@ func (o *CloseAccount) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// registered returns an account that the registrar may freeze or close. Its member must
-// sponsor the account. The admin account is excluded, because the member could not act
-// without it.
+// registered returns an account that the registrar may freeze or close. The registrar's member must sponsor the
+// account. The member's own admin account is excluded, because the member needs that account to act.
 func (s *state) registered(account, admin crypto.Address) (*cell[crypto.Address, Account], Code) {
 	if code := s.registrar(admin); code != Applied {
 		return nil, code
@@ -175,8 +174,8 @@ func (s *state) registered(account, admin crypto.Address) (*cell[crypto.Address,
 	return c, Applied
 }
 
-// freezeByNetwork freezes or unfreezes the event's account by vote of the members,
-// regardless of its sponsor. It checks that the account exists, then its status.
+// freezeByNetwork freezes or unfreezes the event's account by vote of the members, regardless of its sponsor.
+// It checks that the account exists, and then that its status allows the change.
 func (s *state) freezeByNetwork(step freezeStep, already Code, e Event) Code {
 	c := s.account(e.Account)
 	if !c.present {
@@ -188,8 +187,8 @@ func (s *state) freezeByNetwork(step freezeStep, already Code, e Event) Code {
 // freezeStep is AccountStatus.Frozen or its inverse.
 type freezeStep func(status, by AccountStatus) (AccountStatus, bool)
 
-// freeze adds or removes the freeze of one of the two parties. It returns already if
-// there is nothing to change.
+// freeze adds or removes a freeze by the registrar or by the network. If the account is already in the
+// requested state, freeze returns the code in the `already` argument.
 func (s *state) freeze(c *cell[crypto.Address, Account], by AccountStatus, step freezeStep, already Code, e Event) Code {
 	if c.value.Status == StatusClosed {
 		return CodeAccountClosed

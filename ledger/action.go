@@ -43,8 +43,7 @@ const (
 	actionKinds = 15
 )
 
-// Action is one thing that a proposal does when it takes effect. actionSpecs
-// lists the types.
+// Action is a state change that a proposal makes when it takes effect. actionSpecs lists the action types.
 type Action interface {
 	// ActionKind returns the action's kind.
 	ActionKind() ActionKind
@@ -73,7 +72,7 @@ func (*ResolutionAction) ActionKind() ActionKind      { return ActionResolution 
 // actionSpec describes a kind of action for the codecs.
 type actionSpec struct {
 	kind  ActionKind
-	name  string // JSON name; the EIP-712 type is this, capitalised, plus "Action"
+	name  string // JSON name; the EIP-712 type is the capitalised name plus "Action"
 	empty func() Action
 	typ   *structType
 }
@@ -129,7 +128,7 @@ func ParseActionKind(name string) (ActionKind, bool) {
 	return 0, false
 }
 
-// NewAction returns an empty action of a kind, or nil for an unknown one.
+// NewAction returns an empty action of kind k, or nil if k is unknown.
 func NewAction(k ActionKind) Action {
 	if s := actionSpecOf(k); s != nil {
 		return s.empty()
@@ -137,7 +136,7 @@ func NewAction(k ActionKind) Action {
 	return nil
 }
 
-// ActionKinds lists the actions' numbers, ascending.
+// ActionKinds returns all action kinds in ascending order.
 func ActionKinds() []ActionKind {
 	kinds := make([]ActionKind, actionKinds)
 	for i, s := range actionSpecs {
@@ -153,7 +152,7 @@ type ActionList []Action
 // actionSchema has a field for every action. UnmarshalJSON checks that exactly one is set.
 var actionSchema jsonfile.Schema
 
-// MarshalJSON writes what UnmarshalJSON reads.
+// MarshalJSON encodes each action as an object whose only key is the action's name.
 func (l ActionList) MarshalJSON() ([]byte, error) {
 	list := make([]map[string]Action, len(l))
 	for i, a := range l {
@@ -172,7 +171,7 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 	*l = make(ActionList, len(items))
 	for i, item := range items {
 		if len(item) != 1 {
-			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action is an object with one name, and the action under it; this one has %d", len(item)))
+			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action must be an object with exactly one field, the action's name; found %d fields", len(item)))
 		}
 		for name, raw := range item { // item has exactly one entry
 			kind, known := ParseActionKind(name)
@@ -188,16 +187,16 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// actions visits a list of 1 to MaxActions actions.
+// actions visits a proposal's action list, which must have 1 to MaxActions entries.
 func (v *visitor) actions(l *ActionList) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		l.encode(v.w)
-	case reads:
+	case modeDecode:
 		*l = v.d.actions()
-	case signs:
+	case modeTypedData:
 		l.sign(v.m)
-	case judges:
+	case modeValidate:
 		v.refuse(len(*l) == 0, CodeInvalidField)
 		v.refuse(len(*l) > MaxActions, CodeLimitExceeded)
 		for _, a := range *l {
@@ -239,9 +238,9 @@ func (d *decoder) actions() (actions ActionList) {
 	return actions
 }
 
-// sign adds one array per action kind, ordered by kind, followed by an array of the
-// kinds in list order. This keeps the EIP-712 types fixed while allowing the original
-// list to be reconstructed.
+// sign adds the actions to the signed data. It adds one array of actions per kind, and then an array that gives
+// each action's kind in the list's original order. This keeps the EIP-712 types fixed while allowing the
+// original list to be reconstructed.
 func (l ActionList) sign(m *message) {
 	for _, s := range actionSpecs {
 		var own []Action

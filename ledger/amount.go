@@ -50,8 +50,8 @@ func ParseAmount(s string) (Amount, error) {
 	return a, nil
 }
 
-// AmountFromBytes reads a big-endian number without leading zero bytes (zero
-// is the empty string), at most 16 bytes long. ok is false for anything else.
+// AmountFromBytes reads a big-endian number of at most 16 bytes, without leading zero bytes. Zero is the empty
+// string. ok is false for anything else.
 func AmountFromBytes(b []byte) (a Amount, ok bool) {
 	if len(b) > amountBits/8 || (len(b) > 0 && b[0] == 0) {
 		return Amount{}, false
@@ -72,7 +72,7 @@ func (a Amount) Bytes32() [32]byte { return a.Uint256().Bytes32() }
 // Uint256 returns the amount as a 256-bit integer.
 func (a Amount) Uint256() *uint256.Int { return &uint256.Int{a.low, a.high} }
 
-// AmountFromUint256 converts v; ok is false when it is not below 2^128.
+// AmountFromUint256 converts v; ok is false if v is 2^128 or more.
 func AmountFromUint256(v *uint256.Int) (a Amount, ok bool) {
 	if v.BitLen() > amountBits {
 		return Amount{}, false
@@ -80,7 +80,7 @@ func AmountFromUint256(v *uint256.Int) (a Amount, ok bool) {
 	return Amount{v[1], v[0]}, true
 }
 
-// Add returns a + b; ok is false when the sum is not below 2^128.
+// Add returns a + b; ok is false if the sum is 2^128 or more.
 func (a Amount) Add(b Amount) (sum Amount, ok bool) {
 	low, carry := bits.Add64(a.low, b.low, 0)
 	high, carry := bits.Add64(a.high, b.high, carry)

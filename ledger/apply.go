@@ -14,9 +14,8 @@ type Block struct {
 	// Evidence lists the consensus addresses for which CometBFT has proof of double
 	// signing: two different blocks signed at one height.
 	Evidence []ConsensusAddress
-	// WithoutUpgrade means that the validators have agreed to skip the upgrade
-	// scheduled at this height. The upgrade is cancelled and the protocol version does
-	// not change. It is ignored if no upgrade is due.
+	// WithoutUpgrade means that the validators have agreed to skip the upgrade scheduled at this height. The
+	// upgrade is cancelled and the protocol version does not change. The field is ignored if no upgrade is due.
 	WithoutUpgrade bool
 }
 
@@ -27,12 +26,12 @@ type BlockResult struct {
 	Changes []Change   // sorted by key, with no duplicates or no-op changes
 	// Validators lists the changes in voting power, at most one per consensus key.
 	Validators []ValidatorUpdate
-	// Upgrade is the upgrade that is scheduled after the block, or nil.
+	// Upgrade is the scheduled upgrade as of the end of the block, or nil.
 	Upgrade *Upgrade
 }
 
-// maxExpectedLegs limits how much Apply preallocates before it knows whether a block's
-// transactions are valid.
+// maxExpectedLegs limits the number of legs for which Apply preallocates memory before it knows whether a
+// block's transactions are valid.
 const maxExpectedLegs = 16_384
 
 // Apply executes a block against the committed state in r and returns the changes
@@ -82,15 +81,14 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 func (s *state) begin(b *Block) []Event {
 	s.upgrade(b.WithoutUpgrade)
 	s.punish(b.Evidence)
-	s.fallDue()
+	s.processDue()
 	s.keep()
 	return slices.Clone(s.takeEvents())
 }
 
-// Simulate returns the result that tx would have as the only transaction in the next
-// block: not includable, refused or applied. It changes nothing. It does not process
-// scheduled items first. It also cannot check that an upgrade height is in the future,
-// because the block's height is unknown.
+// Simulate returns the result that tx would have as the only transaction in the next block: not includable,
+// refused or applied. Simulate changes nothing, and does not process scheduled items first. It also cannot
+// check that an upgrade height is in the future, because the block's height is unknown.
 func Simulate(net *Network, time UnixTime, r Reader, tx *Tx) (TxResult, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -99,7 +97,7 @@ func Simulate(net *Network, time UnixTime, r Reader, tx *Tx) (TxResult, error) {
 	return s.runAlone(tx)
 }
 
-// runAlone runs tx on a state that is used for only this transaction.
+// runAlone runs tx as the only transaction on s. The state must not be used for another transaction.
 func (s *state) runAlone(tx *Tx) (TxResult, error) {
 	result := s.run(tx)
 	if s.err != nil {
@@ -113,7 +111,7 @@ func (s *state) run(tx *Tx) TxResult {
 	if code := s.includable(tx); code != Applied {
 		bodyHash := tx.BodyHash
 		if code == CodeZeroAmount && tx.emptyCall {
-			bodyHash = crypto.Hash{} // the same result whether or not the signer has been recovered
+			bodyHash = crypto.Hash{} // keeps the result independent of whether the signer was recovered
 		}
 		return TxResult{Code: code, BodyHash: bodyHash}
 	}
@@ -128,7 +126,7 @@ func (s *state) run(tx *Tx) TxResult {
 	return TxResult{Code: code, BodyHash: tx.BodyHash, Events: s.takeEvents()}
 }
 
-// BlockVerdict is the first reason to reject a proposed block.
+// BlockVerdict is the result of CheckBlock. For an invalid block, it gives the first problem found.
 type BlockVerdict struct {
 	Code  Code // Applied if the block is valid
 	Index int  // index of the offending transaction

@@ -2,8 +2,7 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// ApproveHolder lets an account receive a restricted asset. Only the issuer may
-// send it.
+// ApproveHolder lets an account receive a restricted asset. Only the issuer may send this operation.
 type ApproveHolder struct {
 	Asset   crypto.Address `json:"asset"`
 	Account crypto.Address `json:"account"`
@@ -14,8 +13,8 @@ func (o *ApproveHolder) fields(v *visitor) {
 	v.address("account", &o.Account)
 }
 
-// RevokeHolder revokes an approval. The account keeps its balance, which can still be
-// sent, redeemed or clawed back. Only the issuer may send it.
+// RevokeHolder revokes an approval. The account keeps its balance, which can still be sent, redeemed or
+// clawed back. Only the issuer may send this operation.
 type RevokeHolder struct {
 	Asset   crypto.Address `json:"asset"`
 	Account crypto.Address `json:"account"`
@@ -26,8 +25,9 @@ func (o *RevokeHolder) fields(v *visitor) {
 	v.address("account", &o.Account)
 }
 
-// apply checks, in order: the asset, issuer, flag, retirement, account and existing
-// approval. The issuer may approve itself, which takes effect after a change of issuer.
+// apply checks that the sender is the issuer of a restricted asset, and that the account exists, is not closed
+// and is not already approved. The issuer may approve itself, so that it can still receive the asset after a
+// change of issuer.
 func (o *ApproveHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagRestricted, CodeNotRestricted, func(h *Holder) { h.Approved = true }, CodeHolderApproved,
 		Event{Type: EventHolderApproved, Asset: o.Asset, Account: o.Account})
@@ -39,9 +39,9 @@ func (o *RevokeHolder) apply(s *state, b *Body) Code {
 		Event{Type: EventHolderRevoked, Asset: o.Asset, Account: o.Account})
 }
 
-// regulate applies change to the holder record for the event's asset and account. The
-// asset must have the given flag, and the account must exist and not be closed. It
-// returns already if the record would not change.
+// regulate calls the `change` function on the holder record for the event's asset and account. The asset must
+// have the given flag, and the account must exist and not be closed. If the record would not change, regulate
+// returns the code in the `already` argument.
 func (s *state) regulate(sender crypto.Address, flag AssetFlags, lacking Code, change func(*Holder), already Code, e Event) Code {
 	if _, code := s.administered(e.Asset, sender, flag, lacking); code != Applied {
 		return code

@@ -13,8 +13,8 @@ type AssetFlags = uint32
 // Asset flags. Other bits are refused with CodeUnsupportedFlags.
 const (
 	FlagFreezable  AssetFlags = 1 // the issuer may freeze holders and their balances
-	FlagClawback   AssetFlags = 2 // the issuer may move it from any holder
-	FlagRestricted AssetFlags = 4 // only holders approved by the issuer may receive it
+	FlagClawback   AssetFlags = 2 // the issuer may move the asset from any holder
+	FlagRestricted AssetFlags = 4 // only holders approved by the issuer may receive the asset
 )
 
 const allFlags = FlagFreezable | FlagClawback | FlagRestricted
@@ -28,7 +28,7 @@ const (
 	AssetPaused          AssetStatus = 2 // by its issuer
 	AssetPausedByNetwork AssetStatus = 3 // by a vote of the members
 	AssetPausedByBoth    AssetStatus = 4
-	AssetRetired         AssetStatus = 5 // permanent; it can only be redeemed and clawed back
+	AssetRetired         AssetStatus = 5 // permanent; units can only be redeemed and clawed back
 	// AssetRetiredAndPaused is a retired asset that the members have also paused.
 	AssetRetiredAndPaused AssetStatus = 6
 )
@@ -65,8 +65,8 @@ type Asset struct {
 	Holds    uint64 // number of open holds of this asset
 }
 
-// AssetAddress returns the address of the asset that creator created with nonce. It is
-// the last 20 bytes of
+// AssetAddress returns the address of a new asset, given its creator and the transaction's nonce. It is the
+// last 20 bytes of
 //
 //	keccak256("tallystick/asset" ‖ networkHash ‖ creator ‖ nonce)
 //
@@ -84,7 +84,7 @@ func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) (a c
 	return a
 }
 
-// limit is the largest supply.
+// limit returns the asset's maximum supply.
 func (a *Asset) limit() Amount {
 	if a.Cap.IsZero() {
 		return MaxAmount

@@ -25,7 +25,8 @@ func (o *CreateAsset) fields(v *visitor) {
 	v.refuse(o.Decimals > MaxDecimals, CodeInvalidField)
 }
 
-// Issue creates Amount of an asset at To. Only the issuer may send it.
+// Issue creates units of an asset and credits them to the `To` account. Only the issuer may send this
+// operation.
 type Issue struct {
 	Asset     crypto.Address `json:"asset"`
 	To        crypto.Address `json:"to"`
@@ -40,8 +41,8 @@ func (o *Issue) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// Redeem destroys Amount of an asset held by From. Only the issuer may send
-// it, and From must authorise it.
+// Redeem destroys units of an asset that the `From` account holds. Only the issuer may send this operation, and
+// the `From` account must authorise it.
 type Redeem struct {
 	Asset     crypto.Address `json:"asset"`
 	From      crypto.Address `json:"from"`
@@ -56,8 +57,7 @@ func (o *Redeem) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// PauseAsset stops every movement of an asset except clawback. Only the issuer may send
-// it.
+// PauseAsset stops every movement of an asset except clawback. Only the issuer may send this operation.
 type PauseAsset struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -66,7 +66,7 @@ func (o *PauseAsset) fields(v *visitor) {
 	v.address("asset", &o.Asset)
 }
 
-// ResumeAsset ends a pause by the issuer. Only the issuer may send it.
+// ResumeAsset lifts a pause that the issuer imposed. Only the issuer may send this operation.
 type ResumeAsset struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -75,7 +75,7 @@ func (o *ResumeAsset) fields(v *visitor) {
 	v.address("asset", &o.Asset)
 }
 
-// ValidSymbol reports whether s is 1 to MaxSymbolBytes of [A-Z0-9].
+// ValidSymbol reports whether s consists of 1 to MaxSymbolBytes characters from A-Z and 0-9.
 func ValidSymbol(s string) bool {
 	if s == "" || len(s) > MaxSymbolBytes {
 		return false
@@ -100,7 +100,8 @@ func (o *Redeem) authorisers(sender crypto.Address) []crypto.Address {
 // errSupply means that stored balances exceed their asset's supply.
 var errSupply = errors.New("state is corrupt: a balance exceeds its asset's supply")
 
-// apply checks, in order: the flags, the sender's role, the symbol and the address.
+// apply checks, in order, that the flags are supported, the sender may be an issuer, and the symbol and the
+// address are unused.
 func (c *CreateAsset) apply(s *state, b *Body) Code {
 	if c.Flags&^allFlags != 0 {
 		return CodeUnsupportedFlags
@@ -143,8 +144,12 @@ func (s *state) issued(asset, sender crypto.Address) (*cell[crypto.Address, Asse
 	return c, Applied
 }
 
-// apply checks, in order: the asset, issuer, retirement, pause, recipient, the
-// recipient's approval and freeze, and the supply cap.
+func (o *Issue) steps(crypto.Address) []step {
+	return []step{{to: o.To, asset: o.Asset}}
+}
+
+// apply checks, in order, that the asset exists, the sender is its issuer, the asset is neither retired nor
+// paused, the recipient can receive the asset, and the supply stays within its cap.
 func (o *Issue) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	if code != Applied {
@@ -168,8 +173,12 @@ func (o *Issue) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply checks, in order: the asset, issuer, pause, source account, freezes and
-// balance. A retired asset can be redeemed.
+func (o *Redeem) steps(crypto.Address) []step {
+	return []step{{from: o.From, asset: o.Asset}}
+}
+
+// apply checks, in order, that the asset exists, the sender is its issuer, the asset is not paused, the source
+// account may act, and that account can spend the amount. A retired asset can be redeemed.
 func (o *Redeem) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	if code != Applied {

@@ -22,8 +22,8 @@ var assetSteps = [...]struct {
 	{EventAssetResumedByNetwork, AssetRetiredAndPaused, AssetRetired},
 }
 
-// After returns the status that follows s after an event of type e. ok is false if that
-// event cannot occur in status s.
+// After returns the status that an asset in status s has after an event of type e. ok is false if that event
+// cannot occur in status s.
 func (s AssetStatus) After(e EventType) (next AssetStatus, ok bool) {
 	for _, step := range assetSteps {
 		if step.by == e && step.from == s {
@@ -66,12 +66,14 @@ func (s AssetStatus) moves() Code {
 	return Applied
 }
 
-// apply checks, in order: the asset, issuer, retirement and pause.
+// apply checks, in order, that the asset exists, that the sender is its issuer, and that the asset
+// is neither retired nor already paused by the issuer.
 func (o *PauseAsset) apply(s *state, b *Body) Code {
 	return s.stepByIssuer(o.Asset, b.Sender, EventAssetPaused, CodeAssetPaused)
 }
 
-// apply checks, in order: the asset, issuer, retirement and pause.
+// apply checks, in order, that the asset exists, that the sender is its issuer, and that the asset
+// is not retired and is paused by the issuer.
 func (o *ResumeAsset) apply(s *state, b *Body) Code {
 	return s.stepByIssuer(o.Asset, b.Sender, EventAssetResumed, CodeAssetNotPaused)
 }
@@ -95,7 +97,8 @@ func (s *state) stepByNetwork(asset crypto.Address, e EventType, already Code) C
 	return s.step(c, e, already)
 }
 
-// step changes an asset's status. It returns already if there is no such transition.
+// step changes an asset's status. If the current status does not allow the change, step returns the code in the
+// `already` argument.
 func (s *state) step(c *cell[crypto.Address, Asset], e EventType, already Code) Code {
 	next, ok := c.value.Status.After(e)
 	if !ok {

@@ -33,13 +33,12 @@ func NewBlockCheck(net *Network, time UnixTime, r Reader) (*BlockCheck, error) {
 	return &BlockCheck{s: s, seen: make(map[nonceID]struct{})}, nil
 }
 
-// Precheck performs the checks of Admit that need no signature recovery. A code other
-// than Applied means that a block containing tx and the previously prechecked
-// transactions is invalid, regardless of who signed them. A validator calls it once for
-// each transaction of a proposal, in order, before it recovers any signer.
+// Precheck performs the checks of Admit that need no signature recovery. A code other than Applied means that a
+// block containing tx and the previously prechecked transactions is invalid, regardless of who signed them. A
+// validator calls Precheck once for each transaction of a proposal, in order, before it recovers any signer.
 //
-// An Ethereum envelope identifies its sender only by its signature, so until that is
-// recovered Precheck checks only the bytes. It costs a few state reads.
+// An Ethereum envelope identifies its sender only by its signature. Until that sender is recovered, Precheck
+// reports only the results of the stateless checks. A call costs a few state reads.
 func (c *BlockCheck) Precheck(tx *Tx) (Code, error) {
 	if tx.Envelope != EnvelopeNative && (!tx.recovered || tx.sigFault != Applied) {
 		return first(tx.fault, tx.sigFault), nil
@@ -79,11 +78,10 @@ func (c *BlockCheck) Admit(tx *Tx) (Code, error) {
 	return c.s.verdict(Applied)
 }
 
-// newAccounts returns an upper bound on the number of accounts that tx creates. It
-// counts distinct recipients that have no account, if the policy is open or tx admits
-// an account. A transaction that exceeds the limit on its own creates none, whatever
-// precedes it, because any of its recipients that earlier transactions create count
-// towards the same limit.
+// newAccounts returns an upper bound on the number of accounts that tx creates. If the account policy is
+// PolicyOpen or tx admits an account, the bound is the number of distinct recipients that have no account. If
+// that number exceeds MaxNewAccounts, tx is certain to be refused, so the result is 0. Earlier transactions
+// cannot prevent that refusal by creating some of the accounts, because the limit applies to the whole block.
 func (c *BlockCheck) newAccounts(tx *Tx) uint64 {
 	if c.s.params.AccountPolicy != PolicyOpen && tx.Op.Kind() != KindAdmitAccount {
 		return 0

@@ -6,11 +6,10 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// blockHappened commits the state to a block's block-level events: those from scheduled
-// items and from the block as a whole. Transaction events are committed in each
-// transaction's outcome instead. The record changes only in blocks that have
-// block-level events.
-type blockHappened struct {
+// blockEventsRecord makes the state root cover block-level events, which come from scheduled items and from
+// the block as a whole. Transaction events are committed in each transaction's outcome instead. The record
+// changes only in blocks that have block-level events.
+type blockEventsRecord struct {
 	height Height
 	digest crypto.Hash
 }
@@ -30,22 +29,22 @@ func BlockEventsDigest(events []Event) crypto.Hash {
 // DecodeBlockEvents decodes the record at KeyEvents: the last height that had
 // block-level events, and their digest.
 func DecodeBlockEvents(value []byte) (Height, crypto.Hash, error) {
-	h, err := decodeHappened(value)
+	h, err := decodeBlockEventsRecord(value)
 	return h.height, h.digest, err
 }
 
-func (h *blockHappened) fields(v *visitor) {
+func (h *blockEventsRecord) fields(v *visitor) {
 	v.uint("height", (*uint64)(&h.height))
 	v.bytes32("digest", (*[32]byte)(&h.digest))
 }
 
-func decodeHappened(value []byte) (blockHappened, error) {
-	return decodeRecord[blockHappened]("block events", value)
+func decodeBlockEventsRecord(value []byte) (blockEventsRecord, error) {
+	return decodeRecord[blockEventsRecord]("block events", value)
 }
 
 // recordEvents stores the digest of the block-level events, if there are any.
 func (s *state) recordEvents(events []Event) {
 	if len(events) > 0 {
-		s.happenedTable.set(s.happenedTable.get(s, single{}), blockHappened{s.height, BlockEventsDigest(events)})
+		s.blockEventsTable.set(s.blockEventsTable.get(s, single{}), blockEventsRecord{s.height, BlockEventsDigest(events)})
 	}
 }

@@ -21,7 +21,7 @@ const (
 	MaxNameBytes      = 64  // UTF-8 text
 	MaxDecimals       = 18
 
-	// MaxJSONInteger bounds every number that JSON carries as a number:
+	// MaxJSONInteger is the limit for every value that is encoded as a JSON number rather than a string. It is
 	// 2^53 - 1, the largest integer a JavaScript number holds exactly.
 	MaxJSONInteger uint64 = 1<<53 - 1
 )
@@ -33,16 +33,16 @@ type Height uint64
 // CometBFT's header time, truncated to seconds.
 type UnixTime uint64
 
-// Nonce is the number a sender picks to make a transaction distinct, at most
-// MaxJSONInteger. Together with the sender it is an idempotency key.
+// Nonce is the number a sender picks to make a transaction distinct, at most MaxJSONInteger. The sender and the
+// nonce together form an idempotency key.
 type Nonce uint64
 
-// Body is the unsigned content of a transaction: what its signers authorise.
-// The network is not a field; it enters through the digests.
+// Body is the unsigned content of a transaction: what its signers authorise. Body has no network field,
+// because the signed digests include the network's identity.
 type Body struct {
 	Sender     crypto.Address
 	Nonce      Nonce
-	ValidUntil UnixTime // the latest block time at which it may be included; 0 means no limit
+	ValidUntil UnixTime // the latest block time at which the transaction may be included; 0 means no limit
 	Memo       string   // public text of at most MaxMemoBytes; may contain line feeds
 	Op         Operation
 }
@@ -52,9 +52,8 @@ type Operation interface {
 	// Kind returns the operation's kind.
 	Kind() Kind
 	fielded
-	// apply changes the state or returns a refusal code. Changes made before a refusal
-	// are rolled back, so checks can be chained with cmp.Or even though it evaluates
-	// all of them.
+	// apply changes the state or returns a refusal code. Checks can be chained with cmp.Or. The later checks
+	// still run after one fails, but a refusal rolls back all changes.
 	apply(s *state, b *Body) Code
 }
 
@@ -95,8 +94,7 @@ func (b *Body) fields(v *visitor) {
 	b.Op.fields(v)
 }
 
-// Authorisers lists the accounts that must authorise a body, the sender first,
-// each once.
+// Authorisers lists the accounts that must authorise the body, without duplicates and starting with the sender.
 func (b *Body) Authorisers() []crypto.Address {
 	accounts := []crypto.Address{b.Sender}
 	for _, a := range authorisers(b.Op, b.Sender) {
@@ -160,7 +158,7 @@ func (b *Body) UnmarshalJSON(data []byte) error {
 		}
 	}
 	if count != 1 {
-		return fmt.Errorf("a transaction has exactly one operation, one of %q; this one has %d", KindNames(), count)
+		return fmt.Errorf("a transaction must have exactly one operation, one of %q; found %d", KindNames(), count)
 	}
 	*b = Body{Sender: head.Sender, Nonce: Nonce(head.Nonce), ValidUntil: UnixTime(head.ValidUntil), Memo: head.Memo, Op: op}
 	return nil

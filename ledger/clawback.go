@@ -6,9 +6,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Clawback moves Amount from the available balance of From to To, regardless of any
-// freezes on From and of its status. Only the issuer may send it, and the asset must
-// have FlagClawback. Held amounts cannot be clawed back.
+// Clawback moves funds out of the `From` account's available balance and into the `To` account, regardless of
+// the source account's freezes and status. Only the issuer may send this operation, and the asset must have
+// FlagClawback. Held amounts cannot be clawed back.
 type Clawback struct {
 	Asset     crypto.Address `json:"asset"`
 	From      crypto.Address `json:"from"`
@@ -30,10 +30,13 @@ func (o *Clawback) fields(v *visitor) {
 
 func (o *Clawback) recipients() []crypto.Address { return []crypto.Address{o.To} }
 
-// apply checks, in order: the asset, issuer, flag, a pause by the members, the
-// recipient, the recipient's approval and freeze, and the balance. Neither the issuer's
-// own pause nor retirement prevents clawback. A missing or closed account has a zero
-// balance.
+func (o *Clawback) steps(crypto.Address) []step {
+	return []step{{from: o.From, to: o.To, asset: o.Asset}}
+}
+
+// apply checks, in order, that the asset exists, the sender is its issuer, the asset allows clawback and is not
+// paused by the members, the recipient can receive the asset, and the source account has enough funds. Neither
+// the issuer's own pause nor retirement prevents clawback. A missing or closed account has a zero balance.
 func (o *Clawback) apply(s *state, b *Body) Code {
 	c, code := s.issued(o.Asset, b.Sender)
 	switch {

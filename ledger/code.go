@@ -8,11 +8,11 @@ import "fmt"
 // nonce. The other codes are refusals: the transaction was included and spent its
 // nonce, but changed nothing else.
 //
-// Below firstRefusal, the numbers are in order of precedence: if several codes apply,
-// the lowest is returned. There are two exceptions. First, a transaction that is too
-// long or has an unsupported type is not checked further. Second, an Ethereum envelope
-// identifies its sender only by its signature, so CodeInvalidSignature precedes every
-// check that needs the sender, including CodeZeroAmount for the settlement asset.
+// Below firstRefusal, the numbers are in order of precedence: if several codes apply, the lowest is returned.
+// There are two exceptions. First, a transaction that is too long or has an unsupported type is not checked
+// further. Second, an Ethereum envelope identifies its sender only by its signature, so CodeInvalidSignature
+// takes precedence over every code that depends on the sender, including CodeZeroAmount for the settlement
+// asset.
 //
 // The precedence of refusals is the order of each operation's checks, which FORMATS.md
 // documents.
@@ -22,7 +22,7 @@ type Code uint32
 const (
 	Applied Code = 0
 
-	// Determined from the bytes alone.
+	// Codes that depend only on the transaction's bytes.
 	CodeMalformed        Code = 1
 	CodeTooLarge         Code = 2
 	CodeUnsupportedType  Code = 3
@@ -33,7 +33,7 @@ const (
 	CodeLimitExceeded    Code = 8
 	CodeInvalidField     Code = 9
 	CodeZeroAmount       Code = 10
-	// Determined from the bytes, the state and the block time.
+	// Codes that depend on the transaction's bytes, the state and the block time.
 	CodeUnknownSender     Code = 20
 	CodeSenderInactive    Code = 21
 	CodeNonceSpent        Code = 22
@@ -47,7 +47,7 @@ const (
 	CodeSuperfluous       Code = 30
 	CodeLifetimeRequired  Code = 31
 	CodeLifetimeTooLong   Code = 32
-	// Determined from the block as a whole.
+	// Codes that depend on the block as a whole.
 	CodeDuplicateNonce Code = 33
 	CodeBlockLimit     Code = 34
 	// Node policy (see CheckRecipients); never the result of a transaction in a block.
@@ -153,111 +153,111 @@ type CodeInfo struct {
 // codeTable lists every code in order of precedence. FORMATS.md and the RPC
 // error table are checked against it.
 var codeTable = []CodeInfo{
-	{Applied, "applied", "the transaction took effect"},
-	{CodeMalformed, "malformed", "the bytes are not the one canonical form of a transaction"},
-	{CodeTooLarge, "tooLarge", "the transaction is longer than 512 KiB"},
-	{CodeUnsupportedType, "unsupportedType", "this transaction type is not carried: use the native type 0x54, a legacy transaction with EIP-155 protection, or type 0x02 with an empty access list"},
-	{CodeWrongNetwork, "wrongNetwork", "the transaction is for another network (chain ID), or for none: a legacy transaction without EIP-155 protection"},
-	{CodeUnsupportedCall, "unsupportedCall", "an Ethereum transaction can move the settlement asset (value, no data) or call transfer(address,uint256) on an asset's address, and nothing else"},
-	{CodeInexactValue, "inexactValue", "the value has more decimals than the settlement asset: it would have to be rounded"},
-	{CodeAmountOutOfRange, "amountOutOfRange", "the amount is not below 2^128 smallest units"},
-	{CodeLimitExceeded, "limitExceeded", "a list or text of the transaction is longer than its limit"},
-	{CodeInvalidField, "invalidField", "a field has a value that is never valid"},
+	{Applied, "applied", "the transaction was applied"},
+	{CodeMalformed, "malformed", "the bytes are not the canonical encoding of a transaction"},
+	{CodeTooLarge, "tooLarge", "the transaction is larger than 512 KiB"},
+	{CodeUnsupportedType, "unsupportedType", "this transaction type is not supported: use the native type 0x54, a legacy transaction with EIP-155 protection, or type 0x02 with an empty access list"},
+	{CodeWrongNetwork, "wrongNetwork", "the transaction has another network's chain ID, or is a legacy transaction without EIP-155 protection"},
+	{CodeUnsupportedCall, "unsupportedCall", "an Ethereum transaction can only send the settlement asset (value, no data) or call transfer(address,uint256) on an asset's address"},
+	{CodeInexactValue, "inexactValue", "the value has more decimal places than the settlement asset"},
+	{CodeAmountOutOfRange, "amountOutOfRange", "the amount must be less than 2^128 smallest units"},
+	{CodeLimitExceeded, "limitExceeded", "a list or string in the transaction exceeds its length limit"},
+	{CodeInvalidField, "invalidField", "a field has an invalid value"},
 	{CodeZeroAmount, "zeroAmount", "the amount is zero (only a zero transfer of the settlement asset to oneself is allowed: it cancels the nonce)"},
 	{CodeUnknownSender, "unknownSender", "the sender has no account on this ledger"},
-	{CodeSenderInactive, "senderInactive", "the sender's account may not act: it is frozen or closed, or its member is suspended or removed"},
+	{CodeSenderInactive, "senderInactive", "the sender's account is inactive: it is frozen or closed, or its member is suspended or removed"},
 	{CodeNonceSpent, "nonceSpent", "the sender has already spent this nonce"},
-	{CodeNonceTooLow, "nonceTooLow", "the nonce lies more than 4096 below the sender's next nonce and can never be used"},
-	{CodeNonceTooHigh, "nonceTooHigh", "the nonce lies 1024 or more above the sender's next nonce"},
-	{CodeExpired, "expired", "validUntil lies before the block's time"},
-	{CodeTooManySignatures, "tooManySignatures", "there are more signatures than the accounts that must authorise the transaction have keys (one that does not exist has none)"},
+	{CodeNonceTooLow, "nonceTooLow", "the nonce is more than 4096 below the sender's next nonce and can never be used"},
+	{CodeNonceTooHigh, "nonceTooHigh", "the nonce is 1024 or more above the sender's next nonce"},
+	{CodeExpired, "expired", "the transaction has expired: validUntil is before the block time"},
+	{CodeTooManySignatures, "tooManySignatures", "the transaction has more signatures than its authorising accounts have keys (an account that does not exist has no keys)"},
 	{CodeInvalidSignature, "invalidSignature", "a signature is not a valid low-s secp256k1 signature"},
-	{CodeSignatureOrder, "signatureOrder", "the signatures do not stand in strictly ascending order of their signers' addresses"},
+	{CodeSignatureOrder, "signatureOrder", "the signatures are not in strictly ascending order of signer address"},
 	{CodeUnauthorized, "unauthorized", "the signatures do not reach the threshold of an account that must authorise the transaction"},
-	{CodeSuperfluous, "superfluousSignature", "a signature is not needed by any account that must authorise the transaction"},
-	{CodeLifetimeRequired, "lifetimeRequired", "validUntil must be set when somebody else than the sender signs"},
-	{CodeLifetimeTooLong, "lifetimeTooLong", "validUntil lies too far ahead for a transaction that somebody else than the sender signs"},
-	{CodeDuplicateNonce, "duplicateNonce", "another transaction with the same sender and nonce waits already, or stands in the block"},
-	{CodeBlockLimit, "blockLimit", "the block carries more signatures, legs or bytes than one block may, or could create more accounts"},
-	{CodeKeylessRecipient, "keylessRecipient", "no key controls the recipient, so the funds would be lost: it is a hold ID, a validator's consensus address or the network's own address"},
+	{CodeSuperfluous, "superfluousSignature", "the transaction has a signature that no authorising account needs"},
+	{CodeLifetimeRequired, "lifetimeRequired", "validUntil must be set when anyone other than the sender signs"},
+	{CodeLifetimeTooLong, "lifetimeTooLong", "validUntil is too far in the future for a transaction signed by anyone other than the sender"},
+	{CodeDuplicateNonce, "duplicateNonce", "another transaction with the same sender and nonce is already pending or in the block"},
+	{CodeBlockLimit, "blockLimit", "the block would exceed its limit on signatures, legs, bytes or new accounts"},
+	{CodeKeylessRecipient, "keylessRecipient", "no key controls the recipient, so the funds would be lost: the address is a hold ID, a validator's consensus address or the network's own address"},
 	{CodeUnknownAsset, "unknownAsset", "there is no asset at this address"},
 	{CodeNotIssuer, "notIssuer", "only the asset's issuer may do this"},
-	{CodeAssetPaused, "assetPaused", "the asset is paused: it must be resumed first, by who paused it (its issuer, or the members by vote)"},
-	{CodeAssetNotPaused, "assetNotPaused", "the asset is not paused by who asks: its issuer ends its own pause alone, and the members theirs"},
-	{CodeSourceInactive, "sourceInactive", "the account that pays may not act: it is frozen or closed, or its member is suspended or removed"},
-	{CodeRecipientIsAsset, "recipientIsAsset", "the recipient is an asset's address, which can hold nothing"},
+	{CodeAssetPaused, "assetPaused", "the asset is paused: whoever paused it (its issuer, or the members by vote) must resume it first"},
+	{CodeAssetNotPaused, "assetNotPaused", "the sender has no pause to lift: the issuer can lift only its own pause, and a vote can lift only a pause imposed by vote"},
+	{CodeSourceInactive, "sourceInactive", "the payer's account is inactive: it is frozen or closed, or its member is suspended or removed"},
+	{CodeRecipientIsAsset, "recipientIsAsset", "the recipient is an asset's address, which cannot hold funds"},
 	{CodeRecipientNotAdmitted, "recipientNotAdmitted", "the recipient has no account, and on this network accounts must be admitted first"},
-	{CodeRecipientInactive, "recipientInactive", "the recipient's account may not receive: it is frozen or closed"},
-	{CodeNewAccountLimit, "newAccountLimit", "the transaction would create more accounts than one block may: split it"},
+	{CodeRecipientInactive, "recipientInactive", "the recipient's account cannot receive funds: it is frozen or closed"},
+	{CodeNewAccountLimit, "newAccountLimit", "the transaction would create more accounts than one block allows: split it into smaller transactions"},
 	{CodeInsufficientBalance, "insufficientBalance", "the available balance is too small"},
-	{CodeCapExceeded, "capExceeded", "the supply would exceed the asset's cap: some must be redeemed first"},
+	{CodeCapExceeded, "capExceeded", "the supply would exceed the asset's cap: redeem some of it first"},
 	{CodeSymbolTaken, "symbolTaken", "another asset has this symbol"},
-	{CodeAddressTaken, "addressTaken", "an account or asset already stands at the new asset's address"},
-	{CodeUnsupportedFlags, "unsupportedFlags", "the asset's flags ask for controls that this version does not have"},
-	{CodeAuthorityUnchanged, "authorityUnchanged", "the account has these keys and this threshold already"},
+	{CodeAddressTaken, "addressTaken", "an account or asset already exists at the new asset's address"},
+	{CodeUnsupportedFlags, "unsupportedFlags", "the asset's flags include controls that this protocol version does not support"},
+	{CodeAuthorityUnchanged, "authorityUnchanged", "the account already has these keys and this threshold"},
 	{CodeNotMember, "notMember", "the sender is not the admin account of an active member"},
-	{CodeMissingRole, "missingRole", "the sender's member does not have the role that this takes"},
+	{CodeMissingRole, "missingRole", "the sender's member does not have the role that this operation requires"},
 	{CodeUnknownAccount, "unknownAccount", "there is no account at this address"},
-	{CodeNotOwnAccount, "notOwnAccount", "another member answers for the account, or none does"},
-	{CodeAdminAccount, "adminAccount", "a member's admin account is not frozen or closed: suspend the member instead"},
-	{CodeAccountExists, "accountExists", "there is an account at this address already, and its member was not removed"},
-	{CodeAccountIsAsset, "accountIsAsset", "an asset stands at this address, where no account can be"},
-	{CodeAccountClosed, "accountClosed", "the account is closed for ever"},
+	{CodeNotOwnAccount, "notOwnAccount", "the account is not sponsored by the sender's member"},
+	{CodeAdminAccount, "adminAccount", "a member's admin account cannot be frozen or closed: suspend the member instead"},
+	{CodeAccountExists, "accountExists", "an account already exists at this address, and can be admitted again only if its sponsoring member has been removed"},
+	{CodeAccountIsAsset, "accountIsAsset", "this address belongs to an asset, so it cannot be an account"},
+	{CodeAccountClosed, "accountClosed", "the account is permanently closed"},
 	{CodeAccountFrozen, "accountFrozen", "the account is frozen already by whoever asks: its member's registrar, or the network"},
-	{CodeAccountNotFrozen, "accountNotFrozen", "the account is not frozen by whoever asks: a registrar cannot lift what the network froze, nor the network what a registrar did"},
-	{CodeAccountHasBalances, "accountHasBalances", "the account has balances: move them away first"},
-	{CodeAccountHasHolds, "accountHasHolds", "the account pays or is paid by holds: they must end first"},
+	{CodeAccountNotFrozen, "accountNotFrozen", "the sender has no freeze to lift: a registrar can lift only its own freeze, and a vote can lift only a freeze imposed by vote"},
+	{CodeAccountHasBalances, "accountHasBalances", "the account still has balances: transfer them first"},
+	{CodeAccountHasHolds, "accountHasHolds", "the account is the payer or payee of open holds: they must end first"},
 	{CodeAssetRetired, "assetRetired", "the asset is retired: it can only be redeemed and clawed back"},
-	{CodeAssetHasHolds, "assetHasHolds", "there are holds of the asset: they must be captured or released, or expire, first"},
+	{CodeAssetHasHolds, "assetHasHolds", "the asset has open holds: they must first be captured or released, or expire"},
 	{CodeSettlementAsset, "settlementAsset", "the settlement asset cannot be retired"},
-	{CodeNotFreezable, "notFreezable", "the asset was created without the flag freezable"},
-	{CodeNotClawback, "notClawback", "the asset was created without the flag clawback"},
-	{CodeNotRestricted, "notRestricted", "the asset was created without the flag restricted: it needs no approvals"},
-	{CodeUnknownHolder, "unknownHolder", "the holder has no account, or a closed one"},
-	{CodeHolderApproved, "holderApproved", "the holder is approved already"},
+	{CodeNotFreezable, "notFreezable", "the asset was created without the freezable flag"},
+	{CodeNotClawback, "notClawback", "the asset was created without the clawback flag"},
+	{CodeNotRestricted, "notRestricted", "the asset was created without the restricted flag, so holders need no approval"},
+	{CodeUnknownHolder, "unknownHolder", "the holder's account does not exist or is closed"},
+	{CodeHolderApproved, "holderApproved", "the holder is already approved"},
 	{CodeHolderNotApproved, "holderNotApproved", "the holder is not approved"},
-	{CodeHolderFrozen, "holderFrozen", "the holder is frozen already"},
+	{CodeHolderFrozen, "holderFrozen", "the holder is already frozen"},
 	{CodeHolderNotFrozen, "holderNotFrozen", "the holder is not frozen"},
-	{CodeFrozenUnchanged, "frozenUnchanged", "this amount of the balance is what is frozen already"},
-	{CodeMetadataUnchanged, "metadataUnchanged", "the asset has this metadata already"},
-	{CodeRecipientNotApproved, "recipientNotApproved", "the asset is restricted, and its issuer has not approved the recipient: it must do so first"},
-	{CodeRecipientFrozen, "recipientFrozen", "the asset's issuer has frozen the recipient, which cannot receive it: it must be unfrozen first"},
-	{CodeSourceFrozen, "sourceFrozen", "the asset's issuer has frozen the account that pays, which cannot spend it: it must be unfrozen first"},
-	{CodeBalanceFrozen, "balanceFrozen", "less would stay available than the amount that the asset's issuer has frozen: the issuer must lower that first"},
-	{CodeNewIssuerInactive, "newIssuerInactive", "the new issuer's account may not act: it is frozen or closed, or its member is suspended or removed"},
-	{CodeNotIssuerMember, "notIssuerMember", "on this network an asset's issuer must be an account of an active member with the role issuer"},
+	{CodeFrozenUnchanged, "frozenUnchanged", "the frozen amount is already set to this value"},
+	{CodeMetadataUnchanged, "metadataUnchanged", "the asset already has this metadata"},
+	{CodeRecipientNotApproved, "recipientNotApproved", "the asset is restricted: its issuer must approve the recipient first"},
+	{CodeRecipientFrozen, "recipientFrozen", "the asset's issuer has frozen the recipient, and must unfreeze it before it can receive the asset"},
+	{CodeSourceFrozen, "sourceFrozen", "the asset's issuer has frozen the payer, and must unfreeze it before it can spend the asset"},
+	{CodeBalanceFrozen, "balanceFrozen", "the available balance would fall below the amount frozen by the asset's issuer: the issuer must lower that amount first"},
+	{CodeNewIssuerInactive, "newIssuerInactive", "the new issuer's account is inactive: it is frozen or closed, or its member is suspended or removed"},
+	{CodeNotIssuerMember, "notIssuerMember", "on this network an asset's issuer must be an account of an active member with the issuer role"},
 	{CodeUnknownHold, "unknownHold", "there is no hold under this ID: it never was, or was captured, released or expired"},
-	{CodeHoldDue, "holdDue", "the hold has expired: what is left of it goes back to the payer by itself"},
-	{CodeNotHoldParty, "notHoldParty", "only the hold's payee captures it, or its arbiter where it has one; only these release it, or the issuer of an asset with clawback; the payer waits until it expires"},
-	{CodeCaptorInactive, "captorInactive", "the account that captures may not act: it is frozen or closed, or its member is suspended or removed"},
-	{CodeExceedsHold, "exceedsHold", "the amount is greater than what is left of the hold"},
-	{CodeExpiryPassed, "expiryPassed", "the expiry has passed already: it must lie after the block's time"},
-	{CodeExpiryTooFar, "expiryTooFar", "the expiry lies more than 366 days after the block's time"},
+	{CodeHoldDue, "holdDue", "the hold has expired: its remaining amount returns to the payer automatically"},
+	{CodeNotHoldParty, "notHoldParty", "the sender cannot act on this hold: only its arbiter, or its payee if it has no arbiter, can capture it; only its payee, its arbiter or the issuer of a clawback asset can release it; the payer must wait until it expires"},
+	{CodeCaptorInactive, "captorInactive", "the capturing account is inactive: it is frozen or closed, or its member is suspended or removed"},
+	{CodeExceedsHold, "exceedsHold", "the amount exceeds the hold's remaining amount"},
+	{CodeExpiryPassed, "expiryPassed", "the expiry has already passed: it must be after the block time"},
+	{CodeExpiryTooFar, "expiryTooFar", "the expiry is more than 366 days after the block time"},
 	{CodeHoldTaken, "holdTaken", "another hold already has the new hold's ID"},
-	{CodeTooManyProposals, "tooManyProposals", "the member has 4 open proposals, or all members together 64"},
+	{CodeTooManyProposals, "tooManyProposals", "there are too many open proposals: the limit is 4 per member and 64 in total"},
 	{CodeUnknownProposal, "unknownProposal", "there is no proposal with this number"},
-	{CodeProposalClosed, "proposalClosed", "the proposal does not take this now: an open one takes votes and can be withdrawn, one that has passed and waits takes vetoes"},
-	{CodeAlreadyVoted, "alreadyVoted", "the member has voted on this proposal already, and votes cannot be changed"},
+	{CodeProposalClosed, "proposalClosed", "the proposal's status does not allow this: only an open proposal can be voted on or withdrawn, and only a proposal that has passed but not yet taken effect can be vetoed"},
+	{CodeAlreadyVoted, "alreadyVoted", "the member has already voted on this proposal, and votes cannot be changed"},
 	{CodeNotProposer, "notProposer", "only the member that made the proposal can withdraw it"},
-	{CodeMemberExists, "memberExists", "the admin account is or was a member's already"},
+	{CodeMemberExists, "memberExists", "the admin account already belongs to a current or former member"},
 	{CodeMemberNameTaken, "memberNameTaken", "another member has this name"},
 	{CodeUnknownMember, "unknownMember", "there is no member with this admin account"},
 	{CodeMemberStatus, "memberStatus", "the member's status does not allow this: it must be active to be suspended, suspended to be reinstated, and not removed"},
-	{CodeLastMember, "lastMember", "the last active member must stay"},
-	{CodeLastValidator, "lastValidator", "no validator with power would be left"},
-	{CodeKeyUsed, "keyUsed", "the consensus key is or was in use; keys are never used again"},
+	{CodeLastMember, "lastMember", "the last active member cannot be suspended or removed"},
+	{CodeLastValidator, "lastValidator", "no validator with voting power would remain"},
+	{CodeKeyUsed, "keyUsed", "the consensus key has been used before: generate a new key"},
 	{CodeKeyCooldown, "keyCooldown", "the member changed its consensus key too recently"},
 	{CodeNoConsensusKey, "noConsensusKey", "the member has no consensus key: it must set one first"},
 	{CodeParameterRange, "parameterRange", "the value is outside the parameter's range"},
-	{CodeUpgradeScheduled, "upgradeScheduled", "an upgrade is scheduled already: cancel it first"},
+	{CodeUpgradeScheduled, "upgradeScheduled", "an upgrade is already scheduled: cancel it first"},
 	{CodeNoUpgrade, "noUpgrade", "no upgrade to this version is scheduled"},
-	{CodeUpgradeVersion, "upgradeVersion", "the version is not above the one in force"},
-	{CodeUpgradeHeight, "upgradeHeight", "the height lies too near: it must be at least 2 above that of the block that schedules the upgrade"},
+	{CodeUpgradeVersion, "upgradeVersion", "the version must be higher than the active protocol version"},
+	{CodeUpgradeHeight, "upgradeHeight", "the upgrade height is too close: it must be at least 2 above the block that schedules the upgrade"},
 	{CodeDelayTooShort, "delayTooShort", "the delay is below the network's minimum"},
-	{CodeNoChange, "noChange", "it is so already"},
-	{CodeAdminUnfit, "adminUnfit", "the admin account cannot be one: it is an asset's address, not active, or another member answers for it"},
-	{CodeTooManyMembers, "tooManyMembers", "there are 256 members, removed ones included"},
-	{CodeNoNodes, "noNodes", "a member with power in consensus must list a node, or nobody could connect to its validator"},
+	{CodeNoChange, "noChange", "this would change nothing"},
+	{CodeAdminUnfit, "adminUnfit", "this address cannot be an admin account: it is an asset, is inactive, or is sponsored by another member"},
+	{CodeTooManyMembers, "tooManyMembers", "the network has reached its limit of 256 members, including removed ones"},
+	{CodeNoNodes, "noNodes", "a member with voting power must list at least one node, or no peer could connect to its validator"},
 }
 
 // Codes returns every code in order of precedence.

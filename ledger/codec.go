@@ -29,15 +29,15 @@ const (
 	rlpShort      = 55 // the greatest length that fits in the first byte
 )
 
-// encode returns prefix followed by the output of write. sizeHint is the expected
-// length; a wrong hint affects only performance.
+// encode returns the prefix followed by the output of the `write` callback. sizeHint is the expected length; a
+// wrong hint affects only performance.
 func encode(sizeHint int, prefix []byte, write func(*encoder)) []byte {
 	w := encoder{out: append(make([]byte, 0, len(prefix)+sizeHint), prefix...)}
 	write(&w)
 	return w.out
 }
 
-// list starts a list. Pass the result to end to finish it.
+// list starts a list. To finish the list, call the end method with the returned offset.
 func (w *encoder) list() (begin int) {
 	w.out = append(w.out, 0) // most headers are one byte; end inserts more if needed
 	return len(w.out)
@@ -142,8 +142,8 @@ func (w *encoder) amount(a Amount) {
 	w.big(a.Uint256())
 }
 
-// decoder parses canonical RLP. The first item that is not canonical, or not of the
-// expected form, sets bad. All later reads return zero values.
+// decoder parses canonical RLP. If an item is not canonical or has an unexpected form, the decoder sets its
+// `bad` field, and all later reads return zero values.
 type decoder struct {
 	rest []byte
 	bad  bool
@@ -210,8 +210,8 @@ func (d *decoder) fixed(dst []byte) {
 
 func (d *decoder) address() (a crypto.Address) { d.fixed(a[:]); return a }
 
-// optional reads a string of exactly len(dst) bytes that are not all zero, or
-// the empty string for zeros.
+// optional reads either the empty string, which represents all zero bytes, or a string of exactly len(dst)
+// bytes that are not all zero.
 func (d *decoder) optional(dst []byte) {
 	b := d.bytes()
 	if len(b) == 0 {

@@ -1,9 +1,8 @@
 package ledger
 
-// DeadlineBetween reports whether body acts on a hold or proposal whose deadline
-// is after from and no later than to. Such a transaction is on time in a block
-// dated from, but late in a block dated to. Proposers use this as policy; block
-// validity does not depend on it.
+// DeadlineBetween reports whether body acts on a hold or proposal whose deadline lies after `from` and no later
+// than `to`. Such a transaction is on time at the start of the interval, but late at its end. This check is
+// proposer policy; block validity does not depend on it.
 func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 	hold := func(h Hold, _ bool, err error) (bool, error) { return from < h.Expiry && h.Expiry <= to, err }
 	proposal := func(p Proposal, _ bool, err error) (bool, error) { return from < p.Due && p.Due <= to, err }

@@ -16,8 +16,8 @@ const maxDue = 10_000
 // dueKind is the type of a scheduled item. It is part of the item's state key.
 type dueKind uint8
 
-// dueID identifies a scheduled item, which is processed automatically once the block
-// time reaches its time. Items are processed in key order: time, kind, id.
+// dueID identifies a scheduled item, which is processed automatically once the block time reaches the scheduled
+// time. Items are processed in key order: time, kind, id.
 type dueID struct {
 	time UnixTime
 	kind dueKind
@@ -33,7 +33,7 @@ func (s *state) unschedule(id dueID) { s.setDue(id, false) }
 func (s *state) setDue(id dueID, there bool) {
 	c := s.dueTable.get(s, id)
 	if c.present == there {
-		s.fail(fmt.Errorf("state is corrupt: %x at %d is due twice or not at all", id.id, id.time))
+		s.fail(fmt.Errorf("state is corrupt: item %x, due at %d, is scheduled twice or is missing from the schedule", id.id, id.time))
 	}
 	if there {
 		s.dueTable.set(c, dueMark)
@@ -46,10 +46,10 @@ func (s *state) setDue(id dueID, there bool) {
 // it has been processed.
 func (s *state) reached(at UnixTime) bool { return at <= s.time }
 
-// fallDue processes the items that are due at the block time, before the block's
-// transactions. They cannot be refused. The cost is proportional to the number of due
-// items, plus the number unscheduled since an item last fell due.
-func (s *state) fallDue() {
+// processDue processes the items that are due at the block time, before the block's transactions. Due items
+// cannot be refused. The cost is proportional to the number of due items plus the number of deleted schedule
+// entries, counting only deletions since the last block that had a due item.
+func (s *state) processDue() {
 	from := s.dueFromTable.get(s, single{})
 	var after []byte
 	if from.present {
@@ -70,7 +70,7 @@ func (s *state) fallDue() {
 		if s.err != nil {
 			return
 		}
-		s.happen(id)
+		s.processItem(id)
 		s.keep()
 	}
 	if len(due) > 0 {
@@ -78,10 +78,9 @@ func (s *state) fallDue() {
 	}
 }
 
-// lateProposals returns the due proposals that were cut off because the block reached
-// maxDue. They are processed anyway, in order, because anyone can create holds and must
-// not be able to delay a proposal by creating many. This is safe because there are at
-// most MaxOpenProposals, and no proposal's effect depends on holds.
+// lateProposals returns the due proposals that remain after the block has processed its limit of maxDue items.
+// These proposals are processed anyway, in order, so that nobody can delay a proposal by creating many holds.
+// This is safe because there are at most MaxOpenProposals proposals, and no proposal's effect depends on holds.
 func (s *state) lateProposals(due []dueID) (late []dueID) {
 	if len(due) < maxDue {
 		return nil
@@ -99,8 +98,8 @@ func (s *state) lateProposals(due []dueID) (late []dueID) {
 	return late
 }
 
-// happen removes one item from the schedule and processes it.
-func (s *state) happen(id dueID) {
+// processItem removes one item from the schedule and processes it.
+func (s *state) processItem(id dueID) {
 	s.unschedule(id)
 	switch id.kind {
 	case dueHold:
@@ -123,7 +122,7 @@ func appendDueID(dst []byte, id dueID) []byte {
 func parseKeyDue(key []byte) (id dueID, err error) {
 	const head = len(prefixDue) + 8 + 1
 	if len(key) < head || string(key[:len(prefixDue)]) != prefixDue {
-		return id, fmt.Errorf("state key %q is not one of something due", key)
+		return id, fmt.Errorf("state key %q is not a schedule key", key)
 	}
 	id.time = UnixTime(binary.BigEndian.Uint64(key[len(prefixDue):]))
 	id.kind, id.id = dueKind(key[head-1]), string(key[head:])

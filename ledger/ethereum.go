@@ -62,8 +62,8 @@ func (tx *Tx) decodeLegacy() Code {
 	return tx.fromEthereum(&f, byte((f.v-eip155Base)%2))
 }
 
-// encode returns prefix (the type byte, if any) followed by an RLP list of the fields
-// that write emits: either the whole transaction or its signed part.
+// encode returns the prefix (the type byte, if any) followed by an RLP list of the fields that the `write`
+// callback emits: either the whole transaction or its signed part.
 func (f *ethFields) encode(prefix []byte, write func(*encoder)) []byte {
 	return encode(ethBytes+len(f.data), prefix, func(w *encoder) {
 		l := w.list()
@@ -105,8 +105,7 @@ func (tx *Tx) decodeDynamicFee() Code {
 	return tx.fromEthereum(&f, byte(f.v))
 }
 
-// validRecipientLength reports whether to is an address, or is empty as in a contract
-// creation.
+// validRecipientLength reports whether the `to` field is an address, or is empty as in a contract creation.
 func validRecipientLength(to []byte) bool { return len(to) == 20 || len(to) == 0 }
 
 func (f *ethFields) writeLegacy(w *encoder) {
@@ -137,10 +136,10 @@ func (f *ethFields) writeDynamicFee(w *encoder) {
 	w.end(w.list())
 }
 
-// fromEthereum completes the decoding that both Ethereum envelopes share: the network,
-// the transfer and the signature. The sender is not yet known, so the body is validated
-// as if the recipient were the sender, which is the only case in which a zero amount
-// can be a cancellation. RecoverSigners validates it again.
+// fromEthereum decodes the parts that both Ethereum envelopes share: the network, the transfer and the
+// signature. A zero amount that the sender pays to itself is a cancellation. The sender is not yet known, so
+// fromEthereum validates the body as if the recipient were the sender. RecoverSigners validates the body again
+// with the real sender.
 func (tx *Tx) fromEthereum(f *ethFields, parity byte) Code {
 	if f.chainID != tx.net.ChainID {
 		return CodeWrongNetwork
@@ -164,8 +163,8 @@ func (tx *Tx) fromEthereum(f *ethFields, parity byte) Code {
 	return Applied
 }
 
-// movement converts a value transfer or a token call to a leg. The leg's From is set
-// later, once the signer is known.
+// movement converts a value transfer or a token call to a leg. The leg's `From` field is set later, once the
+// signer is known.
 func (f *ethFields) movement(net *Network) (Leg, Code) {
 	if len(f.to) == 0 {
 		return Leg{}, CodeUnsupportedCall
@@ -206,8 +205,8 @@ func (f *ethFields) tokenTransfer(asset crypto.Address) (Leg, Code) {
 	return leg, Applied
 }
 
-// checkEthereum is CheckBody for an Ethereum envelope. It accepts a token call with a
-// zero amount, because that depends on the protocol version and is checked later.
+// checkEthereum is CheckBody for an Ethereum envelope. It accepts a token call with a zero amount, because
+// the validity of such a call depends on the protocol version and is checked later.
 func (tx *Tx) checkEthereum(body *Body) Code {
 	code := CheckBody(tx.net, body)
 	if code == CodeZeroAmount && tx.call {

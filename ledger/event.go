@@ -55,9 +55,9 @@ const (
 	EventPowerMoved            EventType = 46
 )
 
-// Event is one effect of a transaction or block. Every account, asset and balance can
-// be rebuilt from the genesis document and the events alone. eventSpecs lists the
-// fields that each type uses; the others are zero.
+// Event is one effect of a transaction or block. Every account, asset and balance can be rebuilt from the
+// genesis document and the events alone. eventSpecs lists the fields that each type uses; all other fields are
+// zero.
 type Event struct {
 	Type      EventType
 	Account   crypto.Address // the account; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
@@ -91,9 +91,10 @@ type field struct {
 }
 
 type eventSpec struct {
-	kind   EventType
-	name   string
-	fields []field
+	kind     EventType
+	name     string
+	movement Movement
+	fields   []field
 }
 
 var (
@@ -122,54 +123,55 @@ var (
 	fieldReason     = numberField("reason", 1<<16-1, func(e *Event) *uint64 { return &e.Number })
 )
 
-// eventSpecs defines each type's name and fields, in the order used in outcomes.
+// eventSpecs defines each type's name, its effect on balances, and its fields in the
+// order used in outcomes.
 var eventSpecs = []eventSpec{
-	{EventTransfer, "transfer", []field{fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldRef}},
-	{EventIssue, "issue", []field{fieldAsset, fieldTo, fieldAmount, fieldRef}},
-	{EventRedeem, "redeem", []field{fieldAsset, fieldFrom, fieldAmount, fieldRef}},
-	{EventAssetCreated, "assetCreated", []field{fieldAsset, fieldSymbol, fieldName, fieldDec, fieldIssuer, fieldCap, fieldFlags}},
-	{EventAssetPaused, "assetPaused", []field{fieldAsset}},
-	{EventAssetResumed, "assetResumed", []field{fieldAsset}},
-	{EventAccountCreated, "accountCreated", []field{fieldAccount}},
-	{EventAccountAdmitted, "accountAdmitted", []field{fieldAccount, fieldMember}},
-	{EventAccountFrozen, "accountFrozen", []field{fieldAccount, fieldMember, fieldRef}},
-	{EventAccountUnfrozen, "accountUnfrozen", []field{fieldAccount, fieldMember, fieldRef}},
-	{EventAccountClosed, "accountClosed", []field{fieldAccount, fieldMember}},
-	{EventAuthorityChanged, "authorityChanged", []field{fieldAccount, fieldThreshold, fieldKeys}},
-	{EventAssetRetired, "assetRetired", []field{fieldAsset}},
-	{EventIssuerChanged, "issuerChanged", []field{fieldAsset, fieldIssuer}},
-	{EventMetadataChanged, "metadataChanged", []field{fieldAsset, fieldURI, fieldHash}},
-	{EventHolderApproved, "holderApproved", []field{fieldAsset, fieldAccount}},
-	{EventHolderRevoked, "holderRevoked", []field{fieldAsset, fieldAccount}},
-	{EventHolderFrozen, "holderFrozen", []field{fieldAsset, fieldAccount, fieldRef}},
-	{EventHolderUnfrozen, "holderUnfrozen", []field{fieldAsset, fieldAccount, fieldRef}},
-	{EventBalanceFrozen, "balanceFrozen", []field{fieldAsset, fieldAccount, fieldAmount, fieldRef}},
-	{EventClawback, "clawback", []field{fieldAsset, fieldFrom, fieldTo, fieldAmount, fieldReason, fieldRef}},
-	{EventHoldCreated, "holdCreated", []field{fieldHold, fieldFrom, fieldTo, fieldArbiter, fieldAsset, fieldAmount, fieldExpiry, fieldRef}},
-	{EventHoldCaptured, "holdCaptured", []field{fieldHold, fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldRef}},
-	{EventHoldReleased, "holdReleased", []field{fieldHold, fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldHoldEnd}},
-	{EventMemberAdmitted, "memberAdmitted", []field{fieldMember, fieldName, fieldRoles, fieldConsensusKey, fieldPower, fieldNodes}},
-	{EventMemberSuspended, "memberSuspended", []field{fieldMember}},
-	{EventMemberReinstated, "memberReinstated", []field{fieldMember}},
-	{EventMemberRemoved, "memberRemoved", []field{fieldMember}},
-	{EventRolesChanged, "rolesChanged", []field{fieldMember, fieldRoles}},
-	{EventPowerChanged, "powerChanged", []field{fieldMember, number("power")}},
-	{EventValidatorKeyChanged, "validatorKeyChanged", []field{fieldMember, fieldConsensusKey}},
-	{EventNodesChanged, "nodesChanged", []field{fieldMember, fieldNodes}},
-	{EventValidatorPunished, "validatorPunished", []field{fieldMember, fieldValidator}},
-	{EventProposalCreated, "proposalCreated", []field{number("proposal"), fieldMember, until("expiry"), fieldDelay, fieldActions}},
-	{EventVoteCast, "voteCast", []field{number("proposal"), fieldMember, fieldChoice}},
-	{EventProposalEnded, "proposalEnded", []field{number("proposal"), fieldStatus, fieldCode, until("failedAction")}},
-	{EventParameterChanged, "parameterChanged", []field{fieldName, number("value")}},
-	{EventAssetPausedByNetwork, "assetPausedByNetwork", []field{fieldAsset}},
-	{EventAssetResumedByNetwork, "assetResumedByNetwork", []field{fieldAsset}},
-	{EventUpgradeScheduled, "upgradeScheduled", []field{number("version"), until("height"), fieldName}},
-	{EventUpgradeCancelled, "upgradeCancelled", []field{number("version")}},
-	{EventUpgradeApplied, "upgradeApplied", []field{number("version"), fieldName}},
-	{EventResolution, "resolution", []field{fieldText, fieldHash}},
-	{EventProposalPassed, "proposalPassed", []field{number("proposal"), until("effect")}},
-	{EventThresholdChanged, "thresholdChanged", []field{fieldActionName, number("numerator"), until("denominator")}},
-	{EventPowerMoved, "powerMoved", []field{fieldMember, number("power")}},
+	{EventTransfer, "transfer", movePayment, []field{fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldRef}},
+	{EventIssue, "issue", moveIssue, []field{fieldAsset, fieldTo, fieldAmount, fieldRef}},
+	{EventRedeem, "redeem", moveRedeem, []field{fieldAsset, fieldFrom, fieldAmount, fieldRef}},
+	{EventAssetCreated, "assetCreated", noMovement, []field{fieldAsset, fieldSymbol, fieldName, fieldDec, fieldIssuer, fieldCap, fieldFlags}},
+	{EventAssetPaused, "assetPaused", noMovement, []field{fieldAsset}},
+	{EventAssetResumed, "assetResumed", noMovement, []field{fieldAsset}},
+	{EventAccountCreated, "accountCreated", noMovement, []field{fieldAccount}},
+	{EventAccountAdmitted, "accountAdmitted", noMovement, []field{fieldAccount, fieldMember}},
+	{EventAccountFrozen, "accountFrozen", noMovement, []field{fieldAccount, fieldMember, fieldRef}},
+	{EventAccountUnfrozen, "accountUnfrozen", noMovement, []field{fieldAccount, fieldMember, fieldRef}},
+	{EventAccountClosed, "accountClosed", noMovement, []field{fieldAccount, fieldMember}},
+	{EventAuthorityChanged, "authorityChanged", noMovement, []field{fieldAccount, fieldThreshold, fieldKeys}},
+	{EventAssetRetired, "assetRetired", noMovement, []field{fieldAsset}},
+	{EventIssuerChanged, "issuerChanged", noMovement, []field{fieldAsset, fieldIssuer}},
+	{EventMetadataChanged, "metadataChanged", noMovement, []field{fieldAsset, fieldURI, fieldHash}},
+	{EventHolderApproved, "holderApproved", noMovement, []field{fieldAsset, fieldAccount}},
+	{EventHolderRevoked, "holderRevoked", noMovement, []field{fieldAsset, fieldAccount}},
+	{EventHolderFrozen, "holderFrozen", noMovement, []field{fieldAsset, fieldAccount, fieldRef}},
+	{EventHolderUnfrozen, "holderUnfrozen", noMovement, []field{fieldAsset, fieldAccount, fieldRef}},
+	{EventBalanceFrozen, "balanceFrozen", noMovement, []field{fieldAsset, fieldAccount, fieldAmount, fieldRef}},
+	{EventClawback, "clawback", movePayment, []field{fieldAsset, fieldFrom, fieldTo, fieldAmount, fieldReason, fieldRef}},
+	{EventHoldCreated, "holdCreated", moveHold, []field{fieldHold, fieldFrom, fieldTo, fieldArbiter, fieldAsset, fieldAmount, fieldExpiry, fieldRef}},
+	{EventHoldCaptured, "holdCaptured", moveCapture, []field{fieldHold, fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldRef}},
+	{EventHoldReleased, "holdReleased", moveRelease, []field{fieldHold, fieldFrom, fieldTo, fieldAsset, fieldAmount, fieldHoldEnd}},
+	{EventMemberAdmitted, "memberAdmitted", noMovement, []field{fieldMember, fieldName, fieldRoles, fieldConsensusKey, fieldPower, fieldNodes}},
+	{EventMemberSuspended, "memberSuspended", noMovement, []field{fieldMember}},
+	{EventMemberReinstated, "memberReinstated", noMovement, []field{fieldMember}},
+	{EventMemberRemoved, "memberRemoved", noMovement, []field{fieldMember}},
+	{EventRolesChanged, "rolesChanged", noMovement, []field{fieldMember, fieldRoles}},
+	{EventPowerChanged, "powerChanged", noMovement, []field{fieldMember, number("power")}},
+	{EventValidatorKeyChanged, "validatorKeyChanged", noMovement, []field{fieldMember, fieldConsensusKey}},
+	{EventNodesChanged, "nodesChanged", noMovement, []field{fieldMember, fieldNodes}},
+	{EventValidatorPunished, "validatorPunished", noMovement, []field{fieldMember, fieldValidator}},
+	{EventProposalCreated, "proposalCreated", noMovement, []field{number("proposal"), fieldMember, until("expiry"), fieldDelay, fieldActions}},
+	{EventVoteCast, "voteCast", noMovement, []field{number("proposal"), fieldMember, fieldChoice}},
+	{EventProposalEnded, "proposalEnded", noMovement, []field{number("proposal"), fieldStatus, fieldCode, until("failedAction")}},
+	{EventParameterChanged, "parameterChanged", noMovement, []field{fieldName, number("value")}},
+	{EventAssetPausedByNetwork, "assetPausedByNetwork", noMovement, []field{fieldAsset}},
+	{EventAssetResumedByNetwork, "assetResumedByNetwork", noMovement, []field{fieldAsset}},
+	{EventUpgradeScheduled, "upgradeScheduled", noMovement, []field{number("version"), until("height"), fieldName}},
+	{EventUpgradeCancelled, "upgradeCancelled", noMovement, []field{number("version")}},
+	{EventUpgradeApplied, "upgradeApplied", noMovement, []field{number("version"), fieldName}},
+	{EventResolution, "resolution", noMovement, []field{fieldText, fieldHash}},
+	{EventProposalPassed, "proposalPassed", noMovement, []field{number("proposal"), until("effect")}},
+	{EventThresholdChanged, "thresholdChanged", noMovement, []field{fieldActionName, number("numerator"), until("denominator")}},
+	{EventPowerMoved, "powerMoved", noMovement, []field{fieldMember, number("power")}},
 }
 
 // eventSpecOf indexes eventSpecs by type.
@@ -182,7 +184,7 @@ var eventSpecOf = func() (byType [256]*eventSpec) {
 
 func (e *Event) spec() *eventSpec { return eventSpecOf[e.Type] }
 
-// EventTypes lists the types, ascending.
+// EventTypes returns all event types in ascending order.
 func EventTypes() []EventType {
 	types := make([]EventType, len(eventSpecs))
 	for i := range eventSpecs {
@@ -199,7 +201,7 @@ func (t EventType) Name() string {
 	return eventSpecOf[t].name
 }
 
-// Attributes returns the event's fields as text, in the order of the outcome.
+// Attributes returns the event's fields as text, in the order in which a transaction outcome encodes them.
 func (e *Event) Attributes() []Attribute {
 	spec := e.spec()
 	out := make([]Attribute, len(spec.fields))
@@ -209,8 +211,8 @@ func (e *Event) Attributes() []Attribute {
 	return out
 }
 
-// ParseEvent is the inverse of Name and Attributes. ok is false for anything
-// that they do not produce.
+// ParseEvent is the inverse of Name and Attributes. ok is false for any input that those two methods cannot
+// produce.
 func ParseEvent(name string, attributes []Attribute) (e Event, ok bool) {
 	for i := range eventSpecs {
 		spec := &eventSpecs[i]
@@ -245,9 +247,8 @@ func (e *Event) Parties() [4]crypto.Address {
 	return [...]crypto.Address{e.From, e.To, e.Account, e.Other}
 }
 
-// SenderReference returns the reference that the transaction's sender attached to this
-// effect, or "". It can differ from the Reference field, which some event types use for
-// other text.
+// SenderReference returns the reference that the transaction's sender attached to this event, or "". The result
+// can differ from the Reference field, because some event types store other text in that field.
 func (e *Event) SenderReference() string {
 	if !hasReference[e.Type] {
 		return ""

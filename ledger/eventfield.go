@@ -42,7 +42,7 @@ func amountField(key string) field {
 	}
 }
 
-// textField returns a string field whose parsed values must satisfy valid.
+// textField returns a string field whose parsed values must be accepted by the `valid` function.
 func textField(key string, at func(*Event) *string, valid func(string) bool) field {
 	return field{
 		key:   key,
@@ -52,7 +52,7 @@ func textField(key string, at func(*Event) *string, valid func(string) bool) fie
 	}
 }
 
-func numberField[T ~uint8 | ~uint32 | ~uint64](key string, most uint64, at func(*Event) *T) field {
+func numberField[T ~uint8 | ~uint32 | ~uint64](key string, limit uint64, at func(*Event) *T) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.uint(uint64(*at(e))) },
@@ -60,7 +60,7 @@ func numberField[T ~uint8 | ~uint32 | ~uint64](key string, most uint64, at func(
 		parse: func(e *Event, s string) bool {
 			v, err := strconv.ParseUint(s, 10, 64)
 			*at(e) = T(v)
-			return err == nil && v <= most
+			return err == nil && v <= limit
 		},
 	}
 }

@@ -2,8 +2,8 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// FreezeHolder prevents an account from spending and receiving a freezable asset. Only
-// the issuer may send it.
+// FreezeHolder prevents an account from spending and receiving a freezable asset. Only the issuer may send
+// this operation.
 type FreezeHolder struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
@@ -16,7 +16,7 @@ func (o *FreezeHolder) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// UnfreezeHolder reverses FreezeHolder. Only the issuer may send it.
+// UnfreezeHolder reverses FreezeHolder. Only the issuer may send this operation.
 type UnfreezeHolder struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
@@ -29,9 +29,9 @@ func (o *UnfreezeHolder) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// FreezeBalance sets how much of an account's available balance of a freezable asset
-// cannot be spent. The amount replaces the previous one. It may exceed the balance, in
-// which case it also freezes incoming funds. Only the issuer may send it.
+// FreezeBalance sets how much of an account's available balance of a freezable asset cannot be spent. The
+// amount replaces the previous frozen amount. If the amount exceeds the balance, incoming funds are frozen too,
+// up to that amount. Only the issuer may send this operation.
 type FreezeBalance struct {
 	Asset     crypto.Address `json:"asset"`
 	Account   crypto.Address `json:"account"`
@@ -46,8 +46,8 @@ func (o *FreezeBalance) fields(v *visitor) {
 	v.reference(&o.Reference)
 }
 
-// apply checks, in order: the asset, issuer, flag, retirement, account and existing
-// freeze.
+// apply checks that the sender is the issuer of a freezable asset, and that the account exists, is not closed
+// and is not already a frozen holder of the asset.
 func (o *FreezeHolder) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagFreezable, CodeNotFreezable, func(h *Holder) { h.Frozen = true }, CodeHolderFrozen,
 		Event{Type: EventHolderFrozen, Asset: o.Asset, Account: o.Account, Reference: o.Reference})
@@ -59,8 +59,8 @@ func (o *UnfreezeHolder) apply(s *state, b *Body) Code {
 		Event{Type: EventHolderUnfrozen, Asset: o.Asset, Account: o.Account, Reference: o.Reference})
 }
 
-// apply checks, in order: the asset, issuer, flag, retirement, account, and that the
-// frozen amount changes.
+// apply checks that the sender is the issuer of a freezable asset, that the account exists and is not closed,
+// and that the new frozen amount differs from the current frozen amount.
 func (o *FreezeBalance) apply(s *state, b *Body) Code {
 	return s.regulate(b.Sender, FlagFreezable, CodeNotFreezable, func(h *Holder) { h.FrozenAmount = o.Amount }, CodeFrozenUnchanged,
 		Event{Type: EventBalanceFrozen, Asset: o.Asset, Account: o.Account, Amount: o.Amount, Reference: o.Reference})

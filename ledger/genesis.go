@@ -23,7 +23,7 @@ type Genesis struct {
 	Balances   []GenesisBalance `json:"balances"`
 }
 
-// GenesisParams are the Params in JSON.
+// GenesisParams is the JSON form of Params.
 type GenesisParams struct {
 	AccountPolicy         string `json:"accountPolicy"` // "admitted" or "open"
 	MaxNewAccounts        uint64 `json:"maxNewAccounts"`
@@ -87,7 +87,7 @@ type GenesisState struct {
 	Network *Network
 	Params  Params
 	Changes []Change // ascending by key
-	Events  []Event  // every account, asset and balance, as if transactions had made them
+	Events  []Event  // every account, asset and balance, as if transactions had created them
 }
 
 // NewGenesisParams returns p in JSON form.
@@ -136,9 +136,9 @@ var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").
 	Object("balances", jsonfile.Required("account", "symbol", "amount")).
 	OptionalObject("holders", jsonfile.Required("account", "symbol"))
 
-// ParseGenesis strictly decodes app_state. The optional fields are members and holders;
-// an account's keys, threshold and member; and the parameters minProposalDelay,
-// keyRotationCooldown and thresholds. Unknown fields are errors.
+// ParseGenesis strictly decodes app_state. The `members` and `holders` lists are optional. So are an account's
+// `keys`, `threshold` and `member` fields, and the parameters `minProposalDelay`, `keyRotationCooldown` and
+// `thresholds`. Unknown fields are errors.
 func ParseGenesis(data []byte) (*Genesis, error) {
 	var g Genesis
 	if err := jsonfile.UnmarshalStrict(data, genesisSchema, &g); err != nil {
@@ -173,7 +173,7 @@ type genesisBuilder struct {
 	symbols map[string]crypto.Address
 }
 
-// empty is the state before genesis.
+// empty is a Reader with no keys. It represents the state before genesis.
 type empty struct{}
 
 func (empty) Get([]byte) ([]byte, error) { return nil, nil }
@@ -249,7 +249,7 @@ func (b *genesisBuilder) assets() error {
 func (b *genesisBuilder) asset(address crypto.Address, a GenesisAsset) error {
 	op := CreateAsset{Symbol: a.Symbol, Name: a.Name, Decimals: a.Decimals, Cap: a.Cap, Flags: a.Flags}
 	if code := faultOf(&op); code != Applied {
-		return fmt.Errorf("%s: symbol must be 1 to %d of A-Z and 0-9, name 1 to %d bytes without control characters, decimals at most %d", code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
+		return fmt.Errorf("%s: symbol must be 1 to %d characters from A-Z and 0-9, name must be 1 to %d bytes without control characters, and decimals must be at most %d", code.Info().Meaning, MaxSymbolBytes, MaxNameBytes, MaxDecimals)
 	}
 	if a.Flags&^allFlags != 0 {
 		return fmt.Errorf("flags: %s", CodeUnsupportedFlags.Info().Meaning)
@@ -258,10 +258,10 @@ func (b *genesisBuilder) asset(address crypto.Address, a GenesisAsset) error {
 		return fmt.Errorf("symbol: listed twice")
 	}
 	if !b.s.account(a.Issuer).present {
-		return fmt.Errorf("issuer: %s is not among the accounts", a.Issuer)
+		return fmt.Errorf("issuer: %s is not listed in the genesis accounts", a.Issuer)
 	}
 	if b.s.account(address).present {
-		return fmt.Errorf("address: an account stands at %s", address)
+		return fmt.Errorf("address: an account already exists at %s", address)
 	}
 	b.symbols[a.Symbol] = address
 	b.s.createAsset(address, a.Issuer, &op)
@@ -292,11 +292,11 @@ func (b *genesisBuilder) balance(bal GenesisBalance) error {
 		return fmt.Errorf("symbol: there is no such asset")
 	}
 	if !b.s.account(bal.Account).present {
-		return fmt.Errorf("account: is not among the accounts")
+		return fmt.Errorf("account: the address is not listed in the genesis accounts")
 	}
 	balance := b.s.balance(bal.Account, address)
 	if balance.present {
-		return fmt.Errorf("account: has two balances of this asset")
+		return fmt.Errorf("account: two balances of this asset are listed for this account")
 	}
 	asset := b.s.asset(address)
 	record := asset.value
@@ -320,7 +320,7 @@ type GenesisHolder struct {
 	Symbol  string         `json:"symbol"`
 }
 
-// holders approves the holders.
+// holders approves the accounts that the genesis lists as holders of restricted assets.
 func (b *genesisBuilder) holders() error {
 	for i := range b.g.Holders {
 		if err := b.holder(&b.g.Holders[i]); err != nil {
@@ -340,11 +340,11 @@ func (b *genesisBuilder) holder(h *GenesisHolder) error {
 		return fmt.Errorf("symbol: %s", CodeNotRestricted.Info().Meaning)
 	}
 	if !b.s.account(h.Account).present {
-		return fmt.Errorf("account: is not among the accounts")
+		return fmt.Errorf("account: the address is not listed in the genesis accounts")
 	}
 	c := b.s.holder(address, h.Account)
 	if c.present {
-		return fmt.Errorf("account: is listed twice for this asset")
+		return fmt.Errorf("account: the address is listed twice for this asset")
 	}
 	b.s.setHolder(c, Holder{Approved: true})
 	b.s.emit(Event{Type: EventHolderApproved, Asset: address, Account: h.Account})

@@ -23,11 +23,11 @@ func (b *genesisBuilder) members() error {
 		list.members = append(list.members, m.Admin)
 	}
 	if len(list.members) > MaxMembers {
-		return fmt.Errorf("members: %d, at most %d", len(list.members), MaxMembers)
+		return fmt.Errorf("members: there are %d, and the limit is %d", len(list.members), MaxMembers)
 	}
 	for i, a := range b.g.Accounts {
 		if !a.Member.IsZero() && !slices.Contains(list.members, a.Member) {
-			return fmt.Errorf("accounts[%d].member: %s is no member's admin account", i, a.Member)
+			return fmt.Errorf("accounts[%d].member: %s is not a member's admin account", i, a.Member)
 		}
 		if !a.Member.IsZero() {
 			b.s.emit(Event{Type: EventAccountAdmitted, Account: a.Address, Other: a.Member})
@@ -51,11 +51,11 @@ func (b *genesisBuilder) member(m *GenesisMember) error {
 	}
 	admin := b.s.account(m.Admin)
 	if !admin.present || admin.value.Member != m.Admin {
-		return fmt.Errorf("admin: %s is not among the accounts with itself as member", m.Admin)
+		return fmt.Errorf("admin: %s must be listed in accounts, with its own address in the member field", m.Admin)
 	}
 	c := b.s.member(m.Admin)
 	if c.present {
-		return fmt.Errorf("admin: %s is two members' admin account", m.Admin)
+		return fmt.Errorf("admin: %s is the admin account of two members", m.Admin)
 	}
 	b.s.memberTable.set(c, record)
 	b.s.emit(memberAdmitted(m.Admin, &record))
@@ -90,23 +90,23 @@ func (m *GenesisMember) record() (Member, error) {
 	return record, nil
 }
 
-// wrong returns the first invalid field of a new member and the reason, or empty
-// strings. It does not consult the state.
-func (m *Member) wrong(leastPower uint64) (field, problem string) {
+// wrong validates a new member. It returns the name of the first invalid field and the reason, or two empty
+// strings if all fields are valid. It does not consult the state.
+func (m *Member) wrong(minPower uint64) (field, problem string) {
 	power := max(m.Power, m.Target)
 	switch {
 	case len(m.Name) > MaxNameBytes || !validName(m.Name):
 		return "name", fmt.Sprintf("must be 1 to %d bytes of text", MaxNameBytes)
 	case !validNodes(m.Nodes):
-		return "nodeIds", fmt.Sprintf("must ascend, each once, and be at most %d", MaxNodes)
+		return "nodeIds", fmt.Sprintf("must be in ascending order, without duplicates, and at most %d entries long", MaxNodes)
 	case power > 0 && !m.Roles.Has(RoleValidator):
-		return "power", "must be 0 without the role validator"
+		return "power", "must be 0 without the validator role"
 	case power > 0 && m.Key.IsZero():
 		return "consensusKey", "must be given for a validator"
 	case power > 0 && len(m.Nodes) == 0:
-		return "nodeIds", "must list a node for a member with power: nobody lets in a node that no member lists"
-	case power > MaxPower || power > 0 && power < leastPower:
-		return "power", fmt.Sprintf("must be 0 or from %d to %d", leastPower, uint64(MaxPower))
+		return "nodeIds", "must list a node if the member has voting power, because peers reject unlisted nodes"
+	case power > MaxPower || power > 0 && power < minPower:
+		return "power", fmt.Sprintf("must be 0 or from %d to %d", minPower, uint64(MaxPower))
 	}
 	return "", ""
 }

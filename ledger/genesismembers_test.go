@@ -103,19 +103,19 @@ func TestGenesisMembersRefused(t *testing.T) {
 		"much power":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Power = ledger.MaxPower + 1 }, "power: must be 0 or from"},
 		"nobody has power":       {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Power = 0 }, "members: none has voting power"},
 		"key twice":              {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].ConsensusKey = m.ConsensusKey }, `members[1] ("desk"): consensusKey`},
-		"node twice":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = append(m.NodeIDs, m.NodeIDs[0]) }, "nodeIds: must ascend"},
-		"nodes out of order":     {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = []ledger.NodeID{{2}, {1}} }, "nodeIds: must ascend"},
+		"node twice":             {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = append(m.NodeIDs, m.NodeIDs[0]) }, "nodeIds: must be in ascending order"},
+		"nodes out of order":     {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.NodeIDs = []ledger.NodeID{{2}, {1}} }, "nodeIds: must be in ascending order"},
 		"17 nodes": {func(_ *ledger.Genesis, m *ledger.GenesisMember) {
 			m.NodeIDs = nil
 			for i := range 17 {
 				m.NodeIDs = append(m.NodeIDs, ledger.NodeID{byte(i)})
 			}
-		}, "nodeIds: must ascend, each once, and be at most 16"},
+		}, "nodeIds: must be in ascending order, without duplicates, and at most 16"},
 		"admin unknown":    {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = ledgertest.Address("nobody") }, `members[0] ("bank"): admin`},
 		"admin zero":       {func(_ *ledger.Genesis, m *ledger.GenesisMember) { m.Admin = crypto.Address{} }, `members[0] ("bank"): admin`},
 		"admin of nobody":  {func(g *ledger.Genesis, _ *ledger.GenesisMember) { account(g, bank).Member = crypto.Address{} }, `members[0] ("bank"): admin`},
 		"admin of another": {func(g *ledger.Genesis, _ *ledger.GenesisMember) { account(g, bank).Member = ledgertest.Address("desk") }, `members[0] ("bank"): admin`},
-		"admin twice":      {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].Admin = m.Admin }, "two members' admin account"},
+		"admin twice":      {func(g *ledger.Genesis, m *ledger.GenesisMember) { g.Members[1].Admin = m.Admin }, "the admin account of two members"},
 		"account of no member": {func(g *ledger.Genesis, _ *ledger.GenesisMember) {
 			account(g, alice).Member = ledgertest.Address("nobody")
 		}, "].member"},
@@ -125,7 +125,7 @@ func TestGenesisMembersRefused(t *testing.T) {
 			for i := range 254 {
 				ledgertest.AddMember(g, fmt.Sprint("member ", i), 0, "auditor")
 			}
-		}, "members: 257, at most 256"},
+		}, "members: there are 257, and the limit is 256"},
 	} {
 		g := ledgertest.MemberGenesis(ledger.PolicyAdmitted, "alice")
 		one.spoil(g, &g.Members[0])

@@ -135,14 +135,14 @@ func TestActionJSONRefuses(t *testing.T) {
 	for actions, want := range map[string]string{
 		`null`:                     "null",
 		`{}`:                       "actions",
-		`[{}]`:                     "this one has 0",
+		`[{}]`:                     "found 0",
 		`[null]`:                   "null",
 		`[{"cancelUpgrade":null}]`: "null",
 		`[{"cancelUpgrade":{}}]`:   `"version" is missing`,
 		`[{"cancelUpgrade":{"version":2,"height":3}}]`:                                                          `unknown field "height"`,
 		`[{"cancelUpgrade":{"version":2,"version":2}}]`:                                                         "given twice",
 		`[{"cancelUpgrade":{"version":2},"cancelUpgrade":{"version":2}}]`:                                       "given twice",
-		`[{"cancelUpgrade":{"version":2},"pauseAsset":{"asset":"0x0000000000000000000000000000000000000001"}}]`: "this one has 2",
+		`[{"cancelUpgrade":{"version":2},"pauseAsset":{"asset":"0x0000000000000000000000000000000000000001"}}]`: "found 2",
 		`[{"cancelUpgrade":{"version":"2"}}]`:                                                                   "version",
 		`[{"cancelUpgrade":{"version":-2}}]`:                                                                    "version",
 		`[{"CancelUpgrade":{"version":2}}]`:                                                                     `unknown field "CancelUpgrade"`,
@@ -163,7 +163,7 @@ func TestActionJSONRefuses(t *testing.T) {
 			t.Errorf("key %s: error %v, want one with %q", key, err, want)
 		}
 	}
-	for nodes, want := range map[string]string{`["` + text("A", 40) + `"]`: "lower case", `["0x` + text("a", 40) + `"]`: "40 hex digits", `null`: "null"} {
+	for nodes, want := range map[string]string{`["` + text("A", 40) + `"]`: "lowercase", `["0x` + text("a", 40) + `"]`: "40 lowercase hex digits", `null`: "null"} {
 		err := json.Unmarshal([]byte(`{"sender":"0x0000000000000000000000000000000000000001","nonce":1,"setNodes":{"nodeIds":`+nodes+`}}`), &b)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("nodes %s: error %v, want one with %q", nodes, err, want)

@@ -14,9 +14,9 @@ const MaxHoldTime = 366 * 24 * 3600
 // ID.
 const dueHold dueKind = 1
 
-// Hold reserves an amount of an asset in From's account for To, until Expiry. The
-// amount remains part of From's balance but cannot be spent. The type represents both
-// the terms of a new hold and its state record, in which Amount is the remainder.
+// Hold reserves part of the payer's (From) balance for the payee (To) until it expires. The amount remains part
+// of the payer's balance but cannot be spent. The type represents both the terms of a new hold and its state
+// record, in which Amount is the part not yet captured.
 type Hold struct {
 	From      crypto.Address `json:"from"`             // the payer
 	To        crypto.Address `json:"to"`               // the payee, who receives captured funds
@@ -39,7 +39,7 @@ func (h *Hold) fields(v *visitor) {
 	v.refuse(h.From == h.To || h.Arbiter == h.From || h.Arbiter == h.To, CodeInvalidField)
 }
 
-// HoldID returns the ID of a hold that sender created with nonce. It is the last 20
+// HoldID returns the ID of a hold created by the transaction with the given sender and nonce. It is the last 20
 // bytes of
 //
 //	keccak256("tallystick/hold" ‖ networkHash ‖ sender ‖ nonce ‖ index)
@@ -75,7 +75,7 @@ func (e HoldEnd) String() string {
 	return "unknown"
 }
 
-// DecodeHold decodes a hold's state record. Its Amount is the remainder.
+// DecodeHold decodes a hold's state record. Its Amount is the part not yet captured.
 func DecodeHold(value []byte) (Hold, error) { return decodeRecord[Hold]("hold", value) }
 
 // ReadHold reads a hold from committed state. ok is false if it does not exist.
@@ -87,7 +87,7 @@ func (s *state) hold(id crypto.Address) *cell[crypto.Address, Hold] {
 	return s.holdTable.get(s, id)
 }
 
-// The fields of holds in events.
+// Event fields that describe holds.
 var (
 	fieldHold    = addressField("hold", func(e *Event) *crypto.Address { return &e.Other })
 	fieldArbiter = addressField("arbiter", func(e *Event) *crypto.Address { return &e.Account })

@@ -46,9 +46,9 @@ func (s *state) setHolder(c *cell[holderID, Holder], h Holder) {
 	}
 }
 
-// mayHold checks that the asset's controls allow an account to receive it: approval
-// first, then the freeze. The issuer needs no approval. The asset must exist. The
-// holder record is read only if the asset's flags require it.
+// mayHold checks that the asset's controls allow an account to receive the asset: the account must be approved
+// and not frozen, checked in that order. The issuer needs no approval. The asset must exist. The holder record
+// is read only if the asset's flags require it.
 func (s *state) mayHold(asset, account crypto.Address) Code {
 	c := s.asset(asset)
 	if c.value.Flags&(FlagRestricted|FlagFreezable) == 0 {
@@ -65,9 +65,8 @@ func (s *state) mayHold(asset, account crypto.Address) Code {
 	return Applied
 }
 
-// mayPayHeld checks that an account's held funds can be paid out, which is not allowed
-// while the issuer has frozen the holder. A frozen amount applies only to the available
-// balance, so it is ignored here.
+// mayPayHeld checks that an account's held funds can be paid out, which requires that the issuer has not frozen
+// the holder. A frozen amount applies only to the available balance, so it is ignored here.
 func (s *state) mayPayHeld(asset, account crypto.Address) Code {
 	c := s.asset(asset)
 	if c.value.Flags&FlagFreezable == 0 {
@@ -79,9 +78,9 @@ func (s *state) mayPayHeld(asset, account crypto.Address) Code {
 	return Applied
 }
 
-// maySpend checks that the asset's controls allow an account to spend amount from its
-// available balance: the holder freeze first, then the balance and the frozen amount.
-// It does not debit the account, and reads the balance only if an amount is frozen.
+// maySpend checks that the asset's controls allow an account to spend amount from its available balance. It
+// first checks that the holder is not frozen, and then that the frozen amount would remain in the balance. It
+// does not debit the account, and reads the balance only if an amount is frozen.
 //
 // Freezes do not apply to a retired asset, because they could never be lifted and the
 // remaining units can only be redeemed or clawed back by the issuer.

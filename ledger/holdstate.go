@@ -7,17 +7,17 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// errHeld means that held balances and holds do not add up.
-var errHeld = errors.New("state is corrupt: what is held is not the sum of the holds")
+// errHeld means that a held balance differs from the sum of its holds.
+var errHeld = errors.New("state is corrupt: a held balance does not match the sum of its holds")
 
-// movable checks, in order: the asset, the payer, the payee, and that the payee may
-// hold the asset. Transfer legs and holds share these checks.
+// movable checks, in order, that the asset can be moved, the payer may act, the payee can receive funds, and
+// the payee may hold the asset. Transfer legs and holds share these checks.
 func (s *state) movable(asset, from, to crypto.Address) Code {
 	return cmp.Or(s.moving(asset), s.paying(from), s.receiving(to), s.mayHold(asset, to))
 }
 
-// createHold checks, in order: the expiry, asset, both accounts, the payee's approval
-// and freeze, the hold ID, the payer's freezes and the balance.
+// createHold checks, in order, that the expiry is valid, the payment passes the checks in state.movable, the
+// hold ID is unused, and the payer can spend the amount.
 func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	switch {
 	case s.reached(h.Expiry):
@@ -46,9 +46,9 @@ func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	return Applied
 }
 
-// captureHold pays part or all of a hold to its payee. It checks, in order: the hold,
-// its expiry, the capturing account, the asset, both accounts, the issuer's controls on
-// the payee and the payer, and the amount.
+// captureHold pays part or all of a hold to its payee. It checks, in order, that the hold is open, the
+// capturing account (`by`) is entitled to capture it and is active, the payment passes the checks in
+// state.movable, the issuer has not frozen the payer, and the hold covers the amount.
 func (s *state) captureHold(id, by crypto.Address, amount Amount, reference string) Code {
 	c, code := s.openHold(id)
 	if code != Applied {
@@ -82,7 +82,7 @@ func (s *state) captureHold(id, by crypto.Address, amount Amount, reference stri
 	return Applied
 }
 
-// expireHold ends a hold that is due. It cannot be refused.
+// expireHold ends a hold whose expiry time has been reached. Expiry cannot be refused.
 func (s *state) expireHold(id string) {
 	if len(id) != crypto.AddressSize {
 		s.fail(errHeld)
@@ -95,8 +95,8 @@ func (s *state) expireHold(id string) {
 	s.endHold(c, HoldExpired)
 }
 
-// endHold returns the remainder of a hold to the payer. The hold must already be
-// unscheduled.
+// endHold returns the remainder of a hold to the payer. The caller must already have removed the hold's expiry
+// from the schedule.
 func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	h := c.value
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Sub)
@@ -106,9 +106,9 @@ func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	s.countHold(&h, -1)
 }
 
-// openHold returns a hold that has not expired. A due hold counts as ended even if it
-// has not been processed yet, so that the number of holds expiring together cannot
-// affect who is paid.
+// openHold returns a hold that has not expired. Operations on a hold are refused as soon as its expiry time is
+// reached, even if the ledger has not released the hold yet. Otherwise a backlog of expired holds could affect
+// who is paid.
 func (s *state) openHold(id crypto.Address) (*cell[crypto.Address, Hold], Code) {
 	c := s.hold(id)
 	switch {
@@ -156,7 +156,7 @@ func (s *state) setHeld(account, asset crypto.Address, amount Amount, change fun
 	s.setBalance(c, b)
 }
 
-// countHold adds by (1 or -1) to the hold counts of both accounts and the asset.
+// countHold changes the hold counts of the payer, the payee and the asset by 1 or -1.
 func (s *state) countHold(h *Hold, by int64) {
 	from, to, asset := s.account(h.From), s.account(h.To), s.asset(h.Asset)
 	if !from.present || !to.present || !asset.present {

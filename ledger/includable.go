@@ -6,10 +6,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Includable checks whether tx can be included in a block with the given time, on top
-// of the state in r. It returns Applied or the first applicable code, which is never a
-// refusal. It recovers the signers if necessary, so a tx that is shared between
-// goroutines must already be recovered.
+// Includable checks whether tx can be included in a block with the given time, on top of the state in r. It
+// returns Applied or the code of the first failed check, and never a refusal code. Includable modifies tx if it
+// has to recover the signers, so recover them before sharing tx between goroutines.
 func Includable(net *Network, time UnixTime, r Reader, tx *Tx) (Code, error) {
 	s, err := newState(net, time, r)
 	if err != nil {
@@ -40,8 +39,7 @@ func (s *state) includable(tx *Tx) Code {
 	return s.authorised(tx, c)
 }
 
-// emptyCall rejects a zero-amount token call if the protocol version does not allow it
-// yet.
+// emptyCall rejects a zero-amount token call if the active protocol version does not allow such calls.
 func (s *state) emptyCall(tx *Tx) Code {
 	if tx.emptyCall && s.protocol() < protocolEmptyCalls {
 		return CodeZeroAmount
@@ -56,8 +54,8 @@ type claim struct {
 	others []crypto.Address
 }
 
-// unsigned performs the checks of includable that need no signature recovery. tx must
-// be native or already recovered.
+// unsigned performs the checks for block inclusion that need no signature recovery. The transaction must use
+// the native envelope, or its signers must already be recovered.
 func (s *state) unsigned(tx *Tx) (claim, Code) {
 	if tx.fault != Applied {
 		return claim{}, tx.fault
@@ -84,9 +82,9 @@ func (s *state) unsigned(tx *Tx) (claim, Code) {
 	return c, s.countSignatures(tx, c)
 }
 
-// countSignatures rejects a transaction that has no signatures, or more signatures than
-// its authorising accounts have keys, since some would be superfluous. It reads the
-// other accounts only if the result depends on their number of keys.
+// countSignatures rejects a transaction that has no signatures. It also rejects a transaction with more
+// signatures than its authorising accounts have keys, since some signatures must then be superfluous. It reads
+// accounts other than the sender's only if it needs their key counts to decide.
 func (s *state) countSignatures(tx *Tx, c claim) Code {
 	count := tx.SignatureCount()
 	keys := c.sender.keys()
@@ -112,9 +110,8 @@ func (s *state) countSignatures(tx *Tx, c claim) Code {
 // keys counts the keys that could sign for the account.
 func (a *Account) keys() int { return max(1, len(a.Authority.Keys)) }
 
-// authorised checks the recovered signers. Every authorising account must reach its
-// threshold, starting with the sender, and every signature must be necessary for at
-// least one of them.
+// authorised checks the recovered signers. The sender and then each other authorising account must reach its
+// threshold, and every signature must be necessary for at least one of those accounts.
 func (s *state) authorised(tx *Tx, c claim) Code {
 	var needed [MaxSignatures]bool
 	if !c.sender.markNeeded(tx.Sender, tx.Signers, &needed) {
@@ -132,9 +129,9 @@ func (s *state) authorised(tx *Tx, c claim) Code {
 	return s.lifetime(tx, c.sender)
 }
 
-// markNeeded marks the signers without which the account at self would fall below its
-// threshold. ok is false if all signers together do not reach the threshold. Both the
-// keys and the signers must be in ascending order.
+// markNeeded marks the signers without which the account at address `self` would fall below its threshold. ok
+// is false if all signers together do not reach the threshold. Both the keys and the signers must be in
+// ascending order.
 func (a *Account) markNeeded(self crypto.Address, signers []crypto.Address, needed *[MaxSignatures]bool) (ok bool) {
 	own := [1]Key{{self, 1}}
 	keys := a.Authority.Keys
@@ -167,9 +164,9 @@ func (a *Account) markNeeded(self crypto.Address, signers []crypto.Address, need
 	return true
 }
 
-// lifetime limits validUntil if anyone other than the sender signs, so that one party
-// cannot keep another's signature as an indefinite option. The caller has checked that
-// validUntil is 0 or not before the block time.
+// lifetime limits validUntil if anyone other than the sender signs, so that one party cannot keep another's
+// signature and submit the transaction at any later time. The caller has checked that validUntil is 0 or
+// not before the block time.
 func (s *state) lifetime(tx *Tx, sender *Account) Code {
 	foreign := slices.ContainsFunc(tx.Signers, func(a crypto.Address) bool {
 		return sender.Authority.weight(tx.Sender, a) == 0

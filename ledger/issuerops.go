@@ -2,8 +2,8 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// RetireAsset permanently retires an asset. The remaining units can only be redeemed or
-// clawed back. Only the issuer may send it.
+// RetireAsset permanently retires an asset. The remaining units can only be redeemed or clawed back. Only
+// the issuer may send this operation.
 type RetireAsset struct {
 	Asset crypto.Address `json:"asset"`
 }
@@ -12,8 +12,8 @@ func (o *RetireAsset) fields(v *visitor) {
 	v.address("asset", &o.Asset)
 }
 
-// ChangeIssuer makes To the issuer of an asset. Only the issuer may send it,
-// and To must authorise it.
+// ChangeIssuer makes the `To` account the issuer of an asset. Only the current issuer may send this operation,
+// and the new issuer must authorise it.
 type ChangeIssuer struct {
 	Asset crypto.Address `json:"asset"`
 	To    crypto.Address `json:"to"` // must differ from the sender
@@ -25,8 +25,8 @@ func (o *ChangeIssuer) fields(v *visitor) {
 	v.refuse(v.body != nil && o.To == v.body.Sender, CodeInvalidField)
 }
 
-// apply checks, in order: the asset, issuer, retirement, that it is not the settlement
-// asset, pause and holds.
+// apply checks that the asset exists and that the sender is its issuer. It then checks, in order, that the
+// asset is not retired, is not the settlement asset, is not paused, and has no holds.
 func (o *RetireAsset) apply(s *state, b *Body) Code {
 	c, code := s.administered(o.Asset, b.Sender, 0, 0)
 	switch {
@@ -44,10 +44,10 @@ func (o *RetireAsset) apply(s *state, b *Body) Code {
 
 func (o *ChangeIssuer) authorisers(crypto.Address) []crypto.Address { return []crypto.Address{o.To} }
 
-// apply checks, in order: the asset, issuer, retirement, that the new issuer may act,
-// and that it may issue. A pause stays in effect, and the new issuer can lift it.
-// Approvals do not change, so the old issuer of a restricted asset now needs an
-// approval like any other holder.
+// apply checks, in order, that the asset exists, the sender is its issuer, the asset is not retired, and the
+// new issuer's account may act and is eligible to be an issuer. A pause stays in effect, and the new issuer can
+// lift it. Approvals do not change, so the old issuer of a restricted asset now needs an approval like any
+// other holder.
 func (o *ChangeIssuer) apply(s *state, b *Body) Code {
 	c, code := s.administered(o.Asset, b.Sender, 0, 0)
 	if code != Applied {
@@ -64,8 +64,8 @@ func (o *ChangeIssuer) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// administered returns the asset if sender is its issuer, it has the given flag, and it
-// is not retired. It returns lacking if the flag is missing.
+// administered returns the asset if sender is its issuer and the asset has the given flag and is not retired.
+// If the flag is missing, it returns the code in the `lacking` argument.
 func (s *state) administered(asset, sender crypto.Address, flag AssetFlags, lacking Code) (*cell[crypto.Address, Asset], Code) {
 	c, code := s.issued(asset, sender)
 	switch {
@@ -79,9 +79,9 @@ func (s *state) administered(asset, sender crypto.Address, flag AssetFlags, lack
 	return c, Applied
 }
 
-// mayIssue checks that the account may be an asset's issuer. On a network with members
-// and the admitted policy, its sponsor must be an active member with the issuer role.
-// On other networks, any account may.
+// mayIssue checks that the account may be an asset's issuer. If the network has members and its account policy
+// is PolicyAdmitted, the account's sponsor must be an active member with the issuer role. On other networks,
+// any account may be an issuer.
 func (s *state) mayIssue(account crypto.Address) Code {
 	if s.params.AccountPolicy != PolicyAdmitted {
 		return Applied

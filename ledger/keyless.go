@@ -6,23 +6,20 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// HoldHistory returns the index of the first of addresses that was ever the ID
-// of a hold, or -1. The state cannot answer this, because it deletes a hold when
-// the hold ends.
+// HoldHistory returns the index of the first of the given addresses that has ever been a hold ID, or -1 if
+// there is none. The state cannot provide this, because a hold's record is deleted when the hold ends.
 type HoldHistory func(addresses []crypto.Address) int
 
-// CheckRecipients returns CodeKeylessRecipient and its location if body would
-// credit or admit an address that no key controls: the network's own address, a
-// member's consensus address, or a hold ID. Otherwise it returns Applied. The
-// block rules already reject assets and the zero address.
+// CheckRecipients returns CodeKeylessRecipient and the recipient's location if body would credit or admit an
+// address that no key controls: the network's own address, a member's consensus address, or a hold ID.
+// Otherwise it returns Applied. The block rules already reject assets and the zero address.
 //
-// This is node policy for client submissions and estimates. Such a transaction
-// remains valid in a block. History is optional, and is consulted only for
-// recipients that have no account.
+// This is node policy for client submissions and estimates. Such a transaction remains valid in a block.
+// The history argument may be nil, and is consulted only for recipients that have no account.
 func CheckRecipients(net *Network, r Reader, body *Body, history HoldHistory) (Code, Location, error) {
-	steps := movements(body)
+	steps := steps(body)
 	if o, ok := body.Op.(*AdmitAccount); ok {
-		steps = []movement{{to: o.Account}}
+		steps = []step{{to: o.Account}}
 	}
 	newHolds := newHoldIDs(net, body)
 	var unknown []crypto.Address
@@ -46,16 +43,16 @@ func CheckRecipients(net *Network, r Reader, body *Body, history HoldHistory) (C
 	}
 	if history != nil && len(unknown) > 0 {
 		if i := history(unknown); i >= 0 {
-			step := slices.IndexFunc(steps, func(m movement) bool { return m.to == unknown[i] })
-			return CodeKeylessRecipient, steps[step].at("recipient", unknown[i]), nil
+			at := slices.IndexFunc(steps, func(m step) bool { return m.to == unknown[i] })
+			return CodeKeylessRecipient, steps[at].at("recipient", unknown[i]), nil
 		}
 	}
 	return Applied, Location{}, nil
 }
 
-// inspectRecipient reports whether the state shows that no key controls address,
-// and whether address has an account. An account alone does not prove a key,
-// because any payment creates one on an open network.
+// inspectRecipient reports whether the state shows that no key controls address, and whether address has an
+// account. An account does not prove that a key exists, because under PolicyOpen a payment to any new address
+// creates an account.
 func inspectRecipient(net *Network, r Reader, address crypto.Address) (keyless, exists bool, err error) {
 	account, exists, err := readRecord(r, KeyAccount(address), DecodeAccount)
 	if err != nil || account.Window.Next > 0 || len(account.Authority.Keys) > 0 {

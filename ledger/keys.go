@@ -49,7 +49,7 @@ func KeyBalances(account crypto.Address) []byte {
 // KeyHold is the key of a hold's record.
 func KeyHold(id crypto.Address) []byte { return slices.Concat([]byte(prefixHold), id[:]) }
 
-// KeyHolder is the key of the issuer's controls on an account for an asset.
+// KeyHolder is the key of a holder record, which stores the controls that an asset's issuer set on one account.
 func KeyHolder(asset, account crypto.Address) []byte {
 	return slices.Concat([]byte(prefixHolder), asset[:], account[:])
 }

@@ -77,7 +77,7 @@ func (*SetNodes) Kind() Kind           { return KindSetNodes }
 // derived from the operation's fields method.
 type kindSpec struct {
 	kind  Kind
-	name  string // name in JSON and receipts; the EIP-712 type is this, capitalised
+	name  string // name in JSON and receipts; the EIP-712 type is the capitalised name
 	empty func() Operation
 	typ   *structType // the EIP-712 type: the body's fields, then the operation's
 }
@@ -145,7 +145,7 @@ func init() {
 
 func specOf(k Kind) (*kindSpec, bool) { return specs[k], specs[k] != nil }
 
-// Kinds lists the operations' numbers, ascending.
+// Kinds returns all operation kinds in ascending order.
 func Kinds() []Kind {
 	kinds := make([]Kind, len(kindSpecs))
 	for i, s := range kindSpecs {
@@ -171,7 +171,7 @@ func KindNames() []string {
 	return names
 }
 
-// NewOperation returns an empty operation of a kind, or nil for an unknown one.
+// NewOperation returns an empty operation of kind k, or nil if k is unknown.
 func NewOperation(k Kind) Operation {
 	if s, ok := specOf(k); ok {
 		return s.empty()

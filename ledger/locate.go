@@ -34,7 +34,7 @@ func (l Location) String() string {
 // LocateInvalid returns the list element for which CheckBody rejected body with
 // code, or the zero Location if no element is responsible.
 func LocateInvalid(body *Body, code Code) Location {
-	for _, m := range movements(body) {
+	for _, m := range steps(body) {
 		if m.item == nil || code == Applied || faultOf(m.item) != code {
 			continue
 		}
@@ -46,10 +46,10 @@ func LocateInvalid(body *Body, code Code) Location {
 	return Location{}
 }
 
-// Locate returns the part of body that is rejected with code on the state that
-// r reads. It returns the zero Location if code concerns the whole transaction
-// or does not occur on that state. Signers matter only for CodeUnauthorized, and
-// have the same meaning as in SimulateBody. Locate costs up to one simulation.
+// Locate returns the part of body that causes the given rejection code, using the state in r. It returns the
+// zero Location if the code concerns the whole transaction, or if body does not get that code in this state.
+// Signers matter only for CodeUnauthorized, and have the same meaning as in SimulateBody. Locate costs up to
+// one simulation.
 func Locate(net *Network, time UnixTime, r Reader, body *Body, signers []crypto.Address, code Code) (Location, error) {
 	if CheckBody(net, body) != Applied {
 		return LocateInvalid(body, code), nil
@@ -59,7 +59,7 @@ func Locate(net *Network, time UnixTime, r Reader, body *Body, signers []crypto.
 		return Location{}, err
 	}
 	var at Location
-	switch steps := movements(body); {
+	switch steps := steps(body); {
 	case code == CodeUnauthorized:
 		at = s.locateUnauthorized(body, steps, signers)
 	case code >= firstRefusal && len(steps) > 0 && body.Op.apply(s, body) == code:
@@ -73,11 +73,11 @@ func Locate(net *Network, time UnixTime, r Reader, body *Body, signers []crypto.
 	return at, nil
 }
 
-// locateUnauthorized finds the first account whose threshold the signers do not
-// reach and, unless it is the sender, the first step that needs that account.
-func (s *state) locateUnauthorized(body *Body, steps []movement, signers []crypto.Address) Location {
+// locateUnauthorized finds the first account whose threshold the signers do not reach. Unless that account is
+// the sender, it also finds the first step that needs the account's authorisation.
+func (s *state) locateUnauthorized(body *Body, steps []step, signers []crypto.Address) Location {
 	if signers == nil {
-		signers = s.enough(body)
+		signers = s.minimalSigners(body)
 	}
 	if len(signers) > MaxSignatures {
 		return Location{}
@@ -88,7 +88,7 @@ func (s *state) locateUnauthorized(body *Body, steps []movement, signers []crypt
 		if c := s.account(a); c.present && c.value.markNeeded(a, signers, &needed) {
 			continue
 		}
-		i := slices.IndexFunc(steps, func(m movement) bool { return m.from == a || m.captor == a })
+		i := slices.IndexFunc(steps, func(m step) bool { return m.from == a || m.captor == a })
 		if i < 0 || a == body.Sender {
 			return Location{Role: "account", Address: a}
 		}
@@ -97,8 +97,8 @@ func (s *state) locateUnauthorized(body *Body, steps []movement, signers []crypt
 	return Location{}
 }
 
-// locate selects the address of m that a refusal concerns.
-func (m *movement) locate(code Code) Location {
+// locate returns the step's location, including the address, if any, to which the refusal code refers.
+func (m *step) locate(code Code) Location {
 	switch code {
 	case CodeRecipientIsAsset, CodeRecipientNotAdmitted, CodeRecipientInactive, CodeNewAccountLimit,
 		CodeRecipientNotApproved, CodeRecipientFrozen:
@@ -115,6 +115,6 @@ func (m *movement) locate(code Code) Location {
 	return Location{List: m.list, Index: m.index}
 }
 
-func (m *movement) at(role string, address crypto.Address) Location {
+func (m *step) at(role string, address crypto.Address) Location {
 	return Location{List: m.list, Index: m.index, Role: role, Address: address}
 }

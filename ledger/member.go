@@ -15,9 +15,9 @@ import (
 const (
 	MaxMembers = 256 // including removed members, whose records are kept
 	MaxNodes   = 16  // node IDs per member
-	// MinFoundingPower is the minimum voting power of a genesis validator. It is large
-	// because power changes in whole numbers, by less than a third of the total per
-	// block.
+	// MinFoundingPower is the minimum voting power of a genesis validator. It is large because each block may
+	// change power only by a whole number below a third of the total, so a small total would change slowly or
+	// not at all.
 	MinFoundingPower = 1_000_000
 	// MaxPower is the maximum voting power of one validator. It keeps the total below
 	// CometBFT's limit of 2^60.
@@ -88,7 +88,7 @@ func (n *NodeID) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("node ID %q: it is 40 hex digits in lower case", text)
+	return fmt.Errorf("node ID %q: must be 40 lowercase hex digits", text)
 }
 
 // MemberStatus determines what a member may do.
@@ -130,7 +130,7 @@ const allRoles = RoleValidator | RoleIssuer | RoleRegistrar | RoleAuditor
 // roleNames are the names of the roles, from the lowest bit.
 var roleNames = [...]string{"validator", "issuer", "registrar", "auditor"}
 
-// Has reports whether all roles of other are in r.
+// Has reports whether r includes all of the given roles.
 func (r Roles) Has(other Roles) bool { return r&other == other }
 
 // Names lists the roles' names, in the order of their bits.
@@ -149,7 +149,7 @@ func ParseRoles(names []string) (r Roles, err error) {
 	for _, name := range names {
 		i := slices.Index(roleNames[:], name)
 		if i < 0 {
-			return 0, fmt.Errorf("role %q is none of %s", name, strings.Join(roleNames[:], ", "))
+			return 0, fmt.Errorf("role %q is not one of %s", name, strings.Join(roleNames[:], ", "))
 		}
 		if r.Has(1 << i) {
 			return 0, fmt.Errorf("role %q is listed twice", name)
@@ -170,7 +170,7 @@ type Member struct {
 	Target    uint64       // the voting power towards which Power moves
 	Nodes     []NodeID     // nodes that may connect, ascending; required if Power or Target is above 0
 	RotatedAt UnixTime     // when the member last rotated Key
-	Open      uint64       // number of its proposals that have not ended
+	Open      uint64       // number of the member's proposals that have not ended
 }
 
 func (m *Member) fields(v *visitor) {
@@ -260,13 +260,13 @@ func (s *state) member(a crypto.Address) *cell[crypto.Address, Member] {
 	return s.memberTable.get(s, a)
 }
 
-// keyOwner returns the record of the member that has or once had a consensus key.
+// keyOwner returns the record that maps a consensus address to the member that has, or once had, that key.
 func (s *state) keyOwner(a ConsensusAddress) *cell[ConsensusAddress, crypto.Address] {
 	return s.keyOwnerTable.get(s, a)
 }
 
-// memberActs reports whether the accounts that member sponsors may act. Accounts
-// without a sponsor always may.
+// memberActs reports whether the accounts sponsored by the given member may act. It returns true for accounts
+// without a sponsor.
 func (s *state) memberActs(member crypto.Address) bool {
 	return member.IsZero() || s.member(member).value.Status == MemberActive
 }

@@ -14,7 +14,7 @@ func TestNodeIDText(t *testing.T) {
 		t.Errorf("%s is %s, %v", good, id, err)
 	}
 	for _, text := range []string{"", good[2:], good[1:], good + "0", good + "0f", good + good, strings.ToUpper(good), "0x" + good, strings.Repeat("0g", 20)} {
-		if err := id.UnmarshalText([]byte(text)); err == nil || !strings.Contains(err.Error(), "40 hex digits") {
+		if err := id.UnmarshalText([]byte(text)); err == nil || !strings.Contains(err.Error(), "40 lowercase hex digits") {
 			t.Errorf("%q: %v", text, err)
 		}
 		if id.String() != good {

@@ -6,8 +6,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// AdmitMemberAction admits an organisation as a member. It creates the admin account if
-// that does not exist.
+// AdmitMemberAction admits an organisation as a member. The admin account is created if it does not exist.
 type AdmitMemberAction struct {
 	Admin        crypto.Address `json:"admin"`
 	Name         string         `json:"name"` // 1..MaxNameBytes of text, unique among members that are not removed
@@ -24,15 +23,15 @@ func (a *AdmitMemberAction) fields(v *visitor) {
 	v.bytes32OrNone("consensusKey", (*[32]byte)(&a.ConsensusKey))
 	v.uint("power", &a.Power)
 	v.nodeIDs("nodeIds", &a.NodeIDs)
-	if v.does == judges {
+	if v.mode == modeValidate {
 		record := a.record()
 		field, _ := record.wrong(MinFoundingPower)
 		v.refuse(field != "", CodeInvalidField)
 	}
 }
 
-// SuspendMemberAction suspends a member. Until it is reinstated, it has no vote or
-// voting power, and its accounts cannot act.
+// SuspendMemberAction suspends a member. Until reinstated, the member has no vote or voting power, and its
+// accounts cannot act.
 type SuspendMemberAction struct {
 	Member crypto.Address `json:"member"`
 }
@@ -83,14 +82,14 @@ func (a *SetPowerAction) fields(v *visitor) {
 	v.refuse(a.Power != 0 && (a.Power < MinFoundingPower || a.Power > MaxPower), CodeInvalidField) // 0 removes the power
 }
 
-// record returns the new member's initial record. Its power starts at 0 and moves to
-// the target.
+// record returns the new member's initial record. The member's voting power starts at 0 and rises gradually to
+// its target power.
 func (a *AdmitMemberAction) record() Member {
 	return Member{Name: a.Name, Status: MemberActive, Roles: Roles(a.Roles), Key: a.ConsensusKey, Target: a.Power, Nodes: a.NodeIDs}
 }
 
-// perform checks, in order: the number of members, the admin account, the name and the
-// consensus key.
+// perform checks, in order, that the member limit is not reached, the admin account is eligible, the name is
+// free, and the consensus key has never been used.
 func (a *AdmitMemberAction) perform(s *state) Code {
 	list := s.memberListTable.get(s, single{})
 	if len(list.value.members) >= MaxMembers {
@@ -122,8 +121,8 @@ func (a *AdmitMemberAction) perform(s *state) Code {
 	return Applied
 }
 
-// takeAdmin makes the account at admin the admin account of a new member. The account
-// must either not exist, or be active and have no sponsor.
+// takeAdmin turns the given address into a new member's admin account. The account must either not exist, or be
+// active and have no sponsor.
 func (s *state) takeAdmin(admin crypto.Address) Code {
 	account := s.account(admin)
 	record := account.value
@@ -139,7 +138,7 @@ func (s *state) takeAdmin(admin crypto.Address) Code {
 	return Applied
 }
 
-// nameTaken reports whether a member that is not removed has the name.
+// nameTaken reports whether any member has the given name. It ignores removed members.
 func (s *state) nameTaken(members []crypto.Address, name string) bool {
 	for _, m := range members {
 		if c := s.member(m); c.value.Name == name && c.value.Status != MemberRemoved {
@@ -160,19 +159,19 @@ func (s *state) takeKey(key ConsensusKey, member crypto.Address) Code {
 	return Applied
 }
 
-// perform checks, in order: the member, its status, that an active member remains, and
-// that a validator remains.
+// perform checks that the member exists and is active. It then checks that the network would still have an
+// active member and a validator.
 func (a *SuspendMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberSuspended, EventMemberSuspended, MemberActive)
 }
 
-// perform checks, in order: the member, its status, and that it lists a node if it
-// regains voting power.
+// perform checks, in order, that the member exists, is suspended, and, if reinstatement would restore its
+// voting power, lists at least one node.
 func (a *ReinstateMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberActive, EventMemberReinstated, MemberSuspended)
 }
 
-// perform does the same checks as SuspendMemberAction.perform.
+// perform does the same checks as SuspendMemberAction.perform, but also accepts a suspended member.
 func (a *RemoveMemberAction) perform(s *state) Code {
 	return s.setMemberStatus(a.Member, MemberRemoved, EventMemberRemoved, MemberActive, MemberSuspended)
 }
@@ -211,8 +210,8 @@ func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member
 	return c, Applied
 }
 
-// membersRemain checks that at least one active member remains, and at least one
-// validator with a target power above 0.
+// membersRemain checks that the network still has an active member, and a validator whose target power is above
+// 0.
 func (s *state) membersRemain() Code {
 	active, validators := 0, 0
 	for _, m := range s.allMembers() {
@@ -232,8 +231,8 @@ func (s *state) membersRemain() Code {
 	return Applied
 }
 
-// perform checks, in order: the member, that it is not removed, that the roles change,
-// and that a validator remains.
+// perform checks that the member exists and is not removed. It then checks that the new roles differ from the
+// current roles, and that the network would still have a validator.
 func (a *SetRolesAction) perform(s *state) Code {
 	return s.changeMember(a.Member, func(m *Member) Code {
 		if m.Roles == Roles(a.Roles) {
@@ -247,9 +246,9 @@ func (a *SetRolesAction) perform(s *state) Code {
 	}, Event{Type: EventRolesChanged, Other: a.Member, Flags: uint32(a.Roles)})
 }
 
-// perform checks, in order: the member, that it is not removed, its role, its consensus
-// key, that it lists a node if the power is above 0, that the power changes, and that a
-// validator remains.
+// perform checks, in order, that the member exists, is not removed, has the validator role, has a consensus
+// key, and lists a node if the new power is above 0. It then checks that the target power would change, and
+// that the network would still have a validator.
 func (a *SetPowerAction) perform(s *state) Code {
 	return s.changeMember(a.Member, func(m *Member) Code {
 		switch {
@@ -267,8 +266,8 @@ func (a *SetPowerAction) perform(s *state) Code {
 	}, Event{Type: EventPowerChanged, Other: a.Member, Number: a.Power})
 }
 
-// changeMember applies change, which may affect voting power, to a member that is not
-// removed.
+// changeMember calls the `change` callback on a member's record, unless the member is unknown or removed. The
+// callback may alter the voting power.
 func (s *state) changeMember(member crypto.Address, change func(*Member) Code, event Event) Code {
 	c, code := s.knownMember(member)
 	if code != Applied {

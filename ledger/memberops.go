@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 )
 
-// RotateValidatorKey replaces the consensus key of the sender's validator. The new key
-// takes effect two blocks later, and the old key then stops counting.
+// RotateValidatorKey replaces the consensus key of the sender's validator. The new key takes effect two blocks
+// later, and the old key then loses its voting power.
 type RotateValidatorKey struct {
 	ConsensusKey ConsensusKey `json:"consensusKey"`
 }
@@ -18,8 +18,7 @@ func (o *RotateValidatorKey) fields(v *visitor) {
 	v.refuse(o.ConsensusKey.IsZero(), CodeInvalidField)
 }
 
-// SetNodes replaces the list of the sending member's nodes that may connect to the
-// network.
+// SetNodes replaces the node list of the sender's member. The listed nodes may connect to the network.
 type SetNodes struct {
 	NodeIDs NodeIDs `json:"nodeIds"` // ascending, at most MaxNodes; may be empty only without voting power
 }
@@ -28,8 +27,8 @@ func (o *SetNodes) fields(v *visitor) {
 	v.nodeIDs("nodeIds", &o.NodeIDs)
 }
 
-// apply checks, in order: the member, its role, the time since its last rotation, and
-// the key.
+// apply checks, in order, that the sender is an active member with the validator role, the key rotation
+// cooldown has passed, and the new key has never been used.
 func (o *RotateValidatorKey) apply(s *state, b *Body) Code {
 	c, code := s.votingMember(b.Sender)
 	if code != Applied {
@@ -51,8 +50,8 @@ func (o *RotateValidatorKey) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply checks, in order: the member, that the list changes, and that a member with
-// current or target power still lists a node.
+// apply checks that the sender is an active member, and that the new node list differs from the current list.
+// If the member has current or target voting power, the new list must not be empty.
 func (o *SetNodes) apply(s *state, b *Body) Code {
 	c, code := s.votingMember(b.Sender)
 	if code != Applied {

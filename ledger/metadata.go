@@ -36,8 +36,8 @@ func (s *state) metadata(asset crypto.Address) *cell[crypto.Address, Metadata] {
 	return s.metadataTable.get(s, asset)
 }
 
-// SetMetadata replaces an asset's metadata. An empty URI with a zero hash deletes it.
-// Only the issuer may send it.
+// SetMetadata replaces an asset's metadata. An empty URI with a zero hash deletes the metadata. Only the
+// issuer may send this operation.
 type SetMetadata struct {
 	Asset crypto.Address `json:"asset"`
 	URI   string         `json:"uri"`  // at most MaxURIBytes of text
@@ -50,7 +50,8 @@ func (o *SetMetadata) fields(v *visitor) {
 	v.bytes32("hash", (*[32]byte)(&o.Hash))
 }
 
-// apply checks, in order: the asset, issuer, retirement, and that the metadata changes.
+// apply checks, in order, that the asset exists, the sender is its issuer, the asset is not retired, and the
+// new metadata differs from the current metadata.
 func (o *SetMetadata) apply(s *state, b *Body) Code {
 	if _, code := s.administered(o.Asset, b.Sender, 0, 0); code != Applied {
 		return code

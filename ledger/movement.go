@@ -1,64 +1,98 @@
 package ledger
 
-import "github.com/tallystick/tallystick/crypto"
+// BalanceChange is the effect of an event's amount on one account's balance.
+type BalanceChange uint8
 
-// movement is a uniform view of one step of an operation: a leg, a capture, a
-// new hold, or the whole of a single-step operation. It serves diagnostics and
-// node policy; block execution does not use it.
-type movement struct {
-	list  string  // JSON name of the list that contains the step; empty if there is none
-	index int     // position in that list
-	item  fielded // the list element; nil if there is no list
+// The changes to a balance.
+const (
+	BalanceUnchanged BalanceChange = iota
+	BalanceDebit                   // the amount leaves the available balance
+	BalanceCredit                  // the amount is added to the available balance
+	BalanceHold                    // the amount moves from available to held
+	BalanceRelease                 // the amount moves from held to available
+	BalanceDebitHeld               // the amount leaves the held balance
+)
 
-	from, to, asset crypto.Address // for a capture, zero until resolve is called
-	hold, captor    crypto.Address // zero unless the step is a capture
+// Movement describes how an event changes the balances of its From and To accounts. It
+// is the only definition of which events move funds: indexes, Ethereum logs and audits
+// derive their behaviour from it. The zero value moves nothing.
+type Movement struct{ From, To BalanceChange }
+
+// The movements that eventSpecs uses.
+var (
+	noMovement  = Movement{}
+	movePayment = Movement{BalanceDebit, BalanceCredit}
+	moveIssue   = Movement{To: BalanceCredit}
+	moveRedeem  = Movement{From: BalanceDebit}
+	moveHold    = Movement{From: BalanceHold}
+	moveCapture = Movement{BalanceDebitHeld, BalanceCredit}
+	moveRelease = Movement{From: BalanceRelease}
+)
+
+// Movement returns how events of this type move funds. Unknown types move nothing.
+func (t EventType) Movement() Movement {
+	if eventSpecOf[t] == nil {
+		return noMovement
+	}
+	return eventSpecOf[t].movement
 }
 
-// movements lists the steps of b in execution order. It returns nil if the
-// operation moves no funds.
-func movements(b *Body) []movement {
-	switch o := b.Op.(type) {
-	case *Transfer:
-		return (&Settle{Legs: o.Legs}).movements()
-	case *Settle:
-		return o.movements()
-	case *Issue:
-		return []movement{{to: o.To, asset: o.Asset}}
-	case *Redeem:
-		return []movement{{from: o.From, asset: o.Asset}}
-	case *Clawback:
-		return []movement{{from: o.From, to: o.To, asset: o.Asset}}
-	case *CreateHold:
-		return []movement{{from: o.From, to: o.To, asset: o.Asset}}
-	case *CaptureHold:
-		return []movement{{hold: o.Hold, captor: b.Sender}}
+// MovementTypes lists the event types that move funds, in ascending order.
+func MovementTypes() (types []EventType) {
+	for _, t := range EventTypes() {
+		if !t.Movement().IsZero() {
+			types = append(types, t)
+		}
 	}
-	return nil
+	return types
 }
 
-func (o *Settle) movements() []movement {
-	out := make([]movement, 0, o.legs())
-	for i := range o.Captures {
-		c := &o.Captures[i]
-		out = append(out, movement{list: "captures", index: i, item: c, hold: c.Hold, captor: c.By})
-	}
-	for i := range o.Legs {
-		l := &o.Legs[i]
-		out = append(out, movement{list: "legs", index: i, item: l, from: l.From, to: l.To, asset: l.Asset})
-	}
-	for i := range o.Holds {
-		h := &o.Holds[i]
-		out = append(out, movement{list: "holds", index: i, item: h, from: h.From, to: h.To, asset: h.Asset})
-	}
-	return out
+// IsZero reports whether no balance changes.
+func (m Movement) IsZero() bool { return m == noMovement }
+
+// Issues reports whether the amount is added to the asset's supply.
+func (m Movement) Issues() bool { return m == moveIssue }
+
+// Redeems reports whether the amount is removed from the asset's supply.
+func (m Movement) Redeems() bool { return m == moveRedeem }
+
+// ChangesOwner reports whether the amount is paid, issued or redeemed. It is false for
+// creating or releasing a hold, because held funds still belong to the payer.
+func (m Movement) ChangesOwner() bool { return m.To == BalanceCredit || m.Redeems() }
+
+// UsesHold reports whether the amount enters or leaves the hold named by Event.Other.
+func (m Movement) UsesHold() bool {
+	return m.From == BalanceHold || m.From == BalanceRelease || m.From == BalanceDebitHeld
 }
 
-// resolve fills in the payer, recipient and asset of a capture from its hold.
-func (m *movement) resolve(r Reader) error {
-	if m.hold.IsZero() {
-		return nil
+// After returns the balance after the change is applied with the given amount. ok is false if the balance is
+// too small, or if its total would exceed MaxAmount.
+func (b Balance) After(change BalanceChange, amount Amount) (_ Balance, ok bool) {
+	subtracted, added := true, true
+	switch change {
+	case BalanceDebit, BalanceHold:
+		b.Available, subtracted = b.Available.Sub(amount)
+	case BalanceRelease, BalanceDebitHeld:
+		b.Held, subtracted = b.Held.Sub(amount)
 	}
-	h, _, err := ReadHold(r, m.hold)
-	m.from, m.to, m.asset = h.From, h.To, h.Asset
-	return err
+	switch change {
+	case BalanceCredit, BalanceRelease:
+		b.Available, added = b.Available.Add(amount)
+	case BalanceHold:
+		b.Held, added = b.Held.Add(amount)
+	}
+	_, ok = b.Available.Add(b.Held)
+	return b, ok && subtracted && added
+}
+
+// SupplyAfter returns an asset's supply after a movement of amount. ok is false if the
+// result is out of range.
+func (m Movement) SupplyAfter(supply, amount Amount) (_ Amount, ok bool) {
+	switch {
+	case m.Issues():
+		return supply.Add(amount)
+	case m.Redeems():
+		return supply.Sub(amount)
+	}
+	return supply, true
 }

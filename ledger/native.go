@@ -50,7 +50,7 @@ func (n *Network) BodyHash(body *Body) crypto.Hash {
 	return n.hashUnsigned(encode(size, nil, func(w *encoder) { writeBody(w, n.ChainID, body) }))
 }
 
-// hashUnsigned is the body hash of the encoded unsigned fields.
+// hashUnsigned computes BodyHash from fields that are already encoded.
 func (n *Network) hashUnsigned(fields []byte) crypto.Hash {
 	var head [1 + 8]byte
 	listHead := appendListHead(head[:0], len(fields))
@@ -124,7 +124,7 @@ func CheckBody(net *Network, body *Body) Code {
 	if body.Op == nil {
 		return CodeInvalidField
 	}
-	v := visitor{does: judges, body: body, net: net}
+	v := visitor{mode: modeValidate, body: body, net: net}
 	body.fields(&v)
 	return v.fault
 }
@@ -167,8 +167,8 @@ func sortSignatures(net *Network, body *Body, signatures []Signature) ([]Signatu
 	return out, Applied
 }
 
-// recoverAll returns the signer of each signature. The typed-data digest is
-// computed once, and only if a signature is over it.
+// recoverAll returns the signer of each signature. The typed-data digest is computed once, and only if a
+// signature uses that digest.
 func recoverAll(net *Network, body *Body, bodyHash crypto.Hash, signatures []Signature) ([]crypto.Address, Code) {
 	var typed crypto.Hash
 	signers := make([]crypto.Address, len(signatures))

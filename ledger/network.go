@@ -56,15 +56,15 @@ func NewNetwork(id string, chainID uint64, settlement crypto.Address, decimals u
 	return n, nil
 }
 
-// VerifyingContract is the last 20 bytes of the network hash: it binds typed
-// data to this network beyond its chain ID.
+// VerifyingContract is the last 20 bytes of the network hash. It binds typed data to this network, even if
+// another network has the same chain ID.
 func (n *Network) VerifyingContract() (a crypto.Address) {
 	copy(a[:], n.Hash[12:])
 	return a
 }
 
-// DeriveChainID returns a network's default chain ID: the first eight bytes of its
-// hash, reduced to 1..MaxChainID and incremented past any reserved IDs.
+// DeriveChainID returns a network's default chain ID: the first eight bytes of the network hash, reduced to the
+// range 1 to MaxChainID. A reserved result is incremented until it is not reserved.
 func DeriveChainID(networkID string) uint64 {
 	h := crypto.Keccak256([]byte(networkID))
 	var v uint64
@@ -93,7 +93,7 @@ func CheckChainID(id uint64) error {
 		return fmt.Errorf("chainId %d: must be from 1 to %d", id, MaxChainID)
 	}
 	if name, ok := publicChains[id]; ok {
-		return fmt.Errorf("chainId %d belongs to %s: choose another, or leave it out to have one derived from networkId", id, name)
+		return fmt.Errorf("chainId %d belongs to %s: choose another, or omit it to derive one from networkId", id, name)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ func (a *SetParameterAction) fields(v *visitor) {
 	v.refuse(new(Params).parameter(a.Name) == nil, CodeInvalidField)
 }
 
-// SetThresholdAction sets the voting threshold for a kind of action to more than
-// numerator/denominator of the active members. The proposal itself must reach both the
+// SetThresholdAction sets the voting threshold for a kind of action. Such actions then need the votes of more
+// than numerator/denominator of the active members. A proposal that contains this action must reach both the
 // old and the new threshold.
 type SetThresholdAction struct {
 	Action      string `json:"action"`
@@ -87,7 +87,7 @@ func (a *ResolutionAction) fields(v *visitor) {
 
 func (a *SetThresholdAction) threshold() Threshold { return Threshold{a.Numerator, a.Denominator} }
 
-// perform checks that the value changes, and then that it is in range.
+// perform checks that the new value differs from the current value, and then that the new value is in range.
 func (a *SetParameterAction) perform(s *state) Code {
 	changed := s.params
 	at := changed.parameter(a.Name)
@@ -103,7 +103,7 @@ func (a *SetParameterAction) perform(s *state) Code {
 	return Applied
 }
 
-// perform checks that the threshold changes.
+// perform checks that the new threshold differs from the current threshold.
 func (a *SetThresholdAction) perform(s *state) Code {
 	kind, _ := ParseActionKind(a.Action)
 	changed := s.params
@@ -117,9 +117,9 @@ func (a *SetThresholdAction) perform(s *state) Code {
 	return Applied
 }
 
-// perform refuses to freeze a member's admin account, because that would also remove
-// the member's vote; use suspendMember instead. The admin account of a removed member
-// is an ordinary account, which another member may have adopted.
+// perform refuses to freeze a member's admin account, because the member would then be unable to vote; use
+// suspendMember instead. The admin account of a removed member is an ordinary account, which another member
+// may have adopted.
 func (a *FreezeAccountAction) perform(s *state) Code {
 	m := s.member(a.Account)
 	if m.present && m.value.Status != MemberRemoved {

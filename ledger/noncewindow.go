@@ -14,9 +14,9 @@ const (
 type Window struct {
 	Next Nonce // the highest spent nonce + 1; initially 0
 
-	// holes is a big-endian bitmap without leading zero bytes. Bit i is set if nonce
-	// Next-1-i is unspent. It has at most WindowBelow bits, and nonces below that range
-	// can never be used. It is never modified in place.
+	// holes is a big-endian bitmap without leading zero bytes. Bit i is set if nonce Next-1-i is unspent.
+	// The bitmap has at most WindowBelow bits, and nonces below that range can never be used. The slice is
+	// never modified in place.
 	holes []byte
 }
 
@@ -52,13 +52,13 @@ func (w *Window) Usable(n Nonce) Code {
 	return Applied
 }
 
-// hole reads bit i of holes.
+// hole reports whether bit i of the `holes` bitmap is set, which means that nonce Next-1-i is unspent.
 func (w *Window) hole(i int) bool {
 	at := len(w.holes) - 1 - i/8
 	return at >= 0 && w.holes[at]>>(i%8)&1 == 1
 }
 
-// spend returns the window after n, which must be usable, is spent.
+// spend returns a copy of the window with nonce n marked as spent. The nonce must be usable.
 func (w Window) spend(n Nonce) Window {
 	if n == w.Next && len(w.holes) == 0 {
 		return Window{Next: n + 1}
@@ -70,20 +70,20 @@ func (w Window) spend(n Nonce) Window {
 	return Window{n + 1, shiftHoles(w.holes, jump)}
 }
 
-// clearBit returns a copy of holes without bit i.
+// clearBit returns a copy of the bitmap with bit i cleared.
 func clearBit(holes []byte, i int) []byte {
 	out := append([]byte(nil), holes...)
 	out[len(out)-1-i/8] &^= 1 << (i % 8)
 	return trimZeros(out)
 }
 
-// shiftHoles returns holes shifted left by jump bits and truncated to WindowBelow bits,
-// with bits 1..jump-1 (the skipped nonces) set.
+// shiftHoles returns the bitmap shifted left by `jump` bits and truncated to WindowBelow bits. Bits 1 to
+// jump-1, which represent the skipped nonces, are set.
 func shiftHoles(holes []byte, jump int) []byte {
 	size := min((len(holes)*8+jump+7)/8, WindowBelow/8)
 	out := make([]byte, size)
 	whole, part := jump/8, jump%8
-	for i := range holes { // i and at count bytes from the low end
+	for i := range holes { // the indexes i and at are counted from the least significant byte
 		b := uint16(holes[len(holes)-1-i]) << part
 		at := i + whole
 		if at < size {
@@ -99,7 +99,7 @@ func shiftHoles(holes []byte, jump int) []byte {
 	if whole < size {
 		out[size-1-whole] |= 1<<part - 1
 	}
-	out[size-1] &^= 1 // n itself is spent
+	out[size-1] &^= 1 // bit 0 is the nonce that was just spent
 	return trimZeros(out)
 }
 

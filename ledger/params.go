@@ -26,7 +26,7 @@ func (p AccountPolicy) String() string {
 type Params struct {
 	AccountPolicy         AccountPolicy
 	MaxNewAccounts        uint64                 // accounts that one block may create
-	MaxMultiPartyLifetime uint64                 // seconds that validUntil may be in the future if others sign too
+	MaxMultiPartyLifetime uint64                 // maximum seconds until validUntil if anyone but the sender signs
 	MaxBlockSignatures    uint64                 // signatures that one block may carry
 	MaxBlockLegs          uint64                 // legs, items and actions per block; other operations count as one
 	MaxBlockBytes         uint64                 // raw bytes of all transactions that one block may carry
@@ -56,7 +56,7 @@ func (p Params) Check() error {
 	}
 	for _, n := range parameters[1:] {
 		if value := *n.at(&p); value < n.low || value > n.top {
-			return fmt.Errorf("%s: %d is not from %d to %d", n.name, value, n.low, n.top)
+			return fmt.Errorf("%s: %d is outside the range %d to %d", n.name, value, n.low, n.top)
 		}
 	}
 	for i, t := range p.Thresholds {

@@ -49,17 +49,17 @@ func (s *state) setMoving(moving bool) {
 	}
 }
 
-// leastTotal is the smallest total power that allows a nonzero change of less than a
-// third. Below it, power could never change again.
-const leastTotal = 4
+// minTotalPower is the smallest total power at which a change of 1 is less than a third of the total. With
+// a lower total, power could never change again.
+const minTotalPower = 4
 
-// movePower moves each member's power towards its target at the end of a block. The
-// changes in one block add up to less than a third of the total, so that light clients,
-// which verify only signatures, can follow them.
+// movePower moves each member's power towards its target at the end of a block. The changes in one block add up
+// to less than a third of the total power. This lets light clients, which verify only signatures, follow the
+// validator set.
 //
-// All increases are made before any decrease, so decreases never take the total below
-// the sum of the targets, at least one of which is MinFoundingPower or more. Members
-// are processed in address order, and all reach their targets within a few blocks.
+// All increases are made before any decrease, so the total power never falls below the sum of the targets. At
+// least one target is MinFoundingPower or more. Members are processed in address order, and all reach their
+// targets within a few blocks.
 func (s *state) movePower() {
 	list := s.memberListTable.get(s, single{})
 	if !list.value.moving {
@@ -99,10 +99,9 @@ func (s *state) givePower(c *cell[crypto.Address, Member], power uint64) {
 	s.emit(Event{Type: EventPowerMoved, Other: c.id, Number: power})
 }
 
-// punish zeroes the power and target of each member whose consensus key double-signed.
-// It takes effect immediately, regardless of the per-block limit on changes. The last
-// remaining power is never removed, because a chain without validators would halt. A
-// vote can give the member power again.
+// punish zeroes the current and target voting power of each member whose consensus key double-signed. This
+// takes effect immediately, regardless of the per-block limit on changes. A member keeps its power if too
+// little power would remain, because the chain would halt. A vote can restore a punished member's power.
 func (s *state) punish(evidence []ConsensusAddress) {
 	for _, a := range evidence {
 		if owner := s.keyOwner(a); owner.present { // absent if the network has no members
@@ -111,9 +110,9 @@ func (s *state) punish(evidence []ConsensusAddress) {
 	}
 }
 
-// disempower zeroes a member's power, unless the others would have less than
-// leastTotal. It counts only the power that the others both have and will keep, because
-// that must sustain the chain until any increases take effect.
+// disempower zeroes a member's power, unless the other members would have less than minTotalPower in total. For
+// each other member, the total uses the lower of its current and target power, because the chain must be able
+// to continue before any increase takes effect.
 func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
 	members := s.allMembers()
 	var others uint64
@@ -123,7 +122,7 @@ func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
 		}
 	}
 	c := s.member(member)
-	if others < leastTotal || c.value.Power == 0 && c.value.Target == 0 {
+	if others < minTotalPower || c.value.Power == 0 && c.value.Target == 0 {
 		return
 	}
 	m := s.memberTable.edit(c)

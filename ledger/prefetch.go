@@ -16,8 +16,8 @@ type Warmer interface {
 	Warm(keys [][]byte)
 }
 
-// Apply prefetches the keys for prefetchTxs transactions at a time, and for the first
-// prefetchLegs legs of each. These are few enough to stay in the CPU cache until used.
+// Apply prefetches keys for prefetchTxs transactions at a time, covering the first prefetchLegs legs of each
+// transaction. The limits are low enough that the records stay in the CPU cache until used.
 const (
 	prefetchTxs  = 16
 	prefetchLegs = 4
@@ -40,8 +40,8 @@ func newPrefetcher(r Reader) prefetcher {
 	return prefetcher{warmer: w, bytes: make([]byte, 0, keys*(len(prefixBalance)+2*crypto.AddressSize)), keys: make([][]byte, 0, keys)}
 }
 
-// read prefetches records for the first prefetchTxs of txs: each sender's account, and
-// the accounts and balances used by transfers. Other operations are rare.
+// read prefetches records for the first prefetchTxs transactions in txs: each sender's account, and the
+// accounts and balances used by transfers. Other operations are rare.
 func (p *prefetcher) read(txs []*Tx) {
 	if p.warmer == nil {
 		return

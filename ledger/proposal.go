@@ -17,7 +17,7 @@ const (
 	ProposalOpen      ProposalStatus = 1 // members vote
 	ProposalWaiting   ProposalStatus = 2 // passed; members may veto until it takes effect
 	ProposalExecuted  ProposalStatus = 3
-	ProposalFailed    ProposalStatus = 4 // passed, but an action no longer applied; nothing was changed
+	ProposalFailed    ProposalStatus = 4 // passed, but an action was no longer valid; nothing was changed
 	ProposalRejected  ProposalStatus = 5 // it could no longer pass
 	ProposalExpired   ProposalStatus = 6
 	ProposalVetoed    ProposalStatus = 7
@@ -68,8 +68,8 @@ type ProposalID uint64
 
 func (p *Proposal) ended() bool { return p.Status > ProposalWaiting }
 
-// cast reports whether member has already vetoed (if veto is true) or voted
-// (otherwise).
+// cast reports whether member has already voted on the proposal. If the `veto` argument is true, it reports
+// whether the member has cast a veto.
 func (p *Proposal) cast(member crypto.Address, veto bool) bool {
 	for _, v := range p.Votes {
 		if v.Member == member && (v.Choice == ChoiceVeto) == veto {
@@ -132,8 +132,8 @@ func (p *proposalList) ascending() bool {
 	return true
 }
 
-// proposalCreated returns the event that fully describes a new proposal. It contains
-// the actions as the hex of their payload encoding; see ParseActions.
+// proposalCreated returns the event that fully describes a new proposal. The event contains the actions in
+// their RLP encoding, as hex text; see ParseActions.
 func proposalCreated(id ProposalID, p *Proposal) Event {
 	var w encoder
 	p.Actions.encode(&w)

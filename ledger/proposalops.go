@@ -42,8 +42,8 @@ func (o *WithdrawProposal) fields(v *visitor) {
 	v.refuse(o.Proposal == 0, CodeInvalidField)
 }
 
-// legs counts the actions, because each is rehearsed when it is proposed and executed
-// when it passes.
+// legs counts each action as one leg towards the block's leg limit, because each action is dry-run when the
+// proposal is made and executed when the proposal passes.
 func (o *Propose) legs() int { return max(1, len(o.Actions)) }
 
 // votingMember returns the active member whose admin account is sender. The
@@ -57,8 +57,9 @@ func (s *state) votingMember(sender crypto.Address) (*cell[crypto.Address, Membe
 	return c, Applied
 }
 
-// apply checks, in order: the member, the number of open proposals, the delay, and that
-// the actions would apply now. The first action that would fail determines the code.
+// apply checks, in order, that the sender is an active member, the limits on open proposals are not reached,
+// the delay is long enough, and the actions would succeed now. The first action that would fail determines the
+// code.
 func (o *Propose) apply(s *state, b *Body) Code {
 	member, code := s.votingMember(b.Sender)
 	if code != Applied {
@@ -71,7 +72,7 @@ func (o *Propose) apply(s *state, b *Body) Code {
 	case o.Delay < s.params.MinProposalDelay:
 		return CodeDelayTooShort
 	}
-	if code := s.rehearse(o.Actions); code != Applied {
+	if code := s.dryRun(o.Actions); code != Applied {
 		return code
 	}
 	id := list.value.last + 1
@@ -86,13 +87,13 @@ func (o *Propose) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply checks, in order: the member, the proposal, its status, and that the member has
-// not already voted.
+// apply checks, in order, that the sender is an active member, the proposal exists, its status allows this
+// vote, and the member has not already voted.
 func (o *CastVote) apply(s *state, b *Body) Code {
 	if _, code := s.votingMember(b.Sender); code != Applied {
 		return code
 	}
-	c, code := s.unended(ProposalID(o.Proposal))
+	c, code := s.activeProposal(ProposalID(o.Proposal))
 	if code != Applied {
 		return code
 	}
@@ -110,12 +111,13 @@ func (o *CastVote) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// apply checks, in order: the member, the proposal, its status and its proposer.
+// apply checks that the sender is an active member. It then checks, in order, that the proposal exists, is
+// open, and was made by the sender.
 func (o *WithdrawProposal) apply(s *state, b *Body) Code {
 	if _, code := s.votingMember(b.Sender); code != Applied {
 		return code
 	}
-	c, code := s.unended(ProposalID(o.Proposal))
+	c, code := s.activeProposal(ProposalID(o.Proposal))
 	if code != Applied {
 		return code
 	}
@@ -129,8 +131,8 @@ func (o *WithdrawProposal) apply(s *state, b *Body) Code {
 	return Applied
 }
 
-// unended returns a proposal that is open or waiting.
-func (s *state) unended(id ProposalID) (*cell[ProposalID, Proposal], Code) {
+// activeProposal returns a proposal that is open, or has passed and is waiting to take effect.
+func (s *state) activeProposal(id ProposalID) (*cell[ProposalID, Proposal], Code) {
 	c := s.proposalTable.get(s, id)
 	switch {
 	case !c.present:

@@ -8,20 +8,20 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// ExecutedBlock is a committed block with its results. Recipients must not modify it.
+// ExecutedBlock is a committed block with its results. Code that receives one must not modify it.
 type ExecutedBlock struct {
 	Height  Height
 	Hash    crypto.Hash
 	Time    UnixTime
-	Root    crypto.Hash // state root after the block; zero if only the next header can supply it
+	Root    crypto.Hash // state root after the block; zero if unknown until the next block's header is available
 	Txs     []*Tx       // signers recovered
 	Results []TxResult  // one for each transaction
 	Events  []Event     // block-level events; ordered before the transactions
 }
 
-// Place is a position in the chain's history: a transaction or, with the index
-// OwnEvents, a block's block-level events. Height 0 contains only the genesis events,
-// as block-level events.
+// Place is a position in the chain's history. It identifies one transaction in a block. If Index is OwnEvents,
+// the Place identifies the block-level events instead. Height 0 has only block-level events: those of the
+// genesis.
 type Place struct {
 	Height Height
 	Index  uint32 // zero-based index of the transaction in its block, or OwnEvents
@@ -31,10 +31,10 @@ type Place struct {
 // transactions. No block has enough transactions to reach this index.
 const OwnEvents = 1<<32 - 1
 
-// FirstPlace returns the first place in a block, that of its block-level events.
+// FirstPlace returns the first position in a block, which identifies the block-level events.
 func FirstPlace(height Height) Place { return Place{height, OwnEvents} }
 
-// LastPlace returns the last possible place in a block.
+// LastPlace returns the last possible position in a block.
 func LastPlace(height Height) Place { return Place{height, OwnEvents - 1} }
 
 // Order returns the position of p within its block: 0 for block-level events, or the
@@ -50,7 +50,7 @@ func (p Place) Compare(q Place) int {
 	return cmp.Or(cmp.Compare(p.Height, q.Height), cmp.Compare(p.Order(), q.Order()))
 }
 
-// Next is the place that follows p.
+// Next returns the position that follows p in the chain.
 func (p Place) Next() Place {
 	if p == LastPlace(p.Height) {
 		return FirstPlace(p.Height + 1)
@@ -58,8 +58,7 @@ func (p Place) Next() Place {
 	return PlaceAt(p.Height, p.Order()+1)
 }
 
-// Previous returns the place before p. ok is false if p is the first place in the
-// chain.
+// Previous returns the position before p. ok is false if p is the first position in the chain.
 func (p Place) Previous() (previous Place, ok bool) {
 	switch {
 	case p.Order() > 0:
@@ -104,8 +103,8 @@ func (r *TxResult) write(w *encoder) {
 // scratch is a pool of encoders for temporary output.
 var scratch = sync.Pool{New: func() any { return new(encoder) }}
 
-// Digest is SHA-256 of the Outcome: the Data of the transaction's ABCI
-// result, which the next block's LastResultsHash commits to.
+// Digest returns the SHA-256 hash of Outcome. The hash is the Data field of the transaction's ABCI result,
+// which the next block's LastResultsHash commits to.
 func (r *TxResult) Digest() [32]byte {
 	w := scratch.Get().(*encoder)
 	defer scratch.Put(w)

@@ -70,7 +70,7 @@ func (d *decoder) keys() (keys []Key) {
 	return keys
 }
 
-// apply checks that the authority changes.
+// apply checks that the new authority differs from the account's current authority.
 func (o *SetKeys) apply(s *state, b *Body) Code {
 	c := s.account(b.Sender)
 	if before := &c.value.Authority; before.Threshold == o.Threshold && slices.Equal(before.Keys, o.Keys) {

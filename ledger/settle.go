@@ -6,13 +6,13 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Settle is delivery versus payment with holds on either side. It atomically applies
-// captures, then legs, then new holds. Each item sees the effects of the earlier ones.
-// There must be 1 to MaxLegs items in total.
+// Settle performs delivery versus payment. Either party can pay from an existing hold or create a new hold. The
+// operation atomically applies captures, then legs, then new holds. Each item sees the effects of the earlier
+// ones. There must be 1 to MaxLegs items in total.
 type Settle struct {
 	Captures []Capture `json:"captures,omitempty"`
 	Legs     []Leg     `json:"legs,omitempty"`
-	Holds    []Hold    `json:"holds,omitempty"` // each ID is HoldID with the hold's index in this list
+	Holds    []Hold    `json:"holds,omitempty"` // HoldID derives each ID from the hold's index in this list
 }
 
 func (o *Settle) fields(v *visitor) {
@@ -26,8 +26,8 @@ func (o *Settle) fields(v *visitor) {
 	v.refuse(o.legs() > MaxLegs, CodeLimitExceeded)
 }
 
-// Capture is a CaptureHold within a settlement. The account By must authorise it, and
-// must be the hold's arbiter if there is one, or otherwise its payee.
+// Capture is a CaptureHold within a settlement. The account in the `By` field must authorise it, and must be
+// the hold's arbiter if there is one, or otherwise its payee.
 type Capture struct {
 	Hold   crypto.Address `json:"hold"`
 	By     crypto.Address `json:"by"`
@@ -40,7 +40,7 @@ func (c *Capture) fields(v *visitor) {
 	v.amount("amount", &c.Amount)
 }
 
-// EIP-712 types of the items.
+// EIP-712 types of a settlement's items.
 var (
 	captureType = typeOf("Capture", new(Capture))
 	legType     = typeOf("Leg", new(Leg))
@@ -73,8 +73,25 @@ func (o *Settle) recipients() (out []crypto.Address) {
 	return out
 }
 
-// apply checks each capture, leg and new hold as it would be checked on its own. For a
-// capture, this includes checking that By may act, before checking the asset.
+func (o *Settle) steps(crypto.Address) []step {
+	out := make([]step, 0, o.legs())
+	for i := range o.Captures {
+		c := &o.Captures[i]
+		out = append(out, step{list: "captures", index: i, item: c, hold: c.Hold, captor: c.By})
+	}
+	for i := range o.Legs {
+		l := &o.Legs[i]
+		out = append(out, step{list: "legs", index: i, item: l, from: l.From, to: l.To, asset: l.Asset})
+	}
+	for i := range o.Holds {
+		h := &o.Holds[i]
+		out = append(out, step{list: "holds", index: i, item: h, from: h.From, to: h.To, asset: h.Asset})
+	}
+	return out
+}
+
+// apply checks each capture, leg and new hold as it would be checked on its own. For a capture, the status of
+// the capturing account is checked before the asset.
 func (o *Settle) apply(s *state, b *Body) Code {
 	for i := range o.Captures {
 		c := &o.Captures[i]

@@ -26,7 +26,7 @@ func SimulateBody(net *Network, time UnixTime, r Reader, body *Body, signers []c
 		return TxResult{Code: tx.fault}, nil
 	}
 	if signers == nil {
-		signers = s.enough(body)
+		signers = s.minimalSigners(body)
 	}
 	return s.simulate(tx, signers)
 }
@@ -46,12 +46,11 @@ func (s *state) simulate(tx *Tx, signers []crypto.Address) (TxResult, error) {
 	return s.runAlone(tx)
 }
 
-// enough returns a minimal set of signers for a body: every authorising account reaches
-// its threshold, and no signer can be removed. It drops other accounts' keys before the
-// sender's, because a signature by another account limits validUntil. An account that
-// does not exist has no keys. The cost is proportional to the total number of keys of
-// these accounts.
-func (s *state) enough(body *Body) []crypto.Address {
+// minimalSigners returns a minimal set of signers for a body: every authorising account reaches its threshold,
+// and no signer can be removed. It prefers to keep the sender's keys, because another account's signature
+// limits how late validUntil may be. An account that does not exist has no keys. The cost is proportional to
+// the total number of keys of the authorising accounts.
+func (s *state) minimalSigners(body *Body) []crypto.Address {
 	others := authorisers(body.Op, body.Sender)
 	slices.SortFunc(others, crypto.Address.Compare)
 	var p pool
@@ -76,7 +75,7 @@ type poolShare struct {
 	weight  uint64
 }
 
-// add adds the keys of the account at self.
+// add adds an account's keys to the pool. self is the account's address.
 func (p *pool) add(self crypto.Address, a *Authority) {
 	keys := a.Keys
 	if len(keys) == 0 {
@@ -96,8 +95,8 @@ func (p *pool) add(self crypto.Address, a *Authority) {
 	p.spare = append(p.spare, total-a.threshold())
 }
 
-// needed returns the keys that remain after dropping, in reverse order, each key
-// without which every account still reaches its threshold.
+// needed visits the keys in reverse order, drops each key that no account needs to reach its threshold, and
+// returns the remaining keys.
 func (p *pool) needed() (signers []crypto.Address) {
 	for _, key := range slices.Backward(p.order) {
 		shares := p.shares[key]
@@ -112,9 +111,9 @@ func (p *pool) needed() (signers []crypto.Address) {
 	return signers
 }
 
-// SimulateCall returns the result of an Ethereum transaction that calls transfer to
-// move leg (see EthereumLeg), as if the key of leg.From had signed it and it were alone
-// in the next block.
+// SimulateCall returns the result of an Ethereum transaction that calls transfer(address,uint256) for the
+// given leg (see EthereumLeg). It assumes that the key of leg.From signed the transaction, and that the
+// transaction is alone in the next block.
 func SimulateCall(net *Network, time UnixTime, r Reader, nonce Nonce, leg Leg) (TxResult, error) {
 	s, err := newState(net, time, r)
 	if err != nil {

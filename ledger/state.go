@@ -16,17 +16,16 @@ import (
 type Reader interface {
 	// Get returns nil if the key is absent.
 	Get(key []byte) ([]byte, error)
-	// Scan calls visit for each key that has the prefix and is strictly greater than
-	// after, in ascending order, until visit returns false. If after is nil, Scan
-	// starts at the first key with the prefix.
+	// Scan calls `visit` for each key that has the prefix and is strictly greater than `after`, in ascending
+	// order, until `visit` returns false. If `after` is nil, Scan starts at the first key with the prefix.
 	Scan(prefix, after []byte, visit func(key, value []byte) bool) error
 }
 
 // balanceID identifies a balance.
 type balanceID struct{ account, asset crypto.Address }
 
-// state is the committed state overlaid with the effects of the block's transactions so
-// far. Effects since the last call to keep can be rolled back.
+// state is the committed state overlaid with the effects of the block's transactions so far. Effects since the
+// last call to state.keep can be rolled back.
 type state struct {
 	reader Reader
 	err    error // the first failure: see fail
@@ -41,9 +40,9 @@ type state struct {
 	created       uint64 // accounts created so far in the block
 	keptCreated   uint64
 	keptParams    Params
-	events        []Event // events of the current transaction; later ones use the spare capacity
+	events        []Event // events of the current transaction; later transactions use the spare capacity
 	eventCapacity int     // batch size for allocating events
-	failedStep    int     // index in movements of the step that was refused; read only by Locate
+	failedStep    int     // index of the refused step in the list that steps returns; read only by Locate
 }
 
 // tables contains one table per kind of record.
@@ -63,8 +62,8 @@ type tables struct {
 	proposalListTable table[single, proposalList]
 	protocolTable     table[single, uint64]
 	upgradeTable      table[single, Upgrade]
-	dueFromTable      table[single, dueID]         // where the scan for due items starts
-	happenedTable     table[single, blockHappened] // digest of the most recent block-level events
+	dueFromTable      table[single, dueID]             // where the scan for due items starts
+	blockEventsTable  table[single, blockEventsRecord] // digest of the most recent block-level events
 	paramsTable       table[single, Params]
 }
 
@@ -85,7 +84,7 @@ var emptyTables = tables{
 	upgradeTable:      newTable(KeyUpgrade, appendNothing, decodeUpgrade, writeRecord),
 	symbolTable:       newTable(prefixSymbol, appendSymbol, decodeAddress, writeAddress),
 	dueFromTable:      newTable(KeyDueFrom, appendNothing, decodeDueFrom, writeDueFrom),
-	happenedTable:     newTable(KeyEvents, appendNothing, decodeHappened, writeRecord),
+	blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
 	holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
 	metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
 }
@@ -102,10 +101,10 @@ type records interface {
 	changes(out []Change) []Change
 }
 
-// all lists the tables. The largest tables are in key order.
+// The `all` method returns every table. The largest tables are listed in the order of their key prefixes.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
-		&s.accountTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable, &s.happenedTable,
+		&s.accountTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable, &s.blockEventsTable,
 		&s.holdTable, &s.holderTable, &s.memberTable, &s.memberListTable, &s.metadataTable, &s.paramsTable, &s.proposalTable, &s.proposalListTable,
 		&s.protocolTable, &s.symbolTable, &s.upgradeTable, &s.keyOwnerTable,
 	}
@@ -183,7 +182,7 @@ func (s *state) symbol(symbol string) *cell[string, crypto.Address] {
 	return s.symbolTable.get(s, symbol)
 }
 
-// keep makes the effects so far part of the block.
+// keep adds the effects so far to the block, so that state.undo no longer rolls them back.
 func (s *state) keep() {
 	for _, t := range s.all() {
 		t.keep()
@@ -191,7 +190,7 @@ func (s *state) keep() {
 	s.keptCreated, s.keptParams = s.created, s.params
 }
 
-// undo rolls back the effects since the last call to keep.
+// undo rolls back the effects since the last call to state.keep.
 func (s *state) undo() {
 	for _, t := range s.all() {
 		t.undo(0)
@@ -200,7 +199,7 @@ func (s *state) undo() {
 	s.events = s.events[:0]
 }
 
-// savepoint is a point after the last call to keep, to which restore can roll back.
+// savepoint marks a point to which state.restore can roll back. It is valid until the next call to state.keep.
 type savepoint struct {
 	marks   [tableCount]int // one per table
 	created uint64
@@ -243,7 +242,7 @@ func (s *state) changes() []Change {
 	return out
 }
 
-// maxEventCapacity is the largest batch size for allocating events.
+// maxEventCapacity is the maximum number of events for which memory is preallocated at once.
 const maxEventCapacity = 128
 
 // emit adds an event of the current transaction. The events of several

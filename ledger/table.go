@@ -60,12 +60,11 @@ type savedCell[K comparable, V any] struct {
 	present bool
 }
 
-// cellsAtOnce is the batch size for allocating cells. Validating one transaction needs
-// two or three.
-const cellsAtOnce = 16
+// cellBatchSize is the batch size for allocating cells. Validating a transaction needs two or three cells.
+const cellBatchSize = 16
 
-// get returns the record's cell. The caller may read value and present, but must change
-// them only through set, edit and remove.
+// get returns the record's cell. The caller may read the cell's `value` and `present` fields, but must change
+// them only through the table's `set`, `edit` and `remove` methods.
 func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 	if c := t.cells[id]; c != nil {
 		return c
@@ -80,7 +79,7 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 		}
 	}
 	if len(t.free) == 0 {
-		t.free = make([]cell[K, V], cellsAtOnce)
+		t.free = make([]cell[K, V], cellBatchSize)
 	}
 	c := &t.free[0]
 	t.free = t.free[1:]
@@ -100,14 +99,14 @@ func (t *table[K, V]) set(c *cell[K, V], v V) {
 	c.value, c.present = v, true
 }
 
-// edit is like set, but returns a pointer through which to modify the value in place.
+// edit is like table.set, but returns a pointer through which to modify the value in place.
 func (t *table[K, V]) edit(c *cell[K, V]) *V {
 	t.save(c)
 	c.present = true
 	return &c.value
 }
 
-// remove deletes the record: it reads as the zero value.
+// remove deletes the record. Later reads return the zero value.
 func (t *table[K, V]) remove(c *cell[K, V]) {
 	var zero V
 	t.save(c)
@@ -124,7 +123,7 @@ func (t *table[K, V]) save(c *cell[K, V]) {
 
 func (t *table[K, V]) keep() { t.saved = t.saved[:0] }
 
-// mark returns a point after the last call to keep, to which undo can roll back.
+// mark returns a point to which table.undo can roll back. It is valid until the next call to table.keep.
 func (t *table[K, V]) mark() int { return len(t.saved) }
 
 func (t *table[K, V]) undo(mark int) {
@@ -137,7 +136,7 @@ func (t *table[K, V]) undo(mark int) {
 // touched returns the number of records that were modified, even if later rolled back.
 func (t *table[K, V]) touched() int { return len(t.dirty) }
 
-// changes appends the table's differences to out, sorted by key. Keys and values are
+// changes appends the table's differences from committed state to `out`, sorted by key. Keys and values are
 // packed into shared pages.
 func (t *table[K, V]) changes(out []Change) []Change {
 	page := min(changeBytes*len(t.dirty)+pageReserve, maxPageBytes)

@@ -28,7 +28,7 @@ func blank(r rune) bool {
 	return r >= 0x2000 && r <= 0x200a
 }
 
-// validText accepts UTF-8 without hidden characters.
+// validText reports whether s is valid UTF-8 without any character that is forbidden in text fields.
 func validText(s string) bool { return validLines(s, false) }
 
 // validMemo is like validText, but also accepts line feeds.

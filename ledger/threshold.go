@@ -6,7 +6,7 @@ import "fmt"
 // members.
 type Threshold struct{ Numerator, Denominator uint64 }
 
-// maxDenominator keeps the arithmetic far from overflow.
+// maxDenominator limits a threshold's denominator, so that vote calculations cannot overflow.
 const maxDenominator = 1000
 
 // check rejects a threshold that a minority could reach, or that is unreachable.
@@ -17,8 +17,7 @@ func (t Threshold) check() error {
 	return nil
 }
 
-// reached reports whether votes are more than the fraction of members. Both are
-// at most MaxMembers.
+// reached reports whether votes/members exceeds the threshold. Both arguments are at most MaxMembers.
 func (t Threshold) reached(votes, members int) bool {
 	return uint64(votes)*t.Denominator > t.Numerator*uint64(members)
 }
@@ -31,8 +30,8 @@ func (t Threshold) stricter(other Threshold) Threshold {
 	return t
 }
 
-// DefaultThresholds returns more than half for resolutions, and more than two thirds
-// for all other actions.
+// DefaultThresholds returns the default voting thresholds: more than half of the members for resolutions, and
+// more than two thirds for all other actions.
 func DefaultThresholds() (t [actionKinds]Threshold) {
 	for i := range t {
 		t[i] = Threshold{2, 3}
@@ -54,10 +53,10 @@ func (p *Params) Threshold(actions ActionList) Threshold {
 // needs returns the threshold for one action. This is the threshold of its kind, raised
 // if the action could otherwise be used to bypass other thresholds.
 //
-// Changing the set of voters can determine any other vote, so it needs the highest
-// threshold of all. Changing a threshold needs both its old and its new value, so that
-// a coalition can neither lower a threshold that it cannot reach nor raise one beyond
-// what it could lower again.
+// Changing the set of voters can determine the outcome of any other vote, so an action that changes the voters
+// needs the highest of all thresholds. A vote to change a threshold must meet both the old and the new
+// threshold. A coalition therefore cannot lower a threshold that it does not reach, or raise a threshold so
+// high that it could not undo the change.
 func (p *Params) needs(a Action) Threshold {
 	t := p.Thresholds[a.ActionKind()-1]
 	switch a := a.(type) {

@@ -20,7 +20,7 @@ func (t *Transfer) fields(v *visitor) {
 	}
 }
 
-// Leg is one movement of a transfer. The account From must authorise it.
+// Leg is one movement of a transfer. The paying account (From) must authorise it.
 type Leg struct {
 	From      crypto.Address `json:"from"`
 	To        crypto.Address `json:"to"`
@@ -66,8 +66,12 @@ func (t *Transfer) isCancel(sender, settlement crypto.Address) bool {
 	return l.Amount.IsZero() && l.From == sender && l.To == sender && l.Asset == settlement
 }
 
-// apply checks each leg in this order: the asset, retirement, pause, payer, recipient,
-// the issuer's controls on the recipient and then the payer, and the balance.
+func (t *Transfer) steps(sender crypto.Address) []step {
+	return (&Settle{Legs: t.Legs}).steps(sender)
+}
+
+// apply handles the legs in order. For each leg, it first performs the checks in state.movable, and then checks
+// that the issuer has not frozen the payer's funds and that the balance is sufficient.
 func (t *Transfer) apply(s *state, b *Body) Code {
 	if t.isCancel(b.Sender, s.net.Settlement) {
 		return Applied
@@ -94,8 +98,8 @@ func (l *Leg) apply(s *state) Code {
 	return Applied
 }
 
-// paying checks that the account may act. It is known to exist, because it authorised
-// the transaction.
+// paying checks that the paying account may act. The account is known to exist, because it authorised the
+// transaction.
 func (s *state) paying(from crypto.Address) Code {
 	c := s.account(from)
 	if !c.present || c.value.Status != StatusActive || !s.memberActs(c.value.Member) {
@@ -104,8 +108,7 @@ func (s *state) paying(from crypto.Address) Code {
 	return Applied
 }
 
-// receiving checks that the account may receive. Under the open policy, it creates the
-// account if necessary.
+// receiving checks that the account may receive. Under PolicyOpen, it creates the account if necessary.
 func (s *state) receiving(to crypto.Address) Code {
 	account := s.account(to)
 	if account.present {

@@ -57,8 +57,8 @@ type Tx struct {
 	// BodyHash identifies the authorised content, regardless of signers and scheme. For
 	// an Ethereum envelope it is set by RecoverSigners.
 	BodyHash crypto.Hash
-	// Signers are the recovered addresses, in the order of the signatures.
-	// For an Ethereum envelope it is the sender alone.
+	// Signers are the recovered addresses, in the order of the signatures. An Ethereum envelope has only one
+	// signer, the sender.
 	Signers []crypto.Address
 
 	net       *Network
@@ -71,16 +71,14 @@ type Tx struct {
 	ethSig    crypto.Signature // the signature over ethDigest
 }
 
-// Decode parses raw and performs the stateless checks, up to CodeZeroAmount in order of
-// precedence. The Tx is never nil. If the code is not Applied, the Tx still records
-// Raw, Hash and the code, so that a block that contains it can be executed. Decode
-// retains raw without copying it.
+// Decode parses raw and performs the stateless checks in order of precedence, ending with the check for
+// CodeZeroAmount. The Tx is never nil. If the code is not Applied, the Tx still records Raw, Hash and the code,
+// so that a block that contains it can be executed. Decode retains raw without copying it.
 func Decode(net *Network, raw []byte) (*Tx, Code) {
 	return DecodeHashed(net, raw, crypto.Keccak256(raw))
 }
 
-// DecodeHashed is like Decode, for callers that already have hash, the Keccak-256 hash
-// of raw.
+// DecodeHashed is like Decode, for callers that have already computed the Keccak-256 hash of the raw bytes.
 func DecodeHashed(net *Network, raw []byte, hash crypto.Hash) (*Tx, Code) {
 	tx := &Tx{Raw: raw, Hash: hash, net: net}
 	switch {
@@ -124,9 +122,9 @@ func (tx *Tx) SignatureCount() int {
 // sets Sender and BodyHash. This is the expensive step, at 30 to 120 µs per signature,
 // and is a pure function of the bytes.
 //
-// It returns the code from decoding if that failed, and otherwise the result of the
-// signature checks. Later calls return the cached result. It must have returned before
-// tx is shared between goroutines.
+// If decoding failed, RecoverSigners returns the decoding failure code. Otherwise it returns the result of the
+// signature checks. Later calls return the cached result. RecoverSigners must have returned before tx is shared
+// between goroutines.
 func (tx *Tx) RecoverSigners() Code {
 	if tx.fault != Applied {
 		return tx.fault

@@ -67,11 +67,11 @@ func newMessage(typ *structType, values map[string]any) *message {
 	return &message{words: append(make([]byte, 0, 32*10), typ.hash[:]...), values: values}
 }
 
-// messageOf builds the message for b. If values is not nil, it also stores the field
-// values there.
+// messageOf builds the message for b. If the `values` map is not nil, the field values are also stored in that
+// map.
 func messageOf(b *Body, values map[string]any) *message {
 	m := newMessage(specs[b.Op.Kind()].typ, values)
-	b.fields(&visitor{does: signs, m: m})
+	b.fields(&visitor{mode: modeTypedData, m: m})
 	return m
 }
 
@@ -88,7 +88,7 @@ func (m *message) add(name, typ string, word [32]byte, value func() any) {
 	}
 }
 
-// addWords adds a list of values that take a word each.
+// addWords adds a list of values that are each encoded as one 32-byte word.
 func addWords[T any](m *message, name, typ string, list []T, encode func(T) (word [32]byte, shown any)) {
 	words := make([]byte, 0, 32*len(list))
 	values := make([]any, len(list))
@@ -109,7 +109,7 @@ func (m *message) array(name string, typ *structType, n int, item func(i int) fi
 			shown = map[string]any{}
 		}
 		part := newMessage(typ, shown)
-		item(i).fields(&visitor{does: signs, m: part})
+		item(i).fields(&visitor{mode: modeTypedData, m: part})
 		h := part.hash()
 		hashes, values[i] = append(hashes, h[:]...), shown
 	}

@@ -23,7 +23,7 @@ func (a *ScheduleUpgradeAction) fields(v *visitor) {
 	v.refuse(a.Version == 0, CodeInvalidField)
 }
 
-// CancelUpgradeAction cancels the scheduled upgrade. It names the version, so that it
+// CancelUpgradeAction cancels the scheduled upgrade. The action specifies that upgrade's version, so that it
 // cannot cancel a different upgrade by accident.
 type CancelUpgradeAction struct {
 	Version uint64 `json:"version"`
@@ -34,8 +34,8 @@ func (a *CancelUpgradeAction) fields(v *visitor) {
 	v.refuse(a.Version == 0, CodeInvalidField)
 }
 
-// perform checks, in order: that no upgrade is scheduled, that the version is above the
-// active one, and that the height is far enough ahead.
+// perform checks, in order, that no upgrade is scheduled, the new version is above the active version, and the
+// upgrade height is far enough ahead.
 func (a *ScheduleUpgradeAction) perform(s *state) Code {
 	c := s.upgradeTable.get(s, single{})
 	now := s.protocol()
@@ -76,10 +76,10 @@ func (s *state) cancelUpgrade(c *cell[single, Upgrade]) {
 	s.upgradeTable.remove(c)
 }
 
-// FirstProtocol is the protocol version of a state that has no version record. Every
-// network starts with it, so it appears in genesis documents and in headers before the
-// first upgrade. It does not change when Protocol increases, because newer releases
-// must still start older networks from genesis and read their states.
+// FirstProtocol is the protocol version of a state that has no version record. Every network starts with it, so
+// it appears in genesis documents and in headers before the first upgrade. FirstProtocol does not change when
+// the Protocol constant increases, because newer releases must still start older networks from genesis and read
+// their states.
 const FirstProtocol uint64 = 1
 
 // protocol returns the active protocol version.
@@ -91,8 +91,8 @@ func (s *state) protocol() uint64 {
 	return c.value
 }
 
-// upgrade activates the upgrade that is scheduled at this height, if any, or cancels it
-// if without is true.
+// upgrade activates the upgrade that is scheduled at this height, if any. If `without` is true, it cancels the
+// upgrade instead (see Block.WithoutUpgrade).
 func (s *state) upgrade(without bool) {
 	c := s.upgradeTable.get(s, single{})
 	if !c.present || c.value.Height != s.height {

@@ -23,25 +23,25 @@ type fielded interface {
 // visitor validates, encodes, decodes or hashes each field that it visits, depending on
 // its mode.
 type visitor struct {
-	does   visit
-	w      *encoder // writes: the output
-	d      decoder  // reads: the input
-	record bool     // writes, reads: a state record, which encodes a zero address as the empty string
-	m      *message // signs: the output
-	fault  Code     // judges: the first applicable code in order of precedence
+	mode   visitMode
+	w      *encoder // modeEncode: the output
+	d      decoder  // modeDecode: the input
+	record bool     // modeEncode, modeDecode: a state record, which encodes a zero address as the empty string
+	m      *message // modeTypedData: the output
+	fault  Code     // modeValidate: the first applicable code in order of precedence
 
-	body *Body    // judges: the enclosing body, or nil
-	net  *Network // judges: the body's network
+	body *Body    // modeValidate: the enclosing body, or nil
+	net  *Network // modeValidate: the body's network
 }
 
-// visit is a visitor's mode.
-type visit uint8
+// visitMode selects what a visitor does with each field.
+type visitMode uint8
 
 const (
-	judges visit = iota // validates without modifying
-	writes              // encodes RLP
-	reads               // decodes RLP
-	signs               // adds to an EIP-712 message
+	modeValidate  visitMode = iota // validates without modifying
+	modeEncode                     // encodes RLP
+	modeDecode                     // decodes RLP
+	modeTypedData                  // adds to an EIP-712 message
 )
 
 // fields writes the fields of x as a list.
@@ -49,7 +49,7 @@ func (w *encoder) fields(x fielded) { w.visit(x, false) }
 
 func (w *encoder) visit(x fielded, record bool) {
 	outer := w.visitor // x may be nested in another value
-	w.visitor = visitor{does: writes, w: w, record: record}
+	w.visitor = visitor{mode: modeEncode, w: w, record: record}
 	n := w.visitor.enter()
 	x.fields(&w.visitor)
 	w.visitor.leave(n)
@@ -58,7 +58,7 @@ func (w *encoder) visit(x fielded, record bool) {
 
 // fields reads a list into the fields of x, which must be empty.
 func (d *decoder) fields(x fielded) {
-	v := visitor{does: reads, d: *d}
+	v := visitor{mode: modeDecode, d: *d}
 	n := v.enter()
 	x.fields(&v)
 	v.leave(n)
@@ -70,7 +70,7 @@ func writeRecord[T any, P part[T]](w *encoder, x *T) { w.visit(P(x), true) }
 
 // decodeRecord decodes and validates a record written by writeRecord.
 func decodeRecord[T any, P part[T]](name string, value []byte) (x T, err error) {
-	v := visitor{does: reads, d: decoder{rest: value}, record: true}
+	v := visitor{mode: modeDecode, d: decoder{rest: value}, record: true}
 	n := v.enter()
 	P(&x).fields(&v)
 	v.leave(n)
@@ -97,8 +97,8 @@ func faultOf(x fielded) Code {
 	return v.fault
 }
 
-// refuse records code if invalid is true, unless an already recorded code takes
-// precedence.
+// refuse records the code when `invalid` is true. If a code with higher precedence is already recorded, that
+// code is kept.
 func (v *visitor) refuse(invalid bool, code Code) {
 	if invalid {
 		v.fault = first(v.fault, code)
@@ -113,15 +113,15 @@ func (v *visitor) address(name string, a *crypto.Address) {
 
 func (v *visitor) addressOrNone(name string, a *crypto.Address) {
 	switch {
-	case v.does == writes && v.record:
+	case v.mode == modeEncode && v.record:
 		v.w.optional(a[:])
-	case v.does == writes:
+	case v.mode == modeEncode:
 		v.w.address(*a)
-	case v.does == reads && v.record:
+	case v.mode == modeDecode && v.record:
 		v.d.optional(a[:])
-	case v.does == reads:
+	case v.mode == modeDecode:
 		*a = v.d.address()
-	case v.does == signs:
+	case v.mode == modeTypedData:
 		v.m.add(name, "address", crypto.EncodeAddress(*a), func() any { return a.String() })
 	}
 }
@@ -133,45 +133,45 @@ func (v *visitor) amount(name string, a *Amount) {
 }
 
 func (v *visitor) amountOrZero(name string, a *Amount) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.amount(*a)
-	case reads:
+	case modeDecode:
 		*a = v.d.amount()
-	case signs:
+	case modeTypedData:
 		v.m.add(name, "uint128", a.Bytes32(), func() any { return a.String() })
 	}
 }
 
 // uint visits an integer that must be at most MaxJSONInteger.
 func (v *visitor) uint(name string, n *uint64) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.uint(*n)
-	case reads:
+	case modeDecode:
 		*n = v.d.uint()
-	case signs:
+	case modeTypedData:
 		v.m.add(name, "uint64", crypto.EncodeUint(*n), func() any { return strconv.FormatUint(*n, 10) })
 	}
 	v.refuse(*n > MaxJSONInteger, CodeInvalidField)
 }
 
-// small visits an integer that JSON carries as a number.
+// The `small` function visits an integer of up to 32 bits, which JSON carries as a number.
 func small[T ~uint8 | ~uint16 | ~uint32](v *visitor, name string, n *T) {
 	smallUpTo(v, name, n, ^T(0))
 }
 
-func smallUpTo[T ~uint8 | ~uint16 | ~uint32](v *visitor, name string, n *T, most T) {
-	switch v.does {
-	case writes:
+func smallUpTo[T ~uint8 | ~uint16 | ~uint32](v *visitor, name string, n *T, limit T) {
+	switch v.mode {
+	case modeEncode:
 		v.w.uint(uint64(*n))
-	case reads:
-		*n = T(v.d.uintUpTo(uint64(most)))
-	case signs:
+	case modeDecode:
+		*n = T(v.d.uintUpTo(uint64(limit)))
+	case modeTypedData:
 		typ := "uint" + strconv.Itoa(bits.Len32(uint32(^T(0))))
 		v.m.add(name, typ, crypto.EncodeUint(uint64(*n)), func() any { return uint32(*n) })
 	}
-	v.refuse(*n > most, CodeInvalidField)
+	v.refuse(*n > limit, CodeInvalidField)
 }
 
 // bool visits a Boolean, which is encoded as 0 or 1.
@@ -181,18 +181,18 @@ func (v *visitor) bool(name string, b *bool) {
 		n = 1
 	}
 	smallUpTo(v, name, &n, 1)
-	if v.does == reads {
+	if v.mode == modeDecode {
 		*b = n == 1
 	}
 }
 
 func (v *visitor) bytes32(name string, b *[32]byte) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.bytes(b[:])
-	case reads:
+	case modeDecode:
 		v.d.fixed(b[:])
-	case signs:
+	case modeTypedData:
 		v.m.add(name, "bytes32", *b, func() any { return "0x" + hex.EncodeToString(b[:]) })
 	}
 }
@@ -200,10 +200,10 @@ func (v *visitor) bytes32(name string, b *[32]byte) {
 // bytes32OrNone visits 32 bytes that are encoded in RLP as the empty string if they are
 // all zero.
 func (v *visitor) bytes32OrNone(name string, b *[32]byte) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.optional(b[:])
-	case reads:
+	case modeDecode:
 		v.d.optional(b[:])
 	default:
 		v.bytes32(name, b)
@@ -211,23 +211,23 @@ func (v *visitor) bytes32OrNone(name string, b *[32]byte) {
 }
 
 func (v *visitor) string(name string, s *string) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.string(*s)
-	case reads:
+	case modeDecode:
 		*s = string(v.d.bytes())
-	case signs:
+	case modeTypedData:
 		v.m.add(name, "string", crypto.EncodeString(*s), func() any { return *s })
 	}
 }
 
-// text visits a string that must satisfy valid and be no longer than most bytes.
-func (v *visitor) text(name string, s *string, most int, valid func(string) bool) {
-	if v.does != judges {
+// text visits a string that must be accepted by the `valid` function and be at most `limit` bytes long.
+func (v *visitor) text(name string, s *string, limit int, valid func(string) bool) {
+	if v.mode != modeValidate {
 		v.string(name, s)
 		return
 	}
-	v.refuse(len(*s) > most, CodeLimitExceeded)
+	v.refuse(len(*s) > limit, CodeLimitExceeded)
 	v.refuse(!valid(*s), CodeInvalidField)
 }
 
@@ -240,17 +240,17 @@ func (v *visitor) reference(s *string) {
 // nodeIDs visits a list of node IDs, which must be ascending. In EIP-712 each is a
 // bytes20, which is padded on the right.
 func (v *visitor) nodeIDs(name string, nodes *NodeIDs) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.nodes(*nodes)
-	case reads:
+	case modeDecode:
 		*nodes = v.d.nodes()
-	case signs:
+	case modeTypedData:
 		addWords(v.m, name, "bytes20[]", *nodes, func(n NodeID) (word [32]byte, shown any) {
 			copy(word[:], n[:])
 			return word, "0x" + n.String()
 		})
-	case judges:
+	case modeValidate:
 		v.refuse(len(*nodes) > MaxNodes, CodeLimitExceeded)
 		v.refuse(!validNodes(*nodes), CodeInvalidField)
 	}
@@ -262,17 +262,17 @@ type part[T any] interface {
 	fielded
 }
 
-// list visits a list of structs of a type.
+// list visits a list of structs of the type that typ describes.
 func list[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T) {
 	n := v.enter()
 	items[T, P](v, name, typ, parts)
 	v.leave(n)
 }
 
-// items is like list, but adds no enclosing RLP list. The elements must be the only
-// content of the current list.
+// items is like the `list` function, but adds no enclosing RLP list. The elements must be the only content of
+// the current list.
 func items[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]T) {
-	if v.does == signs {
+	if v.mode == modeTypedData {
 		v.m.array(name, typ, len(*parts), func(i int) fielded { return P(&(*parts)[i]) })
 		return
 	}
@@ -290,10 +290,10 @@ func values[T any](v *visitor, all *[]T, visit func(*T)) {
 	v.leave(n)
 }
 
-// each visits every element of a list. When decoding, it appends elements until the
-// current RLP list is exhausted.
+// The `each` function visits every element of a list. When decoding, it appends elements until the current RLP
+// list is exhausted.
 func each[T any](v *visitor, all *[]T, visit func(*T)) {
-	if v.does != reads {
+	if v.mode != modeDecode {
 		for i := range *all {
 			visit(&(*all)[i])
 		}
@@ -313,22 +313,22 @@ type nesting struct {
 
 // enter starts a nested RLP list.
 func (v *visitor) enter() (n nesting) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		n.begin = v.w.list()
-	case reads:
+	case modeDecode:
 		n.outer = v.d
 		v.d = n.outer.list()
 	}
 	return n
 }
 
-// leave finishes the list that enter started.
+// leave finishes the list that visitor.enter started.
 func (v *visitor) leave(n nesting) {
-	switch v.does {
-	case writes:
+	switch v.mode {
+	case modeEncode:
 		v.w.end(n.begin)
-	case reads:
+	case modeDecode:
 		n.outer.close(v.d)
 		v.d = n.outer
 	}
@@ -347,14 +347,14 @@ type structType struct {
 // typeOf returns the description of the type of x, which must be empty.
 func typeOf(name string, x fielded) *structType {
 	t := &structType{name: name}
-	x.fields(&visitor{does: signs, m: &message{typ: t}})
+	x.fields(&visitor{mode: modeTypedData, m: &message{typ: t}})
 	t.hash = crypto.TypeHash(t.encoded())
 	return t
 }
 
 // optional marks the last visited field as optional in JSON.
 func (v *visitor) optional() {
-	if v.does == signs && v.m.typ != nil {
+	if v.mode == modeTypedData && v.m.typ != nil {
 		form := v.m.typ.form
 		form[len(form)-1].Optional = true
 	}

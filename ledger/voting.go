@@ -18,13 +18,14 @@ func (s *state) openProposal(id ProposalID, p *Proposal) {
 	s.schedule(p.dueID(id))
 }
 
-// end unschedules and ends a proposal that is open or waiting.
+// end gives a final status to a proposal that is open or waiting to take effect, and removes it from the
+// schedule.
 func (s *state) end(c *cell[ProposalID, Proposal], status ProposalStatus, code Code, failed int) {
 	s.unschedule(c.value.dueID(c.id))
 	s.ended(c, status, code, failed)
 }
 
-// ended is like end, for a proposal that is already unscheduled.
+// ended is like state.end, for a proposal that has already been removed from the schedule.
 func (s *state) ended(c *cell[ProposalID, Proposal], status ProposalStatus, code Code, failed int) {
 	list := s.proposalListTable.get(s, single{})
 	open := slices.DeleteFunc(slices.Clone(list.value.open), func(id ProposalID) bool { return id == c.id })
@@ -59,9 +60,9 @@ func (s *state) tally(p *Proposal) (t tally) {
 	return t
 }
 
-// decideAll decides one proposal. If that changes the voters or thresholds, it
-// re-evaluates all other proposals, and repeats until nothing changes. Each repetition
-// follows the end of a proposal, so there are at most MaxOpenProposals.
+// decideAll first counts the votes on the given proposal and acts on the result. If the outcome changes the
+// voters or thresholds, decideAll re-evaluates all other proposals, and repeats until nothing changes. A
+// repetition happens only after a proposal has ended, so there are at most MaxOpenProposals repetitions.
 func (s *state) decideAll(id ProposalID) {
 	s.decide(id)
 	for s.again {
@@ -92,9 +93,9 @@ func (s *state) decide(id ProposalID) {
 	}
 }
 
-// pass executes or schedules a proposal that has enough votes. The current
-// MinProposalDelay applies even to proposals made before it was set. Otherwise, a
-// member could keep an old proposal open in order to bypass the delay.
+// pass executes or schedules a proposal that has enough votes. The current MinProposalDelay applies even to
+// proposals made before that parameter was changed. Otherwise, a member could keep an old proposal open in
+// order to bypass the delay.
 func (s *state) pass(c *cell[ProposalID, Proposal]) {
 	s.unschedule(c.value.dueID(c.id))
 	delay := max(c.value.Delay, s.params.MinProposalDelay)
@@ -108,8 +109,8 @@ func (s *state) pass(c *cell[ProposalID, Proposal]) {
 	s.schedule(p.dueID(c.id))
 }
 
-// execute atomically applies a proposal's actions. The proposal must already be
-// unscheduled.
+// execute atomically applies a proposal's actions. The caller must already have removed the proposal from the
+// schedule.
 func (s *state) execute(c *cell[ProposalID, Proposal]) {
 	before := s.save()
 	code, failed := s.perform(c.value.Actions)
@@ -131,19 +132,18 @@ func (s *state) perform(actions ActionList) (code Code, failed int) {
 	return Applied, 0
 }
 
-// rehearse checks whether the actions would apply now, and rolls back their effects.
-func (s *state) rehearse(actions ActionList) Code {
+// dryRun checks whether the actions would apply now, and rolls back their effects.
+func (s *state) dryRun(actions ActionList) Code {
 	before := s.save()
 	code, _ := s.perform(actions)
 	s.restore(before)
 	return code
 }
 
-// proposalDue expires an open proposal, or executes a waiting one, when its time is
-// reached.
+// proposalDue expires an open proposal at its deadline, or executes a passed proposal once its delay has ended.
 func (s *state) proposalDue(id string) {
 	if len(id) != 8 {
-		s.fail(fmt.Errorf("state is corrupt: proposal number %x is due", id))
+		s.fail(fmt.Errorf("state is corrupt: scheduled proposal number %x is invalid", id))
 		return
 	}
 	c := s.proposalTable.get(s, ProposalID(binary.BigEndian.Uint64([]byte(id))))
@@ -154,20 +154,18 @@ func (s *state) proposalDue(id string) {
 		s.execute(c)
 		s.decideAll(c.id)
 	default:
-		s.fail(fmt.Errorf("state is corrupt: proposal %d is due and is %s", c.id, c.value.Status))
+		s.fail(fmt.Errorf("state is corrupt: proposal %d is due, but its status is %s", c.id, c.value.Status))
 	}
 }
 
-// Standing is the active members' vote count on a proposal, with the threshold that it
-// needs.
+// Standing holds the active members' votes on a proposal, and the threshold that the proposal must reach.
 type Standing struct {
 	Active, Yes, No, Veto int
 	Threshold             Threshold // Yes or Veto must exceed this fraction of Active
-	Needed                int       // the smallest number of votes that does
+	Needed                int       // the smallest number of votes that exceeds Threshold
 }
 
-// Standings counts votes against one committed state. It is not safe for concurrent
-// use.
+// Standings counts the votes on proposals, using one committed state. It is not safe for concurrent use.
 type Standings struct {
 	r Reader
 	s *state // nil until first use
@@ -176,8 +174,8 @@ type Standings struct {
 // NewStandings returns a Standings for the state in r.
 func NewStandings(r Reader) *Standings { return &Standings{r: r} }
 
-// Of counts the votes on a proposal. It visits every member, but reads each member's
-// record only once across all calls.
+// The Of method counts the votes on a proposal. It visits every member, but reads each member's record only
+// once across all calls.
 func (v *Standings) Of(p *Proposal) (Standing, error) {
 	if v.s == nil {
 		s, err := newState(nil, 0, v.r)
@@ -193,7 +191,7 @@ func (v *Standings) Of(p *Proposal) (Standing, error) {
 	return Standing{t.active, t.yes, t.no, t.veto, need, need.least(t.active)}, nil
 }
 
-// least is the smallest number of members that reaches the threshold.
+// least returns the minimum number of votes that reaches the threshold, given the number of members.
 func (t Threshold) least(members int) int {
 	return int(t.Numerator*uint64(members)/t.Denominator) + 1
 }

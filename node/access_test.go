@@ -9,18 +9,19 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/nodehome"
-
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/testca"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -72,14 +73,14 @@ func TestAccessFiles(t *testing.T) {
 		{"byte-order marks", "marked.pem", "marked-key.pem", "marked.toml", nil, ""},
 		{"expired", "expired.pem", "expired-key.pem", "", nil, "has expired"},
 		{"expires soon", "soon.pem", "soon-key.pem", "", nil, "expires soon"},
-		{"open key", "cert.pem", "open-key.pem", "", nil, "can read the TLS key"},
-		{"readable keys", "", "", "read.toml", nil, "can read the file of API keys"},
+		{"open key", "cert.pem", "open-key.pem", "", nil, "the TLS key is world-readable"},
+		{"readable keys", "", "", "read.toml", nil, "the API key file is world-readable"},
 		{"no certificate", "none.pem", "key.pem", "", []string{"rpc.tls_cert", "none.pem"}, ""},
 		{"no key", "cert.pem", "none.pem", "", []string{"rpc.tls_key", "none.pem"}, ""},
 		{"another's key", "cert.pem", "other-key.pem", "", []string{"rpc.tls_cert", "cert.pem", "other-key.pem"}, ""},
 		{"the two exchanged", "key.pem", "cert.pem", "", []string{"rpc.tls_cert", "key.pem"}, ""},
 		{"an empty certificate", "empty.pem", "key.pem", "", []string{"empty.pem"}, ""},
-		{"a directory", ".", "key.pem", "", []string{"rpc.tls_cert", "is no file"}, ""},
+		{"a directory", ".", "key.pem", "", []string{"rpc.tls_cert", "is not a regular file"}, ""},
 		{"no keys", "", "", "none.toml", []string{"rpc.keys_file", "none.toml"}, ""},
 		{"bad keys", "", "", "bad.toml", []string{"rpc.keys_file", "bad.toml", "line 2"}, ""},
 		{"keys that everybody can change", "", "", "written.toml", []string{"written.toml", "chmod o-w"}, ""},
@@ -89,7 +90,7 @@ func TestAccessFiles(t *testing.T) {
 			settings := config.Default()
 			settings.RPC.TLSCert, settings.RPC.TLSKey, settings.RPC.KeysFile = c.cert, c.key, c.keys
 			var log bytes.Buffer
-			err := CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
+			err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
 			if (err == nil) != (c.want == nil) || !strings.Contains(log.String(), c.said) || c.said == "" && log.Len() > 0 {
 				t.Fatalf("%v, and the log says %q", err, log.String())
 			}
@@ -111,8 +112,8 @@ func TestCheckFiles(t *testing.T) {
 	settings.Comet = map[string]any{"frobnicate": true}
 	settings.Storage.Archive = "webhooks.toml"
 	var log bytes.Buffer
-	err := CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
-	err = errors.Join(err, CheckArchive(settings.Storage, nodehome.Dir(dir)))
+	err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil)))
+	err = errors.Join(err, archiver.Check(settings.Storage, nodehome.Dir(dir)))
 	for _, want := range []string{"none.toml", "erp.secret", "frobnicate", "storage.archive", "webhooks.toml is a file"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v does not say %q", err, want)
@@ -120,8 +121,8 @@ func TestCheckFiles(t *testing.T) {
 	}
 	settings.RPC.KeysFile, settings.Comet, settings.Storage.Archive = "", nil, "made-later"
 	put(t, dir, "erp.secret", []byte("0123456789abcdef \n"), 0o600)
-	noErrors(t, CheckArchive(settings.Storage, nodehome.Dir(dir)))
-	if err := CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil || !strings.Contains(log.String(), "webhook=erp") {
+	noErrors(t, archiver.Check(settings.Storage, nodehome.Dir(dir)))
+	if err := doctor.CheckFiles(settings, nodehome.Dir(dir), slog.New(slog.NewTextHandler(&log, nil))); err != nil || !strings.Contains(log.String(), "webhook=erp") {
 		t.Errorf("%v, and the log says %q", err, log.String())
 	}
 }
@@ -167,7 +168,7 @@ func newSecured(t *testing.T) *secured {
 	put(t, string(home), "keys.toml", nil, 0o600)
 	n, err := New(s.settings, string(home), Options{
 		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: s.level})), Version: "test",
-		Reload: Reload{When: s.when, Level: s.level, Read: func() (config.Config, error) {
+		Reload: api.Reload{When: s.when, Level: s.level, Read: func() (config.Config, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			return s.settings, nil
@@ -225,8 +226,8 @@ func (s *secured) change(f func(*config.Config), said string) {
 }
 
 const (
-	taken   = "configuration read again"
-	refused = "the configuration was not taken"
+	taken   = "configuration reloaded"
+	refused = "the new configuration was rejected"
 )
 
 // A running node takes new keys, limits and certificates, and the level of its
@@ -306,10 +307,10 @@ func TestReload(t *testing.T) {
 	// What cannot change is said, and the rest is taken.
 	s.change(func(c *config.Config) {
 		c.RPC.Rate, c.RPC.Burst, c.RPC.MaxBatch, c.RPC.TLSCert, c.RPC.TLSKey = 0, 0, 7, "", ""
-	}, "not taken before a restart")
+	}, "take effect only after a restart")
 	wants("TLS stays", http.StatusOK, "second")
 	for _, want := range []string{"rpc.max_batch", "rpc.tls_cert"} {
-		if last := s.log.String()[strings.LastIndex(s.log.String(), "not taken before a restart"):]; !strings.Contains(last, want) {
+		if last := s.log.String()[strings.LastIndex(s.log.String(), "take effect only after a restart"):]; !strings.Contains(last, want) {
 			t.Errorf("the log does not say that %s needs a restart: %s", want, last)
 		}
 	}
@@ -366,21 +367,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-func TestCompareKeys(t *testing.T) {
-	key := func(name, secret string, s apikey.Scopes) apikey.Key {
-		return apikey.Key{Name: name, Hash: apikey.HashOf(secret), Scopes: s}
-	}
-	before := []apikey.Key{key("stays", "1", apikey.Read), key("goes", "2", apikey.Read), key("grows", "3", apikey.Read), key("renewed", "4", apikey.Read)}
-	after := []apikey.Key{key("stays", "1", apikey.Read), key("grows", "3", apikey.All), key("comes", "5", apikey.Read), key("renewed", "6", apikey.Read)}
-	added, removed, changed := compareKeys(before, after)
-	if !slices.Equal(added, []string{"comes", "renewed"}) || !slices.Equal(removed, []string{"goes", "renewed"}) || !slices.Equal(changed, []string{"grows"}) {
-		t.Errorf("added %v, removed %v, changed %v", added, removed, changed)
-	}
-	var many []apikey.Key
-	for i := range 1000 {
-		many = append(many, key("k", string(rune(i+100)), apikey.Read))
-	}
-	if added, _, _ := compareKeys(nil, many); len(added) != mostNamed+1 {
-		t.Errorf("%d names in a line of the log", len(added))
-	}
+func (s *secured) reloadFailed() bool {
+	_, body := get(s.t, "http://"+s.MetricsAddress()+"/metrics")
+	return strings.Contains(body, "tallystick_node_reload_failed 1\n")
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -9,22 +10,22 @@ import (
 	"strings"
 	"testing"
 
-	cometdb "github.com/cometbft/cometbft-db"
-	cometstore "github.com/cometbft/cometbft/store"
-
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/archive"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/replay"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/tools/archiveproof"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 // archived writes the archive of a validator, which runs or not, and verifies it.
 func (n *testnet) archived(i int, dir string) *archive.Archive {
 	n.t.Helper()
-	if err := Archive(n.t.Context(), n.o.Configuration(i, n.files.Identities), n.files.Home(i), dir); err != nil {
+	if err := archiver.Create(n.t.Context(), n.files.Home(i), dir, archiver.Options{}); err != nil {
 		n.t.Fatalf("archive of validator %d: %v", i, err)
 	}
 	a, err := archive.Open(dir)
@@ -41,12 +42,15 @@ func (n *testnet) archived(i int, dir string) *archive.Archive {
 	return a
 }
 
-func (n *testnet) rebuild(i int, from ...*archive.Archive) (*Joined, error) {
+func (n *testnet) rebuild(i int, from ...*archive.Archive) (*recovery.Block, error) {
 	n.t.Helper()
 	home := n.files.Home(i)
-	lost := missingSignState(home)
-	return Rebuild(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(home), from, Options{Logger: n.log}, func(now, _ ledger.Height) {
-		if !slices.Equal(missingSignState(home), lost) {
+	signState := func() string {
+		return fmt.Sprint(os.ReadFile(home.ValidatorStateFile())) + fmt.Sprint(os.ReadFile(home.ValidatorPauseFile()))
+	}
+	before := signState()
+	return recovery.RestoreArchives(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(home), from, recovery.Options{Log: n.log}, func(now, _ ledger.Height) {
+		if signState() != before {
 			n.t.Errorf("a crash at block %d would leave a stale last-sign state", now)
 		}
 	})
@@ -63,20 +67,9 @@ func (n *testnet) provesLikeNode(a *archive.Archive, nonce ledger.Nonce) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	got, err := replay.ProveReceipt(n.t.Context(), []*archive.Archive{a}, receipt.Hash, func(_, _ ledger.Height) {})
+	got, err := archiveproof.ProveReceipt(n.t.Context(), []*archive.Archive{a}, receipt.Hash, func(_, _ ledger.Height) {})
 	if err != nil || !reflect.DeepEqual(got, want) {
 		n.t.Errorf("proof from the archive: %+v, %v; want %+v", got, err, want)
-	}
-}
-
-// A node with fewer than two blocks has none that could be proved, and says so, even where the
-// archive is there: another network's would seem to have the node's blocks.
-func TestArchiveOfNoBlocks(t *testing.T) {
-	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "archive")
-	err := archiveJob{home: "home", chain: provable{BlockStore: cometstore.NewBlockStore(cometdb.NewMemDB())}, order: archive.Order{Dir: dir}}.run(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "once it has two") {
-		t.Errorf("%v", err)
 	}
 }
 
@@ -93,10 +86,9 @@ func TestCopiesOfAnotherGenesis(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, home.DataDir(), filepath.Base(home.GenesisHashFile()), []byte("1234\n"), 0o600)
-	_, _, backup := Backup(t.Context(), string(home), t.TempDir(), nil)
-	_, archive := archiveWriter(t.Context(), home, provable{}, t.TempDir(), 0)
-	for name, err := range map[string]error{"backup": backup, "archive": archive} {
-		if err == nil || !strings.Contains(err.Error(), "is not the one that the chain began with, which has the hash 1234") {
+	_, _, backup := recovery.Backup(t.Context(), string(home), t.TempDir(), nil)
+	for name, err := range map[string]error{"backup": backup} {
+		if err == nil || !strings.Contains(err.Error(), "is not the genesis document that the chain started from, which has the hash 1234") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -106,12 +98,11 @@ func TestCopiesOfAnotherGenesis(t *testing.T) {
 func TestCopiesApart(t *testing.T) {
 	t.Parallel()
 	home := nodehome.Dir(t.TempDir())
-	_, _, backup := Backup(t.Context(), string(home), home.DataDir(), nil)
-	_, archive := archiveWriter(t.Context(), home, provable{}, filepath.Join(home.DataDir(), "archive"), 0)
+	_, _, backup := recovery.Backup(t.Context(), string(home), home.DataDir(), nil)
 	settings := config.Default()
 	settings.Storage.Archive = "data"
-	for name, err := range map[string]error{"backup": backup, "archive": archive, "setting": CheckArchive(settings.Storage, home)} {
-		if err == nil || !strings.Contains(err.Error(), "within the node's own data") {
+	for name, err := range map[string]error{"backup": backup, "setting": archiver.Check(settings.Storage, home)} {
+		if err == nil || !strings.Contains(err.Error(), "inside the node's data directory") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -119,10 +110,10 @@ func TestCopiesApart(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(home.DataDir(), 0o700), os.Symlink(home.DataDir(), link)); err != nil {
 		t.Fatal(err)
 	}
-	if err := apartFrom(home, filepath.Join(link, "archive")); err == nil {
+	if err := datadir.CheckOutside(home, filepath.Join(link, "archive")); err == nil {
 		t.Error("a link into the data is accepted")
 	}
-	if err := apartFrom(home, filepath.Join(string(home), "archive")); err != nil {
+	if err := datadir.CheckOutside(home, filepath.Join(string(home), "archive")); err != nil {
 		t.Errorf("beside the data: %v", err)
 	}
 }
@@ -160,7 +151,7 @@ func TestRebuild(t *testing.T) {
 	}
 	foreign := *late
 	foreign.Genesis[0]++
-	if _, err := net.rebuild(lost, &foreign); err == nil || !strings.Contains(err.Error(), "another genesis document") {
+	if _, err := net.rebuild(lost, &foreign); err == nil || !strings.Contains(err.Error(), "different genesis document") {
 		t.Errorf("another genesis document: %v", err)
 	}
 	damaged := *early // of which another one has the same
@@ -193,24 +184,8 @@ func TestRebuild(t *testing.T) {
 			t.Errorf("the receipt of transfer %d: %v", nonce, err)
 		}
 	}
-	checkExplorer(t, node.ExplorerSource(), late.Last())
+	checkExplorer(t, node.explorerSource(), late.Last())
 	net.votes(lost)
 	net.stop(0) // then the others need its vote
 	net.commit(lost, 7)
-}
-
-func TestMayStartArchive(t *testing.T) {
-	t.Parallel()
-	home, mountPoint := t.TempDir(), t.TempDir()
-	if err := os.Mkdir(filepath.Join(home, "volume"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	for dir, withBlocks := range map[string]bool{
-		mountPoint: false, filepath.Join(mountPoint, "archive"): false, filepath.Join(home, "volume"): false,
-		filepath.Join(home, "volume", "archive"): false, filepath.Join(home, "archive"): true,
-	} {
-		if !mayStartArchive(nodehome.Dir(home), dir, 0) || mayStartArchive(nodehome.Dir(home), dir, 203) != withBlocks {
-			t.Errorf("%s: a new node must start an archive, and a node with blocks: %t", dir, withBlocks)
-		}
-	}
 }

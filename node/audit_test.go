@@ -16,12 +16,14 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/archive"
-	"github.com/tallystick/tallystick/node/audit"
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/snapshot"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+	"github.com/tallystick/tallystick/node/tools/audit"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 // recorded are the homes of a validator in whose chain every kind of transaction has happened.
@@ -34,8 +36,8 @@ func recorded(t testing.TB) string {
 	return dir
 }
 
-func auditOptions(t testing.TB) AuditOptions {
-	return AuditOptions{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}
+func auditOptions(t testing.TB) audit.Request {
+	return audit.Request{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}
 }
 
 // The chain that an earlier release made is sound, as it was left after a stop and after a kill,
@@ -55,7 +57,7 @@ func TestAuditRecordedHistory(t *testing.T) {
 			}
 		}
 		before := contents(t, home.DataDir())
-		report, err := AuditHome(t.Context(), home, auditOptions(t))
+		report, err := audit.OfHome(t.Context(), home, auditOptions(t))
 		if err != nil {
 			t.Fatalf("%s: %v", which, err)
 		}
@@ -91,32 +93,12 @@ func contents(t testing.TB, dir string) string {
 	return text
 }
 
-// Who asks for blocks that cannot be audited is told which ones there are, and which snapshot helps.
-func TestAuditRange(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		from, to ledger.Height
-		says     string
-	}{
-		{0, 0, "block 500 cannot be audited without the state before it, and there is no snapshot of that: name one with --snapshot, of a height from 499 to 899,"},
-		{600, 0, "block 600 cannot be audited without the state before it, and there is no snapshot of that: name one with --snapshot, of a height from 499 to 599,"},
-		{1, 0, "it has the blocks 500 to 900, and not 1 to 900"},
-		{300, 700, "it has the blocks 500 to 900, and not 300 to 700"},
-		{600, 901, "it has the blocks 500 to 900, and not 600 to 901"},
-	} {
-		_, err := runAudit(t.Context(), audit.Archives{}, "it", 500, 900, AuditOptions{From: c.from, To: c.to})
-		if err == nil || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("from %d to %d: %v", c.from, c.to, err)
-		}
-	}
-}
-
 // stopped opens the databases of the node that was stopped.
-func stopped(t testing.TB) (nodehome.Dir, *databases, provable) {
+func stopped(t testing.TB) (nodehome.Dir, *comet.Databases, comet.Chain) {
 	t.Helper()
 	home := nodehome.Dir(filepath.Join(recorded(t), homes.Stopped))
-	dbs := &databases{dir: home.DataDir()}
-	chain, err := dbs.chain()
+	dbs := &comet.Databases{Dir: home.DataDir()}
+	chain, err := dbs.Chain()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +115,7 @@ func TestAuditOfAnOlderPart(t *testing.T) {
 	if err := errors.Join(dbs.Close(), store.Rollback(home.LedgerDir(), store.Options{}, ledger.Height(last-5), ledger.UnixTime(before.Unix()))); err != nil {
 		t.Fatal(err)
 	}
-	if report, err := AuditHome(t.Context(), home, auditOptions(t)); err != nil || report.Last != ledger.Height(last) {
+	if report, err := audit.OfHome(t.Context(), home, auditOptions(t)); err != nil || report.Last != ledger.Height(last) {
 		t.Errorf("with an older state of the ledger: %+v, %v", report, err)
 	}
 
@@ -141,8 +123,8 @@ func TestAuditOfAnOlderPart(t *testing.T) {
 	if err := errors.Join(chain.DeleteLatestBlock(), chain.DeleteLatestBlock(), dbs.Close()); err != nil {
 		t.Fatal(err)
 	}
-	report, err := AuditHome(t.Context(), home, auditOptions(t))
-	if d, is := errors.AsType[*audit.Difference](err); !is || d.Subject != audit.Record || !strings.Contains(d.Text, "a part of one is lost") {
+	report, err := audit.OfHome(t.Context(), home, auditOptions(t))
+	if d, is := errors.AsType[*audit.Difference](err); !is || d.Subject != audit.Record || !strings.Contains(d.Text, "so data is missing") {
 		t.Errorf("without the last blocks: %+v, %v", report, err)
 	}
 }
@@ -162,10 +144,10 @@ func TestAuditOfValidators(t *testing.T) {
 		t.Fatal(err)
 	}
 	record, err := (&cmtstate.ValidatorsInfo{LastHeightChanged: 1, ValidatorSet: message}).Marshal()
-	if err := errors.Join(err, chain.states.SetSync(fmt.Appendf(nil, "validatorsKey:%d", height), record), dbs.Close()); err != nil {
+	if err := errors.Join(err, chain.StateDB.SetSync(fmt.Appendf(nil, "validatorsKey:%d", height), record), dbs.Close()); err != nil {
 		t.Fatal(err)
 	}
-	report, err := AuditHome(t.Context(), home, auditOptions(t))
+	report, err := audit.OfHome(t.Context(), home, auditOptions(t))
 	if d, is := errors.AsType[*audit.Difference](err); !is || d.Subject != audit.Validators || d.Height != height {
 		t.Errorf("%+v, %v", report, err)
 	}
@@ -188,11 +170,11 @@ func TestAuditAfterRollBack(t *testing.T) {
 		devnettest.Quick(i, c)
 		c.Consensus.SkipUpgrades = []uint64{uint64(upgrade)}
 	}
-	undone, err := RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)), Options{Logger: n.log})
+	undone, err := recovery.RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)), recovery.Options{Log: n.log})
 	if err != nil || undone.Height != upgrade-1 {
 		t.Fatalf("block %v is undone, and not %d: %v", undone, upgrade-1, err)
 	}
-	if report, err := AuditHome(t.Context(), n.files.Home(0), auditOptions(t)); err != nil || report.Last != undone.Height {
+	if report, err := audit.OfHome(t.Context(), n.files.Home(0), auditOptions(t)); err != nil || report.Last != undone.Height {
 		t.Errorf("%+v, %v", report, err)
 	}
 }
@@ -202,7 +184,7 @@ func (n *testnet) sound(top ledger.Height) {
 	n.t.Helper()
 	n.stop()
 	for i := range n.nodes {
-		if report, err := AuditHome(n.t.Context(), n.files.Home(i), auditOptions(n.t)); err != nil || report.Last < top {
+		if report, err := audit.OfHome(n.t.Context(), n.files.Home(i), auditOptions(n.t)); err != nil || report.Last < top {
 			n.t.Errorf("validator %d: %+v, %v", i, report, err)
 		}
 	}
@@ -221,7 +203,7 @@ func TestAuditOfANode(t *testing.T) {
 	net.snapshot(0, net.commit(0, 3))
 	last := net.commit(0, 4)
 	home := net.files.Home(0)
-	if _, err := AuditHome(t.Context(), home, auditOptions(t)); err == nil || !strings.Contains(err.Error(), "a node runs in "+string(home)) {
+	if _, err := audit.OfHome(t.Context(), home, auditOptions(t)); err == nil || !strings.Contains(err.Error(), "a node is running in "+string(home)) {
 		t.Errorf("a home in use: %v", err)
 	}
 	nodes, err := client.DialWith(t.Context(), client.Options{}, "http://"+net.nodes[0].RPCAddress())
@@ -233,7 +215,7 @@ func TestAuditOfANode(t *testing.T) {
 	if o.Genesis, err = genesis.Read(home.GenesisFile()); err != nil {
 		t.Fatal(err)
 	}
-	remote, err := AuditNodes(t.Context(), nodes, o)
+	remote, err := audit.OfNodes(t.Context(), nodes, o)
 	if err != nil || remote.Last < last || remote.Transactions != 5 {
 		t.Fatalf("by JSON-RPC: %+v, %v", remote, err)
 	}
@@ -244,31 +226,31 @@ func TestAuditOfANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.From, o.To = snapshots[0].Height+1, 0
-	report, err := AuditHome(t.Context(), home, o)
+	report, err := audit.OfHome(t.Context(), home, o)
 	if err != nil || report.First != o.From || report.Last < last {
 		t.Errorf("from a snapshot of height %d: %+v, %v", snapshots[0].Height, report, err)
 	}
 	o.From, o.To = 2, last-1
-	if report, err = AuditHome(t.Context(), home, o); err == nil || !strings.Contains(err.Error(), "there is no snapshot of that") {
+	if report, err = audit.OfHome(t.Context(), home, o); err == nil || !strings.Contains(err.Error(), "there is no suitable snapshot") {
 		t.Errorf("from block 2 without a snapshot: %+v, %v", report, err)
 	}
 	a := net.archived(0, filepath.Join(t.TempDir(), "archive"))
 	o.From, o.To = 0, a.Last()
-	report, err = AuditHome(t.Context(), home, o)
+	report, err = audit.OfHome(t.Context(), home, o)
 	if err != nil || report.Last != o.To {
 		t.Fatalf("to block %d: %+v, %v", o.To, report, err)
 	}
 	o.To = 0
-	if archived, err := AuditArchives(t.Context(), []*archive.Archive{a}, o); err != nil || archived.Root != report.Root || archived.Hash != report.Hash {
+	if archived, err := audit.OfArchives(t.Context(), []*archive.Archive{a}, o); err != nil || archived.Root != report.Root || archived.Hash != report.Hash {
 		t.Errorf("the archive: %+v, %v; want %+v", archived, err, report)
 	}
 	if o.Genesis, err = genesis.Read("../internal/compat/testdata/b3fdabc/homes/genesis.json"); err != nil {
 		t.Fatal(err)
 	}
 	for name, audit := range map[string]func() (*audit.Report, error){
-		"home":    func() (*audit.Report, error) { return AuditHome(t.Context(), home, o) },
-		"archive": func() (*audit.Report, error) { return AuditArchives(t.Context(), []*archive.Archive{a}, o) },
-		"nodes":   func() (*audit.Report, error) { return AuditNodes(t.Context(), nodes, o) },
+		"home":    func() (*audit.Report, error) { return audit.OfHome(t.Context(), home, o) },
+		"archive": func() (*audit.Report, error) { return audit.OfArchives(t.Context(), []*archive.Archive{a}, o) },
+		"nodes":   func() (*audit.Report, error) { return audit.OfNodes(t.Context(), nodes, o) },
 	} {
 		if _, err := audit(); err == nil || !strings.Contains(err.Error(), `"released-b3fdabc"`) {
 			t.Errorf("%s, with the genesis of another network: %v", name, err)

@@ -9,8 +9,10 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/signer"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/checkpoint"
+	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 func quietly(string) {}
@@ -21,15 +23,15 @@ func TestBackup(t *testing.T) {
 	const lost = 3
 	net, dir := newTestnet(t, 4), filepath.Join(t.TempDir(), "backup")
 	home := nodehome.Dir(net.files.Home(lost))
-	if _, _, err := Backup(t.Context(), string(home), dir, quietly); !errors.Is(err, errNoBlocks) {
+	if _, _, err := recovery.Backup(t.Context(), string(home), dir, quietly); err == nil || !strings.Contains(err.Error(), "nothing to back up") {
 		t.Errorf("a backup of a node without blocks: %v", err)
 	}
 	net.startAll()
-	release, err := lockCheckpoint(t.Context(), home)
+	release, err := checkpoint.Lock(t.Context(), home)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := Backup(t.Context(), string(home), dir, quietly); err == nil || !strings.Contains(err.Error(), "another backup") {
+	if _, _, err := recovery.Backup(t.Context(), string(home), dir, quietly); err == nil || !strings.Contains(err.Error(), "another backup") {
 		t.Errorf("two backups at a time: %v", err)
 	}
 	if err := release(); err != nil {
@@ -48,7 +50,7 @@ func TestBackup(t *testing.T) {
 		if stopped {
 			net.stop(lost)
 		}
-		b, _, err := Backup(t.Context(), string(home), dir, quietly)
+		b, _, err := recovery.Backup(t.Context(), string(home), dir, quietly)
 		if err != nil || b.Height < last {
 			t.Fatalf("the backup is %v, and the node has block %d: %v", b, last, err)
 		}
@@ -60,7 +62,7 @@ func TestBackup(t *testing.T) {
 		if left, err := os.ReadDir(home.CheckpointDir()); err != nil || len(left) != 1 {
 			t.Errorf("the backup leaves %v, %v", left, err)
 		}
-		checked, err := CheckBackup(t.Context(), dir, quietly)
+		checked, err := recovery.CheckBackup(t.Context(), dir, quietly)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -71,18 +73,18 @@ func TestBackup(t *testing.T) {
 			t.Errorf("block %d is not the one of the network: %v", checked.Height, err)
 		}
 		if net.nodes[lost] != nil {
-			if _, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly); !errors.Is(err, store.ErrLocked) {
+			if _, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, store.ErrLocked) {
 				t.Errorf("over a node that runs: %v", err)
 			}
 			net.stop(lost)
 		}
-		if _, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly); !errors.Is(err, ErrHasChain) {
+		if _, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly); !errors.Is(err, recovery.ErrHasChain) {
 			t.Errorf("over a node that has a chain: %v", err)
 		}
 		without := net.commit(0, nonce) // the others go on
 		nonce++
 		net.loseHome(lost)
-		restored, err := RestoreBackup(t.Context(), dir, string(home), RestoreOptions{Node: Options{Logger: net.log}}, quietly)
+		restored, err := recovery.RestoreBackup(t.Context(), dir, string(home), recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}, quietly)
 		if err != nil || restored.Height != b.Height || restored.Hash != b.Hash {
 			t.Fatalf("restored %v of %v: %v", restored, b.Height, err)
 		}
@@ -92,7 +94,7 @@ func TestBackup(t *testing.T) {
 		net.start(lost)
 		net.ready(lost)
 		net.reach(lost, without)
-		if base := net.nodes[lost].index.Base(); base != 0 {
+		if base := net.nodes[lost].data.Index.Base(); base != 0 {
 			t.Errorf("its index begins at %d", base)
 		}
 		if net.balance(lost) != net.balance(0) {
@@ -100,7 +102,7 @@ func TestBackup(t *testing.T) {
 		}
 		net.until("it votes again", func() bool {
 			pay(1)
-			blocks, address := net.nodes[0].env.BlockStore, net.nodes[lost].env.PubKey.Address()
+			blocks, address := net.nodes[0].engine.Chain.BlockStore, net.nodes[lost].engine.PubKey.Address()
 			return last > without && signer.VoteIn(blocks.LoadBlockCommit(int64(last)-1), address) != nil
 		})
 	}

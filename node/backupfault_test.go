@@ -8,14 +8,17 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/backup"
-	"github.com/tallystick/tallystick/node/backupcheck"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/backupcheck"
+	"github.com/tallystick/tallystick/node/storage/checkpoint"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 // backupFixture is a stopped sole validator with a backup, and an archive that has later blocks.
@@ -23,7 +26,7 @@ type backupFixture struct {
 	home    nodehome.Dir
 	backup  *backup.Backup
 	archive string
-	options RestoreOptions
+	options recovery.RestoreOptions
 }
 
 func noErrors(t *testing.T, errs ...error) {
@@ -50,12 +53,12 @@ func copyOfDir(t *testing.T, dir string) string {
 func TestBackupFaults(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
-	f := &backupFixture{home: nodehome.Dir(net.files.Home(0)), archive: t.TempDir(), options: RestoreOptions{Node: Options{Logger: net.log}}}
+	f := &backupFixture{home: nodehome.Dir(net.files.Home(0)), archive: t.TempDir(), options: recovery.RestoreOptions{Options: recovery.Options{Log: net.log}}}
 	net.startAll()
 	var err error
 	for nonce := range ledger.Nonce(8) {
 		if net.commit(0, nonce); nonce == 3 {
-			f.backup, _, err = Backup(t.Context(), string(f.home), t.TempDir(), quietly)
+			f.backup, _, err = recovery.Backup(t.Context(), string(f.home), t.TempDir(), quietly)
 			noErrors(t, err)
 		}
 	}
@@ -66,7 +69,7 @@ func TestBackupFaults(t *testing.T) {
 	net.stop(0)
 	databaseFiles := filepath.Join(f.home.DataDir(), "*.db", "*")
 	before, _ := filepath.Glob(databaseFiles)
-	noErrors(t, Archive(t.Context(), config.Default(), f.home, f.archive))
+	noErrors(t, archiver.Create(t.Context(), f.home, f.archive, archiver.Options{}))
 	if after, _ := filepath.Glob(databaseFiles); fmt.Sprint(after) != fmt.Sprint(before) {
 		t.Errorf("archiving a stopped node changed its database files from %v to %v", before, after)
 	}
@@ -93,7 +96,7 @@ func flipBit(home nodehome.Dir, database string) error {
 
 func deleteBlockRecord(key string) func(nodehome.Dir) error {
 	return func(home nodehome.Dir) error {
-		db, err := openDatabase(blockDatabase, home.DataDir(), 0)
+		db, err := (&comet.Databases{Dir: home.DataDir()}).Open(comet.BlockDB)
 		if err != nil {
 			return err
 		}
@@ -116,14 +119,14 @@ func (f *backupFixture) corruptSource(t *testing.T) {
 		noErrors(t, err)
 		_, _, err = w.Write(t.Context(), string(source), *f.backup.Manifest, func() error { return nil }, quietly)
 		noErrors(t, err, w.Close())
-		_, err = CheckBackup(t.Context(), unverified, quietly)
+		_, err = recovery.CheckBackup(t.Context(), unverified, quietly)
 		errorContains(t, err, want)
 
 		noErrors(t, os.CopyFS(source.KeysDir(), os.DirFS(f.home.KeysDir())))
 		dir := copyOfDir(t, f.backup.Dir)
-		_, _, err = Backup(t.Context(), string(source), dir, quietly)
+		_, _, err = recovery.Backup(t.Context(), string(source), dir, quietly)
 		errorContains(t, err, "failed verification")
-		_, err = CheckBackup(t.Context(), dir, quietly)
+		_, err = recovery.CheckBackup(t.Context(), dir, quietly)
 		noErrors(t, err)
 	}
 }
@@ -137,32 +140,32 @@ func (f *backupFixture) lostHome(t *testing.T) nodehome.Dir {
 
 func (f *backupFixture) sourceBehind(t *testing.T) {
 	dir, home := copyOfDir(t, f.backup.Dir), f.lostHome(t)
-	_, _, err := Backup(t.Context(), string(f.home), dir, quietly)
+	_, _, err := recovery.Backup(t.Context(), string(f.home), dir, quietly)
 	noErrors(t, err)
-	_, err = CheckPreviousBackup(t.Context(), dir, quietly)
+	_, err = recovery.CheckPreviousBackup(t.Context(), dir, quietly)
 	noErrors(t, err)
 	previous := f.options
 	previous.Previous = true
-	restored, err := RestoreBackup(t.Context(), dir, string(home), previous, quietly)
+	restored, err := recovery.RestoreBackup(t.Context(), dir, string(home), previous, quietly)
 	if err != nil || restored.Height != f.backup.Height {
 		t.Fatalf("restored %v, want block %d: %v", restored, f.backup.Height, err)
 	}
-	_, _, err = Backup(t.Context(), string(home), dir, quietly)
+	_, _, err = recovery.Backup(t.Context(), string(home), dir, quietly)
 	errorContains(t, err, "behind the existing backup")
 }
 
 func (f *backupFixture) laterBlocks(t *testing.T) {
 	mount := filepath.Join(t.TempDir(), "archive")
-	restore := func(o RestoreOptions) (*Joined, error) {
+	restore := func(o recovery.RestoreOptions) (*recovery.Block, error) {
 		home := f.lostHome(t)
 		noErrors(t, os.WriteFile(home.ConfigFile(), fmt.Appendf(nil, "[storage]\narchive = %q\n", mount), 0o600))
-		restored, err := RestoreBackup(t.Context(), f.backup.Dir, string(home), o, quietly)
+		restored, err := recovery.RestoreBackup(t.Context(), f.backup.Dir, string(home), o, quietly)
 		if _, err := os.Stat(home.ValidatorStateFile()); err == nil {
 			t.Error("the restore wrote a last-sign state")
 		}
 		return restored, err
 	}
-	if _, err := restore(f.options); !errors.Is(err, ErrArchiveUnusable) {
+	if _, err := restore(f.options); !errors.Is(err, recovery.ErrArchiveUnusable) {
 		t.Errorf("with the archive unmounted: %v", err)
 	}
 	ignore := f.options
@@ -183,8 +186,8 @@ func (prunedChain) Base() int64 { return 3 }
 
 // Pruned blocks leave the backup only if the archive has intact copies.
 func (f *backupFixture) prunedIntoArchive(t *testing.T) {
-	dbs := &databases{dir: f.home.DataDir(), readOnly: true}
-	chain, err := dbs.chain()
+	dbs := &comet.Databases{Dir: f.home.DataDir(), ReadOnly: true}
+	chain, err := dbs.Chain()
 	noErrors(t, err)
 	source := backupcheck.Source{Chain: prunedChain{chain}, Keep: config.Keep{Blocks: 1}, Archive: copyOfDir(t, f.archive)}
 	files, err := filepath.Glob(filepath.Join(source.Archive, "blocks-*"))
@@ -208,36 +211,7 @@ func (f *backupFixture) prunedIntoArchive(t *testing.T) {
 func (f *backupFixture) unresponsiveNode(t *testing.T) {
 	unlock, err := store.Lock(f.home.LedgerDir())
 	noErrors(t, err)
-	_, err = getCheckpoint(t.Context(), f.home, checkpointTimeouts{}, quietly)
+	_, err = checkpoint.Create(t.Context(), f.home, checkpoint.Timeouts{}, quietly)
 	errorContains(t, err, "0.1.0")
 	noErrors(t, unlock())
-	var status string
-	noErrors(t, checkpointLimits.check(f.home, false, time.Second, func(s string) { status = s }))
-	if !strings.Contains(status, "Waiting up to") {
-		t.Errorf("the wait is reported as %q", status)
-	}
-	errorContains(t, checkpointLimits.check(f.home, true, time.Hour, quietly), "did not finish")
-}
-
-func TestFinishRestoreMovesExistingFilesAside(t *testing.T) {
-	t.Parallel()
-	home := nodehome.Dir(t.TempDir())
-	made, err := resetStaging(home)
-	noErrors(t, err, os.Mkdir(made.SnapshotsDir(), 0o700), os.Mkdir(made.LedgerDir(), 0o700), os.Mkdir(home.SnapshotsDir(), 0o700))
-	noErrors(t, os.WriteFile(filepath.Join(home.SnapshotsDir(), "export.tar"), nil, 0o600), markReady(home), finishRestore(home))
-	if kept, err := filepath.Glob(filepath.Join(ReplacedDir(home), "*/*/*")); err != nil || len(kept) != 1 || filepath.Base(kept[0]) != "export.tar" {
-		t.Errorf("moved aside %v: %v", kept, err)
-	}
-}
-
-func TestRestoreRemovesOnlyAZeroSignState(t *testing.T) {
-	t.Parallel()
-	home := nodehome.Dir(t.TempDir())
-	noErrors(t, os.Mkdir(home.DataDir(), 0o700))
-	for text, keep := range map[string]bool{`{"height":"0"}`: false, `{"height":"7"}`: true, "\ufeff" + `{"height":"7"}`: true, `{"height":"7`: true} {
-		noErrors(t, os.WriteFile(home.ValidatorStateFile(), []byte(text), 0o600), removeZeroSignState(home))
-		if _, err := os.Stat(home.ValidatorStateFile()); (err == nil) != keep {
-			t.Errorf("%q: kept is %t", text, err == nil)
-		}
-	}
 }

@@ -1,14 +1,15 @@
 package node
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
-
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
@@ -16,6 +17,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
 // admin is the admin key of the member whose validator is i.
@@ -116,7 +119,8 @@ func (n *testnet) signs(i int) (signed bool, power uint64) {
 func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	n := newTestnet(t, 4)
-	stranger := n.stranger()
+	stranger, rejected := n.stranger(), new(sync.Map)
+	n.log = slog.New(rejectionSpy{Handler: n.log.Handler(), rejected: rejected})
 	for i := range 4 {
 		n.start(i)
 	}
@@ -128,13 +132,13 @@ func TestMembersComeAndGo(t *testing.T) {
 	n.commit(1, 1)
 	n.until("every validator turns the stranger's node away", func() bool {
 		for i := range 4 {
-			if !n.nodes[i].filter.hasTold(n.files.Identities[stranger].NodeID) {
+			if _, ok := rejected.Load(fmt.Sprint(i, " ", n.files.Identities[stranger].NodeID)); !ok {
 				return false
 			}
 		}
 		return true
 	})
-	if peers, height := n.nodes[stranger].chain.Switch().Peers().Size(), n.nodes[stranger].Height(); height != 0 {
+	if peers, height := n.nodes[stranger].engine.Switch().Peers().Size(), n.nodes[stranger].Height(); height != 0 {
 		t.Fatalf("the stranger's node is at height %d with %d peers", height, peers)
 	}
 
@@ -147,7 +151,7 @@ func TestMembersComeAndGo(t *testing.T) {
 
 	removed := 3
 	n.pass(4, &ledger.RemoveMemberAction{Member: n.admin(removed).Address()})
-	n.until("the removed member's node has no peers", func() bool { return n.nodes[removed].chain.Switch().Peers().Size() == 0 })
+	n.until("the removed member's node has no peers", func() bool { return n.nodes[removed].engine.Switch().Peers().Size() == 0 })
 	n.until("the removed member's validator has no power", func() bool { _, power := n.signs(removed); return power == 0 })
 	at := n.nodes[removed].Height()
 	top := n.commit(stranger, 3)
@@ -158,11 +162,32 @@ func TestMembersComeAndGo(t *testing.T) {
 	n.agree(top)
 }
 
-// hasTold reports whether the filter has turned a node away and logged it.
-func (g *peerFilter) hasTold(id string) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return !g.logged[id].IsZero()
+// rejectionSpy is a log handler that records which node has rejected which, as "INDEX NODEID".
+type rejectionSpy struct {
+	slog.Handler
+	node     string
+	rejected *sync.Map
+}
+
+func (s rejectionSpy) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
+
+func (s rejectionSpy) WithAttrs(attrs []slog.Attr) slog.Handler {
+	if attrs[0].Key == "node" {
+		s.node = attrs[0].Value.String()
+	}
+	return s
+}
+
+func (s rejectionSpy) Handle(_ context.Context, r slog.Record) error {
+	r.Attrs(func(a slog.Attr) bool {
+		if r.Message == "rejected a connection" && a.Key == "nodeId" {
+			s.rejected.Store(s.node+" "+a.Value.String(), true)
+		}
+		return true
+	})
+	return nil
 }
 
 // admit has the first validators' members vote that a stranger is a member, and validates.
@@ -227,10 +252,10 @@ func TestUpgrade(t *testing.T) {
 	if height := n.nodes[old].Height(); height != at-1 {
 		t.Errorf("the old program is at height %d, want %d", height, at-1)
 	}
-	if reasons := strings.Join(n.nodes[old].unready(), "; "); !strings.Contains(reasons, `install release "v2.0.0"`) || !strings.Contains(reasons, "goes on answering reads") {
+	if reasons := strings.Join(n.nodes[old].monitor.Unready(), "; "); !strings.Contains(reasons, `install release "v2.0.0"`) || !strings.Contains(reasons, "still serves reads") {
 		t.Errorf("the old program says only %q", reasons)
 	}
-	if healthy := n.nodes[old].unhealthy(); len(healthy) > 0 {
+	if healthy := n.nodes[old].monitor.Unhealthy(); len(healthy) > 0 {
 		t.Errorf("the old program is to be replaced by itself: %q", healthy)
 	}
 	if n.balance(old) == "" {

@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 // smallDisk puts a disk of its own under a node's data.
@@ -33,6 +38,32 @@ func smallDisk(t *testing.T, dir string, mib int) {
 	})
 }
 
+// remount changes the flags of the file system at dir, and waits while the file system is busy. If CometBFT's periodic
+// check of the WAL's size coincides with a stop, the check reopens the file, and a timer closes it up to a second later.
+func remount(t *testing.T, dir string, flags uintptr) {
+	t.Helper()
+	for deadline := time.Now().Add(devnettest.Patience); ; time.Sleep(10 * time.Millisecond) {
+		err := syscall.Mount("", dir, "", syscall.MS_REMOUNT|flags, "")
+		if err == nil {
+			return
+		}
+		if !errors.Is(err, syscall.EBUSY) || time.Now().After(deadline) {
+			t.Fatalf("remount %s: %v; open files: %q", dir, err, openFiles(dir))
+		}
+	}
+}
+
+// openFiles lists the files under dir that this process has open.
+func openFiles(dir string) (paths []string) {
+	descriptors, _ := filepath.Glob("/proc/self/fd/*")
+	for _, descriptor := range descriptors {
+		if path, _ := os.Readlink(descriptor); strings.HasPrefix(path, dir+"/") {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // A node stops before its disk is full, says so, does not start while it is, and goes on
 // where it was once there is room. Of a disk that can only be read it says that.
 func TestDiskFills(t *testing.T) {
@@ -51,14 +82,14 @@ func TestDiskFills(t *testing.T) {
 	reached := net.commit(0, 0)
 
 	ballast := data + "/ballast"
-	free, total, _ := diskSpace(data)
-	if err := os.WriteFile(ballast, make([]byte, free-reserve(total)/2), 0o600); err != nil {
+	space, _ := disk.SpaceOf(data)
+	if err := os.WriteFile(ballast, make([]byte, space.Free-space.Reserve/2), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, own := errors.AsType[*fs.PathError](checkFreeSpace(data)); !own {
+	if _, own := errors.AsType[*fs.PathError](disk.CheckFree(data)); !own {
 		t.Error("who fetches a snapshot would blame a peer for the disk")
 	}
-	if err := net.nodes[0].Wait(); err == nil || !strings.Contains(err.Error(), "make room") {
+	if err := net.nodes[0].Wait(); err == nil || !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("on a full disk the node ends with %v", err)
 	}
 	net.stop()
@@ -69,21 +100,22 @@ func TestDiskFills(t *testing.T) {
 		}
 		return err
 	}
-	if err := open(); !strings.Contains(err.Error(), "make room") {
+	if err := open(); !strings.Contains(err.Error(), "free some space") {
 		t.Errorf("a start on a full disk: %v", err)
+	}
+	for _, path := range openFiles(data) {
+		if path != net.files.Home(0).ConsensusLogFile() { // see remount
+			t.Errorf("%s is still open after a stop and a failed start", path)
+		}
 	}
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Mount("", data, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := open(); !strings.Contains(err.Error(), "can only be read") {
+	remount(t, data, syscall.MS_RDONLY)
+	if err := open(); !strings.Contains(err.Error(), "mounted read-only") {
 		t.Errorf("a start on a disk that can only be read: %v", err)
 	}
-	if err := syscall.Mount("", data, "", syscall.MS_REMOUNT, ""); err != nil {
-		t.Fatal(err)
-	}
+	remount(t, data, 0)
 	net.startAll()
 	net.reach(0, reached+1)
 }

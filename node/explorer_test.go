@@ -27,7 +27,7 @@ func TestExplorerSource(t *testing.T) {
 	for nonce := range ledger.Nonce(5) {
 		net.commit(0, nonce)
 	}
-	src := net.nodes[0].ExplorerSource()
+	src := net.nodes[0].explorerSource()
 	top, err := src.Height(t.Context())
 	if err != nil || top < 3 {
 		t.Fatalf("height %d (%v)", top, err)

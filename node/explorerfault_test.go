@@ -163,9 +163,9 @@ func TestExplorerWithoutDatabase(t *testing.T) {
 	f.startAll()
 	f.pays(3)
 	f.until("it says that there is none", "/", func(code int, body string) bool {
-		return code == http.StatusServiceUnavailable && strings.Contains(body, "cannot be opened")
+		return code == http.StatusServiceUnavailable && strings.Contains(body, "database is unavailable")
 	})
-	if !f.log.has("the node goes on, and tries again") {
+	if !f.log.has("the node continues and will retry") {
 		t.Error("the log says nothing of it")
 	}
 	if err := os.Remove(place); err != nil {
@@ -173,7 +173,7 @@ func TestExplorerWithoutDatabase(t *testing.T) {
 	}
 	f.follows()
 	f.stop()
-	if f.log.has("is not served any more") {
+	if f.log.has("server has stopped") {
 		t.Error("the listener was lost on the way")
 	}
 
@@ -273,14 +273,14 @@ func TestExplorerWithoutPostgreSQL(t *testing.T) {
 		r.cut() // while it runs
 		f.pays(10)
 		deadline := time.Now().Add(devnettest.Patience)
-		for !f.log.has("the explorer's index has stopped and tries again") {
+		for !f.log.has("explorer indexing failed; retrying") {
 			if time.Now().After(deadline) {
 				t.Fatal("the log says nothing of it")
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
 		f.until("pages say so, and are no blank", "/", func(code int, body string) bool {
-			return code >= 500 && len(body) > 100 || strings.Contains(body, "does not answer")
+			return code >= 500 && len(body) > 100 || strings.Contains(body, "The index is unavailable")
 		})
 		f.pays(3)
 		r.mend()

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
+	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
 func get(t testing.TB, url string) (int, string) {
@@ -32,10 +32,10 @@ func get(t testing.TB, url string) (int, string) {
 	return response.StatusCode, string(body)
 }
 
-func healthOf(t testing.TB, n *Node, path string) Health {
+func healthOf(t testing.TB, n *Node, path string) monitor.Health {
 	t.Helper()
 	status, body := get(t, "http://"+n.MetricsAddress()+path)
-	var h Health
+	var h monitor.Health
 	if err := json.Unmarshal([]byte(body), &h); err != nil {
 		t.Fatalf("%s: %v in %q", path, err, body)
 	}
@@ -169,22 +169,16 @@ func TestReasonsAgainst(t *testing.T) {
 	net := newTestnet(t, 1)
 	net.startAll()
 	n := net.nodes[0]
-	n.lastCommit.Store(-int64(time.Hour)) // as if the last block were that old
-	// A block may come in between, so either is right, but not silence after it.
-	if reasons := n.unready(); len(reasons) > 1 {
-		t.Errorf("reasons %q", reasons)
-	}
-	n.consensusPanicked("first")
-	n.consensusPanicked("second")
-	if got := fmt.Sprint(n.unhealthy()); !strings.Contains(got, "first") || strings.Contains(got, "second") {
+	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "first")
+	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "second")
+	if got := fmt.Sprint(n.monitor.Unhealthy()); !strings.Contains(got, "first") || strings.Contains(got, "second") {
 		t.Errorf("reasons %s", got)
 	}
 	if h := healthOf(t, n, "/healthz"); h.OK {
 		t.Errorf("%+v", h)
 	}
-	n.panicked.Store(nil)
 	n.quiet.Store(true)
-	if got := n.unready(); !slices.Contains(got, "stopping") {
+	if got := n.monitor.Unready(); !slices.Contains(got, "stopping") {
 		t.Errorf("reasons %q", got)
 	}
 }

@@ -6,39 +6,40 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/tallystick/tallystick/client/awake"
 )
 
 const (
-	// heapHeadroom is how much garbage may pile up in a node before it is collected,
-	// where the live heap is smaller than that. Collecting a small heap at each
-	// doubling, as Go does by itself, took a sixth of a busy node's time.
+	// heapHeadroom is how much garbage may accumulate between collections. If the live heap is larger than
+	// heapHeadroom, the garbage may grow to the size of the live heap. Go's default, collecting whenever the
+	// heap doubles, cost a sixth of a busy node's CPU time.
 	heapHeadroom = 512 << 20
-	// mostHeapPercent bounds the garbage of a very small heap.
-	mostHeapPercent = 800
-	heapInterval    = 10 * time.Second
+	// maxHeapPercent caps the GOGC value, so that a very small heap does not accumulate much garbage.
+	maxHeapPercent = 800
+	heapInterval   = 10 * time.Second
 )
 
-// TuneHeap sets how often garbage is collected, by the headroom and the size of the live
-// heap, until ctx ends: a node with a large state still takes only twice what lives.
-// It leaves the choice to GOGC where that is set. It is for the whole process.
+// TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. A small heap
+// may grow by headroom bytes between collections, and a large one may double.
 func TuneHeap(ctx context.Context, headroom uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	for wait := time.Duration(0); pause(ctx, wait); wait = heapInterval {
+	for wait := time.Duration(0); awake.Sleep(ctx, wait); wait = heapInterval {
 		debug.SetGCPercent(heapPercent(liveHeap(), headroom))
 	}
 }
 
-// heapPercent is the garbage, in percent of what lives, at which to collect.
+// heapPercent returns the GOGC value for a live heap.
 func heapPercent(live, headroom uint64) int {
 	if live == 0 {
-		return mostHeapPercent
+		return maxHeapPercent
 	}
-	return int(max(100, min(mostHeapPercent, headroom*100/live)))
+	return int(max(100, min(maxHeapPercent, headroom*100/live)))
 }
 
-// liveHeap is what the last collection left, in bytes.
+// liveHeap returns the bytes that survived the last collection.
 func liveHeap() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(sample)

@@ -10,8 +10,8 @@ func TestHeapPercent(t *testing.T) {
 		live uint64
 		want int
 	}{
-		{0, mostHeapPercent},
-		{1 << 20, mostHeapPercent},
+		{0, maxHeapPercent},
+		{1 << 20, maxHeapPercent},
 		{128 << 20, 400},
 		{512 << 20, 100},
 		{8 << 30, 100},

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/index"
+	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -35,7 +35,7 @@ func (n *testnet) ask(i int, into any, method string, params ...any) {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(string(body)))
 	r.Header.Set("Content-Type", "application/json")
 	w := httptest.NewRecorder()
-	n.nodes[i].rpc.ServeHTTP(w, r)
+	n.nodes[i].api.RPC.ServeHTTP(w, r)
 	var answer struct{ Result, Error json.RawMessage }
 	if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || answer.Error != nil {
 		n.t.Fatalf("%s: %v, %s", method, err, w.Body)
@@ -204,10 +204,10 @@ func TestStateWhileTheIndexIsFarBehind(t *testing.T) {
 	n := newTestnet(t, 1)
 	n.startAll()
 	node := n.nodes[0]
-	for nonce := ledger.Nonce(0); node.store.Height() <= store.HistoryHeights+1; nonce++ {
+	for nonce := ledger.Nonce(0); node.data.Ledger.Height() <= store.HistoryHeights+1; nonce++ {
 		n.commit(0, nonce)
 	}
-	x, err := index.Open(t.TempDir(), index.Options{Network: node.Network(), Genesis: node.genesis.Events})
+	x, err := index.Open(t.TempDir(), index.Options{Network: node.Network(), Genesis: node.data.Genesis.Events})
 	if err != nil {
 		t.Fatal(err)
 	}

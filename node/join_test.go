@@ -11,13 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/backup"
-	"github.com/tallystick/tallystick/node/chainproof"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/snapshot"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
@@ -30,20 +33,21 @@ func (n *testnet) lively() {
 }
 
 // join makes the data of a validator that is stopped and has none.
-func (n *testnet) join(i int) (*Joined, error) {
+func (n *testnet) join(i int) (*recovery.Block, error) {
 	n.t.Helper()
-	return Join(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), n.log,
-		func(text string) { n.t.Log("validator", i, text) })
+	log := func(text string) { n.t.Log("validator", i, text) }
+	return recovery.Join(n.t.Context(), n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), n.log,
+		recovery.JoinReporter{Reporter: control.Reporter{Progress: log, Notify: log}, Chunks: func(_, _ int) {}})
 }
 
 // votes waits until a validator that has forgotten what it signed votes again.
 func (n *testnet) votes(i int) {
 	n.t.Helper()
 	for {
-		if _, err := os.Stat(n.nodes[i].home.ValidatorHoldFile()); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(n.nodes[i].home.ValidatorPauseFile()); errors.Is(err, fs.ErrNotExist) {
 			return
 		}
-		if !pause(n.t.Context(), 10*time.Millisecond) {
+		if !awake.Sleep(n.t.Context(), 10*time.Millisecond) {
 			n.t.Fatalf("validator %d does not vote", i)
 		}
 	}
@@ -87,7 +91,7 @@ func (n *testnet) snapshot(i int, above ledger.Height) ledger.Height {
 		if all := n.nodes[i].snapshots.All(); len(all) > 0 && all[len(all)-1].Height > above {
 			return all[len(all)-1].Height
 		}
-		if !pause(n.t.Context(), 10*time.Millisecond) {
+		if !awake.Sleep(n.t.Context(), 10*time.Millisecond) {
 			n.t.Fatal("no snapshot is taken")
 		}
 	}
@@ -123,13 +127,13 @@ func TestJoin(t *testing.T) {
 		if joined.Height <= last {
 			t.Errorf("joined at height %d, and %d had a snapshot", joined.Height, last)
 		}
-		if _, err := net.join(lost); !errors.Is(err, ErrHasChain) {
+		if _, err := net.join(lost); !errors.Is(err, recovery.ErrHasChain) {
 			t.Errorf("joining again: %v", err)
 		}
 		net.forgetHeaders(lost, joined.Height-2)
 		node := net.start(lost)
 		net.ready(lost)
-		if got := node.index.Base(); got != joined.Height {
+		if got := node.data.Index.Base(); got != joined.Height {
 			t.Errorf("the index begins at %d, and the node joined at %d", got, joined.Height)
 		}
 		if block, err := net.nodes[0].backend.Block(joined.Height); err != nil || block.Hash != joined.Hash {
@@ -157,36 +161,16 @@ func TestJoin(t *testing.T) {
 func (n *testnet) keepsBase(i int) {
 	n.t.Helper()
 	dir := n.t.TempDir()
-	b, _, err := Backup(n.t.Context(), string(n.files.Home(i)), dir, quietly)
+	b, _, err := recovery.Backup(n.t.Context(), string(n.files.Home(i)), dir, quietly)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	base := filepath.Join("data/snapshots", snapshot.DirectoryName(n.nodes[i].index.Base()), "manifest.json")
+	base := filepath.Join("data/snapshots", snapshot.DirectoryName(n.nodes[i].data.Index.Base()), "manifest.json")
 	if !slices.ContainsFunc(b.Files, func(f backup.File) bool { return f.Path == base }) {
 		n.t.Errorf("the backup has no %s", base)
 	}
-	if _, err := CheckBackup(n.t.Context(), dir, quietly); err != nil {
+	if _, err := recovery.CheckBackup(n.t.Context(), dir, quietly); err != nil {
 		n.t.Error(err)
-	}
-}
-
-// Whoever is interrupted while it removes what is left of joining has a node that starts.
-func TestFinishRestoreAgain(t *testing.T) {
-	home := nodehome.Dir(t.TempDir())
-	kept := filepath.Join(home.IndexDir(), "kept")
-	for _, file := range []string{kept, filepath.Join(home.JoinDir(), readyName)} {
-		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := finishRestore(home); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(home.JoinDir()); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("%s is still there: %v", home.JoinDir(), err)
-	}
-	if _, err := os.Stat(kept); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -213,8 +197,8 @@ func TestJoinFromOther(t *testing.T) {
 		t.Fatal(err)
 	}
 	home := net.files.Home(0)
-	_, err = JoinFrom(net.o.Configuration(0, net.files.Identities), string(home), file.Name(), net.log, func(string) {})
-	if err == nil || !strings.Contains(err.Error(), `it is of the network "other"`) {
+	_, err = recovery.ImportSnapshot(net.o.Configuration(0, net.files.Identities), string(home), file.Name())
+	if err == nil || !strings.Contains(err.Error(), `belongs to network "other"`) {
 		t.Errorf("joined: %v", err)
 	}
 	if left, err := filepath.Glob(home.JoinDir() + "/*"); err != nil || len(left) > 0 {
@@ -226,10 +210,10 @@ func TestJoinFromOther(t *testing.T) {
 // its snapshot to have them.
 func (n *testnet) forgetHeaders(i int, below ledger.Height) {
 	n.t.Helper()
-	dbs := &databases{dir: nodehome.Dir(n.files.Home(i)).DataDir(), bufferBytes: config.Default().State.BufferBytes}
-	blocks, states, err := dbs.stores()
+	dbs := &comet.Databases{Dir: nodehome.Dir(n.files.Home(i)).DataDir(), BufferBytes: config.Default().State.BufferBytes}
+	chain, err := dbs.Chain()
 	if err == nil {
-		err = chainproof.RemoveHeaders(blocks, states, 1, int64(below))
+		err = comet.RemoveHeaders(chain.BlockDB, chain.StateDB, 1, int64(below))
 	}
 	if err := errors.Join(err, dbs.Close()); err != nil {
 		n.t.Fatal(err)
@@ -239,23 +223,15 @@ func (n *testnet) forgetHeaders(i int, below ledger.Height) {
 // remembers waits until a validator has each old header, with who voted there.
 func (n *testnet) remembers(i int) {
 	n.t.Helper()
-	env := n.nodes[i].env
-	for env.BlockStore.LoadBlockMeta(1) == nil {
-		if !pause(n.t.Context(), 10*time.Millisecond) {
+	chain := n.nodes[i].engine.Chain
+	for chain.LoadBlockMeta(1) == nil {
+		if !awake.Sleep(n.t.Context(), 10*time.Millisecond) {
 			n.t.Fatal("the old headers are not fetched")
 		}
 	}
-	for height := int64(1); height < env.BlockStore.Base(); height++ {
-		if _, err := env.StateStore.LoadValidators(height); err != nil || env.BlockStore.LoadBlockCommit(height) == nil {
+	for height := int64(1); height < chain.Base(); height++ {
+		if _, err := chain.LoadValidators(height); err != nil || chain.LoadBlockCommit(height) == nil {
 			n.t.Fatalf("block %d has no votes, or no validators: %v", height, err)
 		}
-	}
-}
-
-// Where a double vote is punished of which a node has not the header yet, it says what to do.
-func TestOldEvidenceAdvice(t *testing.T) {
-	advice := (&Node{}).consensusAdvice("+2/3 committed an invalid block: don't have header #12")
-	if !strings.Contains(advice, "start it again") {
-		t.Errorf("the advice is %q", advice)
 	}
 }

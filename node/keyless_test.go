@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
+	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/tallystick/tallystick/node/genesis"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // TestMembersBegin: a network whose document leaves its validators to the

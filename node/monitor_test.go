@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -16,8 +17,9 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/monitor"
 )
 
 // exports waits until node i's metrics contain text.
@@ -81,17 +83,17 @@ func TestStuckCommitShowsInReadinessAndMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	net.nodes[0], n.monitor.stuckAfter = n, time.Second
+	net.nodes[0], n.monitor.StuckAfter = n, time.Second
 	if err := n.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	net.isReady(0)
-	blocks := n.databases.named(blockDatabase)
-	blocks.mu.Lock() // all reads and writes now hang, as on a disk that has stopped responding
-	release := sync.OnceFunc(blocks.mu.Unlock)
+	lock := (*sync.RWMutex)(reflect.ValueOf(n.engine.Chain.BlockDB).Elem().FieldByName("mu").Addr().UnsafePointer())
+	lock.Lock() // all reads and writes now hang, as on a disk that has stopped responding
+	release := sync.OnceFunc(lock.Unlock)
 	defer release()
 	net.until("readiness reports the stuck commit", func() bool {
-		return strings.Contains(strings.Join(healthOf(t, n, "/readyz").Reasons, ""), CommitStuck)
+		return strings.Contains(strings.Join(healthOf(t, n, "/readyz").Reasons, ""), monitor.CommitStuck)
 	})
 	net.until("the node logs the stuck commit", logged.Load)
 	_, body := get(t, "http://"+n.MetricsAddress()+"/metrics")
@@ -137,20 +139,20 @@ func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 	net.stop(3)
 	net.reach(0, net.nodes[0].Height()+5)
 	home := net.files.Home(3)
-	corruptUnreadTable(t, filepath.Join(home.DataDir(), blockDatabase), 1)
+	corruptUnreadTable(t, filepath.Join(home.DataDir(), comet.BlockDB), 1)
 	n, err := New(net.o.Configuration(3, net.files.Identities), string(home), Options{Logger: net.log})
 	if err != nil {
 		t.Fatal(err)
 	}
 	net.nodes[3] = n
-	before := n.env.BlockStore.Height()
-	if _, err := n.databases.named(blockDatabase).Get([]byte(unreadKey)); err == nil {
+	before := n.engine.Chain.BlockStore.Height()
+	if _, err := n.engine.Chain.BlockDB.Get([]byte(unreadKey)); err == nil {
 		t.Fatal("the corrupt table was read")
 	}
 	if err := n.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "is corrupt") {
 		t.Errorf("Start: %v", err)
 	}
-	net.until("the node tries to store a block", func() bool { return n.env.BlockStore.Height() > before || n.panicked.Load() != nil })
+	net.until("the node tries to store a block", func() bool { return n.engine.Chain.BlockStore.Height() > before || n.engine.Panic() != "" })
 }
 
 const unreadKey = "\xff\xffunread"
@@ -183,28 +185,4 @@ func corruptUnreadTable(t *testing.T, path string, count int) (table string) {
 		t.Fatal(err)
 	}
 	return table
-}
-
-func TestJoinLeftoversAreRemovedWithoutOtherFiles(t *testing.T) {
-	t.Parallel()
-	for _, linked := range []bool{false, true} {
-		home := nodehome.Dir(t.TempDir())
-		dir := home.JoinDir()
-		if linked {
-			dir = t.TempDir()
-			if err := errors.Join(os.MkdirAll(home.DataDir(), 0o700), os.Symlink(dir, home.JoinDir())); err != nil {
-				t.Fatal(err)
-			}
-		}
-		staged, notes := filepath.Join(dir, "fetched"), filepath.Join(home.JoinDir(), "notes.txt")
-		if err := errors.Join(os.MkdirAll(staged, 0o700), os.WriteFile(notes, nil, 0o600), removeJoinLeftovers(home)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := os.Stat(notes); err != nil {
-			t.Errorf("linked=%v: %v", linked, err)
-		}
-		if _, err := os.Stat(staged); (err == nil) != linked {
-			t.Errorf("linked=%v: the staged directory: %v", linked, err)
-		}
-	}
 }

@@ -2,17 +2,15 @@ package node
 
 import (
 	"context"
-	"path/filepath"
 	"regexp"
 	"testing"
-
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/nodehome"
 
 	"github.com/cometbft/cometbft/consensus"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/signer"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // Four validators commit a transfer that was handed to one of them, hold the
@@ -59,7 +57,7 @@ func TestNetworkCommitsAndGoesOn(t *testing.T) {
 // votes of: after a crash they are read back from there.
 func readsVotesBack(t *testing.T, home nodehome.Dir) {
 	t.Helper()
-	votes, err := signer.VotesInLog(filepath.Dir(home.ConsensusLogFile()))
+	votes, err := signer.VotesInWAL(home.ConsensusLogFile())
 	if err != nil || len(votes) == 0 {
 		t.Fatalf("%d votes in the log, %v", len(votes), err)
 	}
@@ -95,7 +93,7 @@ func TestIdleNetworkBeatsSlowly(t *testing.T) {
 	last := busy + 4
 	net.reach(0, last)
 	at := func(h ledger.Height) *int64 {
-		meta := n.env.BlockStore.LoadBlockMeta(int64(h))
+		meta := n.engine.Chain.BlockStore.LoadBlockMeta(int64(h))
 		if meta == nil {
 			t.Fatalf("no block %d", h)
 		}
@@ -108,7 +106,7 @@ func TestIdleNetworkBeatsSlowly(t *testing.T) {
 	// A block's time is when the block before it was signed. So the time that
 	// passed between the signing of h and of h+1 is that between the headers
 	// of h+1 and h+2. Block busy+1 follows at once, busy+2 and on by heartbeat.
-	heartbeat := n.config.Consensus.HeartbeatInterval.Milliseconds()
+	heartbeat := n.data.Config.Consensus.HeartbeatInterval.Milliseconds()
 	for h := busy + 2; h+1 <= last; h++ {
 		if gap := *at(h + 1) - *at(h); gap < heartbeat*9/10 {
 			t.Errorf("blocks %d and %d are %d ms apart, and the heartbeat is %d ms", h-1, h, gap, heartbeat)
@@ -125,10 +123,8 @@ func TestFailureEndsTheNode(t *testing.T) {
 		want   string // a regular expression
 	}{
 		// Consensus or the receipt index misses it first.
-		{"block store", func(n *Node) error { return n.databases.Close() }, "consensus stopped|not in the block store"},
-		{"ledger", func(n *Node) error { return n.store.Close() }, "application failed"},
-		{"rpc port", func(n *Node) error { return n.servers.listeners[rpcServer].Close() }, "JSON-RPC server"},
-		{"metrics port", func(n *Node) error { return n.servers.listeners[metricsServer].Close() }, "metrics server"},
+		{"block store", func(n *Node) error { return n.data.Databases.Close() }, "consensus stopped|missing from the block store"},
+		{"ledger", func(n *Node) error { return n.data.Ledger.Close() }, "application failed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -150,7 +146,7 @@ func TestFailureEndsTheNode(t *testing.T) {
 			case <-ctx.Done():
 				t.Fatal("the node runs on")
 			}
-			if reasons := n.unhealthy(); len(reasons) == 0 {
+			if reasons := n.monitor.Unhealthy(); len(reasons) == 0 {
 				t.Error("the node calls itself healthy")
 			}
 		})

@@ -1,475 +1,400 @@
+// Package node assembles and runs a Tallystick node: one process with one home directory.
+//
+// This file shows the whole life cycle. New opens the components from the bottom up, Start runs them,
+// and Stop closes them in reverse order. services.go wires the optional services. The components are
+// in the subpackages:
+//
+//	setup      the home directory, keys, member cards and the genesis document
+//	comet      CometBFT, and every workaround for it
+//	storage    the data directory, the receipt index, snapshots, pruning and archives
+//	validator  signing, and protection from double-signing and forks
+//	peers      peer authorisation, dialling and gossip
+//	monitor    sync status, health checks and metrics
+//	api        JSON-RPC, the embedded explorer and webhooks
+//
+// Package tools has the offline tools, which do not use Node, and devnet runs several nodes in one
+// process.
 package node
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/tallystick/tallystick/node/backend"
-	"github.com/tallystick/tallystick/node/chainproof"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
-
+	abci "github.com/cometbft/cometbft/abci/types"
 	cometconfig "github.com/cometbft/cometbft/config"
-	"github.com/cometbft/cometbft/consensus"
-	cometjson "github.com/cometbft/cometbft/libs/json"
-	cometnode "github.com/cometbft/cometbft/node"
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/cometbft/cometbft/rpc/core"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/explorer"
-	explorerstore "github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/gossip"
-	"github.com/tallystick/tallystick/node/headers"
-	"github.com/tallystick/tallystick/node/index"
-	"github.com/tallystick/tallystick/node/keepalive"
-	"github.com/tallystick/tallystick/node/remotesigner"
-	"github.com/tallystick/tallystick/node/retention"
-	"github.com/tallystick/tallystick/node/signer"
-	"github.com/tallystick/tallystick/node/snapshot"
-	"github.com/tallystick/tallystick/node/webhook"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/api/backend"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/monitor/syncstatus"
+	"github.com/tallystick/tallystick/node/peers"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/replay"
+	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc"
-	"github.com/tallystick/tallystick/rpc/jsonrpc"
-	"github.com/tallystick/tallystick/rpc/ratelimit"
+	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// Options are what a node may be given besides its configuration. The zero
-// value works.
+const (
+	// proposalLinger is the longest time that a proposer waits for more transactions.
+	proposalLinger = 250 * time.Millisecond
+	// A block's time counts as stale once its age exceeds the idle block interval plus blockTimeMargin. The
+	// margin covers a commit, a failed round and small clock skew.
+	blockTimeMargin = 2 * time.Second
+)
+
+// Options are a node's inputs other than its configuration. The zero value works.
 type Options struct {
-	// Logger gets the node's log. nil: standard error, as the configuration says.
-	Logger *slog.Logger
-	// Version is the program's, shown to clients and peers. "": "dev".
-	Version string
-	// Application is passed on to the application, but for what the node
-	// itself sets (logger, metrics, version, sizes and Committed). Tests use
-	// it to make a node dishonest.
+	Logger  *slog.Logger // defaults to standard error, in the configured format
+	Version string       // shown to clients and peers; defaults to "dev"
+	// Application is passed to the application, except for the fields that the node sets. Tests use it
+	// to make a node dishonest.
 	Application app.Options
-	// Reload says when to read the configuration again. The zero value: never.
-	Reload Reload
-	// LocalPages lets scripts of pages that are served on the reader's own machine call the
-	// node, beside those of rpc.allowed_origins.
+	Reload      api.Reload
+	// LocalPages accepts JSON-RPC requests from pages served on the client's own machine, in addition
+	// to rpc.allowed_origins.
 	LocalPages bool
 }
 
-// Node is a running, or about to be running, member of a network. Its methods
-// may be called from any goroutine.
+// Node is one node of a network. Its methods are safe for concurrent use.
 type Node struct {
-	config  config.Config
-	comet   *cometconfig.Config
-	home    nodehome.Dir
-	options Options
-	log     *slog.Logger
-	genesis *genesis.Document
-	key     *p2p.NodeKey
+	*lifecycle
+	options  Options
+	registry *prometheus.Registry
 
-	// From the bottom up; each is nil until build has made it.
-	registry  *prometheus.Registry
-	bytes     byteCounters // between peers
-	store     *store.Store
+	// The components, in the order in which New opens them.
+	api       *api.Server
+	data      *datadir.Dir
 	app       *app.Application
-	databases *databases
-	chain     *cometnode.Node
-	env       *core.Environment // CometBFT's parts, by the one call that hands them out
-	consensus *consensus.State
-	signer    *signer.Signer
-	remote    *remotesigner.Client // has the validator's key; nil where the node has it
-	guarded   chan struct{}        // closed when signer and consensus are there
-	signal    *mempoolSignal
-	headers   *headers.Reactor
-	index     *index.Index
-	again     *rerun // for an index that is made anew
-	snapshots *snapshot.Keeper
+	validator *validator.Validator
+	filter    *peers.Filter
+	engine    *comet.Engine
+	sync      *syncstatus.Tracker
+	monitor   *monitor.Monitor
 	backend   *backend.Backend
-	rpc       *rpc.Server
-	webhooks  *webhook.Sender // nil for none
-	servers   servers
-	explorer  string // where it listens; empty for none
-	explored  atomic.Pointer[explorerstore.Store]
+	services
 
-	certificate certificate // of JSON-RPC; none is plain HTTP
-	reload      reloading
-
-	monitor    monitor
-	clocks     *nodeGauge                  // ClockMetric
-	away       *nodeGauge                  // AwayMetric
-	status     cachedSyncStatus            // of how the node stands to its network
-	quiet      atomic.Bool                 // the node is stopping: nothing that ends is a failure
-	panicked   atomic.Pointer[string]      // why consensus ended, once it did
-	follower   atomic.Pointer[index.Index] // to be told of commits
-	filter     *peerFilter                 // who may be connected
-	members    chan struct{}               // capacity 1: some member has changed
-	signed     chan ledger.Height          // capacity 1: the latest, for the votes' watch
-	born       time.Time
-	lastCommit atomic.Int64 // nanoseconds after born
-	// settled is the height up to which commits are over: the application holds
-	// none of their transactions as pending any more. The index goes no further,
-	// so what is pending is never indexed.
+	id p2p.ID
+	// settled is the latest height whose commit has finished and removed the block's transactions from the mempool.
+	// The receipt index never passes this height, so a transaction is never both pending and indexed.
 	settled atomic.Uint64
-
-	unexplored atomic.Bool // the explorer needs blocks that are not here, and has ended
-
-	quit    chan struct{}      // closed when the node begins to stop
-	cancel  context.CancelFunc // ends what Start began; nil before
-	routine sync.WaitGroup     // what Start began and Stop waits for
-
-	failOnce sync.Once
-	failed   chan struct{} // closed once failure is set
-	failure  error         // why the node must not go on; read after failed is closed
-	stopOnce sync.Once
-	stopped  chan struct{} // closed when Stop has ended
-	stopErr  error         // read after stopped is closed
 }
 
-// New opens a node's home and everything in it, and brings the application up
-// to the last block that is stored, which takes as long as those blocks took to
-// run. It listens on no port yet. Errors name the file or setting that is
-// wrong. Call Stop, even if Start is never called.
+// New opens the node in the directory `home`, and replays any stored blocks that the ledger has not
+// applied. It opens no client port. Errors name the file or setting at fault. The caller must call Stop,
+// even if it never calls Start.
 func New(c config.Config, home string, o Options) (*Node, error) {
-	n, err := unopened(c, home, o)
-	if err != nil {
-		return nil, err
+	if o.Logger == nil {
+		o.Logger = NewLogger(os.Stderr, c.Log)
 	}
-	if err := n.build(); err != nil {
+	o.Version = cmp.Or(o.Version, "dev")
+	home, err := filepath.Abs(home) // CometBFT resolves relative paths against its own root
+	if err != nil {
+		return nil, fmt.Errorf("home: %w", err)
+	}
+	n := &Node{lifecycle: newLifecycle(nodehome.Dir(home), o.Logger), options: o, registry: monitor.NewRegistry(o.Version)}
+	if err := n.failureOr(n.open(c)); err != nil {
 		n.quiet.Store(true)
-		return nil, errors.Join(err, n.release())
+		return nil, errors.Join(err, n.close())
 	}
 	return n, nil
 }
 
-// unopened is a node that has none of its parts yet.
-func unopened(c config.Config, home string, o Options) (*Node, error) {
-	if o.Logger == nil {
-		o.Logger = NewLogger(os.Stderr, c.Log)
-	}
-	if o.Version == "" {
-		o.Version = "dev"
-	}
-	home, err := filepath.Abs(home) // CometBFT joins relative paths to its own root
-	if err != nil {
-		return nil, fmt.Errorf("home: %w", err)
-	}
-	return &Node{
-		config: c, home: nodehome.Dir(home), options: o, log: o.Logger, born: time.Now(),
-		signed: make(chan ledger.Height, 1), quit: make(chan struct{}), guarded: make(chan struct{}), members: make(chan struct{}, 1), failed: make(chan struct{}), stopped: make(chan struct{}),
-	}, nil
-}
-
-// build creates the node's components, from the bottom up.
-func (n *Node) build() error {
-	for _, step := range []func() error{n.prepare, n.openLedger, n.openChain, n.openIndex, n.openSnapshots, n.openRPC, n.openWebhooks} {
-		if err := n.failureOr(step()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// prepare reads what the node starts from, and writes nothing.
-func (n *Node) prepare() error {
-	if err := n.config.Validate(); err != nil {
+// open reads and checks all input files before it writes anything, then opens the components.
+func (n *Node) open(c config.Config) error {
+	started := time.Now()
+	if err := c.Validate(); err != nil {
 		return fmt.Errorf("configuration:\n%w", err)
 	}
-	var err error
-	if n.comet, err = cometConfig(n.config, n.home); err != nil {
-		return fmt.Errorf("configuration: %w", err)
-	}
-	withoutAdaptiveSync(n.comet, n.log)
-	if n.genesis, err = genesis.Read(n.home.GenesisFile()); err != nil {
-		return err
-	}
-	if n.key, err = nodehome.ReadNodeKey(n.home); err != nil {
-		return err
-	}
-	pair, err := readCertificate(n.config.RPC, n.home, n.log)
+	cometConfig, err := comet.Config(c, n.home, n.log)
 	if err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	n.certificate.current.Store(pair)
-	if n.reload.access, err = readAccess(n.config.RPC, n.home, n.log); err != nil {
+	g, err := genesis.Read(n.home.GenesisFile())
+	if err != nil {
+		return err
+	}
+	key, err := nodehome.ReadNodeKey(n.home)
+	if err != nil {
+		return err
+	}
+	n.id = key.ID()
+	if n.api, err = api.New(api.Options{
+		Config: c, Home: n.home, Version: n.options.Version, LocalPages: n.options.LocalPages, Reload: n.options.Reload, Registry: n.registry, Log: n.log,
+	}); err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	n.reload.access.LocalPages = n.options.LocalPages
-	n.reload.now = n.config
-	warnOfAccess(n.config, n.log)
-	if most := ratelimit.Connections(n.config.RPC.MaxConnections); most < n.config.RPC.MaxConnections {
-		n.log.Warn("this process may open few files, of which its databases need most: the JSON-RPC takes fewer connections than rpc.max_connections; "+
-			"raise the limit (LimitNOFILE of systemd, ulimit -n) to 65536", "connections", most)
-	}
-	n.registry = newRegistry(n.options.Version)
-	if err := os.MkdirAll(n.home.DataDir(), 0o700); err != nil {
-		return Advised(err, n.home.DataDir())
-	}
-	if err := checkDisk(n.home); err != nil {
+
+	if n.data, err = datadir.Open(datadir.Options{Config: c, Home: n.home, Genesis: g, Log: n.log, Failed: n.fail}); err != nil {
 		return err
 	}
-	return finishRestore(n.home)
+	control.Announce(n.home.DataDir())
+	n.settled.Store(uint64(n.data.Ledger.Height()))
+	if n.app, err = app.New(n.data.Ledger, n.appOptions()); err != nil {
+		return err
+	}
+	if err := n.openConsensus(cometConfig, key, started); err != nil {
+		return err
+	}
+	if err := n.data.OpenIndex(n.engine.Chain, n.Network()); err != nil {
+		return err
+	}
+	n.openMonitors()
+	if err := n.openAPI(); err != nil {
+		return err
+	}
+	return n.openServices()
 }
 
-// openStore opens the committed state, and rebuilds it from a snapshot if necessary.
-func (n *Node) openStore() error {
-	open := func() (err error) {
-		n.store, err = store.Open(n.home.LedgerDir(), store.Options{
-			CacheBytes:      n.config.State.CacheBytes,
-			BufferBytes:     n.config.State.BufferBytes,
-			ProvableHeights: n.config.State.ProvableHeights,
-			ProvablePeriod:  n.config.State.ProvablePeriod,
-			Failed:          n.databaseFailed,
-		})
-		return err
-	}
-	if err := open(); err != nil {
-		return err
-	}
-	if n.store.Height() > 0 {
-		return removeJoinLeftovers(n.home)
-	}
-	base, _, err := keptBlocks(n.home, n.config.State)
-	if err != nil || base <= 1 {
-		return nil // all blocks are run again, or openChain says what is wrong with them
-	}
-	if err := n.remakeLedger(base); err != nil {
-		return err
-	}
-	return open()
+// appOptions configures the application. Its callbacks refer to components that are opened later.
+func (n *Node) appOptions() app.Options {
+	c, o := n.data.Config, n.data.ExecutionOptions(n.options.Application)
+	o.Metrics, o.Version, o.SignerCacheBytes = n.registry, n.options.Version, c.Admission.SignerCacheBytes
+	pool := c.Mempool
+	o.PendingTxs, o.PendingBytes, o.MaxTxBytes, o.Pace = pool.MaxTxs, pool.MaxBytes, pool.MaxTxBytes, pool.Pace
+	o.AccountTxs, o.AccountBytes, o.MemberTxs, o.MemberBytes = pool.AccountTxs, pool.AccountBytes, pool.MemberTxs, pool.MemberBytes
+	o.Linger = min(proposalLinger, c.Consensus.TimeoutPropose/4) // well within the other validators' timeout
+	o.MaxBlockTimeAge = c.Consensus.HeartbeatInterval + c.Consensus.TimeoutCommit + blockTimeMargin
+	o.Committed = n.committed
+	o.MembersChanged = func() { n.filter.MembersChanged() }
+	o.CatchingUp = func() bool { return n.engine != nil && n.engine.Syncing() }
+	o.HoldHistory = func(addresses []crypto.Address) int { return native.HoldHistory(n.backend)(addresses) }
+	o.Snapshots = func() []*abci.Snapshot { return n.snapshots.Offers() }
+	o.SnapshotChunk = func(height uint64, chunk uint32) []byte { return n.snapshots.Chunk(height, chunk) }
+	return o
 }
 
-// openChain builds CometBFT's node over the application, which replays what the
-// application has not seen.
-func (n *Node) openChain() (err error) {
-	if err := n.openSigner(); err != nil {
+// committed is called within each commit, and must not block.
+func (n *Node) committed(height ledger.Height) {
+	n.settled.Store(uint64(height))
+	n.validator.Committed(height)
+	if n.engine == nil {
+		return // New is replaying stored blocks, and the later components do not exist yet
+	}
+	n.sync.Committed()
+	n.data.Index.Notify()
+	n.snapshots.Committed(n.data.Ledger.Time())
+}
+
+// openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks.
+func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
+	if n.validator, err = validator.Open(validator.Options{
+		Data: n.data, NodeKey: key, Started: started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
+	}); err != nil {
 		return err
 	}
-	defer func() { // a damaged store makes CometBFT panic
+	n.filter = peers.NewFilter(peers.FilterOptions{
+		Client: n.app.ClientCreator(), Peers: n.data.Config.P2P.Peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
+		CatchingUp: func() bool { return n.data.Ledger.Height() == 0 || n.CatchingUp() },
+	})
+	if n.engine, err = n.data.OpenEngine(comet.Options{
+		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry,
+		Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
+	}); err != nil {
+		return err
+	}
+	defer func() { // CometBFT panics if the blocks that the validator reads are corrupt
 		if r := recover(); r != nil {
-			why, is := r.(error)
-			if !is {
-				why = fmt.Errorf("%v", r)
-			}
-			err = n.chainDamaged(why)
+			err = n.data.Damaged(fmt.Errorf("%v", r))
 		}
 	}()
-	n.filter = newPeerFilter(n.app.ClientCreator(), n.config.P2P.Peers, n.app.Nodes, n.mayBeBehind, n.log)
-	n.databases = &databases{dir: n.home.DataDir(), bufferBytes: n.config.State.BufferBytes, failed: n.databaseFailed,
-		syncing: func() bool { return n.env != nil && n.chain.IsRunning() && n.syncing() }}
-	document := func() (*types.GenesisDoc, error) { return n.genesis.Doc, nil }
-	n.headers = headers.New(func() headers.Blocks { return n.env.BlockStore })
-	n.chain, err = cometnode.NewNode(n.comet, n.signer, n.key,
-		n.filter,
-		document, n.databases.provide, n.cometMetrics(),
-		newCometLogger(n.log, &n.quiet, n.consensusPanicked),
-		cometnode.CustomReactors(map[string]p2p.Reactor{"KEEPALIVE": keepalive.New(n.store.Height), "HEADERS": n.headers}))
-	// The state has blocks that the block store has not, or lacks some that are no longer kept.
-	if err != nil && (strings.Contains(err.Error(), "is higher than core") || strings.Contains(err.Error(), "too far below block store base")) {
-		return n.chainDamaged(err)
-	}
-	if err != nil {
-		return fmt.Errorf("open the chain in %s: %w", n.home.DataDir(), err)
-	}
-	if err := n.checkChain(); err != nil {
+	if err := n.validator.Attach(n.engine, n.memberName, n.registry); err != nil {
 		return err
 	}
-	n.installGossip()
-	if n.env, err = n.chain.ConfigureRPC(); err != nil {
-		return fmt.Errorf("open the chain: %w", err)
-	}
-	state, ok := n.env.ConsensusState.(*consensus.State)
-	if !ok {
-		panic("node: CometBFT's consensus state is not what v0.40 has")
-	}
-	n.consensus = state
-	if err := n.guardVotes(); err != nil {
-		return err
-	}
-	retention.Install(n.chain.Switch())
-	n.signal = newMempoolSignal(n.env.Mempool)
-	n.app.SetSignal(n.signal)
+	peers.InstallReactors(n.engine, n.app, n.data.Ledger.Height, n.registry)
 	return nil
 }
 
-// installGossip puts ours in the place of CometBFT's mempool reactor, before
-// the node starts.
-func (n *Node) installGossip() {
-	s := n.chain.Switch()
-	s.RemoveReactor("MEMPOOL", n.chain.MempoolReactor())
-	g := gossip.New(n.app, n.syncing, n.registry)
-	g.SetLogger(newCometLogger(n.log, &n.quiet, n.consensusPanicked))
-	s.AddReactor("MEMPOOL", g)
+func (n *Node) memberName(nodeID string) string { return peers.MemberName(n.app, nodeID) }
+
+func (n *Node) openMonitors() {
+	configured := peers.Configured(n.data.Config.P2P, n.id)
+	n.sync = syncstatus.New(syncstatus.Options{
+		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: len(configured), Log: n.log,
+	})
+	n.monitor = monitor.New(monitor.Options{
+		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: configured, Paused: n.validator.Paused,
+		Failure: func() error { return n.failureOr(nil) }, Stopping: n.quiet.Load, Registry: n.registry,
+	})
 }
 
-// chainDamaged says what to do about stores that cannot be read or have lost
-// what others still have.
-func (n *Node) chainDamaged(why error) error {
-	if advice := diskAdvice(why, n.home.DataDir()); advice != "" { // what is stored is good
-		return fmt.Errorf("open the chain in %s: %w: %s", n.home.DataDir(), why, advice)
-	}
-	return fmt.Errorf("open the chain in %s: %w: what is stored is damaged or does not fit together; %s", n.home.DataDir(), why, n.joinAgain())
-}
-
-// checkChain refuses a genesis document that is not the one this chain began
-// with, which CometBFT remembers and would use without a word.
-func (n *Node) checkChain() error {
-	began, err := cometjson.Marshal(n.chain.GenesisDoc())
-	if err != nil {
-		return fmt.Errorf("genesis document: %w", err)
-	}
-	given, err := cometjson.Marshal(n.genesis.Doc)
-	if err != nil {
-		return fmt.Errorf("genesis document: %w", err)
-	}
-	if string(began) != string(given) {
-		return n.foreignGenesis(n.chain.GenesisDoc())
-	}
-	if _, err := os.Stat(n.home.GenesisHashFile()); errors.Is(err, fs.ErrNotExist) {
-		if err := atomicfile.WriteFile(n.home.GenesisHashFile(), 0o644, fmt.Appendf(nil, "%x\n", n.genesis.Hash)); err != nil {
-			return err
-		}
-	}
-	if n.app.Network() == nil {
-		return errors.New("the application knows no network after the chain was opened")
-	}
-	return nil
-}
-
-// foreignGenesis says that the chain began with another genesis document than the one in
-// its place, and what to do.
-func (n *Node) foreignGenesis(began *types.GenesisDoc) error {
-	known := fmt.Sprintf("of the network %q", began.ChainID)
-	if hash, err := os.ReadFile(n.home.GenesisHashFile()); err == nil { // earlier releases did not keep it
-		known += fmt.Sprintf(" and has the hash %s", bytes.TrimSpace(hash))
-	}
-	return fmt.Errorf("genesis document %s: it is not the one that the chain in %s began with: that is %s, and this one is of the network %q "+
-		"and has the hash %x; get that one from another member, look at it with `tally genesis verify`, and put it in place; "+
-		"for another network make another --home", n.home.GenesisFile(), n.home.DataDir(), known, n.genesis.Doc.ChainID, n.genesis.Hash)
-}
-
-// openIndex opens the receipt index.
-func (n *Node) openIndex() error {
-	o := index.Options{
-		Network: n.app.Network(), Genesis: n.genesis.Events, Logger: n.log.With("module", "index"),
-		BufferBytes: n.config.State.BufferBytes, Failed: n.databaseFailed,
-	}
-	if n.env.BlockStore.Base() > 1 {
-		o.Start = n.startIndex
-	}
-	x, err := index.Open(n.home.IndexDir(), o)
-	if err != nil {
-		return err
-	}
-	n.index, n.again = x, &rerun{Node: n, dir: filepath.Join(n.home.IndexDir(), "rerun")}
-	n.follower.Store(x)
-	n.openMonitor()
-	n.registerMetrics()
-	return nil
-}
-
-// openRPC makes the wallets' server, over everything below.
-func (n *Node) openRPC() error {
-	validator := n.env.PubKey.Address()
-	founders, err := n.genesis.Founders()
+// openAPI creates the JSON-RPC server over the other components.
+func (n *Node) openAPI() error {
+	g, chain := n.data.Genesis, n.engine.Chain
+	founders, err := g.Founders()
 	if err != nil {
 		return err
 	}
 	n.backend = &backend.Backend{
-		Net: n.app.Network(), Genesis: n.genesis.BlockResults(n.app.Network()), Params: n.genesis.Params, App: n.app, Store: n.store, Index: n.index,
-		History: backend.History{Genesis: n.genesis.Text(), Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
-			return chainproof.Links(n.home.LinksDir()).Until(n.chainStores(), height)
+		Net: n.Network(), Genesis: g.BlockResults(n.Network()), Params: g.Params, App: n.app, Store: n.data.Ledger, Index: n.data.Index,
+		History: backend.History{Genesis: g.Text(), Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
+			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 		}},
-		Blocks: n.env.BlockStore, States: n.env.StateStore, Failed: n.fail, Behind: n.CatchingUp, Explain: n.explain,
-		Committed: n.lastBlock, Connected: n.peers,
-		Version: n.options.Version, NodeID: string(n.key.ID()), Validator: validator,
+		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,
+		Committed: n.sync.LastCommit, Connected: n.engine.Peers,
+		Version: n.options.Version, NodeID: n.ID(), Validator: n.engine.PubKey.Address(),
 	}
-	n.rpc, err = rpc.NewServer(n.backend, jsonrpc.Options{
-		Access:       n.reload.access,
-		MaxBodyBytes: n.config.RPC.MaxBodyBytes, MaxBatch: n.config.RPC.MaxBatch,
-		MaxWaiting: n.config.RPC.MaxWaiting, MaxConcurrent: n.config.RPC.MaxConcurrent,
-		MaxConnections:   ratelimit.Connections(n.config.RPC.MaxConnections),
-		MaxSubscriptions: n.config.RPC.MaxSubscriptions, MaxConnectionSubscriptions: n.config.RPC.MaxConnectionSubscriptions,
-		WaitTimeout: n.config.RPC.WaitTimeout, ReadTimeout: n.config.RPC.ReadTimeout,
-		Logger: n.log.With("module", "rpc"), Metrics: n.registry, Version: n.options.Version,
+	return n.api.SetBackend(n.backend)
+}
+
+// Start opens the ports, starts the services and joins consensus. Before the network's genesis time,
+// it waits until then or until ctx ends. After an error, the caller must call Stop.
+func (n *Node) Start(ctx context.Context) error {
+	if err := n.api.Listen(); err != nil {
+		return err
+	}
+	n.spawnFallible(n.runIndex)
+	n.spawn(n.engine.SignalPending, n.engine.PushVotes, n.sync.Run, n.monitor.WatchSigning, n.monitor.WatchPeers, n.api.WatchReloads)
+	n.spawn(func(ctx context.Context) { n.validator.Run(ctx, n.sync) })
+	if err := n.startServices(); err != nil {
+		return err
+	}
+	n.api.Serve(n.monitor.Handler(), n.fail)
+
+	c, g := n.data.Config, n.data.Genesis
+	if wait := time.Until(g.Doc.GenesisTime); wait > 0 {
+		n.log.Info("waiting for the genesis time", "genesisTime", g.Doc.GenesisTime, "wait", wait.Round(time.Second))
+		if !awake.Sleep(ctx, wait) {
+			return fmt.Errorf("wait for the genesis time: %w", ctx.Err())
+		}
+	}
+	if len(c.P2P.Peers) == 0 && g.Validators > 1 {
+		n.log.Warn("p2p.peers is empty, so this node receives no blocks unless another node connects to it", "home", string(n.home))
+	}
+	if err := n.failureOr(n.startConsensus()); err != nil {
+		return err
+	}
+	n.log.Info("node started", "nodeId", n.ID(), "networkId", n.Network().ID, "chainId", n.Network().ChainID,
+		"height", n.data.Ledger.Height(), "rpc", n.RPCAddress(), "metrics", n.MetricsAddress(), "p2p", c.P2P.Listen)
+	return nil
+}
+
+// runIndex adds committed blocks to the receipt index until ctx ends.
+func (n *Node) runIndex(ctx context.Context) error {
+	results := &replay.Results{Data: n.data, Chain: n.engine.Chain, App: n.data.ExecutionOptions(n.options.Application), Stopping: n.stopping}
+	source := n.source()
+	source.Replay = results.Recompute
+	return errors.Join(n.data.Index.Run(ctx, source), results.Close())
+}
+
+// source returns the committed blocks with their results.
+func (n *Node) source() *backend.Source {
+	return &backend.Source{
+		Executed: n.app.Executed, Decode: n.app.Decode, Blocks: n.engine.Chain.BlockStore, Results: n.engine.Chain.States, Index: n.data.Index,
+		Committed: func() ledger.Height { return ledger.Height(n.settled.Load()) },
+	}
+}
+
+// startConsensus starts CometBFT and the tasks that need it to be running.
+func (n *Node) startConsensus() (err error) {
+	defer func() { // CometBFT panics if a database fails while it replays the WAL
+		if r := recover(); r != nil {
+			if err = n.failureOr(nil); err == nil {
+				panic(r)
+			}
+		}
+	}()
+	if err := n.engine.Start(); err != nil {
+		return err
+	}
+	n.spawn(n.monitor.WatchCommits,
+		func(ctx context.Context) { n.filter.Enforce(ctx, n.engine.Switch()) },
+		func(ctx context.Context) { peers.BackfillHeaders(ctx, n.engine, n.home, n.log) })
+	n.spawnFallible(func(ctx context.Context) error {
+		select {
+		case <-n.app.Failed():
+			return fmt.Errorf("the application failed at height %d: %w", n.data.Ledger.Height(), n.app.Err())
+		case <-ctx.Done():
+			return nil
+		}
 	})
+	// Stop does not wait for these two goroutines, because a dial cannot be cancelled and engine.Wait may
+	// never return.
+	go peers.Dial(n.tasksCtx, n.engine.Switch(), n.home.PeersFile(), n.id, n.data.Config.P2P.Peers, n.log)
+	go func() {
+		if err := n.engine.Wait(); err != nil {
+			n.fail(fmt.Errorf("consensus stopped at height %d: %w", n.data.Ledger.Height(), err))
+		}
+	}()
+	return nil
+}
+
+// Stop answers waiting JSON-RPC calls, stops the node and closes its files. It is idempotent. If ctx ends
+// first, Stop returns ctx's error, and the process can exit without losing data.
+func (n *Node) Stop(ctx context.Context) error {
+	return n.stopOnce(ctx, func() error {
+		n.app.Release()
+		err := n.api.Shutdown(ctx)
+		n.endTasks()
+		return errors.Join(err, n.engine.Stop(), n.close())
+	})
+}
+
+// close closes the components that open created.
+func (n *Node) close() (err error) {
+	if n.validator != nil {
+		err = n.validator.Close()
+	}
+	if n.app != nil {
+		n.app.Close()
+	}
+	if n.data != nil {
+		err = errors.Join(err, n.data.Close())
+	}
 	return err
 }
 
-// committed hears of every commit, within it, and must not block.
-func (n *Node) committed(height ledger.Height) {
-	n.lastCommit.Store(int64(time.Since(n.born)))
-	n.settled.Store(uint64(height))
-	if x := n.follower.Load(); x != nil {
-		x.Notify()
+// WaitReady waits until the node serves its first block and is ready for clients, or until ctx ends.
+func (n *Node) WaitReady(ctx context.Context) error {
+	if err := n.data.Index.WaitHeight(ctx, 1); err != nil {
+		return err
 	}
-	if n.snapshots != nil { // there are none while stored blocks are run at the start
-		n.snapshots.Committed(n.store.Time())
+	for len(n.monitor.Unready()) > 0 {
+		if !awake.Sleep(ctx, 20*time.Millisecond) {
+			return ctx.Err()
+		}
 	}
-	select {
-	case n.signed <- height:
-	default: // the watch is busy with an earlier one, which tells as much
-	}
-}
-
-// lastBlock is when this node committed its last block; when it was made where it
-// has committed none since.
-func (n *Node) lastBlock() time.Time { return n.born.Add(time.Duration(n.lastCommit.Load())) }
-
-// membersChanged hears of it when a block changed a member, and must not block.
-func (n *Node) membersChanged() {
-	select {
-	case n.members <- struct{}{}:
-	default: // the review is still to come
-	}
-}
-
-// mayBeBehind reports whether the state may be older than the network's: the node
-// is behind, or has no block yet.
-func (n *Node) mayBeBehind() bool {
-	return n.store.Height() == 0 || n.env != nil && n.CatchingUp()
-}
-
-// source is the chain as the receipt index reads it.
-func (n *Node) source() *backend.Source {
-	return &backend.Source{
-		Executed: n.app.Executed, Blocks: n.env.BlockStore, Results: n.env.StateStore,
-		Committed: func() ledger.Height { return ledger.Height(n.settled.Load()) }, Decode: n.app.Decode,
-		Index: n.index, Again: n.again.block,
-	}
+	return nil
 }
 
 // ID returns the node's ID: 40 hexadecimal digits.
-func (n *Node) ID() string { return string(n.key.ID()) }
-
-// Height returns the highest height that the node answers for: committed, and
-// indexed.
-func (n *Node) Height() ledger.Height { return n.index.Height() }
-
-// CatchingUp reports whether the network may have blocks that this node has not.
-func (n *Node) CatchingUp() bool { return n.syncStatus().state == behind }
-
-// syncing reports whether CometBFT fetches blocks and takes no part in consensus yet.
-// That ends once, and says nothing of what comes after.
-func (n *Node) syncing() bool { return n.env.ConsensusReactor.WaitSync() }
+func (n *Node) ID() string { return string(n.id) }
 
 // Network returns the identity of the node's network.
 func (n *Node) Network() *ledger.Network { return n.app.Network() }
 
-// Backend returns the node as its RPC sees it, for programs in the same process.
+// Height returns the highest height that the node serves, which is committed and indexed.
+func (n *Node) Height() ledger.Height { return n.data.Index.Height() }
+
+// CatchingUp reports whether the network may have blocks that this node lacks.
+func (n *Node) CatchingUp() bool { return n.sync.CatchingUp() }
+
+// Backend returns the interface behind JSON-RPC, for programs in the same process.
 func (n *Node) Backend() rpc.Backend { return n.backend }
 
-// ExplorerSource is the chain for an explorer in this process.
-func (n *Node) ExplorerSource() explorer.Source {
-	return backend.NewExplorerSource(n.backend, n.source(), n.genesis)
-}
+// RPCAddress returns the host:port of JSON-RPC, after Start.
+func (n *Node) RPCAddress() string { return n.api.RPCAddress() }
+
+// MetricsAddress returns the host:port of metrics and health checks, or "" if they are disabled.
+func (n *Node) MetricsAddress() string { return n.api.MetricsAddress() }

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/genesis"
-
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/p2p"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // What New cannot start from is an error that says what is wrong, and the home
@@ -52,7 +52,7 @@ func TestNewRefuses(t *testing.T) {
 				t.Fatal(err)
 			}
 			devnettest.Replace(t, home.GenesisFile(), later)
-		}, fmt.Sprintf("that is of the network %q and has the hash %s, and this one", began.NetworkID, began.Hash)},
+		}, fmt.Sprintf("started from (network %q, hash %s)", began.NetworkID, began.Hash)},
 		{"no node key", func(t *testing.T, _ *config.Config) { devnettest.Replace(t, home.NodeKeyFile(), nil) }, "node_key.json"},
 		{"no validator key", func(t *testing.T, _ *config.Config) { devnettest.Replace(t, home.ValidatorKeyFile(), nil) }, "priv_validator_key.json"},
 	} {
@@ -148,7 +148,7 @@ func TestStrangerIsTurnedAway(t *testing.T) {
 	case <-time.After(devnettest.Patience):
 		t.Fatal("nobody was turned away")
 	}
-	if n.Height() != 0 || net.nodes[1].chain.Switch().Peers().Size() != 0 {
+	if n.Height() != 0 || net.nodes[1].engine.Switch().Peers().Size() != 0 {
 		t.Error("the stranger was let in")
 	}
 	net.stop(0)
@@ -173,11 +173,28 @@ func (h turnedAway) WithAttrs([]slog.Attr) slog.Handler       { return h }
 func (h turnedAway) WithGroup(string) slog.Handler            { return h }
 
 func (h turnedAway) Handle(_ context.Context, r slog.Record) error {
-	if strings.Contains(r.Message, "turned away") {
+	if strings.Contains(r.Message, "rejected a connection") {
 		r.Attrs(func(a slog.Attr) bool {
 			h.ids <- a.Value.String()
 			return false
 		})
 	}
 	return nil
+}
+
+// A node can hold the lock for a long time before it listens, while it replays blocks.
+func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+	noErrors(t, err)
+	net.nodes[0] = n
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var status string
+	client := control.Client{DataDir: n.home.DataDir(), Timeout: time.Hour, Reporter: control.Reporter{Progress: func(s string) { status = s; cancel() }}}
+	_, _ = client.CallOr(ctx, control.Request{Command: control.Snapshot}, func() error { return store.ErrLocked })
+	if !strings.Contains(status, "Waiting up to 1h") {
+		t.Errorf("the command reports %q", status)
+	}
 }

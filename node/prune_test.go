@@ -16,12 +16,10 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/explorer/remote"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/archive"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/replay"
-	"github.com/tallystick/tallystick/node/snapshot"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
 // forgetful is a network that keeps few blocks, and needs no evidence older than some seconds.
@@ -70,16 +68,16 @@ func TestPrune(t *testing.T) {
 	// Headers outlast their blocks, and go too.
 	grow(func() bool {
 		for _, node := range net.nodes[:fifth] {
-			if base := node.env.BlockStore.Base(); base < 60 || node.env.BlockStore.LoadBlockMeta(10) != nil {
+			if base := node.engine.Chain.BlockStore.Base(); base < 60 || node.engine.Chain.BlockStore.LoadBlockMeta(10) != nil {
 				return false
 			}
 		}
 		return true
 	})
 	for i, node := range net.nodes[:fifth] {
-		blocks := node.env.BlockStore
-		if blocks.LoadBlock(blocks.Base()-1) != nil || blocks.LoadBlock(blocks.Base()) == nil || node.index.Base() < ledger.Height(blocks.Base()) {
-			t.Errorf("validator %d has blocks from %d, and its index begins at %d", i, blocks.Base(), node.index.Base())
+		blocks := node.engine.Chain.BlockStore
+		if blocks.LoadBlock(blocks.Base()-1) != nil || blocks.LoadBlock(blocks.Base()) == nil || node.data.Index.Base() < ledger.Height(blocks.Base()) {
+			t.Errorf("validator %d has blocks from %d, and its index begins at %d", i, blocks.Base(), node.data.Index.Base())
 		}
 		net.notKept(i)
 	}
@@ -88,8 +86,8 @@ func TestPrune(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.Verify(net.nodes[0].genesis, func(archive.Range) error { return nil }); err != nil || int64(a.Last()) < net.nodes[0].env.BlockStore.Base() {
-		t.Errorf("the archive goes up to block %d, of which the node has those from %d: %v", a.Last(), net.nodes[0].env.BlockStore.Base(), err)
+	if err := a.Verify(net.nodes[0].data.Genesis, func(archive.Range) error { return nil }); err != nil || int64(a.Last()) < net.nodes[0].engine.Chain.BlockStore.Base() {
+		t.Errorf("the archive goes up to block %d, of which the node has those from %d: %v", a.Last(), net.nodes[0].engine.Chain.BlockStore.Base(), err)
 	}
 	if n, err := testutil.GatherAndCount(net.nodes[0].registry, "tallystick_archive_height", "tallystick_archive_failing"); n != 2 || err != nil {
 		t.Errorf("%d archive metrics, %v", n, err)
@@ -102,10 +100,10 @@ func TestPrune(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nodes.Close()
-	apart := replay.New(remote.New(nodes), a.Dir)
+	apart := explorerhost.WithArchives(remote.New(nodes), a.Dir)
 	defer apart.Close()
 	checkExplorer(t, apart, net.nodes[0].Height())
-	began := net.nodes[2].index.Base()
+	began := net.nodes[2].data.Index.Base()
 	net.stop(2, 3)
 	if err := errors.Join(os.RemoveAll(net.files.Home(2).IndexDir()), os.RemoveAll(net.files.Home(2).LedgerDir())); err != nil {
 		t.Fatal(err)
@@ -122,8 +120,8 @@ func TestPrune(t *testing.T) {
 		t.Fatal(err)
 	}
 	node := net.start(2)
-	if base := node.index.Base(); !slices.Contains(node.snapshotHeights(), base) || base < began {
-		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshotHeights())
+	if base := node.data.Index.Base(); !slices.Contains(node.snapshots.Heights(), base) || base < began {
+		t.Errorf("the index began at %d, and begins at %d now that it was made anew; there are snapshots of %v", began, base, node.snapshots.Heights())
 	}
 	// Retained history may come to start at that snapshot, and the final audit then needs it.
 	if err := os.Rename(away, chunk); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -150,44 +148,4 @@ func TestPrune(t *testing.T) {
 		}
 	}
 	net.sound(top)
-}
-
-// Of the log of consensus the parts before the last blocks go, and what is written at present
-// stays.
-func TestRemoveOldLogs(t *testing.T) {
-	log, now := filepath.Join(t.TempDir(), "wal"), time.Now()
-	for name, age := range map[string]time.Duration{"": time.Hour, ".000": time.Hour, ".001": time.Minute, ".bak": time.Hour} {
-		if err := errors.Join(os.WriteFile(log+name, nil, 0o600), os.Chtimes(log+name, now, now.Add(-age))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := removeOld(log, now.Add(-logKept)); err != nil {
-		t.Fatal(err)
-	}
-	left, err := filepath.Glob(log + "*")
-	if want := []string{log, log + ".001", log + ".bak"}; err != nil || !slices.Equal(left, want) {
-		t.Errorf("%v are left, %v, and not %v", left, err, want)
-	}
-}
-
-// While a height stands still, the log has the votes on it from before the last start, and stays
-// whole.
-func TestLogOfHeightAtWorkStays(t *testing.T) {
-	home := nodehome.Dir(t.TempDir())
-	state, err := store.Open(home.LedgerDir(), store.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer state.Close()
-	n := &Node{home: home, store: state, born: time.Now()}
-	log, old := home.ConsensusLogFile()+".000", n.born.Add(-time.Hour)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(log), 0o700), os.WriteFile(log, nil, 0o600), os.Chtimes(log, old, old)); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.removeLogsFrom(state.Height()); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := os.Stat(log); err != nil {
-		t.Error(err)
-	}
 }

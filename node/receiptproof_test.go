@@ -11,13 +11,12 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/node/backend"
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -35,7 +34,7 @@ func (n *testnet) proofOfReceipt(i int, hash crypto.Hash) *wire.ReceiptProof {
 		p, err := n.nodes[i].backend.ReceiptProof(hash)
 		var early *native.NotYetProvableError
 		if errors.As(err, &early) {
-			err = n.nodes[i].index.WaitHeight(ctx, ledger.Height(early.Height+1))
+			err = n.nodes[i].data.Index.WaitHeight(ctx, ledger.Height(early.Height+1))
 			if err == nil {
 				continue
 			}
@@ -193,7 +192,7 @@ func checkFullProof(t *testing.T, net *testnet, hash crypto.Hash, trust proof.Tr
 // checkProofsOfSource asks as the explorer does.
 func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.Trust) {
 	t.Helper()
-	src := net.nodes[0].ExplorerSource()
+	src := net.nodes[0].explorerSource()
 	p, err := src.ReceiptProof(t.Context(), tx.Hash)
 	if err != nil || p == nil {
 		t.Fatal(err)
@@ -206,7 +205,7 @@ func checkProofsOfSource(t *testing.T, net *testnet, tx *ledger.Tx, trust proof.
 	}
 	forgetful := *net.nodes[0].backend
 	forgetful.Blocks = pruned{forgetful.Blocks}
-	src = backend.NewExplorerSource(&forgetful, net.nodes[0].source(), net.nodes[0].genesis)
+	src = explorerhost.NewSource(&forgetful, net.nodes[0].source(), net.nodes[0].data.Genesis)
 	if _, err := src.ReceiptProof(t.Context(), tx.Hash); !errors.Is(err, explorer.ErrPruned) {
 		t.Errorf("of a pruned block: %v", err)
 	}
@@ -244,7 +243,7 @@ func TestReceiptGoesWhileItIsProved(t *testing.T) {
 	b := *n.backend
 	b.Blocks = prunedMeanwhile{b.Blocks, func(int64) {
 		// The index publishes its base before it deletes a block's records, so wait for one more.
-		if err := n.index.Prune(t.Context(), height+1); err != nil {
+		if err := n.data.Index.Prune(t.Context(), height+1); err != nil {
 			t.Error(err)
 		}
 	}}

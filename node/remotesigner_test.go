@@ -15,9 +15,9 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/remotesigner"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
 // A node that has stopped lets its signer go: the next one in the same process has it.

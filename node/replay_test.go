@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/replay"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 )
 
 // prunedSource is a node that has the blocks from base on.
@@ -42,8 +42,8 @@ func TestExplorerFromArchives(t *testing.T) {
 		net.commit(0, nonce)
 	}
 	a := net.archived(0, t.TempDir())
-	node := net.nodes[0].ExplorerSource()
-	src := replay.New(prunedSource{node, a.Last()}, a.Dir)
+	node := net.nodes[0].explorerSource()
+	src := explorerhost.WithArchives(prunedSource{node, a.Last()}, a.Dir)
 	defer src.Close()
 	for _, heights := range [][2]ledger.Height{{3, 4}, {1, a.Last() + 1}, {1, 2}} { // the last one is run again
 		for h := heights[0]; h < heights[1]; h++ {
@@ -67,7 +67,7 @@ func TestExplorerFromArchives(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(t, a.Dir, filepath.Base(file), good[:len(good)/2], 0o600)
-	mended := replay.New(prunedSource{node, a.Last()}, a.Dir)
+	mended := explorerhost.WithArchives(prunedSource{node, a.Last()}, a.Dir)
 	defer mended.Close()
 	if _, err := mended.Block(t.Context(), 2); !errors.Is(err, explorer.ErrArchive) || !strings.Contains(err.Error(), file) {
 		t.Errorf("of a damaged file: %v", err)
@@ -83,10 +83,10 @@ func TestExplorerFromArchives(t *testing.T) {
 	other.commit(0, 0)
 	other.commit(0, 1)
 	foreign := other.archived(0, t.TempDir())
-	for want, src := range map[string]*replay.Source{
-		"the archive " + none + " has no block 1":               replay.New(prunedSource{node, a.Last()}, none),
-		fmt.Sprintf("the archives go up to block %d", a.Last()): replay.New(prunedSource{node, a.Last() + 2}, a.Dir),
-		"is of another network than the node":                   replay.New(prunedSource{node, a.Last()}, foreign.Dir),
+	for want, src := range map[string]*explorerhost.ArchiveSource{
+		"the archive " + none + " has no block 1":                    explorerhost.WithArchives(prunedSource{node, a.Last()}, none),
+		fmt.Sprintf("the archives, which end at block %d", a.Last()): explorerhost.WithArchives(prunedSource{node, a.Last() + 2}, a.Dir),
+		"belongs to a different network than the node":               explorerhost.WithArchives(prunedSource{node, a.Last()}, foreign.Dir),
 	} {
 		if _, err := src.Block(t.Context(), 1); !errors.Is(err, explorer.ErrPruned) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, and not %q", err, want)
@@ -113,9 +113,9 @@ func TestExplorerOfJoined(t *testing.T) {
 	}
 	f.start(0)
 	f.ready(0)
-	f.status("it says what it lacks", func(s query.Status) bool { return strings.Contains(s.Error, "an archive that has it") })
+	f.status("it says what it lacks", func(s query.Status) bool { return strings.Contains(s.Error, "an archive that contains the block") })
 	f.pays(1)
-	if _, page := f.get("/blocks"); strings.Contains(page, "catching up") || !strings.Contains(page, "an archive that has it") {
+	if _, page := f.get("/blocks"); strings.Contains(page, "catching up") || !strings.Contains(page, "an archive that contains the block") {
 		t.Errorf("the page says that it goes on, or not what it lacks: %s", page)
 	}
 	f.log.mu.Lock()

@@ -4,16 +4,20 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"strconv"
 	"testing"
 
-	cometconfig "github.com/cometbft/cometbft/config"
 	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/crypto"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 // A release has come to wrong results on half of the validators, and the network stands. All undo
@@ -29,12 +33,8 @@ func TestRollBack(t *testing.T) {
 	}
 	last++ // has the root of the payment, and then nothing is to be done
 	explorer := func() ledger.Height {
-		db := net.nodes[0].explored.Load()
-		if db == nil {
-			return 0
-		}
-		at, _ := db.Height()
-		return at
+		needs, _ := net.nodes[0].explorer.Needs()
+		return needs.Above
 	}
 	for i := range net.nodes {
 		net.reach(i, last)
@@ -56,20 +56,20 @@ func TestRollBack(t *testing.T) {
 		verdict, err := stood.Backend().Submit(t.Context(), net.transfer(stood.Network(), 5).Raw)
 		return err == nil && verdict.Code == ledger.Applied
 	})
-	net.until("the validators do not agree", func() bool { return stood.consensus.GetRoundState().Round >= 2 })
+	net.until("the validators do not agree", func() bool { return stood.engine.Consensus.GetRoundState().Round >= 2 })
 	net.stop()
-	if at := stood.store.Height(); at != last {
+	if at := stood.data.Ledger.Height(); at != last {
 		t.Fatalf("the network went on to block %d", at)
 	}
 	for i := range net.nodes {
 		for range 2 { // which comes to the same
-			undone, err := RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), Options{Logger: net.log})
+			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), recovery.Options{Log: net.log})
 			if err != nil || undone.Height != last {
 				t.Fatalf("block %v is undone, and not %d: %v", undone, last, err)
 			}
 		}
 	}
-	db, err := explorerstore.Open(t.Context(), stood.explorerPlace())
+	db, err := explorerstore.Open(t.Context(), stood.home.ExplorerFile())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,8 +94,8 @@ func (n *testnet) falsify(i int) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	height, at := node.store.Height(), node.store.Time()
-	meta := node.env.BlockStore.LoadBlockMeta(int64(height) - 1)
+	height, at := node.data.Ledger.Height(), node.data.Ledger.Time()
+	meta := node.engine.Chain.BlockStore.LoadBlockMeta(int64(height) - 1)
 	if err := node.Stop(n.t.Context()); err != nil {
 		n.t.Fatal(err)
 	}
@@ -115,8 +115,8 @@ func (n *testnet) falsify(i int) {
 		n.t.Fatal(err)
 	}
 	root := s.Root()
-	dbs := &databases{dir: node.home.DataDir()}
-	db, err := dbs.provide(&cometconfig.DBContext{ID: stateDatabase})
+	dbs := &comet.Databases{Dir: node.home.DataDir()}
+	db, err := dbs.Open(comet.StateDB)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -129,4 +129,30 @@ func (n *testnet) falsify(i int) {
 	if err := errors.Join(states.Save(state), dbs.Close()); err != nil {
 		n.t.Fatal(err)
 	}
+}
+
+func TestRollBackExplainsACorruptDatabase(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	net.commit(0, 0)
+	net.stop()
+	home := net.files.Home(0)
+	db, err := pebbledb.OpenAtRest(comet.BlockDB, home.DataDir()) // moves the log into a table
+	noErrors(t, err)
+	noErrors(t, db.Close())
+	tables, err := filepath.Glob(filepath.Join(comet.DBPath(home.DataDir(), comet.BlockDB), "*.sst"))
+	if err != nil || len(tables) == 0 {
+		t.Fatal("the block store has no tables", err)
+	}
+	for _, table := range tables {
+		data, err := os.ReadFile(table)
+		noErrors(t, err)
+		for i := 4; i < len(data)/2; i += 256 { // in every data block
+			data[i] ^= 1
+		}
+		noErrors(t, os.WriteFile(table, data, 0o600))
+	}
+	_, err = recovery.RollBack(t.Context(), net.o.Configuration(0, net.files.Identities), string(home), recovery.Options{Log: net.log})
+	errorContains(t, err, "check the disk, then move")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/storage/replay"
+	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
 // Results that the receipt index has are removed from CometBFT's store, and nobody misses them:
@@ -43,7 +46,7 @@ func TestSavedResults(t *testing.T) {
 				t.Errorf("%s transfer %d has\n%s\nand had\n%s", when, i, text, receipts[i])
 			}
 		}
-		checkExplorer(t, net.nodes[0].ExplorerSource(), net.nodes[0].Height())
+		checkExplorer(t, net.nodes[0].explorerSource(), net.nodes[0].Height())
 	}
 	var last ledger.Height
 	for nonce := range ledger.Nonce(9) {
@@ -51,14 +54,14 @@ func TestSavedResults(t *testing.T) {
 	}
 	receipts = all()
 
-	if more, err := net.nodes[0].removeSomeResults(int64(last)); more || err != nil {
+	if more, err := net.nodes[0].engine.Chain.DeleteResults(int64(last)); more || err != nil {
 		t.Fatalf("more to remove: %v, %v", more, err)
 	}
 	for _, height := range []int64{1, int64(last)} {
-		if _, err := net.nodes[0].env.StateStore.LoadFinalizeBlockResponse(height); !errors.As(err, new(sm.ErrNoABCIResponsesForHeight)) {
+		if _, err := net.nodes[0].engine.Chain.States.LoadFinalizeBlockResponse(height); !errors.As(err, new(sm.ErrNoABCIResponsesForHeight)) {
 			t.Errorf("the results of block %d are still there: %v", height, err)
 		}
-		if has, err := net.nodes[0].databases.named(blockDatabase).Has(seenCommitKey(height)); has || err != nil {
+		if has, err := net.nodes[0].engine.Chain.BlockDB.Has(fmt.Appendf(nil, "SC:%d", height)); has || err != nil {
 			t.Errorf("the commit that was seen first of block %d is still there: %v, %v", height, has, err)
 		}
 	}
@@ -67,25 +70,22 @@ func TestSavedResults(t *testing.T) {
 	// However many blocks must be run again, the node can stop.
 	n, quit := net.nodes[0], make(chan struct{})
 	close(quit)
-	stopping := &rerun{dir: filepath.Join(t.TempDir(), "rerun"), Node: &Node{
-		home: n.home, config: n.config, options: n.options, log: n.log, genesis: n.genesis, databases: n.databases, env: n.env, quit: quit,
-	}}
-	_, err := stopping.block(n.env.BlockStore.LoadBlock(int64(last)))
-	if !errors.Is(err, context.Canceled) || stopping.state.Height() >= last { // it may have begun with a snapshot
+	stopping := &replay.Results{Data: n.data, Chain: n.engine.Chain, Stopping: quit}
+	if _, err := stopping.Recompute(n.engine.Chain.LoadBlock(int64(last))); !errors.Is(err, context.Canceled) {
 		t.Errorf("a node that stops runs blocks again: %v", err)
 	}
-	if err := stopping.close(); err != nil {
+	if err := stopping.Close(); err != nil {
 		t.Fatal(err)
 	}
 	net.commit(0, 9)
 	net.stop()
-	if _, err := AuditHome(t.Context(), net.files.Home(0), AuditOptions{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}); err != nil {
+	if _, err := audit.OfHome(t.Context(), net.files.Home(0), audit.Request{Dir: filepath.Join(t.TempDir(), "audit"), Progress: func(_, _ ledger.Height) {}}); err != nil {
 		t.Errorf("an audit misses them: %v", err)
 	}
 	net.start(0)
 	net.ready(0)
 
-	again := net.nodes[0].again.dir
+	again := filepath.Join(net.files.Home(0).IndexDir(), "rerun")
 	for _, when := range []string{"with a new index", "with a new index that was begun"} {
 		net.stop()
 		home := net.files.Home(0)

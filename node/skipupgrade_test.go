@@ -60,7 +60,7 @@ func TestNetworkSkipsUpgrade(t *testing.T) {
 	restart(0)
 	restart(1)
 	n.exports(1, "tallystick_node_unsupported_upgrade_height 0\n")
-	n.until("those that were told are connected", func() bool { return n.nodes[0].chain.Switch().Peers().Size() == 3 })
+	n.until("those that were told are connected", func() bool { return n.nodes[0].engine.Switch().Peers().Size() == 3 })
 	if top := n.nodes[0].Height(); top != height-1 {
 		t.Errorf("two of four have gone on to height %d", top)
 	}
@@ -127,7 +127,7 @@ func (n *testnet) saysHalted(i int, nonce ledger.Nonce) {
 	if err != nil || !strings.Contains(status.Halted, advice) || !slices.Equal(status.Protocols, ledger.Protocols()) {
 		n.t.Errorf("the status of validator %d is %+v, %v", i, status, err)
 	}
-	if reasons := strings.Join(n.nodes[i].unready(), "; "); !strings.Contains(reasons, advice) {
+	if reasons := strings.Join(n.nodes[i].monitor.Unready(), "; "); !strings.Contains(reasons, advice) {
 		n.t.Errorf("validator %d is not ready: %s", i, reasons)
 	}
 	pending, err := b.Pending(native.PendingQuery{Limit: 1})

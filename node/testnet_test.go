@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/storage/archiver"
 )
 
 // Validators wait more than they compute: more tests than usual run at a time, unless
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", strconv.Itoa(4*runtime.GOMAXPROCS(0))); err != nil {
 		panic(err)
 	}
-	StopWithin, archiveRange = devnettest.Patience, 50
+	StopWithin, archiver.RangeBlocks = devnettest.Patience, 50
 	os.Exit(m.Run())
 }
 
@@ -103,7 +103,7 @@ func (n *testnet) ready(i int) {
 	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
 	defer cancel()
 	if err := n.nodes[i].WaitReady(ctx); err != nil {
-		n.t.Fatalf("validator %d at height %d is not ready: %v; %v", i, n.nodes[i].Height(), err, n.nodes[i].unready())
+		n.t.Fatalf("validator %d at height %d is not ready: %v; %v", i, n.nodes[i].Height(), err, n.nodes[i].monitor.Unready())
 	}
 }
 
@@ -176,7 +176,7 @@ func (n *testnet) reach(i int, height ledger.Height) {
 	n.t.Helper()
 	ctx, cancel := context.WithTimeout(n.t.Context(), devnettest.Patience)
 	defer cancel()
-	if err := n.nodes[i].index.WaitHeight(ctx, height); err != nil {
+	if err := n.nodes[i].data.Index.WaitHeight(ctx, height); err != nil {
 		n.t.Fatalf("validator %d is at height %d, not %d: %v", i, n.nodes[i].Height(), height, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -49,7 +50,7 @@ func TestOneValidatorGoesOn(t *testing.T) {
 	}
 	net.startAll()
 	net.commit(0, 1)
-	if _, err := os.Stat(home.ValidatorHoldFile()); !os.IsNotExist(err) {
+	if _, err := os.Stat(home.ValidatorPauseFile()); !os.IsNotExist(err) {
 		t.Errorf("it held its votes back: %v", err)
 	}
 }
@@ -72,13 +73,13 @@ func TestValidatorsThatLostTheirDataStartNoNewHistory(t *testing.T) {
 	}
 	for i, n := range net.nodes {
 		// A validator that has reached the prevote step was asked for its signature.
-		for n.consensus.GetRoundState().Step < cstypes.RoundStepPrevote && n.Height() == 0 {
-			pause(t.Context(), 10*time.Millisecond)
+		for n.engine.Consensus.GetRoundState().Step < cstypes.RoundStepPrevote && n.Height() == 0 {
+			awake.Sleep(t.Context(), 10*time.Millisecond)
 		}
 		if _, err := os.Stat(n.home.ValidatorStateFile()); !os.IsNotExist(err) {
 			t.Errorf("validator %d signed something: %v", i, err)
 		}
-		if why := n.votesHeld(); !strings.Contains(why, "will not start a new history") {
+		if why := n.validator.Paused(); !strings.Contains(why, "will not start a new history") {
 			t.Errorf("validator %d reports %q", i, why)
 		}
 	}

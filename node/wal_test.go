@@ -29,7 +29,7 @@ func TestLostMarkIsAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.nodes[0] = node
-	height := node.env.BlockStore.Height() // after the replay, before consensus
+	height := node.engine.Chain.BlockStore.Height() // after the replay, before consensus
 	if err := node.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,8 @@ import (
 // everyMethod and theDocument are made without a node: nothing is asked of it.
 var everyMethod, theDocument = func() ([]*jsonrpc.Method, []byte) {
 	native := native.New(context.Background(), &memory{}, nil)
-	methods, document, err := withDocument(slices.Concat(native.Methods(), eth.New(&memory{}, native, "dev", 1, time.Now).Methods()), "dev")
+	methods, generate := withDocument(slices.Concat(native.Methods(), eth.New(&memory{}, native, "dev", 1, time.Now).Methods()), "dev")
+	document, err := generate()
 	if err != nil {
 		panic(err)
 	}

@@ -3,6 +3,7 @@ package rpc
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -16,8 +17,7 @@ import (
 
 const docsPath = "../docs/RPC.md"
 
-// The generated parts of docs/RPC.md stand between marks; the rest is written
-// by hand.
+// The generated parts of docs/RPC.md lie between marker comments; the rest is written by hand.
 func TestDocsAreGenerated(t *testing.T) {
 	raw, err := os.ReadFile(docsPath)
 	if err != nil {
@@ -89,10 +89,11 @@ func methodReference(t *testing.T, ethereum bool) string {
 		for _, p := range m.Params {
 			fmt.Fprintf(&out, "- `%s` %s: %s\n", p.Name, typeText(p.Schema), p.Description)
 		}
-		fmt.Fprintf(&out, "- returns %s", typeText(m.Result.Schema))
-		if m.Result.Description != "" {
-			out.WriteString(", " + m.Result.Description)
+		result := typeText(m.Result.Schema)
+		if m.Result.Description != "" { // "null when …"
+			result = strings.TrimSuffix(result, " or null") + ", or " + m.Result.Description
 		}
+		out.WriteString("- returns " + result)
 		var kinds []string
 		for _, e := range m.Errors {
 			kinds = append(kinds, strings.TrimPrefix(e["$ref"], "#/components/errors/"))
@@ -111,16 +112,13 @@ func typeText(s map[string]any) string {
 	}
 	for _, key := range []string{"oneOf", "anyOf"} {
 		if list, ok := s[key].([]any); ok {
-			var parts []string
-			for _, inner := range list {
-				parts = append(parts, typeText(inner.(map[string]any)))
-			}
-			return strings.Join(parts, " or ")
+			return unionText(list)
 		}
 	}
 	switch {
 	case s["const"] != nil:
-		return fmt.Sprintf("%q", s["const"])
+		text, _ := json.Marshal(s["const"])
+		return string(text)
 	case s["enum"] != nil:
 		var values []string
 		for _, v := range s["enum"].([]any) {
@@ -128,21 +126,49 @@ func typeText(s map[string]any) string {
 			values = append(values, string(text))
 		}
 		if len(values) > 8 {
-			return fmt.Sprint(s["type"], " (one of ", len(values), ")")
+			return fmt.Sprint(s["type"], " (one of ", len(values), " values)")
 		}
 		return strings.Join(values, ", ")
 	case s["type"] == "array" && s["maxItems"] == 0.0:
 		return "empty list"
 	case s["type"] == "array":
-		return "list of " + typeText(s["items"].(map[string]any))
+		item := typeText(s["items"].(map[string]any))
+		if strings.Contains(item, " or ") || strings.HasPrefix(item, "one of: ") {
+			return "list (each item is " + item + ")"
+		}
+		return "list of " + item
+	case s["type"] == "object" && s["properties"] != nil:
+		properties := s["properties"].(map[string]any)
+		var fields []string
+		for _, key := range slices.Sorted(maps.Keys(properties)) {
+			fields = append(fields, "`"+key+"`: "+typeText(properties[key].(map[string]any)))
+		}
+		return "{" + strings.Join(fields, ", ") + "}"
 	case s["type"] == "object" && s["additionalProperties"] != nil:
 		if inner, ok := s["additionalProperties"].(map[string]any); ok {
-			return "object of " + typeText(inner)
+			return "map from name to " + typeText(inner)
 		}
-	case s["type"] == "integer":
+	case s["type"] == "integer" && s["minimum"] != nil:
 		return fmt.Sprintf("number %.0f to %s", s["minimum"], bound(s["maximum"]))
 	}
 	return fmt.Sprint(s["type"])
+}
+
+// unionText names the alternatives of a schema. A string alternative is shown with its description.
+func unionText(variants []any) string {
+	var parts []string
+	for _, v := range variants {
+		variant := v.(map[string]any)
+		text := typeText(variant)
+		if d, ok := variant["description"].(string); ok && text == "string" {
+			text += " (" + strings.ToLower(d[:1]) + d[1:] + ")"
+		}
+		parts = append(parts, text)
+	}
+	if len(parts) > 2 {
+		return "one of: " + strings.Join(parts, ", ")
+	}
+	return strings.Join(parts, " or ")
 }
 
 func bound(v any) string {
@@ -195,7 +221,7 @@ func typeReference(t *testing.T) string {
 			inner := properties[key].(map[string]any)
 			optional := ""
 			if !slices.Contains(required, key) {
-				optional = ", may be left out"
+				optional = ", optional"
 			}
 			text := ""
 			if d, ok := inner["description"].(string); ok {
@@ -210,17 +236,17 @@ func typeReference(t *testing.T) string {
 
 func errorReference() string {
 	var out strings.Builder
-	out.WriteString("| code | name | what it means | what to do |\n| --- | --- | --- | --- |\n")
+	out.WriteString("| Code | Name | Description | Hint |\n| --- | --- | --- | --- |\n")
 	for _, k := range jsonrpc.ErrorKinds {
 		fmt.Fprintf(&out, "| %d | `%s` | %s | %s |\n", k.Code, k.Name, cell(k.Meaning), cell(k.Hint))
 	}
-	fmt.Fprintf(&out, "| %d | the ledger's code | the ledger's rules are against the transaction; see below | follow the hint; sign under a new nonce only if ledger_getOutcome says failed |\n", wire.CodeRejected)
+	fmt.Fprintf(&out, "| %d | the ledger's code | the ledger rejected the transaction; see below | follow the hint; sign under a new nonce only if ledger_getOutcome says failed |\n", wire.CodeRejected)
 	return out.String()
 }
 
 func codeReference() string {
 	var out strings.Builder
-	out.WriteString("| `data.code` | `data.name` | message | hint |\n| --- | --- | --- | --- |\n")
+	out.WriteString("| `data.code` | `data.name` | Message | Hint |\n| --- | --- | --- | --- |\n")
 	for _, info := range ledger.Codes() {
 		if info.Code != ledger.Applied {
 			fmt.Fprintf(&out, "| %d | `%s` | %s | %s |\n", info.Code, info.Name, cell(info.Meaning), cell(native.Hints[info.Code]))

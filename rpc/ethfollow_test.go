@@ -341,7 +341,7 @@ func TestFiltersEndAndAreBounded(t *testing.T) {
 	h.result(t, &asked, "eth_newBlockFilter")
 	h.result(t, &silent, "eth_newBlockFilter")
 	for range 3 {
-		now = now.Add(eth.FilterPatience - time.Second)
+		now = now.Add(eth.FilterTTL - time.Second)
 		h.result(t, new([]common.Hash), "eth_getFilterChanges", asked)
 	}
 	h.refused(t, wire.CodeInvalidInput, "filterNotFound", "eth_getFilterChanges", silent)
@@ -360,7 +360,7 @@ func TestFiltersEndAndAreBounded(t *testing.T) {
 		}
 	}
 	h.refused(t, wire.CodeUnavailable, "tooManyFilters", "eth_newBlockFilter")
-	now = now.Add(eth.FilterPatience + time.Second)
+	now = now.Add(eth.FilterTTL + time.Second)
 	for range eth.MaxFilterWords / 2000 { // there is room for as many again
 		h.result(t, new(string), "eth_newFilter", large)
 	}

@@ -235,7 +235,7 @@ func TestEthCallAndEstimate(t *testing.T) {
 		{"approve", map[string]any{"from": bob, "to": euro, "data": data("approve", to, one)}, "", "approve is not possible", "", "approve is not possible"},
 		{"transferFrom", map[string]any{"from": bob, "to": euro, "data": data("transferFrom", to, to, one)}, "", "transferFrom is not possible", "", "transferFrom is not possible"},
 		{"no such function", map[string]any{"from": bob, "to": euro, "data": "0x01020304"}, "", "an asset has no function 0x01020304", "", "an asset has no function 0x01020304"},
-		{"no function", map[string]any{"from": bob, "to": euro}, "", "no call of 0 bytes", "", meaning(ledger.CodeRecipientIsAsset)},
+		{"no function", map[string]any{"from": bob, "to": euro}, "", "the call data has 0 bytes", "", meaning(ledger.CodeRecipientIsAsset)},
 		{"reading in a transaction", map[string]any{"from": bob, "to": euro, "data": data("symbol")}, "*", "", "", meaning(ledger.CodeUnsupportedCall)},
 	} {
 		t.Run(c.name, func(t *testing.T) {

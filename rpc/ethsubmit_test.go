@@ -128,7 +128,7 @@ func TestEthReceiptThatIsAboutToCome(t *testing.T) {
 			if w := h.post(body); strings.Contains(w.Body.String(), `"status"`) || !strings.Contains(w.Body.String(), `"result":null`) {
 				t.Errorf("it is pending, and there is no block: %s", w.Body)
 			}
-			if waited := time.Since(begin); waited != eth.ReceiptPatience {
+			if waited := time.Since(begin); waited != eth.ReceiptDelay {
 				t.Errorf("it waited %s", waited)
 			}
 			asked := make(chan string, 1)

@@ -184,7 +184,7 @@ func TestPastedParameters(t *testing.T) {
 	}
 	short := alice.String()[:6] + "…" + alice.String()[38:]
 	for _, method := range []string{"ledger_getAccount", "ledger_getAsset", "ledger_getHistory"} {
-		if e := h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", method, short); !strings.Contains(e.Message, "short form") {
+		if e := h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", method, short); !strings.Contains(e.Message, "abbreviated") {
 			t.Errorf("%s: %s", method, e.Message)
 		}
 	}

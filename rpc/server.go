@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -14,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/openrpc"
 )
 
-// Backend is the interface to the node that all methods together need.
+// Backend is the node interface that the native and Ethereum methods need.
 type Backend interface {
 	native.Backend
 	eth.Backend
@@ -40,28 +39,25 @@ func NewServer(b Backend, o jsonrpc.Options) (*Server, error) {
 	o = server.Options()
 	native := native.New(server.Stopping(), b, feed.New(server.Stopping(), feedSource{b}))
 	ethereum := eth.New(b, native, o.Version, max(o.MaxConcurrent/2, 1), o.Now)
-	methods, _, err := withDocument(slices.Concat(native.Methods(), ethereum.Methods()), o.Version)
-	if err != nil {
-		return nil, err
-	}
+	methods, _ := withDocument(slices.Concat(native.Methods(), ethereum.Methods()), o.Version)
 	server.Handle(methods)
 	return &Server{server, native, ethereum}, nil
 }
 
 // withDocument adds rpc_discover, which describes all methods including itself.
-func withDocument(methods []*jsonrpc.Method, version string) (all []*jsonrpc.Method, document []byte, err error) {
+func withDocument(methods []*jsonrpc.Method, version string) (all []*jsonrpc.Method, document func() ([]byte, error)) {
 	methods = append(methods, &jsonrpc.Method{
-		Name: "rpc_discover", Summary: "This document.",
-		Description: "Also by the name rpc.discover.",
+		Name: "rpc_discover", Summary: "Get this OpenRPC document.",
+		Description: "Also available as rpc.discover.",
 		Result:      jsonrpc.Returns("openrpc", jsonrpc.SchemaNamed("OpenRPC")),
-		Handle:      func(context.Context, *jsonrpc.Request) (any, error) { return jsonrpc.RawResult(document), nil },
+		Handle: func(context.Context, *jsonrpc.Request) (any, error) {
+			text, err := document()
+			return jsonrpc.RawResult(text), err
+		},
+		Bound: jsonrpc.Allow,
 	})
-	text, err := openrpc.Document(methods, version)
-	if err != nil {
-		return nil, nil, err
-	}
-	document, err = json.Marshal(json.RawMessage(text))
-	return methods, document, err
+	document = openrpc.Lazy(methods, version)
+	return methods, document
 }
 
 // Feed returns the chain as one stream, for other readers in the same process.

@@ -12,9 +12,9 @@ import (
 // steps is the number of ticks into which a timeout is divided.
 const steps = 10
 
-// WithTimeout is like context.WithTimeout, but counts ticks, so that a
-// suspension of any length counts as one tick. The returned context does not
-// report the timeout as a deadline.
+// WithTimeout is like context.WithTimeout, but divides the limit into ticks and counts them, so that a
+// suspension of any length uses up only one tick. The returned context does not report the timeout as a
+// deadline.
 func WithTimeout(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	go func() {
@@ -32,8 +32,8 @@ func WithTimeout(parent context.Context, limit time.Duration) (context.Context, 
 	return limited{ctx}, func() { cancel(context.Canceled) }
 }
 
-// limited makes Err distinguish a timeout from a cancellation. context.Cause
-// still returns a cancellation's cause, which may be any error.
+// The limited type is a context whose Err distinguishes a timeout from a cancellation. context.Cause still
+// returns the error that was given as the cause of a cancellation.
 type limited struct{ context.Context }
 
 func (c limited) Err() error {
@@ -42,4 +42,13 @@ func (c limited) Err() error {
 		return context.DeadlineExceeded
 	}
 	return err
+}
+
+// Sleep waits for d, and returns false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
 }

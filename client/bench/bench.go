@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -42,17 +43,17 @@ type Config struct {
 	Legs     int            // legs per transfer; 1 for SchemeEthereum
 	Accounts int            // MinAccounts..MaxAccounts
 	Duration time.Duration  // duration of the load, excluding funding and signing
-	Scheme   Scheme         //
-	Asset    string         // symbol or address; empty: the settlement asset
-	Funder   client.Signer  // signs for the account that funds the others
+	Scheme   Scheme
+	Asset    string        // symbol or address; empty: the settlement asset
+	Funder   client.Signer // signs for the account that funds the others
 	// Registrar signs for the admin account of the registrar that admits the
-	// accounts. It is nil if receiving a payment creates an account.
+	// accounts. It is nil on an open network, where a first payment creates an account.
 	Registrar client.Signer
 	Seed      string        // determines the accounts: the same seed gives the same accounts
 	Grace     time.Duration // how long to wait for responses after the last send; 0: 30 s
 	Verify    bool          // compare every balance on every node at the end
-	// Stage, if set, receives the progress of the stages before and after the
-	// load: done out of total, or 0 out of 0.
+	// Stage, if set, receives the progress of the stages before and after the load. The done and total arguments
+	// count the stage's steps; both are 0 if the stage does not count steps.
 	Stage func(name string, done, total int)
 	// Live, if set, receives statistics once per second during the load.
 	Live func(Live)
@@ -62,17 +63,17 @@ type Config struct {
 func (c *Config) Check() error {
 	switch {
 	case len(c.URLs) == 0:
-		return fmt.Errorf("no node to drive: name at least one")
+		return fmt.Errorf("no node URL: give at least one")
 	case c.Rate < 0 || c.Rate > MaxRate || c.Rate != c.Rate:
-		return fmt.Errorf("rate %v: must be above 0 and at most %d a second", c.Rate, MaxRate)
+		return fmt.Errorf("rate %v: must be above 0 and at most %d per second", c.Rate, MaxRate)
 	case c.Rate == 0 && (c.Inflight < 1 || c.Inflight > MaxInflight):
 		return fmt.Errorf("in flight %d: must be from 1 to %d", c.Inflight, MaxInflight)
 	case c.Rate > 0 && c.Inflight != 0:
-		return fmt.Errorf("--rate and --inflight: give one of them")
+		return fmt.Errorf("--rate and --inflight: give only one of them")
 	case c.Legs < 1 || c.Legs > ledger.MaxLegs:
 		return fmt.Errorf("legs %d: must be from 1 to %d", c.Legs, ledger.MaxLegs)
 	case c.Scheme == SchemeEthereum && c.Legs != 1:
-		return fmt.Errorf("legs %d: an Ethereum transaction moves one asset to one account, so it must be 1", c.Legs)
+		return fmt.Errorf("legs %d: must be 1, because an Ethereum transaction moves one asset to one account", c.Legs)
 	case c.Accounts < MinAccounts || c.Accounts > MaxAccounts:
 		return fmt.Errorf("accounts %d: must be from %d to %d", c.Accounts, MinAccounts, MaxAccounts)
 	case c.Duration <= 0 || c.Duration > MaxDuration:
@@ -80,7 +81,7 @@ func (c *Config) Check() error {
 	case c.Rate*c.Duration.Seconds() > maxPresigned:
 		return fmt.Errorf("%.0f transactions: at most %d can be signed before the run; lower the rate or the duration", c.Rate*c.Duration.Seconds(), maxPresigned)
 	case c.Funder == nil:
-		return fmt.Errorf("no key of an account that pays")
+		return fmt.Errorf("no key for the funding account")
 	}
 	return nil
 }
@@ -98,13 +99,13 @@ type Result struct {
 	Submitted          uint64    `json:"submitted"`
 	Committed          uint64    `json:"committed"` // applied
 	Refused            uint64    `json:"refused"`   // by a node, or in a block
-	Lost               uint64    `json:"lost"`      // without a definite answer
+	Lost               uint64    `json:"lost"`      // neither committed nor refused, as far as is known
 	TransfersPerSecond float64   `json:"transfersPerSecond"`
-	LatencyMs          LatencyMs `json:"latencyMs"`          // of the committed ones
+	LatencyMs          LatencyMs `json:"latencyMs"`          // of the committed transactions
 	NotTaken           uint64    `json:"notTaken,omitempty"` // were due but reached no mempool; not counted in Submitted
 
 	// Not part of the JSON form.
-	Elapsed      time.Duration     `json:"-"` // from the first due time to the last receipt, or to the end of the grace period if some came later
+	Elapsed      time.Duration     `json:"-"` // from the first due time to the last receipt, or to the end of the grace period if receipts came after it
 	Late         uint64            `json:"-"` // committed, but found only by the final lookup; no latency is recorded
 	Cores        float64           `json:"-"` // CPU seconds that this process used per second of load; 0 if unknown
 	SignedLate   uint64            `json:"-"` // signed during the load, because the presigned transactions ran out
@@ -127,16 +128,20 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if cfg.Stage == nil {
 		cfg.Stage = func(string, int, int) {}
 	}
-	if cfg.Grace == 0 {
-		cfg.Grace = 30 * time.Second
-	}
+	cfg.Grace = cmp.Or(cfg.Grace, 30*time.Second)
 	c, err := client.DialWith(ctx, cfg.Client, cfg.URLs...)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	p, err := prepare(ctx, c, &cfg)
+	p, err := newPlan(ctx, c, &cfg)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.fund(ctx, c, &cfg); err != nil {
+		return nil, err
+	}
+	if err := p.presign(ctx, &cfg); err != nil {
 		return nil, err
 	}
 	first, err := c.Status(ctx)
@@ -152,7 +157,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return e.result(), nil
 	}
 	v := verifier{
-		client: c, plan: p, book: e.book, from: ledger.Height(first.Height), stage: cfg.Stage,
+		client: c, plan: p, results: e.results, from: ledger.Height(first.Height), stage: cfg.Stage,
 		settle: func(ctx context.Context, at ledger.Height) { e.settle(ctx, c, at) },
 	}
 	differences, err := v.run(ctx)
@@ -162,15 +167,4 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	}
 	result.Differences, result.Verified, result.VerifyHeight = differences, true, v.height
 	return result, nil
-}
-
-func prepare(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) {
-	p, err := newPlan(ctx, c, cfg)
-	if err != nil {
-		return nil, err
-	}
-	if err := p.fund(ctx, c, cfg); err != nil {
-		return nil, err
-	}
-	return p, p.presign(ctx, cfg)
 }

@@ -2,7 +2,7 @@
 //
 // # What a run does
 //
-//  1. It derives accounts from a seed, has the registrar admit them if one is
+//  1. It derives accounts from a seed, has the registrar admit them if a registrar is
 //     given, and funds them from one account that holds the asset, using
 //     multi-leg transfers.
 //  2. It signs every transaction before the clock starts. Each is a transfer
@@ -14,7 +14,7 @@
 //  4. It looks up unanswered transactions by hash. Any that are neither
 //     committed nor refused count as lost.
 //  5. Optionally, it compares every balance of every account on every node with
-//     the balance that the receipts imply, and the nodes' blocks with each other
+//     the balance that the receipts imply, and compares the nodes' blocks
 //     (verify.go).
 //
 // # What it shares with the client
@@ -36,6 +36,6 @@
 // # Retries
 //
 // A transaction can be committed only once, so if a node crashes, is busy or
-// does not respond, the same bytes are safely sent to another. No transaction
+// does not respond, the same bytes are safely sent to another node. No transaction
 // is signed twice.
 package bench

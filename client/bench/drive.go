@@ -8,29 +8,29 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
 // engine sends a plan's transactions over the links.
 type engine struct {
-	cfg  *Config
-	plan *plan
-	book *recorder
+	cfg     *Config
+	plan    *plan
+	results *recorder
 	router
 	slots chan struct{} // one element per transaction in flight; nil at a fixed rate
-	lost  []crypto.Hash // set by settle
 
-	start time.Time
-	cpu   time.Duration // process CPU time: at the start, and afterwards the time used by drive
-	drove time.Duration // how long drive took
-	late  uint64        // transactions signed during the load; owned by feed
+	start   time.Time
+	cpu     time.Duration // the process's CPU time when drive starts; once drive ends, the CPU time that it used
+	elapsed time.Duration // how long drive took
+	late    uint64        // transactions signed during the load; owned by feed
 
-	jobs  sync.Mutex      // guards the fields below
-	open  map[uint64]*job // jobs without a response
-	doubt []*job          // rejected jobs, of which an earlier send may have been accepted
-	unfed bool            // feed has ended
-	done  chan struct{}   // closed when feed has ended and open is empty
+	jobs      sync.Mutex      // guards the fields below
+	open      map[uint64]*job // jobs without a response
+	inDoubt   []*job          // jobs that were rejected, but may have been accepted on an earlier send
+	feedEnded bool            // feed has ended
+	done      chan struct{}   // closed when feed has ended and open is empty
 }
 
 // The delay before resending a job that a node did not accept starts at
@@ -38,18 +38,17 @@ type engine struct {
 const (
 	firstPause = 20 * time.Millisecond
 	lastPause  = time.Second
-	// interrupted is the maximum grace period after the user interrupts the run.
+	// The interrupted constant is the maximum grace period after the user interrupts the run.
 	interrupted = 3 * time.Second
 	// maxLost is the maximum number of lost transaction hashes to report.
 	maxLost = 10
-	// company is how long a due transaction waits to be batched with the
-	// following ones, so that one timer serves many at a high rate. It counts as
-	// latency.
-	company = 2 * time.Millisecond
+	// batchDelay is how long a due transaction waits to be batched with the following ones, so that at a high
+	// rate one timer serves many transactions. The delay counts as latency.
+	batchDelay = 2 * time.Millisecond
 )
 
 func newEngine(cfg *Config, p *plan) *engine {
-	e := &engine{cfg: cfg, plan: p, book: newRecorder(p), open: make(map[uint64]*job), done: make(chan struct{})}
+	e := &engine{cfg: cfg, plan: p, results: newRecorder(p), open: make(map[uint64]*job), done: make(chan struct{})}
 	e.ready = sync.NewCond(&e.router.mu)
 	if cfg.Rate == 0 {
 		e.slots = make(chan struct{}, cfg.Inflight)
@@ -57,16 +56,13 @@ func newEngine(cfg *Config, p *plan) *engine {
 	return e
 }
 
-// drive sends the plan's transactions when they are due. It returns when all
-// have been answered, or when the grace period after the last one ends.
+// drive sends the plan's transactions when they are due. It returns when all have been answered, or when the
+// grace period for late responses ends.
 func (e *engine) drive(ctx context.Context) {
 	linked, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	for _, u := range e.cfg.URLs {
-		// The URL has already been dialled, so it is well formed.
-		if l, err := newLink(u, e); err == nil {
-			e.links = append(e.links, l)
-		}
+		e.links = append(e.links, newLink(u, e))
 	}
 	for _, l := range e.links {
 		running.Go(func() { l.run(linked) })
@@ -86,11 +82,11 @@ func (e *engine) drive(ctx context.Context) {
 	stopReports()
 	cancel()
 	running.Wait()
-	e.cpu, e.drove = processTime()-e.cpu, time.Since(e.start)
-	// Transactions that no node can have accepted need no lookup.
+	e.cpu, e.elapsed = processTime()-e.cpu, time.Since(e.start)
+	// A transaction needs a lookup only if some node may have accepted it.
 	unanswered := len(e.open)
-	maps.DeleteFunc(e.open, func(_ uint64, j *job) bool { return !j.doubt })
-	e.book.notTaken(unanswered - len(e.open))
+	maps.DeleteFunc(e.open, func(_ uint64, j *job) bool { return !j.inDoubt })
+	e.results.notTaken(unanswered - len(e.open))
 }
 
 // feed queues jobs until the duration is over. At a fixed rate it queues every
@@ -114,20 +110,19 @@ func (e *engine) feed(ctx context.Context) {
 		e.jobs.Lock()
 		e.open[i] = j
 		e.jobs.Unlock()
-		e.book.sent()
+		e.results.sent()
 		e.push(j, j.home)
 	}
 	e.jobs.Lock()
 	defer e.jobs.Unlock()
-	e.unfed = true
+	e.feedEnded = true
 	if len(e.open) == 0 {
 		close(e.done)
 	}
 }
 
-// nextDue waits until transaction i is due. At a fixed rate, that time is
-// determined before the run; otherwise it is when an earlier transaction frees
-// a slot.
+// nextDue waits until transaction i is due. At a fixed rate, that time is determined before the run; otherwise
+// transaction i is due when an earlier transaction frees a slot.
 func (e *engine) nextDue(ctx context.Context, i uint64) (due time.Time, ok bool) {
 	if e.cfg.Rate == 0 {
 		select {
@@ -139,11 +134,7 @@ func (e *engine) nextDue(ctx context.Context, i uint64) (due time.Time, ok bool)
 	}
 	due = e.start.Add(time.Duration(float64(i) / e.cfg.Rate * float64(time.Second)))
 	if early := time.Until(due); early > 0 {
-		select {
-		case <-time.After(early + company):
-		case <-ctx.Done():
-			return time.Time{}, false
-		}
+		awake.Sleep(ctx, early+batchDelay)
 	}
 	return due, ctx.Err() == nil
 }
@@ -153,63 +144,49 @@ func (e *engine) nextDue(ctx context.Context, i uint64) (due time.Time, ok bool)
 func (e *engine) reroute(waiting map[uint64]*job) {
 	jobs := slices.SortedFunc(maps.Values(waiting), func(a, b *job) int { return a.due.Compare(b.due) })
 	for _, j := range jobs {
-		j.doubt = true
-		e.book.retry("connection lost")
-		e.push(j, j.home+j.strikes)
+		j.inDoubt = true
+		e.results.retry("connection lost")
+		e.push(j, j.home+j.failures)
 	}
 }
 
-// answered handles a node's response to a job.
+// The answered method handles a node's response to a job.
 func (e *engine) answered(j *job, a answer) {
 	switch {
-	case !a.failed:
-		if e.finish(j) {
-			e.book.receipt(j, a.code, a.height, time.Now())
-		}
-	case a.temporary() || a.code == ledger.CodeNonceTooHigh:
+	case a.failed && (a.temporary() || a.code == ledger.CodeNonceTooHigh):
 		e.again(j, a)
-	case j.doubt:
-		// The job may be committed or pending on another node; settle checks.
-		if e.finish(j) {
-			e.jobs.Lock()
-			e.doubt = append(e.doubt, j)
-			e.jobs.Unlock()
-		}
+	case !e.finish(j): // the job already has a result
+	case !a.failed:
+		e.results.receipt(j, a.code, a.height, time.Now())
+	case j.inDoubt:
+		// The job may be committed or pending on another node; settle looks it up later.
+		e.jobs.Lock()
+		e.inDoubt = append(e.inDoubt, j)
+		e.jobs.Unlock()
 	default:
-		if e.finish(j) {
-			e.book.refusal(reason(a))
-		}
+		e.results.refusal(a.reason())
 	}
 }
 
-// reason returns the label under which an error response is counted.
-func reason(a answer) string {
-	if a.name != "" {
-		return a.name
-	}
-	return a.text
-}
-
-// again resends a job with exponential backoff. If the wait for the receipt
-// timed out, the node already has the transaction and is asked once more,
-// because another node would have to validate it again, adding load. In all
-// other cases, and after a second timeout, the job goes to the next node.
+// The again method resends a job with exponential backoff. If the wait for the receipt timed out, the job goes to
+// the same node once more: that node already has the transaction, whereas another node would have to validate it.
+// In all other cases, and after a second timeout, the job goes to the next node.
 func (e *engine) again(j *job, a answer) {
-	e.book.retry(reason(a))
+	e.results.retry(a.reason())
 	switch a.name {
 	case "busy", "poolFull", "accountQuota", "memberQuota", "catchingUp", "rateLimited":
-		j.strikes++
+		j.failures++
 	case client.NameTimeout:
-		j.doubt, j.timeouts = true, j.timeouts+1
+		j.inDoubt, j.timeouts = true, j.timeouts+1
 		if j.timeouts%2 == 0 {
-			j.strikes++
+			j.failures++
 		}
 	default:
-		j.doubt = j.doubt || a.temporary()
-		j.strikes++
+		j.inDoubt = j.inDoubt || a.temporary()
+		j.failures++
 	}
-	pause := min(firstPause<<min(j.sendings-1, 10), lastPause)
-	time.AfterFunc(pause, func() { e.push(j, j.home+j.strikes) })
+	pause := min(firstPause<<min(j.attempts-1, 10), lastPause)
+	time.AfterFunc(pause, func() { e.push(j, j.home+j.failures) })
 }
 
 // finish closes a job. It returns false if the job was already closed.
@@ -217,94 +194,71 @@ func (e *engine) finish(j *job) (ok bool) {
 	e.jobs.Lock()
 	_, ok = e.open[j.index]
 	delete(e.open, j.index)
-	if e.unfed && ok && len(e.open) == 0 {
+	if e.feedEnded && ok && len(e.open) == 0 {
 		close(e.done)
 	}
 	e.jobs.Unlock()
-	if ok {
-		e.release()
-	}
-	return ok
-}
-
-// release frees a slot for another job.
-func (e *engine) release() {
-	if e.slots != nil {
+	if ok && e.slots != nil {
 		<-e.slots
 	}
+	return ok
 }
 
 func (e *engine) report(ctx context.Context) {
 	if e.cfg.Live == nil {
 		return
 	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
+	tick := time.Tick(time.Second)
 	before := e.start
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-tick.C:
-			e.cfg.Live(e.book.live(now.Sub(e.start), now.Sub(before)))
+		case now := <-tick:
+			e.cfg.Live(e.results.live(now.Sub(e.start), now.Sub(before)))
 			before = now
 		}
 	}
 }
 
-// settle looks up, on every node, the jobs that got no definite response. It
-// can be called again, and may then find transactions that were counted as
-// lost. If height is not 0, receipts above it are counted but excluded from the
-// expected balances.
+// settle looks up, on every node, the jobs that got no definite response. Calling settle again may find
+// transactions that were counted as lost. If height is not 0, a transaction committed above that height counts in
+// the totals, but not in the expected balances.
 func (e *engine) settle(ctx context.Context, c *client.Client, height ledger.Height) {
 	for _, j := range e.open {
-		e.doubt = append(e.doubt, j)
+		e.inDoubt = append(e.inDoubt, j)
 	}
 	clear(e.open)
-	left := e.doubt[:0]
-	for i, j := range e.doubt {
-		e.cfg.Stage("look up unanswered", i, len(e.doubt))
-		code, at, found := e.lookup(ctx, c, j)
-		if !found {
+	left := e.inDoubt[:0]
+	for i, j := range e.inDoubt {
+		e.cfg.Stage("look up unanswered", i, len(e.inDoubt))
+		receipt, _ := c.Receipt(ctx, crypto.Keccak256(j.raw)) // a failed lookup leaves the job in doubt
+		if receipt == nil {
 			left = append(left, j)
 			continue
 		}
-		e.book.found(j, code, at, height == 0 || at <= height)
+		at := ledger.Height(receipt.Height)
+		e.results.found(j, ledger.Code(receipt.Code), at, height == 0 || at <= height)
 	}
-	e.doubt, e.lost = left, nil
-	for _, j := range left[:min(len(left), maxLost)] {
-		e.lost = append(e.lost, crypto.Keccak256(j.raw))
-	}
-	e.book.setLost(len(left))
-}
-
-func (e *engine) lookup(ctx context.Context, c *client.Client, j *job) (ledger.Code, ledger.Height, bool) {
-	hash := crypto.Keccak256(j.raw)
-	for i := range c.URLs() {
-		receipt, err := c.At(i).Receipt(ctx, hash)
-		if err == nil && receipt != nil {
-			return ledger.Code(receipt.Code), ledger.Height(receipt.Height), true
-		}
-	}
-	return 0, 0, false
+	e.inDoubt = left
 }
 
 func (e *engine) result() *Result {
-	b := e.book
+	b := e.results
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	elapsed := max(b.last.Sub(e.start), 0)
-	if b.late > 0 {
-		elapsed = e.drove
+	r := b.totals
+	r.Elapsed = max(b.last.Sub(e.start), 0)
+	if r.Late > 0 {
+		r.Elapsed = e.elapsed
 	}
-	cores := 0.0
-	if e.drove > 0 {
-		cores = e.cpu.Seconds() / e.drove.Seconds()
+	if e.elapsed > 0 {
+		r.Cores = e.cpu.Seconds() / e.elapsed.Seconds()
 	}
-	return &Result{
-		Submitted: b.submitted, Committed: b.committed, Refused: b.refused, Lost: b.lost, NotTaken: b.untaken,
-		TransfersPerSecond: perSecond(b.committed*uint64(e.plan.legs), elapsed),
-		LatencyMs:          percentiles(b.latency),
-		Elapsed:            elapsed, Late: b.late, Cores: cores, SignedLate: e.late, Retries: b.retries, Reasons: b.reasons, LostHashes: e.lost,
+	r.TransfersPerSecond = perSecond(r.Committed*uint64(e.plan.legs), r.Elapsed)
+	r.LatencyMs, r.SignedLate, r.Lost = percentiles(b.latency), e.late, uint64(len(e.inDoubt))
+	for _, j := range e.inDoubt[:min(len(e.inDoubt), maxLost)] {
+		r.LostHashes = append(r.LostHashes, crypto.Keccak256(j.raw))
 	}
+	return &r
 }

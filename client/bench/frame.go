@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -41,6 +42,9 @@ type answer struct {
 // temporary reports whether the same bytes may succeed later.
 func (a *answer) temporary() bool { return a.failed && a.rpc == wire.CodeUnavailable }
 
+// reason returns the error's name, or its message if it has no name.
+func (a *answer) reason() string { return cmp.Or(a.name, a.text) }
+
 func parseAnswer(message []byte) (answer, error) {
 	if a, ok := scanReceipt(message); ok {
 		return a, nil
@@ -58,11 +62,11 @@ func parseAnswer(message []byte) (answer, error) {
 		}
 	}
 	if err := json.Unmarshal(message, &r); err != nil {
-		return answer{}, fmt.Errorf("answer not understood: %w", err)
+		return answer{}, fmt.Errorf("invalid response: %w", err)
 	}
 	switch {
 	case r.ID == nil:
-		return answer{}, fmt.Errorf("answer without id: %.200s", message)
+		return answer{}, fmt.Errorf("response without an id: %.200s", message)
 	case r.Error != nil:
 		a := answer{id: *r.ID, failed: true, rpc: r.Error.Code, text: r.Error.Message}
 		var data wire.ErrorData
@@ -71,7 +75,7 @@ func parseAnswer(message []byte) (answer, error) {
 		}
 		return a, nil
 	case r.Result == nil || r.Result.Code == nil:
-		return answer{}, fmt.Errorf("answer without a receipt: %.200s", message)
+		return answer{}, fmt.Errorf("response without a receipt: %.200s", message)
 	}
 	return answer{id: *r.ID, height: ledger.Height(r.Result.Height), code: ledger.Code(*r.Result.Code)}, nil
 }
@@ -102,11 +106,11 @@ func scanReceipt(message []byte) (a answer, ok bool) {
 	if rest, _, ok = bytes.Cut(rest, eventsMember); !ok {
 		return answer{}, false
 	}
-	height, _, ok := scanMember(rest, heightMember)
+	height, ok := scanMember(rest, heightMember)
 	if !ok {
 		return answer{}, false
 	}
-	code, _, ok := scanMember(rest, codeMember)
+	code, ok := scanMember(rest, codeMember)
 	if !ok || code > 1<<32-1 {
 		return answer{}, false
 	}
@@ -114,12 +118,10 @@ func scanReceipt(message []byte) (a answer, ok bool) {
 	return a, true
 }
 
-func scanMember(from, name []byte) (v uint64, rest []byte, ok bool) {
-	_, rest, ok = bytes.Cut(from, name)
-	if !ok {
-		return 0, nil, false
-	}
-	return scanNumber(rest)
+func scanMember(from, name []byte) (v uint64, ok bool) {
+	_, rest, _ := bytes.Cut(from, name) // rest is empty if name is missing
+	v, _, ok = scanNumber(rest)
+	return v, ok
 }
 
 // maxDigits keeps a scanned number below 2^64.

@@ -71,18 +71,18 @@ func TestParseAnswer(t *testing.T) {
 
 func TestParseAnswerRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		``:                                      "not understood",
-		`[]`:                                    "not understood",
-		`{"jsonrpc":"2.0","id":1`:               "not understood",
-		`{"jsonrpc":"2.0"}`:                     "without id",
-		`{"id":null,"result":{}}`:               "without id",
-		`{"id":-1,"result":{}}`:                 "not understood",
+		``:                                      "invalid response",
+		`[]`:                                    "invalid response",
+		`{"jsonrpc":"2.0","id":1`:               "invalid response",
+		`{"jsonrpc":"2.0"}`:                     "without an id",
+		`{"id":null,"result":{}}`:               "without an id",
+		`{"id":-1,"result":{}}`:                 "invalid response",
 		`{"id":1}`:                              "without a receipt",
 		`{"id":1,"result":null}`:                "without a receipt",
 		`{"id":1,"result":{}}`:                  "without a receipt",
-		`{"id":1,"result":"0x"}`:                "not understood",
-		`{"id":1,"result":{"code":4294967296}}`: "not understood",
-		`{"jsonrpc":"2.0","id":1,"result":{"hash":"0x","height":1,"code":99999999999999999999,"events":[]}}`: "not understood",
+		`{"id":1,"result":"0x"}`:                "invalid response",
+		`{"id":1,"result":{"code":4294967296}}`: "invalid response",
+		`{"jsonrpc":"2.0","id":1,"result":{"hash":"0x","height":1,"code":99999999999999999999,"events":[]}}`: "invalid response",
 	} {
 		if a, err := parseAnswer([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s is %+v, error %v; want %q", text, a, err, want)

@@ -17,17 +17,17 @@ import (
 const (
 	// fundingLegs is how many accounts one transaction funds.
 	fundingLegs = 500
-	// admittedAtOnce is the number of accounts admitted concurrently, and so the
+	// admissionBatch is the number of accounts admitted concurrently, and so the
 	// number of nonces in flight.
-	admittedAtOnce = 64
+	admissionBatch = 64
 	// fundingWait is the timeout for one funding or admission transaction.
 	fundingWait = time.Minute
-	// fundingTries is the maximum number of attempts at such a transaction, if
-	// blocks refuse it because of their limit on new accounts.
+	// fundingTries is the maximum number of attempts at a funding or admission
+	// transaction that is refused because of the per-block limit on new accounts.
 	fundingTries = 5
-	// fastest is the rate, in transactions per second, for which a run without a
-	// fixed rate is funded.
-	fastest = 50_000
+	// fundedRate is the rate, in transactions per second, from which the accounts' funding is computed if the run
+	// has no fixed rate.
+	fundedRate = 50_000
 )
 
 // fund reads the accounts' balances and funds those that could run out.
@@ -40,50 +40,44 @@ func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 		return err
 	}
 	funder := cfg.Funder.Address()
-	b, err := c.Balance(ctx, funder, p.address, nil)
+	b, err := c.Balance(ctx, funder, p.asset.Asset, nil)
 	if err != nil {
 		return err
 	}
 	need := p.need(cfg)
-	share := divide(b.Available, uint64(len(p.accounts)))
-	var poor []int
+	share := new(uint256.Int).Div(b.Available.Uint256(), uint256.NewInt(uint64(len(p.accounts))))
+	var unfunded []int
 	for i := range p.accounts {
 		if p.accounts[i].opening.Cmp(need) < 0 {
-			poor = append(poor, i)
+			unfunded = append(unfunded, i)
 		}
 	}
-	if len(poor) > 0 && share.Cmp(need) < 0 {
-		return fmt.Errorf("account %s has %s %s, and the run needs %s for each of %d accounts: pay from an account that has more (--mnemonic, --keystore), take another asset, or run shorter",
+	if len(unfunded) > 0 && share.Lt(need.Uint256()) {
+		return fmt.Errorf("account %s has %s %s, and the run needs %s for each of %d accounts: use a funding account with a higher balance (--mnemonic, --keystore), another asset, or a shorter run",
 			funder, client.FormatDecimal(b.Available, p.asset.Decimals), p.asset.Symbol,
 			client.FormatDecimal(need, p.asset.Decimals), len(p.accounts))
 	}
-	for done := 0; done < len(poor); {
-		cfg.Stage("fund", done, len(poor))
-		part := poor[done:min(done+fundingLegs, len(poor))]
+	for done := 0; done < len(unfunded); {
+		cfg.Stage("fund", done, len(unfunded))
+		part := unfunded[done:min(done+fundingLegs, len(unfunded))]
 		if err := p.pay(ctx, c, cfg.Funder, part, need); err != nil {
 			return fmt.Errorf("fund accounts from %s: %w", funder, err)
 		}
 		done += len(part)
 	}
-	cfg.Stage("fund", len(poor), len(poor))
+	cfg.Stage("fund", len(unfunded), len(unfunded))
 	return nil
 }
 
-// need returns the most that an account can pay during the run, assuming that
-// it receives nothing.
+// The need method returns the funding that each account needs: the most that it can pay during the run, assuming
+// that it receives nothing.
 func (p *plan) need(cfg *Config) ledger.Amount {
 	transactions := p.total
 	if transactions == 0 {
-		transactions = uint64(fastest * cfg.Duration.Seconds())
+		transactions = uint64(fundedRate * cfg.Duration.Seconds())
 	}
 	each := transactions/uint64(len(p.accounts)) + 1
 	return ledger.NewAmount(each * uint64(p.legs) * maxUnits)
-}
-
-// divide returns a / n, rounded down.
-func divide(a ledger.Amount, n uint64) ledger.Amount {
-	out, _ := ledger.AmountFromUint256(new(uint256.Int).Div(a.Uint256(), uint256.NewInt(n)))
-	return out
 }
 
 // open reads the accounts' balances and nonces, and returns the accounts that
@@ -95,8 +89,7 @@ func (p *plan) open(ctx context.Context, c *client.Client, cfg *Config) (absent 
 		}
 		a := &p.accounts[i]
 		found, err := c.Account(ctx, a.address, nil)
-		var e *client.Error
-		if errors.As(err, &e) && e.Name == client.NameNotFound {
+		if isNotFound(err) {
 			absent = append(absent, a.address)
 			continue
 		}
@@ -105,7 +98,7 @@ func (p *plan) open(ctx context.Context, c *client.Client, cfg *Config) (absent 
 		}
 		a.base = ledger.Nonce(found.NextNonce)
 		for _, b := range found.Balances {
-			if b.Asset == p.address {
+			if b.Asset == p.asset.Asset {
 				a.opening = b.Available
 			} else {
 				a.others = append(a.others, b)
@@ -123,9 +116,13 @@ func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent 
 	}
 	for done := 0; done < len(absent); {
 		cfg.Stage("admit", done, len(absent))
-		part := absent[done:min(done+admittedAtOnce, len(absent))]
-		if err := admitAll(ctx, c, cfg.Registrar, part); err != nil {
-			return fmt.Errorf("admit accounts by %s: %w", cfg.Registrar.Address(), err)
+		part := absent[done:min(done+admissionBatch, len(absent))]
+		group, ctx := errgroup.WithContext(ctx)
+		for _, account := range part {
+			group.Go(func() error { return transact(ctx, c, cfg.Registrar, &ledger.AdmitAccount{Account: account}) })
+		}
+		if err := group.Wait(); err != nil {
+			return fmt.Errorf("admit accounts through registrar %s: %w", cfg.Registrar.Address(), err)
 		}
 		done += len(part)
 	}
@@ -133,19 +130,11 @@ func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent 
 	return nil
 }
 
-func admitAll(ctx context.Context, c *client.Client, registrar client.Signer, part []crypto.Address) error {
-	group, ctx := errgroup.WithContext(ctx)
-	for _, account := range part {
-		group.Go(func() error { return transact(ctx, c, registrar, &ledger.AdmitAccount{Account: account}) })
-	}
-	return group.Wait()
-}
-
-// pay transfers amount to each account in part, in one transaction.
+// pay transfers amount to each of the given accounts, in one transaction.
 func (p *plan) pay(ctx context.Context, c *client.Client, signer client.Signer, part []int, amount ledger.Amount) error {
 	legs := make([]ledger.Leg, len(part))
 	for i, at := range part {
-		legs[i] = ledger.Leg{From: signer.Address(), To: p.accounts[at].address, Asset: p.address, Amount: amount}
+		legs[i] = ledger.Leg{From: signer.Address(), To: p.accounts[at].address, Asset: p.asset.Asset, Amount: amount}
 	}
 	if err := transact(ctx, c, signer, &ledger.Transfer{Legs: legs}); err != nil {
 		return err
@@ -153,7 +142,7 @@ func (p *plan) pay(ctx context.Context, c *client.Client, signer client.Signer, 
 	for _, at := range part {
 		sum, ok := p.accounts[at].opening.Add(amount)
 		if !ok {
-			return fmt.Errorf("account %s would hold more than an amount can say", p.accounts[at].address)
+			return fmt.Errorf("the balance of account %s would overflow", p.accounts[at].address)
 		}
 		p.accounts[at].opening = sum
 	}
@@ -171,4 +160,9 @@ func transact(ctx context.Context, c *client.Client, signer client.Signer, op le
 			return err
 		}
 	}
+}
+
+func isNotFound(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Name == client.NameNotFound
 }

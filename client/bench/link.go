@@ -2,17 +2,19 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/gorilla/websocket"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
 )
 
 // job is one transaction in flight.
@@ -21,10 +23,10 @@ type job struct {
 	raw      []byte
 	due      time.Time // when it should have been sent
 	home     int       // the link that it goes to first
-	strikes  int       // how many nodes have declined it or not responded
+	failures int       // how many nodes have declined it or not responded
 	timeouts int       // how many waits for its receipt timed out
-	sendings int
-	doubt    bool // a send may have been accepted even though no receipt came back
+	attempts int
+	inDoubt  bool // a send may have been accepted even though no receipt came back
 }
 
 // Limits and timeouts of a link.
@@ -35,11 +37,11 @@ const (
 	// callWait is how long a node is asked to wait for a receipt.
 	callWait = 10 * time.Second
 	// A node is pinged every pingEvery, and is considered dead if it sends
-	// nothing, not even a pong, for silence. A killed node is detected at once;
+	// nothing, not even a pong, for idleTimeout. A killed node is detected at once;
 	// this timeout detects a hung node, and must exceed an overloaded node's
 	// response time.
-	pingEvery = 5 * time.Second
-	silence   = 30 * time.Second
+	pingEvery   = 5 * time.Second
+	idleTimeout = 30 * time.Second
 	// handshake is the timeout for opening a connection.
 	handshake = 10 * time.Second
 	// firstRedial is the pause before a lost node is dialled again; it doubles
@@ -61,8 +63,8 @@ type link struct {
 	waiting map[uint64]*job // sent and not answered
 }
 
-// router distributes jobs to links. A job is queued for one link, and any other
-// link can take it while that link is down.
+// router distributes jobs to links. A job is queued for one link, but while that link is down, any other link
+// can take the job.
 type router struct {
 	mu    sync.Mutex // guards all links
 	ready *sync.Cond // uses mu; signals every change that a link may be waiting for
@@ -89,7 +91,7 @@ func (r *router) next(l *link) *job {
 				j := from.queue[0]
 				from.queue[0] = nil
 				from.queue = from.queue[1:]
-				j.sendings++
+				j.attempts++
 				l.waiting[j.index] = j
 				return j
 			}
@@ -118,22 +120,11 @@ func (r *router) connect(l *link, up bool) {
 }
 
 // newLink creates a link for a node's URL. It does not connect.
-func newLink(address string, e *engine) (*link, error) {
+func newLink(address string, e *engine) *link {
 	address, key := client.SplitKey(address)
-	if key == "" {
-		key = e.cfg.Client.APIKey
-	}
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil, fmt.Errorf("node address %q: %w", address, err)
-	}
-	switch u.Scheme {
-	case "http":
-		u.Scheme = "ws"
-	case "https":
-		u.Scheme = "wss"
-	}
-	return &link{engine: e, url: u.String(), header: client.Header(key), secure: e.cfg.Client.TLS(), waiting: map[uint64]*job{}}, nil
+	u, _ := url.Parse(address) // the client has already dialled this address
+	u.Scheme = strings.Replace(u.Scheme, "http", "ws", 1)
+	return &link{engine: e, url: u.String(), header: client.Header(cmp.Or(key, e.cfg.Client.APIKey)), secure: e.cfg.Client.TLS(), waiting: map[uint64]*job{}}
 }
 
 // run keeps the link connected until ctx ends.
@@ -148,11 +139,8 @@ func (l *link) run(ctx context.Context) {
 			pause = firstRedial
 			l.serve(ctx, conn)
 		}
-		select {
-		case <-time.After(pause):
-			pause = min(2*pause, lastRedial)
-		case <-ctx.Done():
-		}
+		awake.Sleep(ctx, pause)
+		pause = min(2*pause, lastRedial)
 	}
 }
 
@@ -183,14 +171,14 @@ func (l *link) write(conn *websocket.Conn) {
 	var buffer []byte
 	for j := l.next(l); j != nil; j = l.next(l) {
 		buffer = appendRequest(buffer[:0], j.index, j.raw, callWait.Milliseconds())
-		if conn.SetWriteDeadline(time.Now().Add(silence)) != nil || conn.WriteMessage(websocket.TextMessage, buffer) != nil {
+		if conn.SetWriteDeadline(time.Now().Add(idleTimeout)) != nil || conn.WriteMessage(websocket.TextMessage, buffer) != nil {
 			return
 		}
 	}
 }
 
 func (l *link) read(conn *websocket.Conn) {
-	alive := func(string) error { return conn.SetReadDeadline(time.Now().Add(silence)) }
+	alive := func(string) error { return conn.SetReadDeadline(time.Now().Add(idleTimeout)) }
 	conn.SetPongHandler(alive)
 	conn.SetReadLimit(maxAnswer)
 	var buffer bytes.Buffer
@@ -215,14 +203,13 @@ func (l *link) read(conn *websocket.Conn) {
 
 // keepAlive sends pings until quit is closed.
 func keepAlive(conn *websocket.Conn, quit <-chan struct{}) {
-	tick := time.NewTicker(pingEvery)
-	defer tick.Stop()
+	tick := time.Tick(pingEvery)
 	for {
 		select {
 		case <-quit:
 			return
-		case <-tick.C:
-			if conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(silence)) != nil {
+		case <-tick:
+			if conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(idleTimeout)) != nil {
 				return
 			}
 		}

@@ -30,12 +30,11 @@ type account struct {
 	others  []wire.AssetBalance
 }
 
-// plan defines every transaction of the run. Transaction i is sent by account i
-// mod len(accounts), and its legs pay the accounts that follow.
+// plan defines every transaction of the run. Transaction i is sent by account i mod len(accounts), and its legs
+// pay the next accounts in the list.
 type plan struct {
 	network  *ledger.Network
 	asset    *wire.Asset
-	address  crypto.Address // of the asset
 	accounts []account
 	legs     int
 	scheme   Scheme
@@ -51,7 +50,7 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 	name := cfg.Asset
 	if name == "" {
 		if p.network.Settlement.IsZero() {
-			return nil, errors.New("the node does not tell its settlement asset: name an asset")
+			return nil, errors.New("the node reports no settlement asset: specify an asset")
 		}
 		name = p.network.Settlement.String()
 	}
@@ -59,7 +58,6 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 	if p.asset, err = c.Asset(ctx, name); err != nil {
 		return nil, err
 	}
-	p.address = p.asset.Asset
 	if cfg.Rate > 0 {
 		p.total = uint64(math.Ceil(cfg.Rate * cfg.Duration.Seconds()))
 	}
@@ -77,9 +75,7 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 // deriveKey derives the key of account i from a seed. Anyone who knows the seed
 // has the key, so funds left in these accounts are not safe.
 func deriveKey(seed string, i int) (*crypto.PrivateKey, error) {
-	var number [8]byte
-	binary.BigEndian.PutUint64(number[:], uint64(i))
-	secret := crypto.Keccak256([]byte("tallystick/bench"), []byte(seed), number[:])
+	secret := crypto.Keccak256([]byte("tallystick/bench"), []byte(seed), binary.BigEndian.AppendUint64(nil, uint64(i)))
 	key, err := crypto.PrivateKeyFromBytes(secret[:])
 	if err != nil {
 		return nil, fmt.Errorf("account %d of seed %q: %w", i, seed, err)
@@ -104,7 +100,7 @@ func (p *plan) body(i uint64) ledger.Body {
 	from := &p.accounts[p.sender(i)]
 	legs := make([]ledger.Leg, 0, p.legs)
 	p.eachLeg(i, func(_, to int, units uint64) {
-		legs = append(legs, ledger.Leg{From: from.address, To: p.accounts[to].address, Asset: p.address, Amount: ledger.NewAmount(units)})
+		legs = append(legs, ledger.Leg{From: from.address, To: p.accounts[to].address, Asset: p.asset.Asset, Amount: ledger.NewAmount(units)})
 	})
 	nonce := from.base + ledger.Nonce(i/uint64(len(p.accounts)))
 	return ledger.Body{Sender: from.address, Nonce: nonce, Op: &ledger.Transfer{Legs: legs}}
@@ -134,15 +130,15 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// foreseen is the rate, in transactions per second, for which a run without a
-// fixed rate presigns transactions.
-const foreseen = 3000
+// presignRate is the rate, in transactions per second, from which the number of transactions to presign is
+// computed if the run has no fixed rate.
+const presignRate = 3000
 
 // presign signs the run's transactions on all cores.
 func (p *plan) presign(ctx context.Context, cfg *Config) error {
 	count := p.total
 	if count == 0 {
-		count = min(uint64(foreseen*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned)
+		count = min(uint64(presignRate*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned)
 	}
 	p.signed = make([][]byte, count)
 	var next atomic.Uint64
@@ -160,15 +156,14 @@ func (p *plan) presign(ctx context.Context, cfg *Config) error {
 	}
 	finished := make(chan struct{})
 	go func() { workers.Wait(); close(finished) }()
-	tick := time.NewTicker(time.Second / 4)
-	defer tick.Stop()
+	tick := time.Tick(time.Second / 4)
 	for {
 		cfg.Stage("sign", int(min(next.Load(), count)), int(count))
 		select {
 		case <-finished:
 			cfg.Stage("sign", int(min(next.Load(), count)), int(count))
 			return ctx.Err()
-		case <-tick.C:
+		case <-tick:
 		}
 	}
 }
@@ -201,11 +196,11 @@ func (p *plan) signEthereum(key *crypto.PrivateKey, body *ledger.Body) []byte {
 	signature := key.Sign(crypto.Hash(signer.Hash(types.NewTx(fields))))
 	tx, err := types.NewTx(fields).WithSignature(signer, signature[:])
 	if err != nil {
-		panic("bench: go-ethereum refuses a signature of ours: " + err.Error())
+		panic("bench: go-ethereum rejected a signature: " + err.Error())
 	}
 	raw, err := tx.MarshalBinary()
 	if err != nil {
-		panic("bench: go-ethereum does not encode a transaction: " + err.Error())
+		panic("bench: go-ethereum cannot encode a transaction: " + err.Error())
 	}
 	return raw
 }

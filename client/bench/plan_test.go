@@ -17,7 +17,7 @@ func testPlan(t testing.TB, accounts, legs int, scheme Scheme) *plan {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &plan{network: network, address: settlement, legs: legs, scheme: scheme, accounts: make([]account, accounts), asset: &wire.Asset{Asset: settlement}}
+	p := &plan{network: network, legs: legs, scheme: scheme, accounts: make([]account, accounts), asset: &wire.Asset{Asset: settlement}}
 	for i := range p.accounts {
 		key, err := deriveKey("plan", i)
 		if err != nil {
@@ -38,7 +38,7 @@ func TestPlanIsWhatTheLedgerReads(t *testing.T) {
 		}
 		p := testPlan(t, rapid.IntRange(MinAccounts, 12).Draw(rt, "accounts"), legs, scheme)
 		if rapid.Bool().Draw(rt, "token") {
-			p.address = crypto.Address{19: 8}
+			p.asset.Asset = crypto.Address{19: 8}
 		}
 		i := rapid.Uint64Range(0, 10_000).Draw(rt, "i")
 		tx, code := ledger.Decode(p.network, p.sign(i))

@@ -19,37 +19,30 @@ const (
 // recorder collects the results of a run: each transaction's outcome and
 // latency, and the balance changes that the receipts imply.
 type recorder struct {
-	mu        sync.Mutex // guards the fields below
-	plan      *plan
-	submitted uint64
-	committed uint64
-	refused   uint64
-	lost      uint64
-	untaken   uint64            // not counted in submitted
-	late      uint64            // committed, but found only after the run
-	reasons   map[string]uint64 // number of refusals, by reason
-	retries   map[string]uint64 // number of resends, by reason
-	latency   *hdrhistogram.Histogram
-	interval  *hdrhistogram.Histogram // since the last call of live
-	change    []int64                 // balance change by account, in smallest units
-	last      time.Time               // time of the last receipt
-	height    ledger.Height           // highest height of any receipt
-	before    uint64                  // committed at the last call of live
+	mu       sync.Mutex // guards the fields below
+	plan     *plan
+	totals   Result // only the counts; engine.result fills in the rest
+	latency  *hdrhistogram.Histogram
+	interval *hdrhistogram.Histogram // since the last call of live
+	change   []int64                 // balance change by account, in smallest units
+	last     time.Time               // time of the last receipt
+	height   ledger.Height           // highest height of any receipt
+	before   uint64                  // the committed count at the last call of live
 }
 
 func newRecorder(p *plan) *recorder {
 	return &recorder{
-		plan: p, reasons: make(map[string]uint64), retries: make(map[string]uint64), change: make([]int64, len(p.accounts)),
+		plan: p, totals: Result{Reasons: map[string]uint64{}, Retries: map[string]uint64{}}, change: make([]int64, len(p.accounts)),
 		latency: newHistogram(), interval: newHistogram(),
 	}
 }
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(shortest, longest, significant) }
 
-// sent counts a transaction that is handed to a link for the first time.
+// The sent method counts a transaction that is handed to a link for the first time.
 func (b *recorder) sent() {
 	b.mu.Lock()
-	b.submitted++
+	b.totals.Submitted++
 	b.mu.Unlock()
 }
 
@@ -71,9 +64,8 @@ func (b *recorder) receipt(j *job, code ledger.Code, height ledger.Height, now t
 	_ = b.interval.RecordValue(took)
 }
 
-// found records a committed transaction that was found after the run, and so
-// has no meaningful latency. moved reports whether the balances to be verified
-// include it.
+// The found method records a committed transaction that was found after the run, and so has no meaningful
+// latency. If moved is true, the transaction also counts towards the expected balances.
 func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -83,7 +75,7 @@ func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved b
 	if !b.count(code) {
 		return
 	}
-	b.late++
+	b.totals.Late++
 	if moved {
 		b.move(j)
 	}
@@ -93,11 +85,11 @@ func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved b
 // applied.
 func (b *recorder) count(code ledger.Code) (applied bool) {
 	if code == ledger.Applied {
-		b.committed++
+		b.totals.Committed++
 		return true
 	}
-	b.refused++
-	b.reasons[code.String()]++
+	b.totals.Refused++
+	b.totals.Reasons[code.String()]++
 	return false
 }
 
@@ -112,29 +104,23 @@ func (b *recorder) move(j *job) {
 func (b *recorder) refusal(reason string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.refused++
-	b.reasons[reason]++
+	b.totals.Refused++
+	b.totals.Reasons[reason]++
 }
 
 func (b *recorder) retry(reason string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.retries[reason]++
+	b.totals.Retries[reason]++
 }
 
-func (b *recorder) setLost(count int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.lost = uint64(count)
-}
-
-// notTaken records count transactions that were due but that no node accepted,
-// and removes them from submitted.
+// notTaken records transactions that were due but that no node accepted, and subtracts their count from
+// Submitted.
 func (b *recorder) notTaken(count int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.untaken = uint64(count)
-	b.submitted -= b.untaken
+	b.totals.NotTaken = uint64(count)
+	b.totals.Submitted -= b.totals.NotTaken
 }
 
 // Live holds the statistics of a run in progress.
@@ -148,18 +134,18 @@ type Live struct {
 	LatencyMs          LatencyMs // since the previous report
 }
 
-// live returns the current statistics and starts a new interval. since is the
-// length of the interval that just ended.
+// live returns the current statistics and starts a new interval. The since argument is the length of the interval
+// that just ended.
 func (b *recorder) live(elapsed, since time.Duration) Live {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	out := Live{
-		Elapsed: elapsed, Submitted: b.submitted, Committed: b.committed, Refused: b.refused,
-		Waiting:            b.submitted - b.committed - b.refused - b.lost,
-		TransfersPerSecond: perSecond((b.committed-b.before)*uint64(b.plan.legs), since),
+		Elapsed: elapsed, Submitted: b.totals.Submitted, Committed: b.totals.Committed, Refused: b.totals.Refused,
+		Waiting:            b.totals.Submitted - b.totals.Committed - b.totals.Refused,
+		TransfersPerSecond: perSecond((b.totals.Committed-b.before)*uint64(b.plan.legs), since),
 		LatencyMs:          percentiles(b.interval),
 	}
-	b.before = b.committed
+	b.before = b.totals.Committed
 	b.interval.Reset()
 	return out
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // small is a run of 60 transactions in two seconds over two nodes of one ledger.
@@ -267,7 +268,7 @@ func TestLatencyRunsFromTheDueTime(t *testing.T) {
 // fixedPlan is a plan whose accounts are funded without a node.
 func fixedPlan(t *testing.T, cfg *Config, l *fakeLedger) *plan {
 	t.Helper()
-	p := &plan{network: l.network, address: settlement, legs: cfg.Legs, total: 60, accounts: make([]account, cfg.Accounts)}
+	p := &plan{network: l.network, asset: &wire.Asset{Asset: settlement}, legs: cfg.Legs, total: 60, accounts: make([]account, cfg.Accounts)}
 	for i := range p.accounts {
 		key, err := deriveKey(cfg.Seed, i)
 		if err != nil {

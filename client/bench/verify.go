@@ -1,10 +1,12 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sort"
+	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -29,7 +32,7 @@ type Difference struct {
 const (
 	// catchUp is how long nodes may take to reach the height of the last receipt.
 	catchUp = 2 * time.Minute
-	// poll is the interval between checks of their heights.
+	// poll is the interval between checks of the nodes' heights.
 	poll = 100 * time.Millisecond
 	// readers is how many accounts are read from one node at a time.
 	readers = 8
@@ -41,24 +44,24 @@ const (
 
 // verifier compares every node with the recorded results at one height.
 type verifier struct {
-	client *client.Client
-	plan   *plan
-	book   *recorder
-	from   ledger.Height // first block to compare
-	settle func(context.Context, ledger.Height)
-	stage  func(string, int, int)
-	height ledger.Height // at which balances are compared
+	client  *client.Client
+	plan    *plan
+	results *recorder
+	from    ledger.Height // first block to compare
+	settle  func(context.Context, ledger.Height)
+	stage   func(string, int, int)
+	height  ledger.Height // at which balances are compared
 
 	mu          sync.Mutex
 	differences []Difference
 }
 
-// run returns the differences, sorted, at most maxDifferences of them.
+// run verifies the nodes and returns a sorted list of at most maxDifferences differences.
 func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 	if err := v.reach(ctx); err != nil {
 		return nil, err
 	}
-	// A transaction that was lost may have been committed since.
+	// A transaction that was counted as lost may have been committed in the meantime.
 	v.settle(ctx, v.height)
 	if err := v.eachNode(ctx, v.balances); err != nil {
 		return nil, err
@@ -66,9 +69,8 @@ func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 	if err := v.blocks(ctx); err != nil {
 		return nil, err
 	}
-	sort.Slice(v.differences, func(i, j int) bool {
-		a, b := v.differences[i], v.differences[j]
-		return a.What < b.What || (a.What == b.What && a.Node < b.Node)
+	slices.SortFunc(v.differences, func(a, b Difference) int {
+		return cmp.Or(cmp.Compare(a.What, b.What), cmp.Compare(a.Node, b.Node))
 	})
 	return v.differences, nil
 }
@@ -79,29 +81,24 @@ func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 func (v *verifier) reach(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUp)
 	defer cancel()
-	want := max(v.book.height, v.from)
-	lowest := ledger.Height(0)
+	want := max(v.results.height, v.from)
+	v.height = math.MaxUint64
 	for i, u := range v.client.URLs() {
 		for {
 			v.stage("wait for nodes", i, len(v.client.URLs()))
 			status, err := v.client.At(i).Status(ctx)
 			if err == nil && ledger.Height(status.Height) >= want {
-				if at := ledger.Height(status.Height); i == 0 || at < lowest {
-					lowest = at
-				}
+				v.height = min(v.height, ledger.Height(status.Height))
 				break
 			}
-			select {
-			case <-time.After(poll):
-			case <-ctx.Done():
+			if !awake.Sleep(ctx, poll) {
 				if err == nil {
 					err = fmt.Errorf("it is at height %d", status.Height)
 				}
-				return fmt.Errorf("node %s did not reach height %d, that of the last receipt: %w", u, want, err)
+				return fmt.Errorf("node %s did not reach height %d, which contains the last receipt: %w", u, want, err)
 			}
 		}
 	}
-	v.height = lowest
 	return nil
 }
 
@@ -131,8 +128,7 @@ func (v *verifier) account(ctx context.Context, node, i int) error {
 	address := v.plan.accounts[i].address
 	have := map[crypto.Address]wire.AssetBalance{}
 	found, err := v.client.At(node).Account(ctx, address, &v.height)
-	var e *client.Error
-	if err != nil && (!errors.As(err, &e) || e.Name != client.NameNotFound) {
+	if err != nil && !isNotFound(err) {
 		return err
 	}
 	if err == nil {
@@ -162,7 +158,7 @@ func (v *verifier) expected(i int) (map[crypto.Address]wire.AssetBalance, error)
 	for _, b := range a.others {
 		want[b.Asset] = b
 	}
-	sum, change := a.opening.Uint256(), v.book.change[i]
+	sum, change := a.opening.Uint256(), v.results.change[i]
 	if change < 0 {
 		sum.Sub(sum, uint256.NewInt(uint64(-change)))
 	} else {
@@ -170,9 +166,9 @@ func (v *verifier) expected(i int) (map[crypto.Address]wire.AssetBalance, error)
 	}
 	amount, ok := ledger.AmountFromUint256(sum)
 	if !ok {
-		return nil, fmt.Errorf("account %s: by the receipts it has paid more than it had (%s, change %d)", a.address, a.opening, change)
+		return nil, fmt.Errorf("account %s: according to the receipts, it paid more than it had (%s, change %d)", a.address, a.opening, change)
 	}
-	want[v.plan.address] = wire.AssetBalance{Available: amount}
+	want[v.plan.asset.Asset] = wire.AssetBalance{Available: amount}
 	return want, nil
 }
 
@@ -181,7 +177,7 @@ func (v *verifier) compare(node int, account, asset crypto.Address, have, want w
 		v.differ(node, fmt.Sprintf("balance of %s, asset %s", account, asset), have.Available.String(), want.Available.String())
 	}
 	if have.Held != want.Held {
-		v.differ(node, fmt.Sprintf("held of %s, asset %s", account, asset), have.Held.String(), want.Held.String())
+		v.differ(node, fmt.Sprintf("held balance of %s, asset %s", account, asset), have.Held.String(), want.Held.String())
 	}
 }
 
@@ -193,8 +189,8 @@ func (v *verifier) differ(node int, what, have, want string) {
 	}
 }
 
-// blocks compares every block of the run across the nodes that have it: its
-// hash, which covers the previous state root, and its transactions.
+// The blocks method compares every block of the run across the nodes that have it: the block hash, the previous
+// state root and the number of transactions.
 func (v *verifier) blocks(ctx context.Context) error {
 	first := max(v.from, 1)
 	if v.height > first+maxBlocks {

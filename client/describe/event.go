@@ -11,26 +11,26 @@ import (
 var events = map[ledger.EventType]string{
 	ledger.EventTransfer: "{from} paid {money} to {to}{reference}",
 	ledger.EventIssue:    "{money} was issued to {to}{reference}",
-	ledger.EventRedeem:   "{money} of {from} was redeemed{reference}",
-	ledger.EventClawback: "The issuer took {money} from {from} and gave it to {to}, reason {number}{reference}",
+	ledger.EventRedeem:   "{money} held by {from} was redeemed{reference}",
+	ledger.EventClawback: "The issuer clawed back {money} from {from} to {to}, reason {number}{reference}",
 
-	ledger.EventHoldCreated:  "{from} set {money} aside for {to} until {until}, as the hold {hold}{arbiter}{reference}",
-	ledger.EventHoldCaptured: "{money} of the hold {hold} went from {from} to {to}{reference}",
-	ledger.EventHoldReleased: "{money} of the hold {hold} went back to {from}{expired}",
+	ledger.EventHoldCreated:  "{from} reserved {money} for {to} until {until}, in hold {hold}{arbiter}{reference}",
+	ledger.EventHoldCaptured: "{money} was captured from hold {hold} and paid from {from} to {to}{reference}",
+	ledger.EventHoldReleased: "{money} was released from hold {hold} to {from}{expired}",
 
 	ledger.EventAccountCreated:   "The account {account} was opened",
 	ledger.EventAccountAdmitted:  "{member} admitted the account {account}",
 	ledger.EventAccountFrozen:    "The account {account} was frozen by {who}{reference}",
 	ledger.EventAccountUnfrozen:  "The account {account} was unfrozen by {who}{reference}",
 	ledger.EventAccountClosed:    "The account {account} was closed by {who}",
-	ledger.EventAuthorityChanged: "{account} is now controlled by these keys, where their weights reach {number}: {keys}",
+	ledger.EventAuthorityChanged: "{account} is now controlled by these keys, with a threshold of {number}: {keys}",
 
 	ledger.EventAssetCreated:          "{account} created the asset {symbol}, named {name}{terms}",
 	ledger.EventAssetPaused:           "{asset} was paused by its issuer",
 	ledger.EventAssetResumed:          "{asset} was resumed by its issuer",
 	ledger.EventAssetPausedByNetwork:  "{asset} was paused by the network",
 	ledger.EventAssetResumedByNetwork: "{asset} was resumed by the network",
-	ledger.EventAssetRetired:          "{asset} was retired for ever",
+	ledger.EventAssetRetired:          "{asset} was permanently retired",
 	ledger.EventIssuerChanged:         "{account} became the issuer of {asset}",
 	ledger.EventMetadataChanged:       "The description of {asset} is now {description}",
 
@@ -43,28 +43,28 @@ var events = map[ledger.EventType]string{
 	ledger.EventMemberAdmitted:      "{newcomer} was admitted as a member, with {membership}",
 	ledger.EventMemberSuspended:     "The member {member} was suspended",
 	ledger.EventMemberReinstated:    "The member {member} was reinstated",
-	ledger.EventMemberRemoved:       "The member {member} was removed for ever",
+	ledger.EventMemberRemoved:       "The member {member} was permanently removed",
 	ledger.EventRolesChanged:        "The member {member} now has the roles {roles}",
 	ledger.EventPowerChanged:        "The voting power of {member} will be {power}",
 	ledger.EventPowerMoved:          "The voting power of {member} moved to {power}",
 	ledger.EventValidatorKeyChanged: "The validator of {member} has the new consensus key {key}",
-	ledger.EventNodesChanged:        "{member} now lets these of its nodes connect, and no others: {nodes}",
-	ledger.EventValidatorPunished:   "The validator of {member} signed two blocks of one height and lost its power",
+	ledger.EventNodesChanged:        "{member} set its authorised nodes to: {nodes}",
+	ledger.EventValidatorPunished:   "The validator of {member} double-signed and lost its voting power",
 
-	ledger.EventProposalCreated: "{member} made {proposal}, open until {until}{actions}",
+	ledger.EventProposalCreated: "{member} created {proposal}, open until {until}{actions}",
 	ledger.EventVoteCast:        "{member} voted {choice} on {proposal}",
 	ledger.EventProposalPassed:  "The {proposal} passed and takes effect at {until}",
 	ledger.EventProposalEnded:   "The {proposal} ended: {status}{failure}",
 
 	ledger.EventParameterChanged: "The parameter {status} is now {setting}",
 	ledger.EventThresholdChanged: "{status} now needs more than {number}/{second} of the active members",
-	ledger.EventUpgradeScheduled: "The rules change to version {number} at {height}, release {name}",
-	ledger.EventUpgradeCancelled: "The upgrade to version {number} was cancelled",
-	ledger.EventUpgradeApplied:   "The rules changed to version {number}, release {name}",
+	ledger.EventUpgradeScheduled: "An upgrade to protocol version {number} was scheduled for {height}, release {name}",
+	ledger.EventUpgradeCancelled: "The upgrade to protocol version {number} was cancelled",
+	ledger.EventUpgradeApplied:   "The network upgraded to protocol version {number}, release {name}",
 	ledger.EventResolution:       "The members resolved {text}{document}",
 }
 
-// eventFields renders the placeholders in those templates.
+// eventFields renders the placeholders in the events templates.
 var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"from":    func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.From)} },
 	"to":      func(d Describer, e *ledger.Event) Sentence { return Sentence{d.account(e.To)} },
@@ -100,7 +100,7 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"description": func(_ Describer, e *ledger.Event) Sentence { return description(e.Name, e.Hash) },
 	"who": func(d Describer, e *ledger.Event) Sentence {
 		if e.Other.IsZero() {
-			return say("the network")
+			return compose("the network")
 		}
 		return Sentence{d.account(e.Other)}
 	},
@@ -108,13 +108,13 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 		if ledger.HoldEnd(e.Number) != ledger.HoldExpired {
 			return nil
 		}
-		return say(", because it had expired")
+		return compose(", because it had expired")
 	},
 	"arbiter": func(d Describer, e *ledger.Event) Sentence {
 		if e.Account.IsZero() {
 			return nil
 		}
-		return say(", on which % decides", d.account(e.Account))
+		return compose(", with % as arbiter", d.account(e.Account))
 	},
 	"keys": func(_ Describer, e *ledger.Event) Sentence {
 		list, _ := ledger.ParseKeys(e.Keys)
@@ -133,7 +133,7 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 		if e.Flags == 0 {
 			return nil
 		}
-		return say(", because action % could not be done: %", plain(uint64(e.Until)+1), plain(ledger.Code(e.Flags).Info().Meaning))
+		return compose(", because action % failed: %", plain(uint64(e.Until)+1), plain(ledger.Code(e.Flags).Info().Meaning))
 	},
 }
 
@@ -144,7 +144,7 @@ func (d Describer) Event(e *ledger.Event) (s Sentence) {
 	case rest == "":
 		rest = e.Type.Name()
 	case e.Type == ledger.EventAuthorityChanged && e.Keys == "":
-		rest = "{account} is now controlled by its own key alone"
+		rest = "{account} is now controlled only by its own key"
 	}
 	for rest != "" {
 		before, field, found := strings.Cut(rest, "{")
@@ -164,8 +164,8 @@ func (d Describer) Event(e *ledger.Event) (s Sentence) {
 	return s
 }
 
-// maxProposed is the maximum number of a proposal's actions in one sentence.
-// The proposal's page lists them all.
+// maxProposed is the maximum number of a proposal's actions in one sentence. The proposal's explorer page lists
+// all its actions.
 const maxProposed = 3
 
 // proposed describes the actions of a proposal.
@@ -177,7 +177,7 @@ func (d Describer) proposed(encoded string) (s Sentence) {
 	for i, a := range actions {
 		switch {
 		case i == maxProposed:
-			return s.and("; and %", plain(Count(uint64(len(actions)-i), "more thing", "more things")))
+			return s.and("; and %", plain(Count(uint64(len(actions)-i), "more action", "more actions")))
 		case i == 0:
 			s = s.and(": ")
 		default:

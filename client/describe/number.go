@@ -23,7 +23,7 @@ func PlainDecimal(amount ledger.Amount, decimals uint8) string {
 	return digits[:at] + "." + digits[at:]
 }
 
-// Decimal formats an amount in smallest units for people, with thousands
+// Decimal formats an amount, given in smallest units, for display, with thousands
 // separators and a decimal point. It removes trailing zeros only beyond the
 // second decimal, so that a column of typical amounts lines up.
 func Decimal(amount ledger.Amount, decimals uint8) string {
@@ -55,12 +55,12 @@ func Count(n uint64, one, many string) string {
 	return whole(n) + " " + many
 }
 
-// latest is the last Unix time that has a four-digit year.
-const latest = 253402300799
+// maxFormattedTime is the last Unix time that has a four-digit year.
+const maxFormattedTime = 253402300799
 
 // UTC formats a ledger time, given in Unix seconds.
 func UTC(seconds uint64) string {
-	if seconds > latest {
+	if seconds > maxFormattedTime {
 		return fmt.Sprintf("second %d", seconds)
 	}
 	return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04:05 UTC")
@@ -72,7 +72,7 @@ func Duration(seconds uint64) string { return inUnits(seconds, 4) }
 // Lasting formats a duration using only its two largest units.
 func Lasting(seconds uint64) string { return inUnits(seconds, 2) }
 
-func inUnits(seconds uint64, most int) string {
+func inUnits(seconds uint64, maxUnits int) string {
 	var parts []string
 	for _, u := range []struct {
 		seconds   uint64
@@ -83,9 +83,9 @@ func inUnits(seconds uint64, most int) string {
 			parts = append(parts, Count(n, u.one, u.many))
 		}
 		if len(parts) > 0 {
-			most--
+			maxUnits--
 		}
-		if most == 0 {
+		if maxUnits == 0 {
 			break
 		}
 		seconds %= u.seconds

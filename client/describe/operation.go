@@ -9,18 +9,18 @@ import (
 // thousands of legs.
 const MaxSentences = 100
 
-// Operation describes an operation with one sentence per part, up to
-// MaxSentences. more is the number of sentences omitted.
+// Operation describes an operation in at most MaxSentences sentences, such as one per transfer leg. The result
+// named more is the number of sentences omitted.
 func (d Describer) Operation(sender crypto.Address, op ledger.Operation) (list []Sentence, more int) {
 	if op == nil {
-		return []Sentence{say("the bytes say nothing that can be read")}, 0
+		return []Sentence{compose("the transaction cannot be decoded")}, 0
 	}
 	list = d.operation(sender, op, MaxSentences)
 	if list == nil {
-		list = []Sentence{say("%: %", d.account(sender), plain(op.Kind()))}
+		list = []Sentence{compose("%: %", d.account(sender), plain(op.Kind()))}
 	}
-	said := min(len(list), MaxSentences)
-	return list[:said], len(list) - said
+	shown := min(len(list), MaxSentences)
+	return list[:shown], len(list) - shown
 }
 
 // Whole is like Operation, but has no limit. It returns nil for an operation
@@ -29,13 +29,12 @@ func (d Describer) Whole(sender crypto.Address, op ledger.Operation) []Sentence 
 	return d.operation(sender, op, ledger.MaxTxBytes)
 }
 
-// operation returns one element per sentence. Elements after the first most are
-// nil.
-func (d Describer) operation(sender crypto.Address, op ledger.Operation, most int) (list []Sentence) {
-	each := func(parts int, say func(i int) Sentence) {
+// operation returns one element per sentence. Only the first limit elements are filled in; the rest are nil.
+func (d Describer) operation(sender crypto.Address, op ledger.Operation, limit int) (list []Sentence) {
+	each := func(parts int, sentence func(i int) Sentence) {
 		for i := range parts {
-			if len(list) < most {
-				list = append(list, say(i))
+			if len(list) < limit {
+				list = append(list, sentence(i))
 			} else {
 				list = append(list, nil)
 			}
@@ -62,25 +61,25 @@ func (d Describer) operation(sender crypto.Address, op ledger.Operation, most in
 }
 
 func (d Describer) leg(l ledger.Leg) Sentence {
-	return say("% pays % to %", d.account(l.From), d.money(l.Amount, l.Asset), d.account(l.To)).referring(l.Reference)
+	return compose("% pays % to %", d.account(l.From), d.money(l.Amount, l.Asset), d.account(l.To)).referring(l.Reference)
 }
 
 func (d Describer) capture(c ledger.Capture) Sentence {
-	return say("% captures % of the hold %", d.account(c.By), d.captured(c.Amount, c.Hold), hold(c.Hold))
+	return compose("% captures % of the hold %", d.account(c.By), d.captured(c.Amount, c.Hold), hold(c.Hold))
 }
 
 func (d Describer) newHold(h *ledger.Hold) Sentence {
-	s := say("% of % is set aside for % until %", d.money(h.Amount, h.Asset), d.account(h.From), d.account(h.To), when(h.Expiry))
+	s := compose("% is reserved from % for % until %", d.money(h.Amount, h.Asset), d.account(h.From), d.account(h.To), when(h.Expiry))
 	if !h.Arbiter.IsZero() {
-		s = s.and(", and % decides", d.account(h.Arbiter))
+		s = s.and(", with % as arbiter", d.account(h.Arbiter))
 	}
 	return s.referring(h.Reference)
 }
 
 func (d Describer) propose(sender crypto.Address, o *ledger.Propose) Sentence {
-	s := say("% proposes to the members, who may vote for %", d.account(sender), plain(Duration(o.VotingPeriod)))
+	s := compose("% makes a proposal with a voting period of %", d.account(sender), plain(Duration(o.VotingPeriod)))
 	if o.Delay > 0 {
-		s = s.and(", and may veto it for % after it has passed", plain(Duration(o.Delay)))
+		s = s.and(" and a veto period of % after it passes", plain(Duration(o.Delay)))
 	}
 	return s.and(":")
 }
@@ -89,19 +88,19 @@ func (d Describer) propose(sender crypto.Address, o *ledger.Propose) Sentence {
 func (d Describer) moneyOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.Issue:
-		return say("% issues % to %", sender, d.money(o.Amount, o.Asset), d.account(o.To)).referring(o.Reference)
+		return compose("% issues % to %", sender, d.money(o.Amount, o.Asset), d.account(o.To)).referring(o.Reference)
 	case *ledger.Redeem:
-		return say("% redeems % of %", sender, d.money(o.Amount, o.Asset), d.account(o.From)).referring(o.Reference)
+		return compose("% redeems % held by %", sender, d.money(o.Amount, o.Asset), d.account(o.From)).referring(o.Reference)
 	case *ledger.Clawback:
-		return say("% claws % back from % to %, reason %", sender, d.money(o.Amount, o.Asset), d.account(o.From), d.account(o.To), plain(o.Reason)).referring(o.Reference)
+		return compose("% claws % back from % to %, reason %", sender, d.money(o.Amount, o.Asset), d.account(o.From), d.account(o.To), plain(o.Reason)).referring(o.Reference)
 	case *ledger.CreateHold:
 		return d.newHold((*ledger.Hold)(o))
 	case *ledger.CaptureHold:
-		return say("% captures % of the hold %", sender, d.captured(o.Amount, o.Hold), hold(o.Hold)).referring(o.Reference)
+		return compose("% captures % of the hold %", sender, d.captured(o.Amount, o.Hold), hold(o.Hold)).referring(o.Reference)
 	case *ledger.ReleaseHold:
-		return say("% releases the hold %", sender, hold(o.Hold))
+		return compose("% releases the hold %", sender, hold(o.Hold))
 	case *ledger.FreezeBalance:
-		return say("% makes % keep at least %", sender, d.account(o.Account), d.money(o.Amount, o.Asset)).referring(o.Reference)
+		return compose("% requires % to keep at least %", sender, d.account(o.Account), d.money(o.Amount, o.Asset)).referring(o.Reference)
 	}
 	return nil
 }
@@ -110,54 +109,54 @@ func (d Describer) moneyOperation(sender Part, op ledger.Operation) Sentence {
 func (d Describer) assetOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.CreateAsset:
-		return append(say("% creates the asset %, named %", sender, plain(o.Symbol), quote(o.Name)), terms(o.Decimals, o.Cap, o.Flags)...)
+		return append(compose("% creates the asset %, named %", sender, plain(o.Symbol), quote(o.Name)), terms(o.Decimals, o.Cap, o.Flags)...)
 	case *ledger.PauseAsset:
-		return say("% pauses %", sender, d.asset(o.Asset))
+		return compose("% pauses %", sender, d.asset(o.Asset))
 	case *ledger.ResumeAsset:
-		return say("% resumes %", sender, d.asset(o.Asset))
+		return compose("% resumes %", sender, d.asset(o.Asset))
 	case *ledger.RetireAsset:
-		return say("% retires % for ever", sender, d.asset(o.Asset))
+		return compose("% permanently retires %", sender, d.asset(o.Asset))
 	case *ledger.ChangeIssuer:
-		return say("% makes % the issuer of %", sender, d.account(o.To), d.asset(o.Asset))
+		return compose("% makes % the issuer of %", sender, d.account(o.To), d.asset(o.Asset))
 	case *ledger.SetMetadata:
-		return append(say("% sets the description of % to ", sender, d.asset(o.Asset)), description(o.URI, o.Hash)...)
+		return append(compose("% sets the description of % to ", sender, d.asset(o.Asset)), description(o.URI, o.Hash)...)
 	case *ledger.ApproveHolder:
-		return say("% approves % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset))
+		return compose("% approves % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset))
 	case *ledger.RevokeHolder:
-		return say("% revokes its approval of % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset))
+		return compose("% revokes its approval of % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset))
 	case *ledger.FreezeHolder:
-		return say("% freezes % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset)).referring(o.Reference)
+		return compose("% freezes % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset)).referring(o.Reference)
 	case *ledger.UnfreezeHolder:
-		return say("% unfreezes % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset)).referring(o.Reference)
+		return compose("% unfreezes % as a holder of %", sender, d.account(o.Account), d.asset(o.Asset)).referring(o.Reference)
 	}
 	return nil
 }
 
-// accountOperation describes the operations on accounts, and members' settings
-// and votes.
+// accountOperation describes account operations, changes to a member's
+// settings, and votes.
 func (d Describer) accountOperation(sender Part, op ledger.Operation) Sentence {
 	switch o := op.(type) {
 	case *ledger.AdmitAccount:
-		return say("% admits the account %", sender, d.account(o.Account))
+		return compose("% admits the account %", sender, d.account(o.Account))
 	case *ledger.FreezeAccount:
-		return say("% freezes the account %", sender, d.account(o.Account)).referring(o.Reference)
+		return compose("% freezes the account %", sender, d.account(o.Account)).referring(o.Reference)
 	case *ledger.UnfreezeAccount:
-		return say("% unfreezes the account %", sender, d.account(o.Account)).referring(o.Reference)
+		return compose("% unfreezes the account %", sender, d.account(o.Account)).referring(o.Reference)
 	case *ledger.CloseAccount:
-		return say("% closes the account % for ever", sender, d.account(o.Account))
+		return compose("% permanently closes the account %", sender, d.account(o.Account))
 	case *ledger.SetKeys:
 		if len(o.Keys) == 0 {
-			return say("% makes its own key the only one that acts for its account", sender)
+			return compose("% makes its own key the only key of its account", sender)
 		}
-		return append(say("% lets these keys alone act for its account, where their weights reach %: ", sender, plain(o.Threshold)), keys(o.Keys)...)
+		return append(compose("% replaces its account's keys, with a threshold of %: ", sender, plain(o.Threshold)), keys(o.Keys)...)
 	case *ledger.RotateValidatorKey:
-		return say("% gives its validator the new consensus key %", sender, hash(o.ConsensusKey))
+		return compose("% gives its validator the new consensus key %", sender, hash(o.ConsensusKey))
 	case *ledger.SetNodes:
-		return append(say("% lets these of its nodes connect, and no others: ", sender), nodes(o.NodeIDs)...)
+		return append(compose("% sets its authorised nodes to: ", sender), nodes(o.NodeIDs)...)
 	case *ledger.CastVote:
-		return say("% votes % on %", sender, plain(Choice(o.Choice)), proposal(o.Proposal))
+		return compose("% votes % on %", sender, plain(Choice(o.Choice)), proposal(o.Proposal))
 	case *ledger.WithdrawProposal:
-		return say("% withdraws %", sender, proposal(o.Proposal))
+		return compose("% withdraws %", sender, proposal(o.Proposal))
 	}
 	return nil
 }
@@ -170,25 +169,25 @@ func (d Describer) Action(action ledger.Action) Sentence {
 		if !a.ConsensusKey.IsZero() {
 			key = a.ConsensusKey.String()
 		}
-		return append(say("Admit % as a member, with the admin account %, ", quote(a.Name), d.account(a.Admin)), membership(ledger.Roles(a.Roles), a.Power, key, a.NodeIDs)...)
+		return append(compose("Admit % as a member, with the admin account %, ", quote(a.Name), d.account(a.Admin)), membership(ledger.Roles(a.Roles), a.Power, key, a.NodeIDs)...)
 	case *ledger.SuspendMemberAction:
-		return say("Suspend the member %", d.account(a.Member))
+		return compose("Suspend the member %", d.account(a.Member))
 	case *ledger.ReinstateMemberAction:
-		return say("Reinstate the member %", d.account(a.Member))
+		return compose("Reinstate the member %", d.account(a.Member))
 	case *ledger.RemoveMemberAction:
-		return say("Remove the member % for ever", d.account(a.Member))
+		return compose("Permanently remove the member %", d.account(a.Member))
 	case *ledger.SetRolesAction:
-		return say("Give the member % the roles %", d.account(a.Member), plain(roleNames(ledger.Roles(a.Roles))))
+		return compose("Give the member % the roles %", d.account(a.Member), plain(roleNames(ledger.Roles(a.Roles))))
 	case *ledger.SetPowerAction:
-		return say("Move the voting power of % to %", d.account(a.Member), plain(whole(a.Power)))
+		return compose("Set the voting power of % to %", d.account(a.Member), plain(whole(a.Power)))
 	case *ledger.FreezeAccountAction:
-		return say("Freeze the account %", d.account(a.Account)).referring(a.Reference)
+		return compose("Freeze the account %", d.account(a.Account)).referring(a.Reference)
 	case *ledger.UnfreezeAccountAction:
-		return say("Unfreeze the account %", d.account(a.Account)).referring(a.Reference)
+		return compose("Unfreeze the account %", d.account(a.Account)).referring(a.Reference)
 	case *ledger.PauseAssetAction:
-		return say("Pause the asset %", d.asset(a.Asset))
+		return compose("Pause the asset %", d.asset(a.Asset))
 	case *ledger.ResumeAssetAction:
-		return say("Resume the asset %", d.asset(a.Asset))
+		return compose("Resume the asset %", d.asset(a.Asset))
 	}
 	return networkAction(action)
 }
@@ -196,15 +195,15 @@ func (d Describer) Action(action ledger.Action) Sentence {
 func networkAction(action ledger.Action) Sentence {
 	switch a := action.(type) {
 	case *ledger.SetParameterAction:
-		return say("Set the parameter % to %", plain(a.Name), plain(Setting(a.Name, a.Value)))
+		return compose("Set the parameter % to %", plain(a.Name), plain(Setting(a.Name, a.Value)))
 	case *ledger.SetThresholdAction:
-		return say("Let % need more than %/% of the active members", plain(a.Action), plain(a.Numerator), plain(a.Denominator))
+		return compose("Require more than %/% of the active members for %", plain(a.Numerator), plain(a.Denominator), plain(a.Action))
 	case *ledger.ScheduleUpgradeAction:
-		return say("Switch to version % of the rules at %, release %", plain(a.Version), height(a.Height), quote(a.Name))
+		return compose("Upgrade to protocol version % at %, release %", plain(a.Version), height(a.Height), quote(a.Name))
 	case *ledger.CancelUpgradeAction:
-		return say("Cancel the upgrade to version %", plain(a.Version))
+		return compose("Cancel the upgrade to protocol version %", plain(a.Version))
 	case *ledger.ResolutionAction:
-		return append(say("Resolve %", quote(a.Text)), document(a.Hash)...)
+		return append(compose("Resolve %", quote(a.Text)), document(a.Hash)...)
 	}
-	return say("%", plain(action.ActionKind()))
+	return compose("%", plain(action.ActionKind()))
 }

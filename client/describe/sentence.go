@@ -50,7 +50,7 @@ type Part struct {
 // Sentence is a sequence of parts.
 type Sentence []Part
 
-// String returns the sentence as plain text, for example for text alternatives.
+// String returns the sentence as plain text, for example for an HTML alt attribute.
 func (s Sentence) String() string {
 	var t strings.Builder
 	for _, p := range s {
@@ -82,9 +82,9 @@ type Names interface {
 // Describer builds sentences.
 type Describer struct{ Names Names }
 
-// say replaces each % in format with the next part. All formats are defined in
+// compose replaces each % in format with the next part. All formats are defined in
 // this package, and a test checks their part counts.
-func say(format string, parts ...Part) Sentence {
+func compose(format string, parts ...Part) Sentence {
 	var s Sentence
 	pieces := strings.Split(format, "%")
 	if len(pieces) != len(parts)+1 {
@@ -101,12 +101,12 @@ func say(format string, parts ...Part) Sentence {
 	return s
 }
 
-// and appends more text to a sentence, formatted as by say.
+// The and method appends text to a sentence, formatting the text as compose does.
 func (s Sentence) and(format string, parts ...Part) Sentence {
-	return append(s, say(format, parts...)...)
+	return append(s, compose(format, parts...)...)
 }
 
-// referring appends a user-supplied reference, if there is one.
+// The referring method appends a user-supplied reference, if there is one.
 func (s Sentence) referring(reference string) Sentence {
 	if reference == "" {
 		return s
@@ -142,8 +142,8 @@ func (d Describer) money(amount ledger.Amount, asset crypto.Address) Part {
 	return p
 }
 
-// captured formats an amount captured from a hold. The operation does not name
-// the asset, so it is looked up.
+// The captured method formats an amount captured from a hold. The operation does not name the asset, so the
+// method looks up the hold's asset.
 func (d Describer) captured(amount ledger.Amount, hold crypto.Address) Part {
 	if asset, ok := d.Names.Hold(hold); ok {
 		return d.money(amount, asset)
@@ -170,9 +170,9 @@ func when(at ledger.UnixTime) Part {
 // list joins parts with commas. An empty list is "none".
 func list(parts []Part) Sentence {
 	if len(parts) == 0 {
-		return say("none")
+		return compose("none")
 	}
-	return say("%"+strings.Repeat(", %", len(parts)-1), parts...)
+	return compose("%"+strings.Repeat(", %", len(parts)-1), parts...)
 }
 
 func nodes(ids []ledger.NodeID) Sentence {
@@ -197,7 +197,7 @@ func keys(of []ledger.Key) (s Sentence) {
 // membership describes a new member's roles, voting power, consensus key and
 // nodes.
 func membership(roles ledger.Roles, power uint64, key string, ids []ledger.NodeID) Sentence {
-	s := say("the roles %, the voting power %, ", plain(roleNames(roles)), plain(whole(power)))
+	s := compose("the roles %, the voting power %, ", plain(roleNames(roles)), plain(whole(power)))
 	if key == "" {
 		s = s.and("no consensus key")
 	} else {
@@ -217,10 +217,10 @@ func roleNames(r ledger.Roles) string {
 }
 
 // terms describes a new asset's decimals, supply cap and issuer controls.
-func terms(decimals uint8, most ledger.Amount, flags ledger.AssetFlags) Sentence {
-	s := say(", with % decimals", plain(decimals))
-	if !most.IsZero() {
-		s = s.and(", of which at most % may exist", plain(Decimal(most, decimals)))
+func terms(decimals uint8, supplyCap ledger.Amount, flags ledger.AssetFlags) Sentence {
+	s := compose(", with % decimals", plain(decimals))
+	if !supplyCap.IsZero() {
+		s = s.and(", a supply cap of %", plain(Decimal(supplyCap, decimals)))
 	}
 	if flags != 0 {
 		s = s.and(", and the flags %", plain(strings.Join(FlagNames(flags), ", ")))
@@ -251,13 +251,13 @@ func FlagNames(flags ledger.AssetFlags) []string {
 func description(uri string, h crypto.Hash) Sentence {
 	switch {
 	case h == (crypto.Hash{}) && uri == "":
-		return say("nothing")
+		return compose("nothing")
 	case h == (crypto.Hash{}):
-		return say("%", quote(uri))
+		return compose("%", quote(uri))
 	case uri == "":
-		return say("the document with the hash %", hash(h))
+		return compose("the document with the hash %", hash(h))
 	}
-	return say("% with the hash %", quote(uri), hash(h))
+	return compose("% with the hash %", quote(uri), hash(h))
 }
 
 // document describes the document hash of a resolution, if it has one.
@@ -265,7 +265,7 @@ func document(h crypto.Hash) Sentence {
 	if h == (crypto.Hash{}) {
 		return nil
 	}
-	return say(", with the document of the hash %", hash(h))
+	return compose(", with the document hash %", hash(h))
 }
 
 // Choice returns the name of a vote.

@@ -33,7 +33,7 @@ func Codes(file []byte) []string {
 		err = w.Close()
 	}
 	if err != nil {
-		panic("proof: memory does not take bytes: " + err.Error())
+		panic("proof: cannot compress in memory: " + err.Error())
 	}
 	text := codeAlphabet.EncodeToString(packed.Bytes())
 	count := (len(text) + codeChars - 1) / codeChars
@@ -55,13 +55,13 @@ func FromCodes(text []byte) ([]byte, error) {
 		var at, count int
 		place, part, _ := strings.Cut(strings.TrimPrefix(code, codePrefix), ":")
 		if _, err := fmt.Sscanf(place, "%d/%d", &at, &count); err != nil || !strings.HasPrefix(code, codePrefix) || at < 1 || at > count || count > maxCodes {
-			return nil, fmt.Errorf("%.40q is no QR code of a proof", code)
+			return nil, fmt.Errorf("%.40q is not a receipt proof QR code", code)
 		}
 		if parts == nil {
 			parts = make([]string, count)
 		}
 		if len(parts) != count || parts[at-1] != "" && parts[at-1] != part {
-			return nil, fmt.Errorf("QR code %s is of another proof", place)
+			return nil, fmt.Errorf("QR code %s belongs to another proof", place)
 		}
 		parts[at-1] = part
 	}
@@ -76,7 +76,7 @@ func FromCodes(text []byte) ([]byte, error) {
 	}
 	file, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), MaxBytes+1))
 	if err == nil && len(file) > MaxBytes {
-		err = errors.New("too long")
+		err = errors.New("the proof is too large")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("QR codes: %w", err)

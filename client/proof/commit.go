@@ -31,7 +31,7 @@ func headerOf(name string, w *wire.ProofHeader) (*types.Header, error) {
 		return nil, fmt.Errorf("%s.time: %w", name, err)
 	}
 	if w.Height > math.MaxInt64-1 {
-		return nil, fmt.Errorf("%s.height: %d is no height", name, w.Height)
+		return nil, fmt.Errorf("%s.height: %d is out of range", name, w.Height)
 	}
 	h := &types.Header{
 		Version: version.Consensus{Block: w.BlockVersion, App: w.AppVersion}, ChainID: w.ChainID, Height: int64(w.Height), Time: at,
@@ -44,7 +44,7 @@ func headerOf(name string, w *wire.ProofHeader) (*types.Header, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(h.Hash()) != sha256.Size {
-		return nil, fmt.Errorf("%s has no hash: it names no validators", name)
+		return nil, fmt.Errorf("%s has no hash: validatorsHash is empty", name)
 	}
 	return h, nil
 }
@@ -61,28 +61,27 @@ func partsOf(w wire.ProofParts) types.PartSetHeader {
 	return types.PartSetHeader{Total: w.Total, Hash: unlessEmpty(w.Hash)}
 }
 
-// timeOf parses a time in its canonical form. A vote can carry any time that
-// CometBFT can encode; other times are rejected because the encoder panics on
-// them.
+// timeOf parses a time in its canonical form. It rejects times that CometBFT cannot encode, because the encoder
+// panics on them. All other times are accepted, because a valid vote can contain any of them.
 func timeOf(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.UTC().Format(time.RFC3339Nano) != text || t.Year() < 1 {
-		return time.Time{}, fmt.Errorf("%.64q is no time such as 2026-03-01T08:00:00.5Z", text)
+		return time.Time{}, fmt.Errorf("%.64q is not a canonical UTC time such as 2026-03-01T08:00:00.5Z", text)
 	}
 	return t.UTC(), nil
 }
 
-// commit checks that the validators signed their header.
+// commit checks that the given validators are the set that the header names, and that they signed the header.
 func (out *Proven) commit(c wire.ProofCommit, validators []wire.ProofValidator, header *types.Header) error {
 	set, err := out.validators(validators)
 	if err != nil {
 		return err
 	}
 	if hash := set.Hash(); !bytes.Equal(hash, header.ValidatorsHash) {
-		return fmt.Errorf("validators has the hash %x, and their header names %x", hash, []byte(header.ValidatorsHash))
+		return fmt.Errorf("the validator set has the hash %x, but the header specifies %x", hash, []byte(header.ValidatorsHash))
 	}
 	if c.Round > math.MaxInt32 {
-		return fmt.Errorf("commit.round: %d is no round", c.Round)
+		return fmt.Errorf("commit.round: %d is out of range", c.Round)
 	}
 	commit := &types.Commit{
 		Height: header.Height, Round: int32(c.Round), Signatures: make([]types.CommitSig, len(validators)),
@@ -100,7 +99,7 @@ func (out *Proven) commit(c wire.ProofCommit, validators []wire.ProofValidator, 
 		return fmt.Errorf("commit: %w", err)
 	}
 	if err := types.VerifyCommit(header.ChainID, set, commit.BlockID, header.Height, commit); err != nil {
-		return fmt.Errorf("the signatures under the header of block %d: %w", header.Height, err)
+		return fmt.Errorf("cannot verify the signatures of block %d: %w", header.Height, err)
 	}
 	out.ValidatorsHash = crypto.Hash(header.ValidatorsHash)
 	return nil
@@ -111,7 +110,7 @@ func signatureOf(v wire.ProofValidator, address types.Address) (types.CommitSig,
 	flag := map[string]types.BlockIDFlag{"signed": types.BlockIDFlagCommit, "nil": types.BlockIDFlagNil, "missing": types.BlockIDFlagAbsent}[v.Vote]
 	switch flag {
 	case 0:
-		return types.CommitSig{}, fmt.Errorf("%.16q is no vote", v.Vote)
+		return types.CommitSig{}, fmt.Errorf("%.16q is not a valid vote", v.Vote)
 	case types.BlockIDFlagAbsent:
 		if v.Time != "" || len(v.Signature) > 0 {
 			return types.CommitSig{}, errors.New("a missing vote has a time or a signature")
@@ -120,7 +119,7 @@ func signatureOf(v wire.ProofValidator, address types.Address) (types.CommitSig,
 	}
 	at, err := timeOf(v.Time)
 	if err == nil && len(v.Signature) != ed25519.SignatureSize {
-		err = fmt.Errorf("a signature of %d bytes, not %d", len(v.Signature), ed25519.SignatureSize)
+		err = fmt.Errorf("the signature has %d bytes, expected %d", len(v.Signature), ed25519.SignatureSize)
 	}
 	return types.CommitSig{BlockIDFlag: flag, ValidatorAddress: address, Timestamp: at, Signature: v.Signature}, err
 }
@@ -140,14 +139,14 @@ func (out *Proven) validators(list []wire.ProofValidator) (*types.ValidatorSet, 
 		key := ed25519.PubKey(v.PublicKey)
 		s := Signer{PublicKey: [ed25519.PubKeySize]byte(key), Address: [20]byte(key.Address())}
 		if seen[s] {
-			return nil, fmt.Errorf("validators[%d]: the key stands there twice", i)
+			return nil, fmt.Errorf("validators[%d]: duplicate public key", i)
 		}
 		seen[s] = true
 		if v.Power == 0 || v.Power > uint64(types.MaxTotalVotingPower) {
-			return nil, fmt.Errorf("validators[%d].power: %d is no power", i, v.Power)
+			return nil, fmt.Errorf("validators[%d].power: %d is out of range", i, v.Power)
 		}
 		if out.Power += v.Power; out.Power > uint64(types.MaxTotalVotingPower) {
-			return nil, fmt.Errorf("validators[%d].power: brings the whole above %d", i, types.MaxTotalVotingPower)
+			return nil, fmt.Errorf("validators[%d].power: the total voting power exceeds %d", i, types.MaxTotalVotingPower)
 		}
 		s.Power, s.Vote = v.Power, v.Vote
 		out.Signers = append(out.Signers, s)

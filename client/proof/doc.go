@@ -5,17 +5,15 @@
 // Verify checks a chain of hashes and signatures, using CometBFT's own rules:
 //
 //  1. The transaction is a leaf under the DataHash of its block's header.
-//  2. The SHA-256 of its outcome (code, body hash, events) is in the result that is
+//  2. A result contains the SHA-256 of the outcome (code, body hash, events). That result is
 //     the leaf at the same position under the LastResultsHash of the next header.
 //  3. The next header refers to the first by its hash.
 //  4. The next header is signed by more than two thirds of its validators' voting power.
 //
-// The caller must still establish that these are the right validators. A Trust
-// holds what the caller knows about them: the genesis document, or a validator
-// set hash from an independent source. Proven reports how the signers relate to
-// it. A proof never shows that the chain has not forked (which would require
-// more than a third of the voting power to double-sign), or what happened to
-// the transaction's effects later.
+// The caller must still establish that these are the right validators. A Trust holds what the caller knows
+// about them: the genesis document, or a validator set hash from an independent source. Proven reports how
+// the signers relate to that Trust. A proof never shows that the chain has not forked (which would require
+// more than a third of the voting power to double-sign), or what happened to the transaction's effects later.
 //
 // The package does not access the network or the clock. It never panics on any
 // input, and rejects a proof in which any single value was changed.

@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// maxLinks is the maximum number of links in a proof.
+// maxLinks is the maximum number of links (signed headers that trace validator set changes) in a proof.
 const maxLinks = 100_000
 
 var fullBeginning = regexp.MustCompile(`^\s*\{\s*"format"\s*:\s*"` + wire.FullReceiptProofFormat + `"`)
@@ -29,9 +29,9 @@ func IsFull(data []byte) bool { return fullBeginning.Match(data) }
 // with or without a trailing newline.
 func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("full receipt proof: %d bytes, more than %d", len(data), MaxBytes)
+		return nil, fmt.Errorf("full receipt proof: %d bytes exceeds the limit of %d", len(data), MaxBytes)
 	}
-	if err := checkLists(data, leastLink); err != nil {
+	if err := checkLists(data, minLinkBytes); err != nil {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}
 	var p wire.FullReceiptProof
@@ -47,7 +47,7 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 		end = []byte("\r\n")
 	}
 	if !bytes.Equal(bytes.TrimSuffix(data, end), own) {
-		return nil, fmt.Errorf("full receipt proof: it is not written as %s is: a program such as jq has written the file anew, or somebody has changed it; save it as the node gives it", wire.FullReceiptProofFormat)
+		return nil, fmt.Errorf("full receipt proof: the file is not in canonical %s form: it was edited, or reformatted by a tool such as jq; save it exactly as the node returns it", wire.FullReceiptProofFormat)
 	}
 	return &p, nil
 }
@@ -63,19 +63,19 @@ func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
 // The cost is that of Verify, plus one signature check per validator per link.
 func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Proven, error) {
 	if p.Format != wire.FullReceiptProofFormat {
-		return nil, fmt.Errorf("the format is %q, and this program knows %q", p.Format, wire.FullReceiptProofFormat)
+		return nil, fmt.Errorf("the format is %q, but this release supports %q", p.Format, wire.FullReceiptProofFormat)
 	}
 	if hash := sha256.Sum256([]byte(p.Genesis)); hash != genesisHash {
-		return nil, fmt.Errorf("%w: the proof is of the network with the genesis hash %x, not %x", ErrNotTrusted, hash, genesisHash)
+		return nil, fmt.Errorf("%w: the proof is for the network with the genesis hash %x, not %x", ErrNotTrusted, hash, genesisHash)
 	}
 	trust, err := Genesis([]byte(p.Genesis))
 	if err != nil {
 		return nil, err
 	}
 	if len(p.Links) > maxLinks {
-		return nil, fmt.Errorf("%d links, more than %d", len(p.Links), maxLinks)
+		return nil, fmt.Errorf("the proof has %d links, but the limit is %d", len(p.Links), maxLinks)
 	}
-	at := begin(trust.Validators)
+	at := newVerifiedChain(trust.Validators)
 	for i := range p.Links {
 		link := &p.Links[i]
 		header, err := headerOf("header", &link.Header)
@@ -83,7 +83,7 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 			return nil, fmt.Errorf("links[%d]: %w", i, err)
 		}
 		if header.ChainID != trust.Network.ID {
-			return nil, fmt.Errorf("links[%d] is of the network %q, not of %q", i, header.ChainID, trust.Network.ID)
+			return nil, fmt.Errorf("links[%d] belongs to network %q, not %q", i, header.ChainID, trust.Network.ID)
 		}
 		var signed Proven
 		if err := signed.commit(link.Commit, link.Validators, header); err != nil {
@@ -94,7 +94,7 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 		}
 		at.next = crypto.Hash(header.NextValidatorsHash)
 	}
-	out, err := Verify(&p.Receipt, trust.knowing())
+	out, err := Verify(&p.Receipt, Trust{Network: trust.Network})
 	if err != nil {
 		return nil, fmt.Errorf("receipt: %w", err)
 	}
@@ -105,22 +105,19 @@ func VerifyFull(p *wire.FullReceiptProof, genesisHash [sha256.Size]byte) (*Prove
 	return out, nil
 }
 
-// knowing returns a Trust with only the network's identity, and no validators.
-func (t Trust) knowing() Trust { return Trust{Network: t.Network} }
-
-// place is the verification state after the links checked so far.
-type place struct {
+// verifiedChain is the verification state after the links checked so far.
+type verifiedChain struct {
 	height int64
-	// next is the hash of the expected next validator set. power and total
-	// describe the latest verified set.
+	// The next field is the hash of the expected next validator set. The power and total fields describe the latest
+	// verified set.
 	next  crypto.Hash
 	power map[[ed25519.PubKeySize]byte]uint64
 	total uint64
 }
 
-// begin returns the state before the first block.
-func begin(founders []Validator) *place {
-	at := &place{power: map[[ed25519.PubKeySize]byte]uint64{}}
+// newVerifiedChain returns the state before the first block.
+func newVerifiedChain(founders []Validator) *verifiedChain {
+	at := &verifiedChain{power: map[[ed25519.PubKeySize]byte]uint64{}}
 	set := &types.ValidatorSet{}
 	for _, v := range founders {
 		set.Validators = append(set.Validators, types.NewValidator(ed25519.PubKey(v.PublicKey[:]), int64(v.Power)))
@@ -133,7 +130,7 @@ func begin(founders []Validator) *place {
 }
 
 // step advances to the validator set that signed a later block.
-func (at *place) step(height int64, signed *Proven) error {
+func (at *verifiedChain) step(height int64, signed *Proven) error {
 	if height <= at.height {
 		return fmt.Errorf("block %d does not come after block %d", height, at.height)
 	}
@@ -145,7 +142,7 @@ func (at *place) step(height int64, signed *Proven) error {
 			}
 		}
 		if known <= at.total*2/3 {
-			return fmt.Errorf("%w: block %d is not by the validators that come after block %d, and of these only %d of the power of %d signed it",
+			return fmt.Errorf("%w: block %d has a different validator set than block %d announced, and its signers have only %d of the earlier set's %d voting power",
 				ErrNotTrusted, height, at.height, known, at.total)
 		}
 	}

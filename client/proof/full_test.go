@@ -26,7 +26,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
-	"github.com/tallystick/tallystick/node/chainproof"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -359,7 +359,7 @@ func TestFullProofSavedAgain(t *testing.T) {
 	if err := json.Indent(&indented, data, "", "  "); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := proof.ReadFull(indented.Bytes()); err == nil || !proof.IsFull(indented.Bytes()) || !strings.Contains(err.Error(), "written the file anew") {
+	if _, err := proof.ReadFull(indented.Bytes()); err == nil || !proof.IsFull(indented.Bytes()) || !strings.Contains(err.Error(), "reformatted by a tool") {
 		t.Errorf("indented: %v", err)
 	}
 	for _, end := range []string{"\r", " ", "\n\n", "\r\r\n"} {

@@ -2,18 +2,17 @@ package proof
 
 import "fmt"
 
-// Minimum sizes of list items, and the maximum nesting. A decoded item uses a
-// few hundred bytes of memory, and a genuine item is not much smaller in the
-// file. A file of empty items would need a hundred times its size in memory.
+// These limits bound the memory needed to decode a proof. A decoded list item uses a few hundred bytes, so a
+// file of empty items would need a hundred times its size in memory. A genuine item is nearly as large in the
+// file as in memory.
 const (
-	leastLink = 500 // bytes per link of a full proof; the links are in the outermost object
-	leastItem = 32  // bytes per item of any other list
-	maxNested = 16  // deeper than any genuine proof
+	minLinkBytes = 500 // bytes per link of a full proof; the links are in the outermost object
+	minItemBytes = 32  // bytes per item of any other list
+	maxNested    = 16  // deeper than any genuine proof
 )
 
-// checkLists rejects JSON with list items below the minimum size, before it is
-// decoded. outer is the minimum for lists in the outermost object. All other
-// errors are left to the decoder.
+// checkLists scans undecoded JSON and rejects list items below a minimum size. For lists directly in the
+// top-level object, that minimum is outer bytes. All other errors are left to the decoder.
 func checkLists(data []byte, outer int) error {
 	var began []int // offset of the current item in each open list; 0 for an object
 	for i := 0; i < len(data); i++ {
@@ -31,7 +30,7 @@ func checkLists(data []byte, outer int) error {
 		case '}', ']':
 			began = began[:max(len(began)-1, 0)]
 		case ',':
-			least, last := leastItem, len(began)-1
+			least, last := minItemBytes, len(began)-1
 			if last == 1 {
 				least = outer
 			}
@@ -39,7 +38,7 @@ func checkLists(data []byte, outer int) error {
 				continue
 			}
 			if size := i - began[last]; size < least {
-				return fmt.Errorf("a list has an item of %d bytes, and in a proof none is so short", size)
+				return fmt.Errorf("a list item of %d bytes is too short for a valid proof", size)
 			}
 			began[last] = i + 1
 		}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/cometbft/cometbft/crypto/merkle"
 
@@ -19,8 +20,8 @@ import (
 
 // Input limits. Proofs that nodes produce are far below them.
 const (
-	// MaxBytes is the maximum size of a proof's JSON, which contains a
-	// transaction and its effects in hex, and the effects again as JSON.
+	// MaxBytes is the maximum size of a proof's JSON. A proof contains the
+	// transaction in hex, and its effects both in hex and as JSON.
 	MaxBytes      = 16 << 20
 	maxSteps      = 40 // a Merkle path this long covers more transactions than any block has
 	maxValidators = 10_000
@@ -58,32 +59,32 @@ type Proven struct {
 // fields.
 func Read(data []byte) (*wire.ReceiptProof, error) {
 	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("receipt proof: %d bytes, more than %d", len(data), MaxBytes)
+		return nil, fmt.Errorf("receipt proof: %d bytes exceeds the limit of %d", len(data), MaxBytes)
 	}
-	if err := checkLists(data, leastItem); err != nil {
+	if err := checkLists(data, minItemBytes); err != nil {
 		return nil, fmt.Errorf("receipt proof: %w", err)
 	}
 	var p wire.ReceiptProof
 	if err := jsonfile.UnmarshalStrict(data, jsonfile.SchemaOf(p), &p); err != nil {
 		head := struct{ Format string }{wire.ReceiptProofFormat}
 		if json.Unmarshal(data, &head) == nil && head.Format != wire.ReceiptProofFormat {
-			return nil, fmt.Errorf("receipt proof: the format is %q, and this reads %q", head.Format, wire.ReceiptProofFormat)
+			return nil, fmt.Errorf("receipt proof: the format is %q, but this release supports %q", head.Format, wire.ReceiptProofFormat)
 		}
 		return nil, fmt.Errorf("receipt proof: %w", err)
 	}
 	if len(p.Validators) > maxValidators || len(p.TransactionPath) > maxSteps || len(p.ResultPath) > maxSteps {
-		return nil, errors.New("receipt proof: it has more validators or steps than any")
+		return nil, errors.New("receipt proof: too many validators or Merkle path steps")
 	}
-	if !written(data, &p) {
-		return nil, errors.New("receipt proof: a field is missing, given twice, or not written as it should be")
+	if !isCanonical(data, &p) {
+		return nil, errors.New("receipt proof: a field is missing, given twice, or not in canonical form")
 	}
 	return &p, nil
 }
 
-// written reports whether data contains exactly p, ignoring field order and
+// isCanonical reports whether data contains exactly p, ignoring field order and
 // white space. If two fields have the same name, or names that differ only in
-// case, the decoder uses the last while a person may read the first.
-func written(data []byte, p *wire.ReceiptProof) bool {
+// case, the decoder uses the last field, whereas a person may read the first.
+func isCanonical(data []byte, p *wire.ReceiptProof) bool {
 	own, err := json.Marshal(p)
 	if err != nil {
 		return false
@@ -112,7 +113,7 @@ func values(data []byte) (v any, tokens int) {
 // validator and per transaction signature.
 func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if p.Format != wire.ReceiptProofFormat {
-		return nil, fmt.Errorf("the format is %q, and this program knows %q", p.Format, wire.ReceiptProofFormat)
+		return nil, fmt.Errorf("the format is %q, but this release supports %q", p.Format, wire.ReceiptProofFormat)
 	}
 	out, result, err := outcome(p)
 	if err != nil {
@@ -128,17 +129,17 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	}
 	if next.ChainID != header.ChainID || next.Height != header.Height+1 || !bytes.Equal(next.LastBlockID.Hash, header.Hash()) ||
 		!bytes.Equal(header.NextValidatorsHash, next.ValidatorsHash) {
-		return nil, errors.New("nextHeader is not that of the block after header's")
+		return nil, errors.New("nextHeader does not directly follow header")
 	}
 	txLeaf := sha256.Sum256(p.Raw)
 	if err := follow(p.TransactionPath, header.DataHash, txLeaf[:]); err != nil {
 		return nil, fmt.Errorf("the transaction is not in the block: %w", err)
 	}
-	if !samePlace(p.TransactionPath, p.ResultPath) {
+	if !samePosition(p.TransactionPath, p.ResultPath) {
 		return nil, errors.New("resultPath leads to the result of another transaction")
 	}
 	if err := follow(p.ResultPath, next.LastResultsHash, resultLeaf(result)); err != nil {
-		return nil, fmt.Errorf("the outcome is not the one that the next block commits to: %w", err)
+		return nil, fmt.Errorf("the outcome does not match the next block's results hash: %w", err)
 	}
 	out.Height, out.BlockHash, out.Time, out.NetworkID = ledger.Height(header.Height), crypto.Hash(header.Hash()), ledger.UnixTime(header.Time.Unix()), header.ChainID
 	if err := out.read(p.Network); err != nil {
@@ -154,11 +155,11 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 // consistent.
 func outcome(p *wire.ReceiptProof) (*Proven, *ledger.TxResult, error) {
 	if len(p.Raw) > ledger.MaxTxBytes {
-		return nil, nil, fmt.Errorf("raw has %d bytes, more than the %d of any transaction", len(p.Raw), ledger.MaxTxBytes)
+		return nil, nil, fmt.Errorf("the raw field has %d bytes, but a transaction has at most %d", len(p.Raw), ledger.MaxTxBytes)
 	}
 	r := &ledger.TxResult{Code: ledger.Code(p.Code), BodyHash: p.BodyHash, Events: make([]ledger.Event, len(p.Events))}
 	if uint32(r.Code) != p.Code || r.Code.Info().Name == "unknown" {
-		return nil, nil, fmt.Errorf("the result code %d is not known: a newer version of this program may know it", p.Code)
+		return nil, nil, fmt.Errorf("unknown result code %d: a newer version may be needed", p.Code)
 	}
 	if r.Code != ledger.Applied && len(p.Events) > 0 {
 		return nil, nil, errors.New("a refused transaction has events")
@@ -166,18 +167,18 @@ func outcome(p *wire.ReceiptProof) (*Proven, *ledger.TxResult, error) {
 	for i := range p.Events {
 		e := p.Events[i].Event
 		if e.Type.Name() == "unknown" {
-			return nil, nil, fmt.Errorf("event %d is of no known type", i)
+			return nil, nil, fmt.Errorf("event %d has an unknown type", i)
 		}
 		if plain, ok := ledger.ParseEvent(e.Type.Name(), e.Attributes()); !ok || plain != e { // cannot happen for an event decoded from JSON
-			return nil, nil, fmt.Errorf("event %d has a value that no %s has", i, e.Type.Name())
+			return nil, nil, fmt.Errorf("event %d has a value that is invalid for %s", i, e.Type.Name())
 		}
 		r.Events[i] = e
 	}
 	if hash := crypto.Keccak256(p.Raw); hash != p.Hash {
-		return nil, nil, fmt.Errorf("raw has the hash %s, not %s", hash, p.Hash)
+		return nil, nil, fmt.Errorf("the transaction in the field raw has the hash %s, not %s", hash, p.Hash)
 	}
 	if !bytes.Equal(r.Outcome(), p.Outcome) {
-		return nil, nil, errors.New("outcome is not the canonical form of code, bodyHash and events")
+		return nil, nil, errors.New("the field outcome is not the canonical form of the fields code, bodyHash and events")
 	}
 	return &Proven{Hash: p.Hash, Raw: p.Raw, Code: r.Code, BodyHash: r.BodyHash, Events: r.Events}, r, nil
 }
@@ -201,10 +202,10 @@ func resultLeaf(r *ledger.TxResult) []byte {
 // with each step giving one bit of the index.
 func follow(path []wire.MerkleStep, root, leaf []byte) error {
 	if len(path) > maxSteps {
-		return fmt.Errorf("a path of %d steps, more than %d", len(path), maxSteps)
+		return fmt.Errorf("the path has %d steps, but the limit is %d", len(path), maxSteps)
 	}
 	if len(root) != sha256.Size {
-		return errors.New("the header commits to nothing")
+		return errors.New("the header has no Merkle root")
 	}
 	hash := sha256.Sum256(append([]byte{0}, leaf...))
 	p := merkle.Proof{Total: 1 << len(path), LeafHash: hash[:]}
@@ -214,34 +215,25 @@ func follow(path []wire.MerkleStep, root, leaf []byte) error {
 			p.Index |= 1 << i
 		case wire.SideRight:
 		default:
-			return fmt.Errorf("step %d is on the side %q, which is neither left nor right", i, path[i].Side)
+			return fmt.Errorf("step %d has the side %q, expected left or right", i, path[i].Side)
 		}
 		p.Aunts = append(p.Aunts, path[i].Hash[:])
 	}
 	return p.Verify(root, leaf)
 }
 
-// samePlace reports whether two paths start at the same position in two trees
+// samePosition reports whether two paths start at the same position in two trees
 // of the same shape, such as a block's transaction tree and result tree.
-func samePlace(a, b []wire.MerkleStep) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i].Side != b[i].Side {
-			return false
-		}
-	}
-	return true
+func samePosition(a, b []wire.MerkleStep) bool {
+	return slices.EqualFunc(a, b, func(x, y wire.MerkleStep) bool { return x.Side == y.Side })
 }
 
-// read decodes the transaction. The proof must contain exactly the network
-// parameters that decoding needs, because the proven body hash commits to those
-// and no others.
+// read decodes the transaction. It rejects network parameters that decoding does not need: the proven body hash
+// does not cover them, so they could be forged.
 func (out *Proven) read(n *wire.ProofNetwork) error {
 	if n == nil || out.BodyHash == (crypto.Hash{}) {
 		if n != nil || out.BodyHash != (crypto.Hash{}) {
-			return errors.New("network and bodyHash do not go together: both are there, or neither")
+			return errors.New("network and bodyHash must be both present or both absent")
 		}
 		return nil
 	}
@@ -251,7 +243,7 @@ func (out *Proven) read(n *wire.ProofNetwork) error {
 	}
 	if n.Settlement != nil {
 		if tx.BodyHash == out.BodyHash {
-			return errors.New("network.settlement is superfluous: the transaction moves no plain value")
+			return errors.New("network.settlement must be omitted: the transaction does not use Ethereum's value field")
 		}
 		if tx, err = decode(out, n.ChainID, *n.Settlement); err != nil {
 			return err

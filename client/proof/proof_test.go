@@ -220,7 +220,7 @@ func TestEthereumValue(t *testing.T) {
 	}
 	native := c.prove(t, 0)
 	native.Network.Settlement = &wire.ProofSettlement{Asset: c.network.Settlement, Decimals: 2}
-	if _, err := proof.Verify(native, proof.Trust{}); err == nil || !strings.Contains(err.Error(), "superfluous") {
+	if _, err := proof.Verify(native, proof.Trust{}); err == nil || !strings.Contains(err.Error(), "must be omitted") {
 		t.Errorf("a superfluous settlement asset: %v", err)
 	}
 }

@@ -43,23 +43,23 @@ type Validator struct {
 // Trusted describes how the signers relate to the validators that the caller
 // trusts.
 type Trusted struct {
-	// Set reports that the validator set's hash equals Trust.ValidatorsHash.
+	// Set is true if the validator set's hash equals Trust.ValidatorsHash.
 	Set bool
-	// Same reports that the validators and their powers equal Trust.Validators.
+	// Same is true if the validators and their powers equal Trust.Validators.
 	Same bool
 	// Power is the total voting power of Trust.Validators, and Signed is the part
 	// that signed. Both use the powers in Trust.Validators.
 	Power, Signed uint64
 	// Followed reports that VerifyFull traced the validators back to the founding
 	// ones, with each change signed by the previous set. Links is the number of
-	// links that it verified.
+	// links verified.
 	Followed bool
 	Links    int
 }
 
 // ErrNotTrusted means that nothing connects the proof's signers with the
 // validators that the caller trusts. The wrapping error gives details.
-var ErrNotTrusted = errors.New("not signed by whom you trust")
+var ErrNotTrusted = errors.New("not signed by trusted validators")
 
 // checkSigners compares the signers with the validators that the caller trusts.
 func (t *Trust) checkSigners(out *Proven) error {
@@ -68,7 +68,7 @@ func (t *Trust) checkSigners(out *Proven) error {
 	}
 	if t.ValidatorsHash != (crypto.Hash{}) {
 		if t.ValidatorsHash != out.ValidatorsHash {
-			return fmt.Errorf("%w: the validators that signed are the set %s, not %s", ErrNotTrusted, out.ValidatorsHash, t.ValidatorsHash)
+			return fmt.Errorf("%w: the signing validator set has the hash %s, not %s", ErrNotTrusted, out.ValidatorsHash, t.ValidatorsHash)
 		}
 		out.Trusted.Set = true
 	}
@@ -89,7 +89,7 @@ func (t *Trust) checkSigners(out *Proven) error {
 	}
 	out.Trusted.Same = same
 	if !out.Trusted.Set && out.Trusted.Signed <= out.Trusted.Power/3 {
-		return fmt.Errorf("%w: of the validators that you trust, those who signed have %d of the power of %d, and more than a third is wanted",
+		return fmt.Errorf("%w: only %d of the trusted validators' %d voting power signed, but more than a third is required",
 			ErrNotTrusted, out.Trusted.Signed, out.Trusted.Power)
 	}
 	return nil
@@ -100,21 +100,20 @@ func (t *Trust) sameNetwork(out *Proven) error {
 	switch {
 	case t.Network == nil:
 	case t.Network.ID != out.NetworkID:
-		return fmt.Errorf("the proof is of the network %q, not of %q", out.NetworkID, t.Network.ID)
+		return fmt.Errorf("the proof is for network %q, not %q", out.NetworkID, t.Network.ID)
 	case out.Tx != nil:
 		tx, _ := ledger.Decode(t.Network, out.Raw)
 		if tx.RecoverSigners(); tx.BodyHash != out.BodyHash {
-			return fmt.Errorf("the transaction is not to be read on the network %q of chain ID %d as the proof says", t.Network.ID, t.Network.ChainID)
+			return fmt.Errorf("the transaction does not match the proof when decoded for network %q with chain ID %d", t.Network.ID, t.Network.ChainID)
 		}
 		out.Tx = tx
 	}
 	return nil
 }
 
-// Genesis returns a Trust in the founding validators of a genesis document, who
-// may since have been replaced. It validates only the fields that it uses; a
-// node and `tally genesis verify` validate the whole document. The wrong
-// document gives a wrong result, so compare GenesisHash with other members.
+// Genesis returns a Trust that holds a genesis document's validators. The network may have replaced those
+// validators since. Genesis validates only the fields that it uses; a node and `tally genesis verify` validate
+// the whole document. The wrong document gives a wrong result, so confirm GenesisHash with other members.
 func Genesis(document []byte) (Trust, error) {
 	trust := Trust{GenesisHash: sha256.Sum256(document)}
 	var fields struct {
@@ -154,8 +153,7 @@ func Genesis(document []byte) (Trust, error) {
 	return trust, nil
 }
 
-// listed returns the validators in the genesis document of a network that
-// started without members.
+// The listed function returns the validators in the genesis document of a network that started without members.
 func listed(document []byte, raw json.RawMessage) (out []Validator, err error) {
 	if len(raw) == 0 || bytes.Equal(raw, []byte("null")) {
 		return nil, nil
@@ -168,10 +166,10 @@ func listed(document []byte, raw json.RawMessage) (out []Validator, err error) {
 	for i, v := range list {
 		key, ok := v.PubKey.(ed25519.PubKey)
 		if !ok || len(key) != ed25519.PubKeySize || v.Power <= 0 {
-			return nil, fmt.Errorf("validators[%d]: want an ed25519 key and a power", i)
+			return nil, fmt.Errorf("validators[%d]: want an ed25519 key and a positive power", i)
 		}
 		if total += uint64(v.Power); total > uint64(types.MaxTotalVotingPower) {
-			return nil, fmt.Errorf("validators[%d].power: brings the whole above %d", i, types.MaxTotalVotingPower)
+			return nil, fmt.Errorf("validators[%d].power: the total voting power exceeds %d", i, types.MaxTotalVotingPower)
 		}
 		out = append(out, Validator{[ed25519.PubKeySize]byte(key), uint64(v.Power)})
 	}

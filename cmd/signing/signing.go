@@ -1,6 +1,5 @@
-// Package signing has the commands of a validator's signer. Two programs have them: `tally`,
-// which is static, as tally signer; and tally-signer, which besides loads the libraries of
-// hardware modules.
+// Package signing implements the remote signer's commands. Two binaries provide them: the statically linked
+// tally, under "tally signer", and tally-signer, which can also load HSM libraries.
 package signing
 
 import (
@@ -10,23 +9,22 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/remotesigner"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// The exit codes, which are those of tally.
+// The exit codes match those of tally.
 const (
 	exitFailed = 1
 	exitUsage  = 2
 	exitConfig = 3
 )
 
-// Failure is an error with its exit code and what to do next, which may be empty.
+// Failure is an error with an exit code and an optional hint.
 type Failure struct {
 	Code int
 	Err  error
@@ -37,31 +35,31 @@ func (f *Failure) Error() string { return f.Err.Error() }
 
 func (f *Failure) Unwrap() error { return f.Err }
 
-func fails(code int, err error, hint string) error {
+func exitError(code int, err error, hint string) error {
 	if err == nil {
 		return nil
 	}
 	return &Failure{code, err, hint}
 }
 
-// program is the one that has the commands.
+// program describes the binary that provides the commands.
 type program struct {
-	name    string // before each command
+	name    string // the command prefix, such as "tally signer"
 	modules remotesigner.Modules
 }
 
-// Commands are those of a program, whose name stands before them: "tally signer". modules is nil
-// where the program loads none.
+// Commands returns the signer's commands. The name argument is their prefix in help and messages, such as "tally
+// signer". The modules argument is nil if the binary does not support HSMs.
 func Commands(name string, modules remotesigner.Modules) []*cobra.Command {
 	p := program{name, modules}
 	return []*cobra.Command{p.init(), p.start(), p.invite(), p.send(), p.receive()}
 }
 
 func (p program) homeFlag(c *cobra.Command) *string {
-	return c.Flags().String("home", nodehome.OfUser("signer"), "the signer's `directory`")
+	return c.Flags().String("home", nodehome.UserPath("signer"), "the signer's home `DIR`")
 }
 
-// moduleFlags say where a key in a hardware module is.
+// moduleFlags locate a key in an HSM.
 type moduleFlags struct{ remotesigner.Module }
 
 func (p program) moduleFlags(c *cobra.Command) *moduleFlags {
@@ -69,23 +67,23 @@ func (p program) moduleFlags(c *cobra.Command) *moduleFlags {
 	if p.modules == nil {
 		return f
 	}
-	c.Flags().StringVar(&f.Library, "module", "", "the `file` of the hardware module's PKCS #11 library; left out, the key is in a file")
-	c.Flags().StringVar(&f.Token, "token", "", "the `label` of the module's token")
-	c.Flags().StringVar(&f.Label, "key-label", "validator", "the `label` of the key on the token")
-	c.Flags().StringVar(&f.PINFile, "pin-file", "", "the `file` whose first line is the token's PIN; it is read at each start")
+	c.Flags().StringVar(&f.Library, "module", "", "the HSM's PKCS #11 library `FILE`; if omitted, the key is stored in a file")
+	c.Flags().StringVar(&f.Token, "token", "", "the `LABEL` of the HSM's token")
+	c.Flags().StringVar(&f.Label, "key-label", "validator", "the `LABEL` of the key on the token")
+	c.Flags().StringVar(&f.PINFile, "pin-file", "", "a `FILE` whose first line is the token's PIN; read at every start")
 	return f
 }
 
-// module is where the key is; nil for a file.
+// module returns the key's location in an HSM, or nil if the key is in a file.
 func (f *moduleFlags) module() (*remotesigner.Module, error) {
 	if f.Library == "" {
 		if f.Token != "" || f.PINFile != "" {
-			return nil, fails(exitUsage, errors.New("--module: missing"), "")
+			return nil, exitError(exitUsage, errors.New("--token and --pin-file require --module"), "")
 		}
 		return nil, nil
 	}
 	if f.Token == "" || f.PINFile == "" {
-		return nil, fails(exitUsage, errors.New("--token, --pin-file: a module needs both"), "")
+		return nil, exitError(exitUsage, errors.New("--module requires both --token and --pin-file"), "")
 	}
 	for _, file := range []*string{&f.Library, &f.PINFile} {
 		absolute, err := filepath.Abs(*file)
@@ -99,130 +97,119 @@ func (f *moduleFlags) module() (*remotesigner.Module, error) {
 
 func (p program) init() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "init",
-		Short: "Make a signer with a new consensus key",
-		Long: "Make a signer in --home: its own key, by which its node knows it, and a validator's consensus key,\n" +
-			"which never leaves this machine but by `" + p.name + " send`. Then make the node with what it shows.",
+		Use:     "init",
+		Short:   "Create a signer with a new consensus key",
+		Long:    "Create a remote signer in --home, with a validator's consensus key and an identity key that authenticates the signer to its node. The consensus key leaves this machine only through `" + p.name + " send`. The output shows how to configure the node.",
 		Example: "  " + p.name + " init --home /srv/signer",
 	}
 	home, module := p.homeFlag(c), p.moduleFlags(c)
 	signed := int64(remotesigner.Unknown)
 	if p.modules != nil {
 		c.Example += "\n  " + p.name + " init --home /srv/signer --module /usr/lib/softhsm/libsofthsm2.so --token tally --pin-file /srv/pin"
-		c.Flags().Int64Var(&signed, "signed-up-to", signed, "use the key that is on the token, which has signed nothing above this `height`; 0 if nothing at all")
+		c.Flags().Int64Var(&signed, "signed-up-to", signed, "use the existing key on the token, which has signed nothing above this `HEIGHT`; pass 0 if it has never signed")
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		m, err := module.module()
 		if err != nil {
 			return err
 		}
-		made, err := remotesigner.Init(remotesigner.Home(*home), m, p.modules, signed)
+		identity, err := remotesigner.Init(remotesigner.Home(*home), m, p.modules, signed)
 		if errors.Is(err, remotesigner.ErrKeyExists) {
-			return fails(exitConfig, err, "choose another --key-label, or say with --signed-up-to up to which height this one may have signed")
+			return exitError(exitConfig, err, "choose another --key-label, or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
 		}
 		if err != nil {
-			return p.opened(err)
+			return homeFailure(err)
 		}
-		return p.show(c, *home, made)
+		return p.showIdentity(c, *home, identity)
 	}
 	return c
 }
 
-// show shows what the node needs to know.
-func (p program) show(c *cobra.Command, home string, i remotesigner.Identity) error {
-	if asJSON(c) {
-		return json.NewEncoder(c.OutOrStdout()).Encode(i)
-	}
-	_, err := fmt.Fprintf(c.OutOrStdout(), `A signer is in %s
+// showIdentity prints the signer's identity and the commands that connect it to a node.
+func (p program) showIdentity(c *cobra.Command, home string, i remotesigner.Identity) error {
+	return show(c, i, fmt.Sprintf(`Created a signer in %s
 
   consensus key  %s
   signer ID      %s
 
-Next: make the node, or set it in the config.toml of one that is there
+Next, create the node (or edit an existing node's config.toml) and start the signer:
 
   tally init --home DIR --signer-listen HOST:PORT --signer-key %s --signer-id %s
 
   %s start --home %s --network NETWORK --node NODEID@HOST:PORT
-`, home, i.ConsensusKey, i.ID, i.ConsensusKey, i.ID, p.name, home)
-	return err
+`, home, i.ConsensusKey, i.ID, i.ConsensusKey, i.ID, p.name, home))
 }
 
 func (p program) start() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start",
-		Short: "Sign for a node",
-		Long: "Sign for the validator's node until Ctrl-C: connect to its signer.listen, and again whenever the\n" +
-			"connection ends. It talks to the nodes that it is given and to no other, and signs for one at a time.\n" +
-			"What it signed is on disk before the node has it: it signs nothing twice.",
+		Short: "Run the signer for a node",
+		Long: "Connect to the node's signer.listen address and sign for it until Ctrl-C, reconnecting whenever the connection is lost. The signer connects only to the nodes given with --node, and signs for one at a time.\n\n" +
+			"To prevent double signing, the last-sign state is written to disk before the node receives each signature.",
 		Example: "  " + p.name + " start --home /srv/signer --network eu-clearing --node 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6@10.0.0.2:26659",
 	}
 	home := p.homeFlag(c)
-	network := c.Flags().String("network", "", "the `ID` of the network to sign for; left out, only identity cards are signed (tally member card)")
-	nodes := c.Flags().StringArray("node", nil, "the `ID@host:port` of the node: its ID, and its signer.listen; may be given again")
-	signed := c.Flags().Int64("signed-up-to", 0, "sign nothing up to this `height`: where the record of what was signed is lost, one that the network has passed, and at which this key has signed nothing")
+	network := c.Flags().String("network", "", "the `ID` of the network to sign for; if omitted, only member cards are signed and the validator cannot vote")
+	nodes := c.Flags().StringArray("node", nil, "the node's ID and signer.listen address, as `ID@HOST:PORT`; may be repeated")
+	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; if the last-sign state is lost, pass the greatest height that the key may have signed")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if len(*nodes) == 0 {
-			return fails(exitUsage, errors.New("--node: missing"), "`tally init` shows a node's ID, and signer.listen in its config.toml is where it waits")
+			return exitError(exitUsage, errors.New("--node: missing"), "pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
 		}
 		var serve []remotesigner.Node
 		for _, text := range *nodes {
 			n, err := remotesigner.ParseNode(text)
 			if err != nil {
-				return fails(exitUsage, fmt.Errorf("--node %w", err), "")
+				return exitError(exitUsage, fmt.Errorf("--node %w", err), "")
 			}
 			serve = append(serve, n)
 		}
 		o, err := remotesigner.Open(remotesigner.Home(*home), p.modules, *signed)
 		if err != nil {
-			return p.opened(err)
+			return homeFailure(err)
 		}
 		log := slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
 		log.Info("signer started", "consensusKey", o.ConsensusKey, "signer", o.ID, "network", *network, "signedHeight", o.Keeper.Last())
 		if *signed > 0 {
-			log.Warn("leave --signed-up-to out at the next start: should the record be lost once more, that height is too old", "height", *signed)
+			log.Warn("omit --signed-up-to at the next start: this height would be unsafe if the last-sign state were lost again", "height", *signed)
 		}
 		s := remotesigner.Server{Keeper: o.Keeper, Key: o.Key.PrivKey, ChainID: *network, Log: log}
-		return fails(exitFailed, errors.Join(s.Run(c.Context(), serve), o.Close()), "")
+		return exitError(exitFailed, errors.Join(s.Run(c.Context(), serve), o.Close()), "")
 	}
 	return c
 }
 
-// opened explains why a signer's home cannot be used.
-func (p program) opened(err error) error {
+// homeFailure adds an exit code and a hint to an error from using a signer's home.
+func homeFailure(err error) error {
 	switch {
-	case errors.Is(err, remotesigner.ErrInUse), errors.Is(err, remotesigner.ErrModuleAway): // which passes
-		return fails(exitFailed, err, "")
-	case errors.Is(err, remotesigner.ErrNoRecord):
-		return fails(exitConfig, err, "it signs nothing without: put the file back if it is the newest, or wait until the network has passed some height at which "+
-			"this key has signed nothing, and say that height with --signed-up-to")
+	case errors.Is(err, remotesigner.ErrInUse), errors.Is(err, remotesigner.ErrHSMUnavailable): // temporary
+		return exitError(exitFailed, err, "")
+	case errors.Is(err, remotesigner.ErrNoSignState):
+		return exitError(exitConfig, err, "the signer cannot start without its last-sign state: restore the file if your copy is the latest, or wait until the network "+
+			"is beyond every height that this key may have signed, then pass the network's height with --signed-up-to")
 	case errors.Is(err, nodehome.ErrMoved):
-		return fails(exitConfig, err, "start the signer on that machine")
+		return exitError(exitConfig, err, "start the signer on the machine to which the key was sent")
 	}
-	return fails(exitConfig, err, "")
+	return exitError(exitConfig, err, "")
 }
 
 func (p program) invite() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "invite",
-		Short: "Begin to move a key here from another machine",
-		Long: "Make a new signer's directory ready for a validator's key that is on another machine now, and show\n" +
-			"its invitation. A key moves in three steps, and signs on one machine at a time:\n\n" +
-			"  1. here:      " + p.name + " invite\n" +
-			"  2. there:     stop the signer or node, and " + p.name + " send --to INVITATION > key.json\n" +
-			"  3. here:      " + p.name + " receive key.json",
+		Short: "Start moving a key to this machine",
+		Long: "Prepare a new signer's home to receive a validator's key from another machine, and print an invitation. Moving a key takes three steps, which ensure that only one machine can sign at a time:\n\n" +
+			"  1. On the new machine, run `" + p.name + " invite`.\n" +
+			"  2. On the old machine, stop the signer or node, and run `" + p.name + " send`.\n" +
+			"  3. On the new machine, run `" + p.name + " receive` on the output of step 2.",
 		Example: "  " + p.name + " invite --home /srv/signer",
 	}
 	home := p.homeFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		invitation, err := remotesigner.Invite(remotesigner.Home(*home))
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
-		if asJSON(c) {
-			return json.NewEncoder(c.OutOrStdout()).Encode(map[string]string{"invitation": invitation})
-		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "Next: where the key is now, stop the signer or node, and give its directory\n\n  tally signer send --home DIR --to %s > key.json\n", invitation)
-		return err
+		return show(c, map[string]string{"invitation": invitation}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s > key.json\n", invitation))
 	}
 	return c
 }
@@ -230,21 +217,20 @@ func (p program) invite() *cobra.Command {
 func (p program) send() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send",
-		Short: "Move this machine's key to another one",
-		Long: "Write the validator's key, with the record of what it signed, sealed for the one machine that made\n" +
-			"the invitation. --home is the directory of a signer, or of a node with its own key, and must be\n" +
-			"stopped. From then on the key signs nothing here. The same command writes the same file again.",
+		Short: "Export this machine's key to another machine",
+		Long: "Print the validator's key and last-sign state, encrypted for the machine that created the invitation. --home is the home of a stopped signer, or of a stopped node that holds its own key.\n\n" +
+			"Afterwards, the key can no longer sign on this machine. Repeating the command prints the same output.",
 		Example: "  " + p.name + " send --home /srv/signer --to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c > key.json",
 	}
 	home := p.homeFlag(c)
-	to := c.Flags().String("to", "", "the `invitation` that `"+p.name+" invite` shows on the new machine")
+	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if *to == "" {
-			return fails(exitUsage, errors.New("--to: missing"), "`"+p.name+" invite` on the new machine shows it")
+			return exitError(exitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
 		}
 		sealed, err := remotesigner.Send(nodehome.Dir(*home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {
-			return p.opened(err)
+			return homeFailure(err)
 		}
 		return json.NewEncoder(c.OutOrStdout()).Encode(sealed)
 	}
@@ -254,8 +240,8 @@ func (p program) send() *cobra.Command {
 func (p program) receive() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "receive FILE",
-		Short:   "Take the key that another machine has sent",
-		Long:    "Take the key that `" + p.name + " send` has sealed for this machine, with the record of what it signed.",
+		Short:   "Import a key sent from another machine",
+		Long:    "Import the key and last-sign state that `" + p.name + " send` encrypted for this machine.",
 		Example: "  " + p.name + " receive --home /srv/signer key.json",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -267,31 +253,26 @@ func (p program) receive() *cobra.Command {
 		}
 		data, err := os.ReadFile(files[0])
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
 		sealed, err := remotesigner.ParseSealed(textfile.Plain(data))
 		if err != nil {
-			return fails(exitConfig, fmt.Errorf("%s: %w", files[0], err), "")
+			return exitError(exitConfig, fmt.Errorf("%s: %w", files[0], err), "")
 		}
 		received, err := remotesigner.Receive(remotesigner.Home(*home), sealed, m, p.modules)
 		if err != nil {
-			return p.opened(err)
+			return homeFailure(err)
 		}
-		return p.show(c, *home, received)
+		return p.showIdentity(c, *home, received)
 	}
 	return c
 }
 
-func asJSON(c *cobra.Command) bool {
-	yes, err := c.Flags().GetBool("json")
-	return err == nil && yes
-}
-
-// Line is an error as a program says it.
-func Line(name string, err error) string {
-	line := name + ": " + strings.TrimSpace(err.Error())
-	if f, ok := errors.AsType[*Failure](err); ok && f.Hint != "" {
-		line += "; " + f.Hint
+// show prints v as JSON if --json is set, and otherwise prints the text argument.
+func show(c *cobra.Command, v any, text string) error {
+	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
+		return json.NewEncoder(c.OutOrStdout()).Encode(v)
 	}
-	return line
+	_, err := fmt.Fprint(c.OutOrStdout(), text)
+	return err
 }

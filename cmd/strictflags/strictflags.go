@@ -1,8 +1,8 @@
 // Package strictflags rejects command lines that the flag library would silently misread.
 //
-// Most come from an empty shell variable: --amount "$A" looks like an omitted flag, and
-// --memo $M --build=tx.json takes the second flag as the memo. Every flag and argument is
-// checked unless Rules exempts it, so a new flag is safe by default.
+// Most such mistakes come from an empty shell variable: --amount "$A" looks like an omitted flag, and --memo
+// $M --build=tx.json takes the second flag as the memo. Every flag and argument is checked unless Rules
+// exempts it, so a new flag is safe by default.
 package strictflags
 
 import (
@@ -16,16 +16,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Rules are a program's exemptions and additional checks. A flag is written with its command,
-// without the program's name: "hold capture --amount".
+// Rules are a program's exemptions and additional checks. Each rule names a flag together with its subcommand, as
+// in "hold capture --amount".
 type Rules struct {
-	// AllowEmpty are path.Match patterns for flags that may be empty or blank. A command
-	// without a flag stands for its positional arguments.
+	// AllowEmpty are path.Match patterns for flags that may be empty or blank. A pattern that names only a
+	// command applies to that command's positional arguments.
 	AllowEmpty []string
-	// AllowRepeat are patterns for flags that may be repeated with different values. Lists
-	// always may.
+	// AllowRepeat are patterns for flags that may be repeated with different values. List flags can always be
+	// repeated.
 	AllowRepeat []string
-	// Conflicts maps a flag to the names of the flags that would be ignored next to it.
+	// Conflicts maps a flag to the names of the flags that it would override. Such a combination is rejected.
 	Conflicts map[string][]string
 }
 
@@ -73,8 +73,8 @@ func (r Rules) Apply(root *cobra.Command, arguments []string) error {
 	return nil
 }
 
-// check validates one setting, alone and against the others. Its errors omit the value, which
-// may be a secret.
+// check validates one occurrence of a flag, and checks it for conflicts with the other flags.
+// Its errors omit the value, which may be a secret.
 func (r Rules) check(command string, s setting, all []setting) error {
 	name := s.flag.Name
 	id := command + " --" + name
@@ -101,7 +101,7 @@ func (r Rules) check(command string, s setting, all []setting) error {
 	return nil
 }
 
-// isList reports whether each occurrence of a flag adds to its value. A custom flag type says so
+// isList reports whether each occurrence of a flag adds to its value. A custom flag type declares this
 // by having pflag.SliceValue's Append method.
 func isList(v pflag.Value) bool {
 	_, ok := v.(interface{ Append(string) error })

@@ -1,5 +1,5 @@
-// Command tally-signer has the commands of tally signer for keys that a hardware module has. It loads the
-// module's library, and so is no static program as tally is.
+// Command tally-signer provides the tally signer commands for keys held in an HSM. It is a separate
+// binary because loading an HSM's library requires dynamic linking, and tally is static.
 package main
 
 import (
@@ -9,13 +9,15 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/helptext"
 	"github.com/tallystick/tallystick/cmd/signing"
 	"github.com/tallystick/tallystick/cmd/strictflags"
-	"github.com/tallystick/tallystick/node/pkcs11"
+	"github.com/tallystick/tallystick/node/validator/pkcs11"
 )
 
 func main() {
@@ -24,15 +26,16 @@ func main() {
 	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// execute runs one command line and returns its exit code, which is one of tally's.
+// execute runs one command line and returns its exit code. The codes match those of tally.
 func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	root := &cobra.Command{
-		Use: "tally-signer", Short: "Keep a validator's consensus key in a hardware module, apart from its node",
+		Use: "tally-signer", Short: "Run a remote signer for a validator's consensus key in an HSM",
 		SilenceErrors: true, SilenceUsage: true,
 	}
-	root.PersistentFlags().Bool("json", false, "write JSON, for programs")
+	root.PersistentFlags().Bool("json", false, "print machine-readable JSON")
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(signing.Commands("tally-signer", pkcs11.Modules{})...)
+	helptext.Install(root)
 	root.SetArgs(arguments)
 	root.SetOut(out)
 	root.SetErr(errs)
@@ -43,9 +46,13 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintln(errs, signing.Line("tally-signer", err))
+	code, message := 2, strings.TrimSpace(err.Error()) // errors without a code are usage errors
 	if f, ok := errors.AsType[*signing.Failure](err); ok {
-		return f.Code
+		code = f.Code
+		if f.Hint != "" {
+			message += "; " + f.Hint
+		}
 	}
-	return 2 // the command line cannot be understood
+	fmt.Fprintln(errs, "tally-signer:", message)
+	return code
 }

@@ -20,7 +20,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/internal/network"
-	"github.com/tallystick/tallystick/node/remotesigner"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
 // asProgram has this program be tally-signer, and no test.
@@ -119,13 +119,13 @@ func TestBadModules(t *testing.T) {
 	}
 	home := filepath.Join(k.dir, "home")
 	start := []string{"start", "--home", home, "--network", chainID, "--node", strings.Repeat("a", 40) + "@127.0.0.1:1"}
-	refused("no signer", 3, "there is no signer in", start...)
+	refused("no signer", 3, "no signer found in", start...)
 	refused("no such library", 3, "no such file", "init", "--home", home, "--module", k.dir+"/none.so", "--token", "tally", "--pin-file", k.pin)
 	refused("no library", 3, "cannot be loaded", "init", "--home", home, "--module", noLibrary, "--token", "tally", "--pin-file", k.pin)
-	refused("another token", 3, `it has ["tally"`, "init", "--home", home, "--module", library, "--token", "other", "--pin-file", k.pin)
+	refused("another token", 3, `its tokens are ["tally"`, "init", "--home", home, "--module", library, "--token", "other", "--pin-file", k.pin)
 	refused("a wrong PIN", 3, "log in with the PIN in "+wrong, "init", "--home", home, "--module", library, "--token", "tally", "--pin-file", wrong)
 	refused("no token said", 2, "--token", "init", "--home", home, "--module", library)
-	refused("no key yet", 3, "no Ed25519 key of that label", append([]string{"init", "--home", home, "--signed-up-to", "7"}, k.module()...)...)
+	refused("no key yet", 3, "no Ed25519 key with that label", append([]string{"init", "--home", home, "--signed-up-to", "7"}, k.module()...)...)
 	k.init(home)
 	other := filepath.Join(k.dir, "other")
 	refused("a key that may have signed", 3, "--signed-up-to", append([]string{"init", "--home", other}, k.module()...)...)
@@ -135,7 +135,7 @@ func TestBadModules(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(k.dir, "tokens")); err != nil {
 		t.Fatal(err)
 	}
-	refused("a module that is gone", 1, "hardware module "+library, start...) // which may come back, while nobody is there
+	refused("a module that is gone", 1, "HSM "+library, start...) // which may come back, while nobody is there
 }
 
 // soon ends after patience.

@@ -18,26 +18,24 @@ import (
 )
 
 func newAccount() *cobra.Command {
-	return group("account", "Show accounts, admit them and change their keys", newAccountShow(), group("keys", "Show and change which keys act for an account", newAccountKeysSet(), newAccountKeysShow()), newAccountHistory(),
-		sending(registrarCommand("admit", "Create an account for which your member answers"), func(o *offer) ledger.Operation {
-			return &ledger.AdmitAccount{Account: o.address(o.arguments[0])}
-		}),
-		reasoned(registrarCommand("freeze", "Keep an account of your member from acting and receiving"), func(o *offer, reference string) ledger.Operation {
+	return group("account", "Show and manage accounts and their keys", newAccountShow(), group("keys", "Show and change an account's signing keys", newAccountKeysSet(), newAccountKeysShow()), newAccountHistory(),
+		newAccountAdmit(),
+		sendCommandWithReference(registrarCommand("freeze", "Block a sponsored account from sending and receiving"), func(o *operationBuilder, reference string) ledger.Operation {
 			return &ledger.FreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
 		}),
-		reasoned(registrarCommand("unfreeze", "End what freeze began"), func(o *offer, reference string) ledger.Operation {
+		sendCommandWithReference(registrarCommand("unfreeze", "Unfreeze an account that your member sponsors"), func(o *operationBuilder, reference string) ledger.Operation {
 			return &ledger.UnfreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
 		}),
-		sending(registrarCommand("close", "End an account of your member for ever; it must hold nothing"), func(o *offer) ledger.Operation {
+		sendCommand(registrarCommand("close", "Permanently close an empty account that your member sponsors"), func(o *operationBuilder) ledger.Operation {
 			return &ledger.CloseAccount{Account: o.address(o.arguments[0])}
 		}))
 }
 
-// registrarCommand is a command of a member's registrar about one account.
+// registrarCommand returns a command with which a registrar manages one account.
 func registrarCommand(verb, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " ACCOUNT", Short: short,
-		Long:    short + ". The sender is the admin account of a\nmember with the role registrar.",
+		Long:    short + ". The sender must be the admin account of a member with the registrar role.",
 		Example: "  tally account " + verb + " 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --from 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
 	}
 }
@@ -48,56 +46,52 @@ func newAccountShow() *cobra.Command {
 		Short:   "Show an account and its balances",
 		Example: "  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --height 12 --json",
 	}
-	f := nodeFlags{}
-	f.add(c)
-	height := heightFlag(c)
-	return running(c, func(c *cobra.Command, arguments []string) error {
-		address, err := parseAddress(arguments[0])
-		if err != nil {
-			return err
+	height := c.Flags().Uint64("height", 0, "show the state after block `N`; defaults to the latest block")
+	return queryCommand(c, parseAddress, func(ctx context.Context, node *client.Client, address crypto.Address) error {
+		var at *ledger.Height
+		if c.Flags().Changed("height") {
+			at = (*ledger.Height)(height)
 		}
-		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-			account, err := node.Account(ctx, address, atHeight(c, *height))
-			if err != nil {
+		account, err := node.Account(ctx, address, at)
+		if err != nil {
+			return withPolicyHint(ctx, node, err)
+		}
+		document := accountDocument{Account: account}
+		assets := make([]*wire.Asset, len(account.Balances))
+		for i, b := range account.Balances {
+			if assets[i], err = node.Asset(ctx, b.Asset.String()); err != nil {
 				return err
 			}
-			shown := accountDocument{Account: account}
-			assets := make([]*wire.Asset, len(account.Balances))
-			for i, b := range account.Balances {
-				if assets[i], err = node.Asset(ctx, b.Asset.String()); err != nil {
-					return err
-				}
+		}
+		if at == nil {
+			if document.Authority, err = node.Authority(ctx, address); err != nil {
+				return err
 			}
-			if !c.Flags().Changed("height") {
-				if shown.Authority, err = node.Authority(ctx, address); err != nil {
-					return err
-				}
-				if shown.Frozen, err = frozen(ctx, node, address, assets); err != nil {
-					return err
-				}
+			if document.Frozen, err = readFreezes(ctx, node, address, assets); err != nil {
+				return err
 			}
-			return show(c, shown, shown.text(assets))
-		})
+		}
+		return show(c, document, document.text(assets))
 	})
 }
 
-// parseAddress reads an address of the command line.
+// parseAddress parses an address from the command line.
 func parseAddress(text string) (crypto.Address, error) {
 	address, err := pasted.Address(text)
-	return address, fails(exitUsage, err, "an address is 0x and 40 hex digits")
+	return address, exitError(exitUsage, err, "an address is 0x followed by 40 hex digits")
 }
 
-// accountDocument is an account with what is not known at past heights: its keys, and
-// which of its balances are frozen.
+// accountDocument is the output of account show. It includes keys and freezes only for the current state, not for
+// an earlier height.
 type accountDocument struct {
 	*wire.Account
 	Authority *wire.Authority `json:"authority,omitempty"`
 	Frozen    []wire.Holder   `json:"frozen,omitempty"`
 }
 
-// frozen reads what the issuers of an account's assets have frozen of it. On a retired
-// asset no freeze counts.
-func frozen(ctx context.Context, node *client.Client, account crypto.Address, assets []*wire.Asset) (found []wire.Holder, err error) {
+// readFreezes returns the issuers' freezes on an account. It skips retired assets, whose
+// freezes have no effect.
+func readFreezes(ctx context.Context, node *client.Client, account crypto.Address, assets []*wire.Asset) (found []wire.Holder, err error) {
 	for _, a := range assets {
 		if a.Flags&ledger.FlagFreezable == 0 || strings.HasPrefix(a.Status, ledger.AssetRetired.String()) {
 			continue
@@ -113,7 +107,7 @@ func frozen(ctx context.Context, node *client.Client, account crypto.Address, as
 	return found, nil
 }
 
-// text shows the account; assets are those of its balances.
+// text formats the account. assets[i] is the asset of a.Balances[i].
 func (a accountDocument) text(assets []*wire.Asset) string {
 	var t strings.Builder
 	fmt.Fprintf(&t, "address     %s\nstatus      %s\nnext nonce  %d\n", a.Address, a.Status, a.NextNonce)
@@ -125,7 +119,7 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 		fmt.Fprintf(&t, "holds       %d\n", a.Authority.Holds)
 	}
 	for i, b := range a.Balances {
-		fmt.Fprintf(&t, "%-12s%s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenWords(b, assets[i].Decimals))
+		fmt.Fprintf(&t, "%-12s%s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenText(b, assets[i].Decimals))
 		if !b.Held.IsZero() {
 			fmt.Fprintf(&t, ", held %s", client.FormatDecimal(b.Held, assets[i].Decimals))
 		}
@@ -137,8 +131,8 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 	return t.String()
 }
 
-// frozenWords says how much of what is available cannot be spent.
-func (a accountDocument) frozenWords(b wire.AssetBalance, decimals uint8) string {
+// frozenText describes the frozen part of an available balance.
+func (a accountDocument) frozenText(b wire.AssetBalance, decimals uint8) string {
 	for _, h := range a.Frozen {
 		switch {
 		case h.Asset != b.Asset:
@@ -154,37 +148,36 @@ func (a accountDocument) frozenWords(b wire.AssetBalance, decimals uint8) string
 func newAccountKeysSet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set",
-		Short: "Replace the keys that act for the sender's account",
-		Long: "Replace the keys that act for the sender's account; its address stays. The keys that act now sign.\n" +
-			"From then on signatures must have the weight --threshold together: a wrong address locks the account.",
+		Short: "Replace the signing keys of the sender's account",
+		Long:  "Replace the signing keys of the sender's account. The account keeps its address, and its current keys must sign this change. Afterwards, each transaction needs signatures whose weights add up to --threshold. Check the addresses carefully: a wrong one can lock the account permanently.",
 		Example: "  tally account keys set --threshold 2 --key 0xf39F…=1 --key 0x7099…=1 --key 0x3C44…=1\n" +
 			"  tally account keys set --own-key",
 	}
-	threshold := c.Flags().Uint64("threshold", 0, "the weight that signatures must have together")
-	keys := c.Flags().StringArray("key", nil, "a key and its weight, `ADDRESS=WEIGHT`; may be repeated, up to 16")
-	own := c.Flags().Bool("own-key", false, "in place of these: the account's own key alone")
-	return sending(c, func(o *offer) ledger.Operation {
+	threshold := c.Flags().Uint64("threshold", 0, "total `WEIGHT` that signatures must reach")
+	keys := c.Flags().StringArray("key", nil, "add a key, as `ADDRESS=WEIGHT`; can be repeated for up to 16 keys")
+	own := c.Flags().Bool("own-key", false, "make the account's own key its only key, instead of --key and --threshold")
+	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		if *own == (len(*keys) > 0 || *threshold > 0) {
-			o.fail(fails(exitUsage, errors.New("give --threshold and each --key, or --own-key alone"), ""))
+			o.fail(exitError(exitUsage, errors.New("give either --threshold and --key, or --own-key alone"), ""))
 		}
 		parsed, err := parseKeys(*keys)
 		o.fail(err)
 		a := ledger.Authority{Threshold: *threshold, Keys: parsed}
 		if o.connected() {
-			o.fail(fails(exitUsage, a.Check(o.from.Address), "`--own-key` is the account's own key alone"))
+			o.fail(exitError(exitUsage, a.Check(o.from.Address), "use --own-key to make the account's own key its only key"))
 		}
 		return &ledger.SetKeys{Threshold: a.Threshold, Keys: a.Keys}
 	})
 }
 
-// parseKeys reads keys ADDRESS=WEIGHT and puts them in order.
+// parseKeys parses ADDRESS=WEIGHT pairs and sorts them by address.
 func parseKeys(texts []string) ([]ledger.Key, error) {
 	keys := []ledger.Key{}
 	for _, text := range texts {
-		name, number, found := strings.Cut(text, "=")
+		name, number, _ := strings.Cut(text, "=")
 		weight, err := strconv.ParseUint(number, 10, 32)
-		if !found || err != nil || weight == 0 {
-			return nil, fails(exitUsage, fmt.Errorf("--key %q: want ADDRESS=WEIGHT, with a weight from 1 to 4294967295", text), "")
+		if err != nil || weight == 0 {
+			return nil, exitError(exitUsage, fmt.Errorf("--key %q: expected ADDRESS=WEIGHT, with a weight from 1 to 4294967295", text), "")
 		}
 		address, err := parseAddress(name)
 		if err != nil {
@@ -197,9 +190,9 @@ func parseKeys(texts []string) ([]ledger.Key, error) {
 }
 
 func newAccountKeysShow() *cobra.Command {
-	return finding(&cobra.Command{
+	return lookupCommand(&cobra.Command{
 		Use:     "show ACCOUNT",
-		Short:   "Show which keys act for an account",
+		Short:   "Show an account's signing keys and threshold",
 		Example: "  tally account keys show 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
 	}, parseAddress, (*client.Client).Authority, authorityText)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,23 +13,25 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// actionMaker makes the actions of one flag.
-type actionMaker func(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error)
+// actionBuilder builds the proposal actions that one flag specifies. It runs after the command has connected
+// to a node.
+type actionBuilder func(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error)
 
-// actionFlags collect the actions of the command line in its order.
-type actionFlags struct{ makers []actionMaker }
+// actionFlags collect a proposal's actions in command-line order.
+type actionFlags []actionBuilder
 
-// actionFlag is one of them.
+// actionFlag is a flag that adds to actionFlags.
 type actionFlag struct {
 	all   *actionFlags
 	form  string
-	parse func(text string) (actionMaker, error)
+	parse func(text string) (actionBuilder, error)
 }
 
 func (f *actionFlag) Type() string { return f.form }
@@ -39,17 +42,17 @@ func (f *actionFlag) Set(text string) error { return f.Append(text) }
 
 // Append adds an action. Having this method makes the flag repeatable.
 func (f *actionFlag) Append(text string) error {
-	maker, err := f.parse(text)
+	builder, err := f.parse(text)
 	if err != nil {
 		return err
 	}
-	f.all.makers = append(f.all.makers, maker)
+	*f.all = append(*f.all, builder)
 	return nil
 }
 
-func (f *actionFlags) make(ctx context.Context, c *cobra.Command, node *client.Client) (list ledger.ActionList, err error) {
-	for _, maker := range f.makers {
-		actions, err := maker(ctx, c, node)
+func (f *actionFlags) build(ctx context.Context, c *cobra.Command, node *client.Client) (list ledger.ActionList, err error) {
+	for _, builder := range *f {
+		actions, err := builder(ctx, c, node)
 		if err != nil {
 			return nil, err
 		}
@@ -60,43 +63,37 @@ func (f *actionFlags) make(ctx context.Context, c *cobra.Command, node *client.C
 
 func (f *actionFlags) add(c *cobra.Command) {
 	c.Flags().SortFlags = false
-	for _, a := range []struct {
-		name, form, usage string
-		parse             func(string) (actionMaker, error)
-	}{
-		{"admit", "FILE", "admit a member: its card, of `tally member card`, or JSON {admin, name, roles, consensusKey, power, nodeIds}", fromFile(parseAdmission)},
-		{"suspend", "MEMBER", "take a member's vote, power and rights until it is reinstated", ofAddress(func(m crypto.Address) ledger.Action { return &ledger.SuspendMemberAction{Member: m} })},
-		{"reinstate", "MEMBER", "end a suspension", ofAddress(func(m crypto.Address) ledger.Action { return &ledger.ReinstateMemberAction{Member: m} })},
-		{"remove", "MEMBER", "end a membership for ever", ofAddress(func(m crypto.Address) ledger.Action { return &ledger.RemoveMemberAction{Member: m} })},
-		{"set-roles", "MEMBER=ROLE,…", "give a member these roles, of validator, issuer, registrar, auditor, and no others", fixedAction(parseSetRoles)},
-		{"set-power", "MEMBER=POWER", "move the power of a member's validator there: 0, or from 1000000 on", fixedAction(parseSetPower)},
-		{"set-parameter", "NAME=VALUE", "set a parameter: " + strings.Join(ledger.ParameterNames(), ", "), fixedAction(parseSetParameter)},
-		{"set-threshold", "ACTION=N/D", "let a kind of action, such as setPower, need more than N/D of the active members", fixedAction(parseSetThreshold)},
-		{"freeze", "ACCOUNT[:REFERENCE]", "freeze an account whatever its member says", fixedAction(func(text string) (ledger.Action, error) {
-			account, reference, err := accountAndReason(text)
-			return &ledger.FreezeAccountAction{Account: account, Reference: reference}, err
-		})},
-		{"unfreeze", "ACCOUNT[:REFERENCE]", "end a freeze by the members", fixedAction(func(text string) (ledger.Action, error) {
-			account, reference, err := accountAndReason(text)
-			return &ledger.UnfreezeAccountAction{Account: account, Reference: reference}, err
-		})},
-		{"pause", "ASSET", "stop every movement of an asset whatever its issuer says", ofAsset(func(a crypto.Address) ledger.Action { return &ledger.PauseAssetAction{Asset: a} })},
-		{"resume", "ASSET", "end a pause by the members", ofAsset(func(a crypto.Address) ledger.Action { return &ledger.ResumeAssetAction{Asset: a} })},
-		{"schedule-upgrade", "VERSION@HEIGHT:NAME", "switch to the rules of a version at a height; NAME is the release that knows them", fixedAction(parseUpgrade)},
-		{"cancel-upgrade", "VERSION", "take back the scheduled upgrade to this version", fixedAction(func(text string) (ledger.Action, error) {
-			version, err := number(text)
-			return &ledger.CancelUpgradeAction{Version: version}, err
-		})},
-		{"resolution", "TEXT", "record what the members agree upon", fixedAction(func(text string) (ledger.Action, error) { return &ledger.ResolutionAction{Text: text}, nil })},
-		{"file", "FILE", "a JSON list of actions, [{\"setPower\": {…}}, …]; - for standard input", fromFile(parseActions)},
-	} {
-		c.Flags().Var(&actionFlag{f, a.form, a.parse}, a.name, a.usage)
+	add := func(name, form, usage string, parse func(string) (actionBuilder, error)) {
+		c.Flags().Var(&actionFlag{f, form, parse}, name, usage)
 	}
+	add("admit", "FILE", "admit a member from the file that 'tally member card' wrote, or from JSON {admin, name, roles, consensusKey, power, nodeIds}", fileActions(parseAdmission))
+	add("suspend", "MEMBER", "suspend a member's vote, voting power and rights until it is reinstated", addressAction(func(m crypto.Address) ledger.Action { return &ledger.SuspendMemberAction{Member: m} }))
+	add("reinstate", "MEMBER", "reinstate a suspended member", addressAction(func(m crypto.Address) ledger.Action { return &ledger.ReinstateMemberAction{Member: m} }))
+	add("remove", "MEMBER", "remove a member permanently", addressAction(func(m crypto.Address) ledger.Action { return &ledger.RemoveMemberAction{Member: m} }))
+	add("set-roles", "MEMBER=ROLE,…", "replace a member's roles; the roles are validator, issuer, registrar and auditor", fixedAction(parseSetRoles))
+	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000", fixedAction(parseSetPower))
+	add("set-parameter", "NAME=VALUE", "set a parameter: "+strings.Join(ledger.ParameterNames(), ", "), fixedAction(parseSetParameter))
+	add("set-threshold", "ACTION=N/D", "require more than N/D of the active members to approve a kind of action, such as setPower", fixedAction(parseSetThreshold))
+	add("freeze", "ACCOUNT[:REFERENCE]", "freeze an account, overriding its sponsor", referenceAction(func(account crypto.Address, reference string) ledger.Action {
+		return &ledger.FreezeAccountAction{Account: account, Reference: reference}
+	}))
+	add("unfreeze", "ACCOUNT[:REFERENCE]", "lift a freeze imposed by vote", referenceAction(func(account crypto.Address, reference string) ledger.Action {
+		return &ledger.UnfreezeAccountAction{Account: account, Reference: reference}
+	}))
+	add("pause", "ASSET", "pause an asset, overriding its issuer", assetAction(func(a crypto.Address) ledger.Action { return &ledger.PauseAssetAction{Asset: a} }))
+	add("resume", "ASSET", "lift a pause imposed by vote", assetAction(func(a crypto.Address) ledger.Action { return &ledger.ResumeAssetAction{Asset: a} }))
+	add("schedule-upgrade", "VERSION@HEIGHT:NAME", "activate a protocol version at a height; NAME is the release that supports it", fixedAction(parseUpgrade))
+	add("cancel-upgrade", "VERSION", "cancel the scheduled upgrade to this version", fixedAction(func(text string) (ledger.Action, error) {
+		version, err := parseJSONInteger(text)
+		return &ledger.CancelUpgradeAction{Version: version}, err
+	}))
+	add("resolution", "TEXT", "record a resolution of the members", fixedAction(func(text string) (ledger.Action, error) { return &ledger.ResolutionAction{Text: text}, nil }))
+	add("file", "FILE", "read actions from a JSON list such as [{\"setPower\": {…}}, …]; - for standard input", fileActions(parseActions))
 }
 
-// fixedAction makes a flag's action from its text alone.
-func fixedAction(parse func(text string) (ledger.Action, error)) func(string) (actionMaker, error) {
-	return func(text string) (actionMaker, error) {
+// fixedAction parses an action that needs neither a node nor a file.
+func fixedAction(parse func(text string) (ledger.Action, error)) func(string) (actionBuilder, error) {
+	return func(text string) (actionBuilder, error) {
 		action, err := parse(text)
 		return func(context.Context, *cobra.Command, *client.Client) (ledger.ActionList, error) {
 			return ledger.ActionList{action}, nil
@@ -104,16 +101,16 @@ func fixedAction(parse func(text string) (ledger.Action, error)) func(string) (a
 	}
 }
 
-func ofAddress(action func(crypto.Address) ledger.Action) func(string) (actionMaker, error) {
+func addressAction(action func(crypto.Address) ledger.Action) func(string) (actionBuilder, error) {
 	return fixedAction(func(text string) (ledger.Action, error) {
 		address, err := pasted.Address(text)
 		return action(address), err
 	})
 }
 
-// ofAsset makes an action about an asset, which a node may have to find.
-func ofAsset(action func(crypto.Address) ledger.Action) func(string) (actionMaker, error) {
-	return func(text string) (actionMaker, error) {
+// assetAction builds an action for an asset, which the node looks up by symbol or address.
+func assetAction(action func(crypto.Address) ledger.Action) func(string) (actionBuilder, error) {
+	return func(text string) (actionBuilder, error) {
 		return func(ctx context.Context, _ *cobra.Command, node *client.Client) (ledger.ActionList, error) {
 			asset, err := findAsset(ctx, node, text)
 			if err != nil {
@@ -124,28 +121,28 @@ func ofAsset(action func(crypto.Address) ledger.Action) func(string) (actionMake
 	}
 }
 
-func fromFile(parse func(data []byte, network *ledger.Network) (ledger.ActionList, error)) func(string) (actionMaker, error) {
-	return func(name string) (actionMaker, error) {
+func fileActions(parse func(data []byte, network *ledger.Network) (ledger.ActionList, error)) func(string) (actionBuilder, error) {
+	return func(name string) (actionBuilder, error) {
 		return func(_ context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			data, err := readLimited(c, name)
+			data, err := readInput(c, name, txfile.MaxBytes)
 			if err != nil {
 				return nil, err
 			}
 			list, err := parse(data, node.Network())
 			if err != nil {
-				return nil, fails(exitConfig, fmt.Errorf("%s: %w", name, err), "see `tally proposal create --help` for its form")
+				return nil, exitError(exitConfig, fmt.Errorf("%s: %w", name, err), "see `tally proposal create --help` for the format")
 			}
 			return list, nil
 		}, nil
 	}
 }
 
-// parseActions reads a list of actions in JSON, as a transaction has them.
+// parseActions parses a list of actions in a transaction's JSON format.
 func parseActions(data []byte, _ *ledger.Network) (ledger.ActionList, error) {
 	return parseActionsAt("%s", "", data)
 }
 
-// parseActionsAt is parseOperation for a template and path within a list of actions.
+// parseActionsAt is like parseOperation, but template and path are relative to a proposal's list of actions.
 func parseActionsAt(template, path string, data []byte) (ledger.ActionList, error) {
 	op, err := parseOperation(`"propose":{"votingPeriod":60,"delay":0,"actions":`+template+`}`, "propose.actions"+path, data)
 	if err != nil {
@@ -154,8 +151,8 @@ func parseActionsAt(template, path string, data []byte) (ledger.ActionList, erro
 	return op.(*ledger.Propose).Actions, nil
 }
 
-// parseAdmission reads one admitMember action: a member's card, whose signatures
-// it checks, or the action's fields, for which nobody vouches.
+// parseAdmission parses one admitMember action. The input is either a member card, whose
+// signatures are verified, or the action's fields without signatures.
 func parseAdmission(data []byte, network *ledger.Network) (ledger.ActionList, error) {
 	var signed struct{ AdminSignature json.RawMessage }
 	if json.Unmarshal(data, &signed) == nil && signed.AdminSignature != nil {
@@ -164,7 +161,7 @@ func parseAdmission(data []byte, network *ledger.Network) (ledger.ActionList, er
 		case err != nil:
 			return nil, err
 		case c.NetworkID != "" && c.NetworkID != network.ID:
-			return nil, fmt.Errorf("networkId: the card is for the network %q, and this is %q", c.NetworkID, network.ID)
+			return nil, fmt.Errorf("networkId: the card is for the network %q, but the node is on %q", c.NetworkID, network.ID)
 		}
 		if data, err = json.Marshal(c.Member()); err != nil {
 			return nil, err
@@ -173,11 +170,11 @@ func parseAdmission(data []byte, network *ledger.Network) (ledger.ActionList, er
 	return parseActionsAt(`[{"admitMember":%s}]`, "[0].admitMember", data)
 }
 
-// number reads a whole number that JSON can carry.
-func number(text string) (uint64, error) {
+// parseJSONInteger parses a whole number that JSON can represent exactly.
+func parseJSONInteger(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n > ledger.MaxJSONInteger {
-		return 0, fmt.Errorf("%q is not a whole number up to 2^53 - 1", text)
+		return 0, fmt.Errorf("%q is not a whole number from 0 to 2^53 - 1", text)
 	}
 	return n, nil
 }
@@ -186,13 +183,13 @@ func number(text string) (uint64, error) {
 func cut(text, separator, form string) (before, after string, err error) {
 	before, after, found := strings.Cut(text, separator)
 	if !found || before == "" || after == "" {
-		err = fmt.Errorf("want %s", form)
+		err = fmt.Errorf("expected %s", form)
 	}
 	return before, after, err
 }
 
-// memberAnd reads MEMBER=VALUE.
-func memberAnd(text, form string) (member crypto.Address, value string, err error) {
+// parseMemberValue parses MEMBER=VALUE.
+func parseMemberValue(text, form string) (member crypto.Address, value string, err error) {
 	name, value, err := cut(text, "=", form)
 	if err != nil {
 		return member, "", err
@@ -202,7 +199,7 @@ func memberAnd(text, form string) (member crypto.Address, value string, err erro
 }
 
 func parseSetRoles(text string) (ledger.Action, error) {
-	member, names, err := memberAnd(text, "MEMBER=ROLE,…")
+	member, names, err := parseMemberValue(text, "MEMBER=ROLE,…")
 	if err != nil {
 		return nil, err
 	}
@@ -211,15 +208,15 @@ func parseSetRoles(text string) (ledger.Action, error) {
 }
 
 func parseSetPower(text string) (ledger.Action, error) {
-	member, value, err := memberAnd(text, "MEMBER=POWER")
+	member, value, err := parseMemberValue(text, "MEMBER=POWER")
 	if err != nil {
 		return nil, err
 	}
-	power, err := number(value)
+	power, err := parseJSONInteger(value)
 	return &ledger.SetPowerAction{Member: member, Power: power}, err
 }
 
-// policies are the values of the parameter accountPolicy by their names.
+// policies are the names of the accountPolicy values, indexed by value.
 var policies = []string{"", "admitted", "open"}
 
 func parseSetParameter(text string) (ledger.Action, error) {
@@ -228,12 +225,12 @@ func parseSetParameter(text string) (ledger.Action, error) {
 		return nil, err
 	}
 	if !slices.Contains(ledger.ParameterNames(), name) {
-		return nil, fmt.Errorf("%q is none of the parameters %s", name, strings.Join(ledger.ParameterNames(), ", "))
+		return nil, fmt.Errorf("unknown parameter %q: expected one of %s", name, strings.Join(ledger.ParameterNames(), ", "))
 	}
 	if policy := slices.Index(policies, value); name == "accountPolicy" && policy > 0 {
 		return &ledger.SetParameterAction{Name: name, Value: uint64(policy)}, nil
 	}
-	n, err := number(value)
+	n, err := parseJSONInteger(value)
 	return &ledger.SetParameterAction{Name: name, Value: n}, err
 }
 
@@ -248,22 +245,24 @@ func parseSetThreshold(text string) (ledger.Action, error) {
 		for _, k := range ledger.ActionKinds() {
 			names = append(names, k.String())
 		}
-		return nil, fmt.Errorf("%q is none of the actions %s", action, strings.Join(names, ", "))
+		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, strings.Join(names, ", "))
 	}
 	n, d, err := cut(fraction, "/", form)
 	if err != nil {
 		return nil, err
 	}
-	numerator, err1 := number(n)
-	denominator, err2 := number(d)
+	numerator, err1 := parseJSONInteger(n)
+	denominator, err2 := parseJSONInteger(d)
 	return &ledger.SetThresholdAction{Action: action, Numerator: numerator, Denominator: denominator}, errors.Join(err1, err2)
 }
 
-// accountAndReason reads ACCOUNT or ACCOUNT:REFERENCE.
-func accountAndReason(text string) (account crypto.Address, reference string, err error) {
-	name, reference, _ := strings.Cut(text, ":")
-	account, err = pasted.Address(name)
-	return account, reference, err
+// referenceAction parses ACCOUNT or ACCOUNT:REFERENCE.
+func referenceAction(action func(crypto.Address, string) ledger.Action) func(string) (actionBuilder, error) {
+	return fixedAction(func(text string) (ledger.Action, error) {
+		name, reference, _ := strings.Cut(text, ":")
+		account, err := pasted.Address(name)
+		return action(account, reference), err
+	})
 }
 
 func parseUpgrade(text string) (ledger.Action, error) {
@@ -276,10 +275,7 @@ func parseUpgrade(text string) (ledger.Action, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &ledger.ScheduleUpgradeAction{Name: name}
-	a.Version, err = number(version)
-	if err == nil {
-		a.Height, err = number(height)
-	}
-	return a, err
+	v, versionErr := parseJSONInteger(version)
+	h, heightErr := parseJSONInteger(height)
+	return &ledger.ScheduleUpgradeAction{Name: name, Version: v, Height: h}, cmp.Or(versionErr, heightErr)
 }

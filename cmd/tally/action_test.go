@@ -8,9 +8,9 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/card"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // A card and its fields written out make the same admission; a card that was
@@ -50,6 +50,27 @@ func TestParseAdmission(t *testing.T) {
 		_, err = parseAdmission(c.Text(), &ledger.Network{ID: "elsewhere"})
 		if refused := err != nil; refused != (c.NetworkID != "") {
 			t.Errorf("a card for %q on another network: %v", c.NetworkID, err)
+		}
+	}
+}
+
+// Every action has a flag.
+func TestEveryActionHasAFlag(t *testing.T) {
+	c := newProposalCreate()
+	for _, kind := range ledger.ActionKinds() {
+		var flag strings.Builder // suspendMember: suspend; setPower: set-power
+		for _, letter := range kind.String() {
+			if letter >= 'A' && letter <= 'Z' {
+				flag.WriteByte('-')
+			}
+			flag.WriteRune(letter)
+		}
+		name := strings.ToLower(flag.String())
+		for _, noun := range []string{"-member", "-account", "-asset"} {
+			name = strings.TrimSuffix(name, noun)
+		}
+		if c.Flags().Lookup(name) == nil {
+			t.Errorf("%s has no flag --%s", kind, name)
 		}
 	}
 }

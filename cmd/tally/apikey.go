@@ -1,150 +1,235 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// apiKey is a key as the commands show it.
+// apiKey is the JSON output for one API key.
 type apiKey struct {
-	Name   string   `json:"name"`
-	Scopes []string `json:"scopes"`
-	SHA256 string   `json:"sha256"`
-	Rate   int      `json:"rate,omitempty"`
-	Burst  int      `json:"burst,omitempty"`
-	Secret string   `json:"secret,omitempty"` // shown once
-	Entry  string   `json:"entry,omitempty"`  // for the file
-	File   string   `json:"file,omitempty"`   // that it was added to
+	Name     string           `json:"name"`
+	Scopes   []string         `json:"scopes"`
+	SHA256   string           `json:"sha256"`
+	Rate     int              `json:"rate,omitempty"`
+	Burst    int              `json:"burst,omitempty"`
+	Accounts []crypto.Address `json:"accounts,omitempty"` // omitted for an unbound key
+	Expires  time.Time        `json:"expires,omitzero"`
+	Expired  bool             `json:"expired,omitempty"`
+	Secret   string           `json:"secret,omitempty"` // shown once
+	Entry    string           `json:"entry,omitempty"`  // TOML for the keys file
+	File     string           `json:"file,omitempty"`   // the file that the entry was added to or removed from
+}
+
+// apiKeyFlags describe a new key.
+type apiKeyFlags struct {
+	name, expires    string
+	scopes, accounts []string
+	rate, burst      int
 }
 
 func newAPIKeyNew() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new",
-		Short: "Make an API key for somebody who is to call the node",
-		Long: "Draw an API key at random and show it, once, with the entry for the file that rpc.keys_file names;\n" +
-			"the entry has only the key's hash. With --file the entry is added there. The node takes it on SIGHUP.\n" +
-			"To revoke a key, remove its entry and send SIGHUP.",
+		Short: "Generate an API key for a client of the node",
+		Long: "Generate a random API key and show it once, together with its entry for the file named by rpc.keys_file. " +
+			"The entry contains only the key's hash. With --file, the entry is appended to that file. The node reloads the file on SIGHUP.\n\n" +
+			"A key for a customer needs --account. Without it, the key is unbound and can read every account.",
 		Example: "  tally apikey new --name bank-a-backoffice --scope read,submit\n" +
-			"  tally apikey new --name auditor --scope read --rate 20 --file /srv/tally/apikeys.toml",
+			"  tally apikey new --name auditor --scope read --rate 20 --file /srv/tally/apikeys.toml\n" +
+			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --expires 90d",
 	}
-	name := c.Flags().String("name", "", "whose `name` the key has in the file and in the log")
-	scopes := c.Flags().StringSlice("scope", []string{"read"}, "what it may: `read`, submit (send transactions) and admin (the operator's\nown: bound by no limit), with commas")
-	rate := c.Flags().Int("rate", 0, "calls a second that it may make, wherever from; left out, its calls\ncount for the address that they come from")
-	burst := c.Flags().Int("burst", 0, "calls at once, after a pause; left out, as many as --rate")
-	path := c.Flags().String("file", "", "the `file` to add the entry to, which may be new")
-	if err := c.MarkFlagRequired("name"); err != nil {
-		panic(err) // the flag is there
-	}
-	return running(c, func(c *cobra.Command, _ []string) error {
-		key, secret, err := newAPIKeyOf(*name, *scopes, *rate, *burst)
+	var f apiKeyFlags
+	c.Flags().StringVar(&f.name, "name", "", "the key's `NAME` in the keys file and the log")
+	c.Flags().StringSliceVar(&f.scopes, "scope", []string{"read"}, "comma-separated `SCOPES`: read, submit (send transactions) or admin (for the operator; exempt from limits)")
+	// A StringSlice flag would ignore an empty value, such as an unset shell variable.
+	c.Flags().StringArrayVar(&f.accounts, "account", nil, "bind the key to the account with this `ADDRESS`, so that it sees no other customer's payments; can be repeated")
+	c.Flags().StringVar(&f.expires, "expires", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z; a date, which means the end of that day (UTC); or a duration, such as 90d")
+	c.Flags().IntVar(&f.rate, "rate", 0, "the `NUMBER` of calls per second allowed for the key, from all addresses together; if omitted, calls count towards the limit of the client's IP address")
+	c.Flags().IntVar(&f.burst, "burst", 0, "the `NUMBER` of calls allowed in a burst; defaults to --rate")
+	path := c.Flags().String("file", "", "the keys `FILE` to append the entry to; created if missing")
+	required(c, "name")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		key, secret, err := f.generate(c)
 		if err != nil {
-			return fails(exitUsage, err, "")
+			return exitError(exitUsage, err, "")
 		}
-		out := shownAPIKey(key)
+		out := summarizeAPIKey(key)
 		out.Secret, out.Entry, out.File = secret, key.Entry(), *path
-		text := fmt.Sprintf("key    %s\n\nThis is the only time that it is shown: give it to its user over a safe way.\n", secret)
+		text := fmt.Sprintf("key    %s\n\nThe key can access %s.\nIt is shown only once. Send it to its user over a secure channel.\n",
+			secret, out.accessText())
 		if *path == "" {
-			return show(c, out, text+"Add this to the file that rpc.keys_file names, and send the node SIGHUP:\n\n"+out.Entry)
+			return show(c, out, text+"Add this entry to the file named by rpc.keys_file, and send the node SIGHUP:\n\n"+out.Entry)
 		}
-		if err := addAPIKey(*path, key); err != nil {
-			return err
+		if _, err := os.Stat(*path); errors.Is(err, fs.ErrNotExist) {
+			text += "This is a new keys file. It has no effect until rpc.keys_file or explorer.keys_file names it.\n"
 		}
-		return show(c, out, text+fmt.Sprintf("Its entry is in %s: send the node SIGHUP.\n", *path))
+		if err := apikey.Add(c.Context(), *path, key); err != nil {
+			return exitError(exitConfig, err, "nothing was added, and the new key was discarded")
+		}
+		return show(c, out, text+fmt.Sprintf("The entry was added to %s: send the node SIGHUP to load it.\n", *path))
 	})
 }
 
-// newAPIKeyOf draws a key, and judges it as the node will.
-func newAPIKeyOf(name string, names []string, rate, burst int) (apikey.Key, string, error) {
-	scopes, err := apikey.ParseScopes(names)
-	if err != nil {
-		return apikey.Key{}, "", fmt.Errorf("--scope: %w", err)
+// generate returns a new key and its secret, after validating the entry as the node will.
+func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string, err error) {
+	secret = apikey.NewSecret()
+	key = apikey.Key{Name: f.name, Hash: apikey.HashOf(secret), Rate: f.rate, Burst: cmp.Or(f.burst, f.rate)}
+	if key.Scopes, err = apikey.ParseScopes(f.scopes); err != nil {
+		return key, "", fmt.Errorf("--scope: %w", err)
 	}
-	if err := apikey.CheckName(name); err != nil {
-		return apikey.Key{}, "", fmt.Errorf("--name: %w", err)
+	if err := apikey.CheckName(f.name); err != nil {
+		return key, "", fmt.Errorf("--name: %w", err)
 	}
-	if rate < 0 || burst < 0 || burst > 0 && rate == 0 {
-		return apikey.Key{}, "", errors.New("--rate and --burst must not be negative, and --burst goes with --rate only")
+	if f.rate < 0 || f.burst < 0 || f.burst > 0 && f.rate == 0 {
+		return key, "", errors.New("--rate and --burst must not be negative, and --burst requires --rate")
 	}
-	if burst == 0 {
-		burst = rate
+	if c.Flags().Changed("account") {
+		if key.Binding, err = parseKeyAccounts(f.accounts); err != nil {
+			return key, "", fmt.Errorf("--account: %w", err)
+		}
 	}
-	secret := apikey.NewSecret()
-	key := apikey.Key{Name: name, Scopes: scopes, Hash: apikey.HashOf(secret), Rate: rate, Burst: burst}
-	if _, err := apikey.Parse([]byte(key.Entry())); err != nil {
-		return apikey.Key{}, "", err
+	if c.Flags().Changed("expires") {
+		if key.Expires, err = parseKeyExpiry(f.expires, time.Now()); err != nil {
+			return key, "", fmt.Errorf("--expires: %w", err)
+		}
 	}
-	return key, secret, nil
+	return key, secret, key.Validate()
 }
 
-// addAPIKey adds an entry to a file, and leaves it as it is where the result
-// would not be in order.
-func addAPIKey(path string, key apikey.Key) error {
-	before, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fails(exitConfig, fmt.Errorf("--file: %w", err), "")
+// parseKeyAccounts parses the values of --account. Each value is an address or a comma-separated list.
+func parseKeyAccounts(values []string) (*apikey.Binding, error) {
+	var accounts []crypto.Address
+	for text := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		if strings.TrimSpace(text) == "" {
+			return nil, errors.New("an address is empty: give the customer's address, and check for an unset shell variable")
+		}
+		account, err := pasted.Address(text)
+		if err != nil {
+			return nil, err
+		}
+		accounts = append(accounts, account)
 	}
-	if text := textfile.Plain(before); !bytes.HasSuffix(before, text) {
-		return fails(exitConfig, fmt.Errorf("%s: it is in UTF-16, and entries are added in UTF-8", path), "save it in UTF-8; nothing was added, and the key is void")
-	}
-	entry := key.Entry()
-	if len(before) > 0 {
-		entry = "\n" + entry
-	}
-	if len(before) > 0 && before[len(before)-1] != '\n' {
-		entry = "\n" + entry
-	}
-	if _, err := apikey.Parse(slices.Concat(before, []byte(entry))); err != nil {
-		return fails(exitConfig, fmt.Errorf("%s: %w", path, err), "nothing was added, and the key is void")
-	}
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return fails(exitConfig, fmt.Errorf("--file: %w", err), "")
-	}
-	_, err = f.WriteString(entry)
-	return errors.Join(err, f.Sync(), f.Close())
+	return apikey.Bind(accounts...), nil
 }
+
+// parseKeyExpiry parses --expires, and returns a time after now.
+func parseKeyExpiry(text string, now time.Time) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, text)
+	if day, dayErr := time.Parse(time.DateOnly, text); dayErr == nil {
+		t = day.AddDate(0, 0, 1)
+	} else if d, durationErr := config.ParseDuration(text); durationErr == nil {
+		t = now.Add(d).Truncate(time.Second)
+	} else if err != nil {
+		return t, errors.New("want a time with a UTC offset (2027-01-31T12:00:00Z), a date (2027-01-31) or a duration (90d, 12h)")
+	}
+	if t = t.UTC(); !t.After(now) {
+		return t, fmt.Errorf("%s is not in the future", t.Format(time.RFC3339))
+	}
+	if t.Year() > 9999 {
+		return t, errors.New("the time is too far ahead: omit the flag for a key that never expires")
+	}
+	return t, nil
+}
+
+func newAPIKeyRevoke() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "revoke NAME",
+		Short: "Remove an API key from a keys file",
+		Long: "Remove a key's entry from a keys file. The other entries, the comment lines, and the file's owner and permissions are kept.\n\n" +
+			revocationAdvice,
+		Example: "  tally apikey revoke acme --file /srv/tally/apikeys.toml && systemctl reload tally",
+	}
+	path := c.Flags().String("file", "", "the keys `FILE` that contains the key")
+	required(c, "file")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		if err := apikey.CheckName(arguments[0]); err != nil {
+			return exitError(exitUsage, err, "give the name that `tally apikey list` shows")
+		}
+		if *path == "" {
+			return exitError(exitUsage, errors.New("--file: the path is empty"), "")
+		}
+		key, err := apikey.Revoke(c.Context(), *path, arguments[0])
+		if errors.Is(err, apikey.ErrNoSuchKey) {
+			return exitError(exitFailed, err, "`tally apikey list` shows the names; if you have already revoked the key, send the node SIGHUP")
+		}
+		if err != nil {
+			return exitError(exitConfig, err, "the key was not revoked")
+		}
+		out := summarizeAPIKey(key)
+		out.File = *path
+		return show(c, out, fmt.Sprintf("Removed the key %s from %s.\n\n%s\n", key.Name, *path, revocationAdvice))
+	})
+}
+
+const revocationAdvice = "JSON-RPC still accepts the key until you send the node SIGHUP (kill -HUP PID, or systemctl reload tally). " +
+	"An explorer that uses the file rejects the key within a few seconds."
 
 func newAPIKeyList() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list FILE",
-		Short:   "List the keys in a file",
+		Short:   "List the API keys in a keys file",
 		Example: "  tally apikey list /srv/tally/apikeys.toml",
 	}
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		text, err := os.ReadFile(arguments[0])
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
 		keys, err := apikey.Parse(text)
 		if err != nil {
-			return fails(exitConfig, fmt.Errorf("%s:\n%w", arguments[0], err), "")
+			return exitError(exitConfig, fmt.Errorf("%s:\n%w", arguments[0], err), "")
 		}
 		list, table := []apiKey{}, strings.Builder{}
 		for _, k := range keys {
-			list = append(list, shownAPIKey(k))
-			limit := "as its address"
+			summary := summarizeAPIKey(k)
+			list = append(list, summary)
+			limit := "limited by IP address"
 			switch {
 			case k.Scopes.Has(apikey.Admin):
 				limit = "no limit"
 			case k.Rate != 0:
-				limit = fmt.Sprintf("%d a second, %d at once", k.Rate, k.Burst)
+				limit = fmt.Sprintf("%d per second, burst %d", k.Rate, k.Burst)
 			}
-			fmt.Fprintf(&table, "%-32s %-18s %s\n", k.Name, k.Scopes, limit)
+			fmt.Fprintf(&table, "%-32s %-18s %-28s %s\n", k.Name, k.Scopes, limit, summary.accessText())
 		}
 		return show(c, list, table.String())
 	})
 }
 
-func shownAPIKey(k apikey.Key) apiKey {
-	return apiKey{Name: k.Name, Scopes: k.Scopes.Names(), SHA256: k.Hash.String(), Rate: k.Rate, Burst: k.Burst}
+func summarizeAPIKey(k apikey.Key) apiKey {
+	return apiKey{
+		Name: k.Name, Scopes: k.Scopes.Names(), SHA256: k.Hash.String(), Rate: k.Rate, Burst: k.Burst,
+		Accounts: k.Binding.Accounts(), Expires: k.Expires, Expired: k.Expired(time.Now()),
+	}
+}
+
+// accessText describes the key's accounts and expiry.
+func (k apiKey) accessText() string {
+	text := "all accounts"
+	if k.Accounts != nil {
+		addresses := make([]string, len(k.Accounts))
+		for i, account := range k.Accounts {
+			addresses[i] = account.String()
+		}
+		text = "only " + strings.Join(addresses, ", ")
+	}
+	switch {
+	case k.Expired:
+		return text + " (expired at " + k.Expires.Format(time.RFC3339) + ")"
+	case !k.Expires.IsZero():
+		return text + " until " + k.Expires.Format(time.RFC3339)
+	}
+	return text
 }

@@ -10,23 +10,24 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/tools/doctor"
 )
 
 func newConfigShow() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "show",
-		Short: "Show every setting, its value and where it comes from",
-		Long: "Show the settings that the node in --home runs with: those of its config.toml, with the\n" +
-			"environment over them and the defaults beneath.",
+		Use:     "show",
+		Short:   "Show every setting with its value and source",
+		Long:    "Show the effective settings of the node in --home. Environment variables override config.toml, which overrides the defaults.",
 		Example: "  tally config show --home /srv/tally\n  tally config show --json",
 	}
 	home := homeFlag(c)
-	return running(c, func(c *cobra.Command, _ []string) error {
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		settings, err := config.Show(nodehome.Dir(*home).ConfigFile())
 		if err != nil {
-			return noConfig(*home, err)
+			return configFailure(*home, err)
 		}
 		var t strings.Builder
 		for _, s := range settings {
@@ -34,10 +35,10 @@ func newConfigShow() *cobra.Command {
 			if s.Source == config.FromEnvironment {
 				origin += " " + s.Variable
 			}
-			// A list has a line for each of its items, and may be long: one line here.
-			value := strings.Join(strings.Fields(s.Value), " ")
-			if !strings.Contains(s.Value, "\n") {
-				value = s.Value
+			// Lists have one item per line; join them to fit the table.
+			value := s.Value
+			if strings.Contains(value, "\n") {
+				value = strings.Join(strings.Fields(value), " ")
 			}
 			fmt.Fprintf(&t, "%-36s %-24s %s\n", s.Key, value, origin)
 		}
@@ -48,59 +49,45 @@ func newConfigShow() *cobra.Command {
 func newConfigCheck() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "check",
-		Short:   "Check a node's configuration, without starting it",
+		Short:   "Check a node's configuration without starting the node",
 		Example: "  tally config check --home /srv/tally",
 	}
 	home := homeFlag(c)
-	return running(c, func(c *cobra.Command, _ []string) error {
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		file := nodehome.Dir(*home).ConfigFile()
 		settings, err := config.Load(file)
 		if err != nil {
-			return noConfig(*home, err)
+			return configFailure(*home, err)
 		}
 		dir, log := nodehome.Dir(*home), node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
-		if err := errors.Join(node.CheckFiles(settings, dir, log), node.CheckArchive(settings.Storage, dir)); err != nil {
-			return fails(exitConfig, err, "correct the file, or the setting, and check again")
+		if err := errors.Join(doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir)); err != nil {
+			return exitError(exitConfig, err, "correct the file or the setting, and check again")
 		}
-		return show(c, map[string]any{"file": file, "ok": true}, file+" is in order\n")
+		return show(c, map[string]any{"file": file, "ok": true}, file+" is valid\n")
 	})
 }
 
-// noConfig explains why there is no configuration to show.
-func noConfig(home string, err error) error {
-	hint := "correct the file, or the environment, and check again"
+// configFailure adds a hint to an error from loading the configuration.
+func configFailure(home string, err error) error {
+	hint := "correct the file or the environment variable, and check again"
 	if errors.Is(err, fs.ErrNotExist) {
-		hint = fmt.Sprintf("make a node with `tally init --home %s`", shellWord(home))
+		hint = fmt.Sprintf("create a node with `tally init --home %s`", shellWord(home))
 	}
-	return inHome(err, home, hint)
+	return homeFailure(err, home, hint)
 }
 
 func newConfigAddPeers() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "add-peers FILE...",
-		Short: "Add the nodes of other members to p2p.peers",
-		Long: "Add the nodes that the FILEs name, each a member's card or a genesis document, to p2p.peers in the\n" +
-			"config.toml of --home, where nothing else changes. A node that is there already gets the address in\n" +
-			"the card. The node in --home dials them from its next start on.",
+		Use:     "add-peers FILE...",
+		Short:   "Add other members' nodes to p2p.peers",
+		Long:    "Add the nodes listed in each FILE to p2p.peers in the config.toml of --home. Each FILE is a member card or a genesis document. A peer that is already listed gets the address from the card. Other settings are unchanged. The node connects to the new peers after its next start.",
 		Example: "  tally config add-peers --home /srv/tally bank-e.json",
-		Args:    atLeastOneFile,
 	}
-	home := homeFlag(c)
-	return running(c, func(c *cobra.Command, files []string) error {
-		if _, err := loadConfig(*home); err != nil {
-			return err
-		}
-		peers, err := genesis.AddPeers(nodehome.Dir(*home), files)
+	return localCommand(c, func(n localNode, files []string) error {
+		peers, err := genesis.AddPeers(n.dir(), files)
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
 		return show(c, map[string]any{"peers": peers}, fmt.Sprintf("  peer    %s\n", strings.Join(peers, "\n  peer    ")))
 	})
-}
-
-func atLeastOneFile(_ *cobra.Command, given []string) error {
-	if len(given) == 0 {
-		return errors.New("the argument FILE is missing")
-	}
-	return nil
 }

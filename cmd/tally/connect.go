@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,40 +17,41 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// nodeFlags say which nodes to talk to and for how long.
+// nodeFlags select the nodes to connect to, and the timeout.
 type nodeFlags struct {
 	urls    []string
 	timeout time.Duration
 	access  accessFlags
 }
 
-func (f *nodeFlags) add(c *cobra.Command) {
-	addressFlag(c, &f.urls, "the `URL` of a node's JSON-RPC, http or ws; several, with commas, are tried in turn;\nalso $"+rpcVariable)
-	durationVar(c, &f.timeout, "timeout", 30*time.Second, "how long to try")
+// addNodeFlags adds the flags of a command that connects to a node.
+func addNodeFlags(c *cobra.Command) *nodeFlags {
+	f := &nodeFlags{}
+	addressFlag(c, &f.urls, "JSON-RPC `URL` of a node (http or ws), or a comma-separated list to try in order; overrides $"+rpcVariable)
+	durationVar(c, &f.timeout, "timeout", 30*time.Second, "maximum time to wait for the node")
 	f.access.add(c)
+	return f
 }
 
-// noAddress is the default of an --rpc without one.
+// noAddress is the DefValue of an --rpc flag that has no default.
 const noAddress = "[]"
 
-// addOptional adds the flags to a command that can do without a node: it asks
-// none unless --rpc or --home names one.
-func (f *nodeFlags) addOptional(c *cobra.Command) {
-	f.add(c)
+// addOptionalNodeFlags adds the flags to a command that connects only if --rpc or --home is given.
+func addOptionalNodeFlags(c *cobra.Command) *nodeFlags {
+	f := addNodeFlags(c)
 	rpc := c.Flags().Lookup("rpc")
-	rpc.Usage, rpc.DefValue = "the `URL` of a node's JSON-RPC, http or ws, or several with commas; left out, no node is asked", noAddress
+	rpc.Usage, rpc.DefValue = "JSON-RPC `URL` of a node (http or ws), or a comma-separated list; if omitted, no node is contacted", noAddress
 	f.urls = nil
+	return f
 }
 
-// withOptional does the work with a connection if a node is named, and otherwise with
-// none.
+// withOptional is like the method named with, but passes a nil client if no node was given.
 func (f *nodeFlags) withOptional(ctx context.Context, work nodeAction) error {
 	if len(f.urls) == 0 {
 		return work(ctx, nil)
@@ -56,10 +59,10 @@ func (f *nodeFlags) withOptional(ctx context.Context, work nodeAction) error {
 	return f.with(ctx, work)
 }
 
-// nodeAction is a command's work with a connection.
+// nodeAction is the part of a command that uses a node.
 type nodeAction func(ctx context.Context, c *client.Client) error
 
-// with connects and does the work, within the timeout.
+// The with method connects to a node and calls the work function, passing a context that ends after --timeout.
 func (f *nodeFlags) with(ctx context.Context, work nodeAction) error {
 	ctx, c, done, err := f.connect(ctx)
 	if err != nil {
@@ -69,37 +72,34 @@ func (f *nodeFlags) with(ctx context.Context, work nodeAction) error {
 	return work(ctx, c)
 }
 
-// connect connects with a node. The context that it returns ends with the timeout; call done
-// at the end.
-func (f *nodeFlags) connect(ctx context.Context) (within context.Context, c *client.Client, done func(), err error) {
+// connect connects to a node and returns a context that ends after --timeout. The caller must call the returned
+// done function.
+func (f *nodeFlags) connect(ctx context.Context) (timed context.Context, c *client.Client, done func(), err error) {
 	if f.timeout <= 0 {
-		return nil, nil, nil, fails(exitUsage, fmt.Errorf("--timeout %s: must be above 0", f.timeout), "")
+		return nil, nil, nil, exitError(exitUsage, fmt.Errorf("--timeout %s: must be positive", f.timeout), "")
 	}
 	options, err := f.access.options()
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	within, cancel := awake.WithTimeout(ctx, f.timeout)
-	if c, err = client.DialWith(within, options, f.urls...); err != nil {
+	timed, cancel := f.newTimeout(ctx)
+	if c, err = client.DialWith(timed, options, f.urls...); err != nil {
 		cancel()
 		return nil, nil, nil, err
 	}
-	return within, c, func() { c.Close(); cancel() }, nil
+	return timed, c, func() { c.Close(); cancel() }, nil
 }
 
-// withNewTimeout does more work with a connection, within the timeout anew: a person may
-// have been asked meanwhile.
-func (f *nodeFlags) withNewTimeout(ctx context.Context, c *client.Client, work nodeAction) error {
-	ctx, cancel := awake.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	return work(ctx, c)
+// newTimeout returns a context that ends after --timeout. Commands call newTimeout again after a prompt, because
+// the user may take any time to answer.
+func (f *nodeFlags) newTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return awake.WithTimeout(ctx, f.timeout)
 }
 
-// fromClient gives an error of the client its exit code and name.
+// fromClient converts a client error to a failure, and returns other errors unchanged.
 func fromClient(err error) error {
-	var e *client.Error
-	var f *failure
-	if errors.As(err, &f) || !errors.As(err, &e) {
+	e, ok := errors.AsType[*client.Error](err)
+	if _, converted := errors.AsType[*failure](err); converted || !ok {
 		return err
 	}
 	code := exitFailed
@@ -108,7 +108,7 @@ func fromClient(err error) error {
 		code = exitPending
 	case e.Name == client.NameAddress:
 		code = exitUsage
-	case e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing":
+	case e.Name == "keyMissing" || e.Name == "keyUnknown" || e.Name == "scopeMissing" || e.Name == client.NameNotPermitted:
 		code = exitConfig
 	case e.Outcome == wire.OutcomeUnknown && e.Code != wire.CodeRejected:
 		code = exitPending
@@ -121,120 +121,99 @@ func fromClient(err error) error {
 	}
 	hint := commandHint(e)
 	if code == exitNotFound && hint == "" {
-		hint = whereToLook(e.Message)
+		subject, _, _ := strings.Cut(e.Message, " ")
+		hint = notFoundHints[subject]
 	}
 	return &failure{code: code, err: errors.New(e.Message), hint: hint, name: e.Name,
 		payment: paymentReport{Outcome: e.Outcome, Hash: e.Submitted, Leg: e.Leg, Address: e.Address}}
 }
 
-func heightFlag(c *cobra.Command) *uint64 {
-	return c.Flags().Uint64("height", 0, "as it was after this block; left out, as it is now")
-}
-
-// atHeight is the height that --height gives, or nil where it was left out.
-func atHeight(c *cobra.Command, height uint64) *ledger.Height {
-	if !c.Flags().Changed("height") {
-		return nil
-	}
-	h := ledger.Height(height)
-	return &h
-}
-
-// group makes a noun, whose verbs are beneath it.
-func group(use, short string, verbs ...*cobra.Command) *cobra.Command {
+// group returns a command that only contains subcommands.
+func group(use, short string, commands ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{
 		Use: use, Short: short, SuggestionsMinimumDistance: 2,
 		RunE: run(func(c *cobra.Command, arguments []string) error {
 			if len(arguments) == 0 {
 				return c.Help()
 			}
-			return fails(exitUsage, fmt.Errorf("%s has no %q", c.CommandPath(), arguments[0]), "") // suggest says what there is
+			return exitError(exitUsage, fmt.Errorf("%s has no subcommand %q", c.CommandPath(), arguments[0]), "") // execute adds a suggestion as the hint
 		}),
 	}
-	c.AddCommand(verbs...)
+	c.AddCommand(commands...)
 	return c
 }
 
-// finding is showing where the text follows from the thing alone.
-func finding[T, V any](c *cobra.Command, parse func(string) (T, error), read func(*client.Client, context.Context, T) (V, error), text func(V) string) *cobra.Command {
-	return showing(c, parse, func(ctx context.Context, node *client.Client, which T) (any, string, error) {
-		v, err := read(node, ctx, which)
-		if err != nil {
-			return nil, "", err
-		}
-		return v, text(v), nil
-	})
-}
-
-// reading makes c show what a node answers.
-func reading[V any](c *cobra.Command, read func(*client.Client, context.Context) (V, error), text func(V) string) *cobra.Command {
-	nothing := func(string) (none struct{}, err error) { return none, nil }
-	return finding(c, nothing, func(node *client.Client, ctx context.Context, _ struct{}) (V, error) { return read(node, ctx) }, text)
-}
-
-// showing makes c show what a node says of the one thing that its argument names, or, where that
-// is left out, an empty text.
-func showing[T any](c *cobra.Command, parse func(string) (T, error), read func(ctx context.Context, node *client.Client, which T) (v any, text string, err error)) *cobra.Command {
-	f := nodeFlags{}
-	f.add(c)
-	return running(c, func(c *cobra.Command, arguments []string) error {
-		which, err := parse(strings.Join(arguments, ""))
+// lookupCommand is like queryCommand, for a result that can be formatted without further requests.
+func lookupCommand[T, V any](c *cobra.Command, parse func(string) (T, error), read func(*client.Client, context.Context, T) (V, error), text func(V) string) *cobra.Command {
+	return queryCommand(c, parse, func(ctx context.Context, node *client.Client, key T) error {
+		v, err := read(node, ctx, key)
 		if err != nil {
 			return err
 		}
-		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-			v, text, err := read(ctx, node, which)
-			if err != nil {
-				return err
-			}
-			return show(c, v, text)
-		})
+		return show(c, v, text(v))
+	})
+}
+
+// readCommand is like lookupCommand, for a command without an argument.
+func readCommand[V any](c *cobra.Command, read func(*client.Client, context.Context) (V, error), text func(V) string) *cobra.Command {
+	noArgument := func(string) (none struct{}, err error) { return none, nil }
+	return lookupCommand(c, noArgument, func(node *client.Client, ctx context.Context, _ struct{}) (V, error) { return read(node, ctx) }, text)
+}
+
+// queryCommand makes c parse its last argument, connect to a node and run query. If the argument is omitted, the
+// parse function receives "".
+func queryCommand[T any](c *cobra.Command, parse func(string) (T, error), query func(ctx context.Context, node *client.Client, key T) error) *cobra.Command {
+	f := addNodeFlags(c)
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		key, err := parse(c.Flags().Arg(max(len(arguments)-1, 0)))
+		if err != nil {
+			return err
+		}
+		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error { return query(ctx, node, key) })
 	})
 }
 
 const (
-	// defaultRPC is where a node on this machine listens.
+	// defaultRPC is the default address of a local node.
 	defaultRPC = "http://127.0.0.1:8545"
 	// rpcVariable names the environment variable for the nodes' addresses.
 	rpcVariable = "TALLY_RPC"
 )
 
-// addressFlag adds --rpc, by the names under which people look for it, and --home.
+// addressFlag adds --rpc, its aliases and --home.
 func addressFlag(c *cobra.Command, urls *[]string, usage string) {
 	c.Flags().StringSliceVar(urls, "rpc", []string{defaultRPC}, usage)
 	if c.Flags().Lookup("url") == nil {
 		alias(c, "rpc", "url", "rpc-url", "node")
 	}
-	placeFlag(c)
+	addLocalHomeFlag(c)
 }
 
-// placeFlag adds --home to a command that asks a node or uses keys, where it has none
-// of its own: fillFlags heeds it.
-func placeFlag(c *cobra.Command) {
+// addLocalHomeFlag adds --home, unless the command already has it. fillFlags derives --rpc and
+// --keys from it.
+func addLocalHomeFlag(c *cobra.Command) {
 	if c.Flags().Lookup("home") == nil {
-		c.Flags().String("home", "", "the `directory` of a node on this machine, whose address and keys are used\nwhere --rpc and --keys are left out")
+		c.Flags().String("home", "", "home `DIR` of a local node, which provides the defaults for --rpc and --keys")
 	}
 }
 
-// alias gives a flag further names.
+// alias adds alternative names for a flag.
 func alias(c *cobra.Command, name string, others ...string) {
 	c.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, given string) pflag.NormalizedName {
-		for _, other := range others {
-			if given == other {
-				return pflag.NormalizedName(name)
-			}
+		if slices.Contains(others, given) {
+			given = name
 		}
 		return pflag.NormalizedName(given)
 	})
 }
 
-// fillFlags gives --rpc and --keys, where they were left out, what --home says, and
-// otherwise --rpc what the environment says.
+// fillFlags derives an omitted --rpc or --keys from --home. Without --home, --rpc comes
+// from the environment.
 func fillFlags(c *cobra.Command) error {
 	rpc, keys, home := c.Flags().Lookup("rpc"), c.Flags().Lookup("keys"), c.Flags().Lookup("home")
-	// A command whose --home has a default is about that node, and reads it itself.
-	placed := home != nil && home.Changed && home.DefValue == ""
-	if placed && keys != nil && !keys.Changed {
+	// Only commands that manage a local node give --home a default, and they read that flag themselves.
+	fromHome := home != nil && home.Changed && home.DefValue == ""
+	if fromHome && keys != nil && !keys.Changed {
 		if err := keys.Value.Set(nodehome.Dir(home.Value.String()).KeysDir()); err != nil {
 			return err
 		}
@@ -244,41 +223,41 @@ func fillFlags(c *cobra.Command) error {
 		return nil
 	case rpc.Changed:
 		return checkAddresses(rpc, "--rpc", exitUsage)
-	case placed:
+	case fromHome:
 		url, err := rpcURL(home.Value.String())
 		if err != nil {
 			return err
 		}
 		return rpc.Value.Set(url)
 	}
-	// Who can do without a node asks none that the command line does not name.
+	// Commands that can run without a node ignore $TALLY_RPC.
 	if urls, set := os.LookupEnv(rpcVariable); set && rpc.DefValue != noAddress {
 		if err := rpc.Value.Set(urls); err != nil {
-			return fails(exitConfig, fmt.Errorf("$%s: %w", rpcVariable, err), addressForm)
+			return exitError(exitConfig, fmt.Errorf("$%s: %w", rpcVariable, err), addressForm)
 		}
 		return checkAddresses(rpc, "$"+rpcVariable, exitConfig)
 	}
 	return nil
 }
 
-// addressForm is how an address is written.
-const addressForm = "write it as " + defaultRPC
+// addressForm is the hint for an invalid node address.
+const addressForm = "use a URL such as " + defaultRPC
 
-// checkAddresses reports a bad address, and where it was given.
+// checkAddresses rejects an invalid node address. The error names the flag or variable that set it.
 func checkAddresses(rpc *pflag.Flag, source string, code int) error {
 	urls := rpc.Value.(pflag.SliceValue).GetSlice()
 	if len(urls) == 0 && rpc.DefValue != noAddress {
-		return fails(code, errors.New(source+": is empty"), addressForm+", or leave it out")
+		return exitError(code, errors.New(source+" is empty"), addressForm+", or omit it")
 	}
 	for _, url := range urls {
-		if e, wrong := errors.AsType[*client.Error](client.CheckAddress(url)); wrong {
+		if e, ok := errors.AsType[*client.Error](client.CheckAddress(url)); ok {
 			return &failure{code: code, name: e.Name, err: fmt.Errorf("%s: %s", source, e.Message), hint: e.Hint}
 		}
 	}
 	return nil
 }
 
-// rpcURL is where the node in home serves JSON-RPC to its own machine.
+// rpcURL returns the local JSON-RPC address of the node in home.
 func rpcURL(home string) (string, error) {
 	settings, err := loadConfig(home)
 	if err != nil {
@@ -288,7 +267,7 @@ func rpcURL(home string) (string, error) {
 	if settings.RPC.TLSCert != "" {
 		scheme = "https"
 	}
-	return node.LocalURL(scheme, settings.RPC.Listen), nil
+	return api.LocalURL(scheme, settings.RPC.Listen), nil
 }
 
 const (
@@ -296,16 +275,16 @@ const (
 	authorityVariable = "TALLY_RPC_CA"
 )
 
-// accessFlags say how to show oneself to a node, and how to know it.
+// accessFlags configure the API key and the trusted certificate authorities.
 type accessFlags struct{ keyFile, authorities string }
 
 func (f *accessFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.keyFile, "api-key-file", "", "the `file` whose first line is the API key for the nodes;\nleft out, $"+apiKeyVariable)
-	c.Flags().StringVar(&f.authorities, "rpc-ca", "", "the `file` with the certificates, in PEM, of whom to trust with\nhttps and wss; left out, $"+authorityVariable+", or whom the system trusts")
+	c.Flags().StringVar(&f.keyFile, "api-key-file", "", "read the API key from the first line of `FILE`; overrides $"+apiKeyVariable)
+	c.Flags().StringVar(&f.authorities, "rpc-ca", "", "PEM `FILE` of the certificate authorities to trust for https and wss; defaults to $"+authorityVariable+", or the system's")
 }
 
-// options reads the files. A key is never taken from the command line, where other
-// users of the machine could see it.
+// options reads the API key and the certificate authorities. The key is never taken from the command line, where
+// other users of the machine could see it.
 func (f *accessFlags) options() (client.Options, error) {
 	var o client.Options
 	key := os.Getenv(apiKeyVariable)
@@ -315,33 +294,30 @@ func (f *accessFlags) options() (client.Options, error) {
 			text, err = textfile.Secret(text)
 		}
 		if err != nil {
-			return o, fails(exitConfig, fmt.Errorf("--api-key-file: %w", err), "")
+			return o, exitError(exitConfig, fmt.Errorf("--api-key-file: %w", err), "")
 		}
 		key, _, _ = strings.Cut(string(text), "\n")
 	}
 	o.APIKey = strings.TrimSpace(key)
-	if (f.keyFile != "" || key != "") && !sendable(o.APIKey) {
-		return o, fails(exitConfig, errors.New("the API key is empty, or has characters that no API key has"),
-			"it is one line, "+apikey.Prefix+"… as `tally apikey new` showed it, in --api-key-file or $"+apiKeyVariable)
+	if (f.keyFile != "" || key != "") && !validAPIKey(o.APIKey) {
+		return o, exitError(exitConfig, errors.New("the API key is empty, too long or contains invalid characters"),
+			"give the key as `tally apikey new` printed it ("+apikey.Prefix+"…), on one line, in --api-key-file or $"+apiKeyVariable)
 	}
-	path := f.authorities
-	if path == "" {
-		path = os.Getenv(authorityVariable)
-	}
+	path := cmp.Or(f.authorities, os.Getenv(authorityVariable))
 	if path == "" {
 		return o, nil
 	}
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return o, fails(exitConfig, fmt.Errorf("--rpc-ca: %w", err), "")
+		return o, exitError(exitConfig, fmt.Errorf("--rpc-ca: %w", err), "")
 	}
 	o.Authorities = x509.NewCertPool()
 	if !o.Authorities.AppendCertsFromPEM(textfile.Plain(text)) {
-		return o, fails(exitConfig, fmt.Errorf("--rpc-ca: %s has no certificate in PEM", path), "it begins with -----BEGIN CERTIFICATE-----")
+		return o, exitError(exitConfig, fmt.Errorf("--rpc-ca: %s contains no PEM certificate", path), "a certificate begins with -----BEGIN CERTIFICATE-----")
 	}
 	return o, nil
 }
 
-func sendable(key string) bool {
+func validAPIKey(key string) bool {
 	return key != "" && len(key) <= apikey.MaxSecretBytes && !strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r > '~' })
 }

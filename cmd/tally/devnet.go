@@ -3,59 +3,67 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/devnet"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 func newDevnet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "devnet",
-		Short: "Run a whole network on this machine, for development",
-		Long: "Run a network of validators in this process, on loopback, with funded accounts whose keys\n" +
-			"every Ethereum developer knows, and the explorer's pages over it. It is kept in --dir and goes on at the next start.\n" +
-			"Scripts of web pages that this machine serves may call it, and with --allow-origin those of others.\n" +
-			"The validators' config.toml is written anew at each start.\n" +
-			"The accounts are the first ten of the words \"" + devnetMnemonic + "\"\n" +
-			"(`tally key import --count 10`). Each validator is a member, Devnet 1 and so on, whose admin key, the words'\n" +
-			"from index 100 on, is in node0/keys/admin.key and so on: `tally key import` takes such a file.\n" +
-			"With --json it prints one line when it is ready, with all accounts and their keys, and nothing else.",
+		Short: "Run a local network for development",
+		Long: "Run a network of validators and an explorer in this process, listening on loopback. The network is stored in --dir and resumes at the next start. Each validator's config.toml is regenerated at every start.\n\n" +
+			"The funded accounts are the first ten of this well-known mnemonic. Import them with `tally key import --count 10`.\n\n" +
+			"    " + layout.Mnemonic + "\n\n" +
+			"Each validator is a member, named Devnet 1, Devnet 2 and so on. Their admin keys are derived from the same mnemonic, starting at index 100, and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
+			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
+			"With --json, the only output is one line with all accounts and their keys, printed when the network is ready.",
 		Example: "  tally devnet\n  tally devnet --demo\n  tally devnet --validators 1 --dir ./chain --base-port 18545 --json",
 	}
 	o := devnet.Options{}
-	c.Flags().IntVar(&o.Validators, "validators", 0, fmt.Sprintf("how many, 1 to %d; a new devnet has 4", layout.MaxValidators))
-	c.Flags().StringVar(&o.Dir, "dir", nodehome.OfUser("devnet"), "the `directory` that keeps it")
+	c.Flags().IntVar(&o.Validators, "validators", 0, fmt.Sprintf("the `NUMBER` of validators, from 1 to %d; defaults to 4 for a new devnet", layout.MaxValidators))
+	c.Flags().StringVar(&o.Dir, "dir", nodehome.UserPath("devnet"), "the `DIR` in which the network is stored")
 	alias(c, "dir", "home")
-	c.Flags().IntVar(&o.BasePort, "base-port", 8545, "JSON-RPC `port` of the first validator; the next ones follow, peers are 100 above, metrics 200 above, the explorer 300 above")
-	c.Flags().BoolVar(&o.Demo, "demo", false, "make a small, steady load: payments, a hold and a proposal now and then")
-	c.Flags().BoolVar(&o.Reset, "reset", false, "throw away what is in --dir and start over")
-	origins := c.Flags().StringSlice("allow-origin", nil, "let scripts of this web page call too, such as `https://app.example`; * is every page")
-	skip := c.Flags().UintSlice("skip-upgrades", nil, "go on without the upgrades at these `heights`, whose rules this program does not know")
-	level := c.Flags().String("log-level", "warn", "the least severe `level` that is logged to standard error: debug, info, warn or error")
-	return running(c, func(c *cobra.Command, _ []string) error {
+	c.Flags().IntVar(&o.BasePort, "base-port", 8545, "the first validator's JSON-RPC `PORT`; each further validator uses the next port; peer ports start at PORT+100, metrics ports at PORT+200, and the explorer uses PORT+300")
+	c.Flags().BoolVar(&o.Demo, "demo", false, "generate light sample traffic: payments, and an occasional hold or proposal")
+	c.Flags().BoolVar(&o.Reset, "reset", false, "delete the network in --dir and start a new one")
+	origins := c.Flags().StringSlice("allow-origin", nil, "additional web `ORIGINS` that may call the API, such as https://app.example; * allows all")
+	skip := c.Flags().UintSlice("skip-upgrades", nil, "skip the upgrades at these `HEIGHTS`, whose protocol versions this release does not support")
+	apiKeys := c.Flags().String("api-keys", "", "require an API key from this keys `FILE` for JSON-RPC and the explorer; SIGHUP reloads the file")
+	level := c.Flags().String("log-level", "warn", "the minimum `LEVEL` to log to standard error: debug, info, warn or error")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		settings := config.Default()
 		settings.Log.Level = *level
 		if err := settings.Validate(); err != nil {
-			return fails(exitUsage, err, "choose another --log-level")
+			return exitError(exitUsage, err, "choose another --log-level")
 		}
 		settings.RPC.AllowedOrigins = *origins
 		if err := settings.Validate(); err != nil {
-			return fails(exitUsage, err, "write --allow-origin as the browser does, such as https://app.example")
+			return exitError(exitUsage, err, "pass --allow-origin a scheme and host, such as https://app.example")
 		}
 		switch validators := c.Flags().Changed("validators"); {
 		case validators && (o.Validators < 1 || o.Validators > layout.MaxValidators):
-			return fails(exitUsage, fmt.Errorf("--validators %d: want 1 to %d", o.Validators, layout.MaxValidators), "")
+			return exitError(exitUsage, fmt.Errorf("--validators %d: must be from 1 to %d", o.Validators, layout.MaxValidators), "")
 		case o.BasePort < 1 || o.BasePort > layout.MaxBasePort:
-			return fails(exitUsage, fmt.Errorf("--base-port %d: want 1 to %d", o.BasePort, layout.MaxBasePort), "")
+			return exitError(exitUsage, fmt.Errorf("--base-port %d: must be from 1 to %d", o.BasePort, layout.MaxBasePort), "")
 		case o.Dir == "":
-			return fails(exitUsage, errors.New("--dir: is empty"), "name a directory, or leave it out")
+			return exitError(exitUsage, errors.New("--dir is empty"), "pass a directory, or omit the flag")
+		}
+		keysFile, err := devnetKeysFile(*apiKeys)
+		if err != nil {
+			return err
 		}
 		o.Configure = func(_ int, c *config.Config) {
+			if c.RPC.KeysFile = keysFile; c.Explorer.Listen != "" {
+				c.Explorer.KeysFile = keysFile
+			}
 			c.RPC.AllowedOrigins = *origins
 			for _, height := range *skip {
 				c.Consensus.SkipUpgrades = append(c.Consensus.SkipUpgrades, uint64(height))
@@ -65,4 +73,15 @@ func newDevnet() *cobra.Command {
 		o.Out, o.Log = c.OutOrStdout(), node.NewLogger(c.ErrOrStderr(), settings.Log)
 		return devnet.Run(c.Context(), o)
 	})
+}
+
+// devnetKeysFile returns the absolute path of --api-keys, because a node resolves relative paths in its own home.
+func devnetKeysFile(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	if _, err := os.Stat(path); err != nil {
+		return "", exitError(exitConfig, fmt.Errorf("--api-keys: %w", err), "create the file with `tally apikey new --file`")
+	}
+	return filepath.Abs(path)
 }

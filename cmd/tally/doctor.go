@@ -5,25 +5,23 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/node/doctor"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/doctor"
 )
 
 func newDoctor() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Look at a node, and say what is wrong and what to do",
-		Long: "Look at the node in --home, which runs or is stopped, and say what is wrong, what it costs and\n" +
-			"what to do: its files, keys, disk, ports and databases, and of a running one also its network: who\n" +
-			"is missing and since when, clocks, and whose votes a halted chain lacks. It changes nothing.\n" +
-			"The exit code is 0 when nothing is wrong, and 10 otherwise.",
+		Short: "Diagnose a node's problems and suggest remedies",
+		Long: "Check the node in --home, and report each problem with its impact and remedy. The node may be running or stopped, and nothing is changed.\n\n" +
+			"The checks cover files, keys, disk space, ports and databases. For a running node they also cover the network: which validators are offline and since when, clock differences, and which votes a halted chain is missing.\n\n" +
+			"The exit code is 0 if no problems are found, and 10 otherwise.",
 		Example: "  tally doctor --home /srv/tally\n  tally doctor --home /srv/tally --json",
 	}
 	home := homeFlag(c)
-	f := nodeFlags{}
-	f.addOptional(c)
-	c.Flags().Lookup("rpc").Usage = "the `URL` of the node's JSON-RPC, in place of what --home says"
-	return running(c, func(c *cobra.Command, _ []string) error {
+	f := addOptionalNodeFlags(c)
+	c.Flags().Lookup("rpc").Usage = "the node's JSON-RPC `URL`; defaults to the address configured in --home"
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		options, err := f.access.options()
 		if err != nil {
 			return err
@@ -34,23 +32,14 @@ func newDoctor() *cobra.Command {
 		}
 		report, err := doctor.Examine(c.Context(), nodehome.Dir(*home), o)
 		if err != nil {
-			return noConfig(*home, err)
+			return configFailure(*home, err)
 		}
 		if err := show(c, report, report.Text()); err != nil {
 			return err
 		}
-		return diagnosis(report)
-	})
-}
-
-// diagnosis is the failure that the findings are.
-func diagnosis(r *doctor.Report) error {
-	switch n := len(r.Findings); n {
-	case 0:
+		if n := len(report.Findings); n > 0 {
+			return exitError(exitFindings, fmt.Errorf("problems found with the node in %s: %d", report.Home, n), "")
+		}
 		return nil
-	case 1:
-		return fails(exitFindings, fmt.Errorf("one thing is wrong with the node in %s", r.Home), "")
-	default:
-		return fails(exitFindings, fmt.Errorf("%d things are wrong with the node in %s", n, r.Home), "")
-	}
+	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// durationFlag is a duration flag that knows days.
+// durationFlag is a duration flag that also accepts days, as in 7d.
 type durationFlag time.Duration
 
 func durationVar(c *cobra.Command, d *time.Duration, name string, value time.Duration, usage string) {
@@ -47,7 +47,7 @@ func (d *secondsFlag) String() string {
 func (d *secondsFlag) Set(text string) error {
 	v, err := config.ParseDuration(text)
 	if err != nil || v < 0 || v%time.Second != 0 {
-		return errors.New("want whole seconds, written as 90s, 72h or 7d")
+		return errors.New("expected a duration in whole seconds, such as 90s, 72h or 7d")
 	}
 	*d = secondsFlag(v)
 	return nil

@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -17,7 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/index"
@@ -26,119 +28,169 @@ import (
 	"github.com/tallystick/tallystick/explorer/server"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/replay"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 func newExplorer() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explorer",
-		Short: "Show a network to everybody, apart from its nodes",
-		Long: "Follow a node over JSON-RPC, keep every block in an SQL database, and serve pages and a REST API\n" +
-			"over it, until it is stopped. With --listen empty it keeps the index alone.\n" +
-			"It goes on from where it was stopped, however that was. The database is a file (SQLite), or\n" +
-			"PostgreSQL where its URL is given; it may be deleted at any time, and costs the time to make it again.",
+		Short: "Run a standalone block explorer",
+		Long: "Index a network's blocks over JSON-RPC into an SQL database, and serve web pages and a REST API. " +
+			"With an empty --listen, only the index is maintained. Indexing resumes after a stop or a crash. " +
+			"The database is an SQLite file or a PostgreSQL URL. If you delete it, the explorer rebuilds it.",
 		Example: "  tally explorer --rpc http://127.0.0.1:8545 --db explorer.db --listen 127.0.0.1:8080\n" +
 			"  tally explorer --rpc http://127.0.0.1:8545 --archive /mnt/archive\n" +
 			"  tally explorer --rpc https://node1:8545,https://node2:8545 --db postgres://tally@db/explorer\n" +
+			"  tally explorer --rpc http://127.0.0.1:8545 --api-key-file explorer.key --keys-file apikeys.toml\n" +
 			"  tally explorer --db explorer.db --from 0",
 	}
-	f := nodeFlags{}
-	f.add(c)
-	where := c.Flags().String("db", "", "the `database`: a file, or postgres://user@host/name, without a password;\nleft out, $"+databaseVariable+", or explorer.db")
-	listen := c.Flags().String("listen", "127.0.0.1:8080", "where pages and API are served, `host:port`; empty for none")
-	proxies := c.Flags().StringSlice("trusted-proxies", nil, "the `networks` (CIDR) of proxies whose X-Forwarded-For says who asks")
-	from := c.Flags().Uint64("from", 0, "index again from this `height` on; 0 is everything; left out, go on where it stands")
-	archives := c.Flags().StringSlice("archive", nil, "`directories` of archives, with commas, for the blocks that the node does not have any more")
-	every := time.Duration(0)
-	durationVar(c, &every, "reconcile", time.Minute, "how often to compare the index with proofs of the node's state; 0 for never")
-	return running(c, func(c *cobra.Command, _ []string) error {
-		o := index.Options{AtOnce: explorerAtOnce, Reconcile: every, Retry: explorerRetry, Logger: slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))}
-		if every <= 0 {
-			o.Reconcile = -1
+	f, s := addNodeFlags(c), explorerService{}
+	dbFlag := c.Flags().String("db", "", "the `DATABASE`: an SQLite file, or postgres://user@host/name without a password (default $"+databaseVariable+", or explorer.db)")
+	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
+	site := addSiteFlags(c)
+	from := c.Flags().Uint64("from", 0, "reindex from this `HEIGHT`; 0 reindexes everything; if omitted, indexing resumes")
+	c.Flags().StringSliceVar(&s.archives, "archive", nil, "comma-separated archive `DIRS` for blocks that the nodes have pruned")
+	durationVar(c, &s.index.Reconcile, "reconcile", time.Minute, "how often to compare the index with proofs of the node's state; 0 disables the check")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		s.index.AtOnce, s.index.Retry = explorerConcurrency, explorerRetry
+		s.index.Logger = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
+		if s.index.Reconcile <= 0 {
+			s.index.Reconcile = -1
 		}
 		if f.timeout <= 0 {
-			return fails(exitUsage, fmt.Errorf("--timeout %s: must be above 0", f.timeout), "")
+			return exitError(exitUsage, fmt.Errorf("--timeout %s: must be greater than 0", f.timeout), "")
 		}
 		if c.Flags().Changed("from") {
-			height := ledger.Height(*from)
-			o.From = &height
+			s.index.From = (*ledger.Height)(from)
 		}
-		database, err := databaseOf(*where)
-		if err != nil {
+		var err error
+		if s.database, err = databaseOf(*dbFlag); err != nil {
 			return err
 		}
-		s := explorerService{where: database, listen: *listen, index: o, archives: *archives}
-		for _, dir := range s.archives {
-			if _, err := openArchive(dir); err != nil {
-				return err
-			}
+		if _, err := openArchives(s.archives); err != nil {
+			return err
 		}
-		for _, text := range *proxies {
-			network, ok := config.ParseNetwork(text)
-			if !ok {
-				return fails(exitUsage, fmt.Errorf("--trusted-proxies: %q is no network", text), "write an address, or a network such as 10.0.0.0/8")
-			}
-			s.proxies = append(s.proxies, network)
+		if s.server, err = site.options(); err != nil {
+			return err
 		}
-		return s.run(c, &f)
+		return s.run(c, f)
 	})
 }
 
-// explorerRetry is the first pause after an error; the longest is thirty of them: so
-// long a node may be back before it is noticed.
+// siteFlags are the flags that control how the explorer is published.
+type siteFlags struct {
+	basePath, keysFile, addressBook string
+	proxies, viewers                []string
+}
+
+func addSiteFlags(c *cobra.Command) *siteFlags {
+	f := &siteFlags{}
+	c.Flags().StringSliceVar(&f.proxies, "trusted-proxies", nil, "`NETWORKS` (CIDR) of the proxies whose X-Forwarded-For header is trusted")
+	c.Flags().StringVar(&f.basePath, "base-path", "", "the `PATH` under which a reverse proxy publishes the explorer, such as /ledger")
+	c.Flags().StringVar(&f.keysFile, "keys-file", "", "require one of the API keys in this `FILE` (tally apikey new) for the pages and the API; defaults to $TALLY_EXPLORER_KEYS_FILE")
+	c.Flags().StringVar(&f.addressBook, "address-book", "", "show the names in this CSV `FILE` (address, name, iban) to --address-book-viewers, or to unbound keys")
+	c.Flags().StringSliceVar(&f.viewers, "address-book-viewers", nil, "`NETWORKS` (CIDR) of the clients that may see the address book's names")
+	return f
+}
+
+// options validates the flags and the address book.
+func (f *siteFlags) options() (o server.Options, err error) {
+	proxies, err := parseNetworks("--trusted-proxies", f.proxies)
+	if err != nil {
+		return o, err
+	}
+	f.keysFile = cmp.Or(f.keysFile, os.Getenv("TALLY_EXPLORER_KEYS_FILE")) // the variable that a node reads
+	o = server.Options{
+		TrustedProxies: func() []netip.Prefix { return proxies },
+		KeysFile:       f.keysFile, AddressBook: f.addressBook, Version: readBuild().Version,
+	}
+	var ok bool
+	if o.BasePath, ok = config.ParseBasePath(f.basePath); !ok {
+		return o, exitError(exitUsage, fmt.Errorf("--base-path %q is not valid", f.basePath), "use "+config.BasePathForm)
+	}
+	if o.AddressBookViewers, err = parseNetworks("--address-book-viewers", f.viewers); err != nil || f.addressBook == "" {
+		return o, err
+	}
+	if len(f.viewers) == 0 && f.keysFile == "" {
+		return o, exitError(exitUsage, errors.New("--address-book needs --address-book-viewers or --keys-file"),
+			"list the networks that may see the names, such as --address-book-viewers 10.1.0.0/16")
+	}
+	if _, err := addressbook.Load(f.addressBook); err != nil {
+		return o, exitError(exitUsage, err, "correct the file, or omit --address-book")
+	}
+	return o, nil
+}
+
+func parseNetworks(flag string, texts []string) (networks []netip.Prefix, err error) {
+	for _, text := range texts {
+		network, ok := config.ParseNetwork(text)
+		if !ok {
+			return nil, exitError(exitUsage, fmt.Errorf("%s: %q is not an IP address or network", flag, text),
+				"use an address such as 10.0.0.1, or a network such as 10.0.0.0/8")
+		}
+		networks = append(networks, network)
+	}
+	return networks, nil
+}
+
+// explorerRetry is the first retry delay after an error. The delay grows to 30 times this value,
+// which bounds how long the explorer takes to notice that a node is back.
 const explorerRetry = 200 * time.Millisecond
 
-// explorerAtOnce is how many small blocks a node is asked for at once by who is behind:
-// from 50 ms away some 140 blocks a second come so.
-const explorerAtOnce = 8
+// explorerConcurrency is how many small blocks are fetched in parallel while catching up. With a network latency
+// of 50 ms, the explorer fetches about 140 blocks per second.
+const explorerConcurrency = 8
 
-// databaseVariable has the database's URL where that has a password: it is the
-// variable of a node's setting, too.
+// databaseVariable holds the database URL, which may contain a password. It also overrides a node's
+// explorer.database setting.
 const databaseVariable = "TALLY_EXPLORER_DATABASE"
 
-// databaseOf is which database to take. A password is never taken from the command
-// line, where other users of the machine could see it.
+// databaseOf returns the database to use. It rejects a password on the command line, where other
+// users of the machine could read it.
 func databaseOf(flag string) (string, error) {
 	switch {
 	case flag == "":
 		return cmp.Or(os.Getenv(databaseVariable), "explorer.db"), nil
 	case config.WithoutPassword(flag) != flag:
-		return "", fails(exitUsage, fmt.Errorf("--db %s: other users of this machine could read the password", config.WithoutPassword(flag)),
-			"put it in $PGPASSWORD or ~/.pgpass, or the whole URL in $"+databaseVariable)
+		return "", exitError(exitUsage, fmt.Errorf("--db %s: other users of this machine could read the password", config.WithoutPassword(flag)),
+			"put the password in $PGPASSWORD or ~/.pgpass, or the whole URL in $"+databaseVariable)
 	}
 	return flag, nil
 }
 
-// explorerService is an explorer in a process of its own.
+// explorerService is a standalone explorer.
 type explorerService struct {
-	where, listen string
-	archives      []string // directories
-	proxies       []netip.Prefix
-	index         index.Options
+	database, listen string
+	archives         []string // directories
+	server           server.Options
+	index            index.Options
 }
 
-// run indexes and serves until it is told to stop, or cannot go on.
+// run indexes and serves until it receives a signal or a permanent error occurs.
 func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	if len(s.archives) == 0 { // else it has the ledger's state in memory too
-		explorer.KeepMemory()
+	if len(s.archives) == 0 { // replaying an archive needs memory for the whole ledger state
+		explorer.LimitMemory()
 	}
 	options, err := f.access.options()
 	if err != nil {
 		return err
 	}
-	db, err := store.Open(ctx, s.where)
-	if err != nil {
-		switch {
-		case errors.Is(err, store.ErrNewer):
-			return fails(exitUsage, err, "use the program that made it, or give another --db")
-		case errors.Is(err, store.ErrBusy):
-			return explorerError(err)
-		case errors.Is(err, store.ErrSharedSession):
-			return fails(exitConfig, err, "")
-		}
-		return fails(exitFailed, err, "check the path or URL after --db")
+	if err := s.checkKeys(options, f.urls); err != nil {
+		return err
+	}
+	db, err := store.Open(ctx, s.database)
+	switch {
+	case errors.Is(err, store.ErrNewer):
+		return exitError(exitUsage, err, "use the release that created the database, or pass another --db")
+	case errors.Is(err, store.ErrBusy):
+		return explorerError(err)
+	case errors.Is(err, store.ErrSharedSession):
+		return exitError(exitConfig, err, "")
+	case err != nil:
+		return exitError(exitFailed, err, "check the path or URL in --db")
 	}
 	defer db.Close()
 	nodes, err := s.connect(ctx, db, f, options)
@@ -147,7 +199,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	}
 	defer nodes.Close()
 	source := remote.New(nodes)
-	blocks := replay.New(source, s.archives...)
+	blocks := explorerhost.WithArchives(source, s.archives...)
 	defer blocks.Close()
 	height, _ := db.Height()
 	fmt.Fprintf(c.OutOrStdout(), "indexing network %s into %s, from block %d\n", source.Network().ID, db.Name(), height)
@@ -156,34 +208,62 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	if s.listen != "" {
 		listener, err := net.Listen("tcp", s.listen)
 		if err != nil {
-			return fails(exitFailed, fmt.Errorf("--listen %s: %w", s.listen, err), "stop what uses that address, or give another")
+			return exitError(exitFailed, fmt.Errorf("--listen %s: %w", s.listen, err), "stop the process that uses this address, or pass another --listen")
 		}
-		fmt.Fprintf(c.OutOrStdout(), "serving http://%s\n", listener.Addr())
-		pages := server.New(server.Options{Queries: query.New(db, follower), Proofs: source, TrustedProxies: func() []netip.Prefix { return s.proxies }, Version: readBuild().Version, Log: s.index.Logger})
+		fmt.Fprintf(c.OutOrStdout(), "serving http://%s%s\n", listener.Addr(), s.server.BasePath)
+		s.server.Queries, s.server.Proofs, s.server.Log = query.New(db, follower), source, s.index.Logger
+		pages := server.New(s.server)
 		group.Go(func() error { return pages.Serve(ctx, listener) })
 	}
 	group.Go(func() error { source.Listen(ctx); return nil })
 	group.Go(func() error { return explorerError(follower.Run(ctx)) })
-	return group.Wait() // whichever cannot go on ends the others
+	return group.Wait() // the first failure stops the other goroutines
 }
 
-// connect connects to the nodes. Where none answers for now, what the database has is
-// shown all the same, and says so.
+// checkKeys validates --keys-file, and warns if the explorer would expose the ledger or its users' keys. source
+// and urls say how the explorer reaches its nodes.
+func (s explorerService) checkKeys(source client.Options, urls []string) error {
+	log := s.index.Logger
+	if s.server.KeysFile == "" {
+		inURL := slices.ContainsFunc(urls, func(url string) bool { return strings.Contains(url, "/key/") })
+		if (source.APIKey != "" || inURL) && s.listen != "" {
+			log.Warn("the explorer reads its nodes with an API key, but shows the whole ledger to anyone who can reach it: "+
+				"pass --keys-file", "listen", s.listen)
+		}
+		return nil
+	}
+	if _, err := apikey.Load(s.server.KeysFile, log); err != nil {
+		return exitError(exitUsage, fmt.Errorf("--keys-file: %w", err), "correct the file, or create it with `tally apikey new --file`")
+	}
+	if s.listen != "" {
+		explorerhost.WarnOfPlaintextKeys(s.listen, len(s.server.TrustedProxies()) > 0, "--trusted-proxies", log)
+	}
+	return nil
+}
+
+// connect dials the nodes. If they are temporarily unreachable and the database already has blocks,
+// connect still succeeds, so that those blocks can be served with a warning.
 func (s explorerService) connect(ctx context.Context, db *store.Store, f *nodeFlags, o client.Options) (*client.Client, error) {
 	var err error
 	if o.Network, err = db.Network(ctx); err != nil {
 		return nil, err
 	}
-	ctx, cancel := awake.WithTimeout(ctx, f.timeout)
+	ctx, cancel := f.newTimeout(ctx)
 	defer cancel()
 	nodes, err := client.DialWith(ctx, o, f.urls...)
-	if err != nil || o.Network == nil {
-		return nodes, err
+	if err != nil {
+		return nil, err
 	}
-	_, err = remote.New(nodes).Height(ctx)
+	source := remote.New(nodes)
+	if o.Network != nil {
+		_, err = source.Height(ctx)
+	}
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Temporary() {
-		s.index.Logger.Warn("no node answers: what is indexed already is shown, and the nodes are asked again", "error", err)
+		s.index.Logger.Warn("no node is reachable; serving the indexed blocks and retrying", "error", err)
 		return nodes, nil
+	}
+	if err == nil {
+		err = source.CheckKey(ctx)
 	}
 	if err != nil {
 		nodes.Close()
@@ -191,15 +271,17 @@ func (s explorerService) connect(ctx context.Context, db *store.Store, f *nodeFl
 	return nodes, err
 }
 
-// explorerError says what to do about an error that no retry cures.
+// explorerError adds a hint to a permanent error.
 func explorerError(err error) error {
 	switch {
 	case errors.Is(err, store.ErrBusy):
-		return fails(exitFailed, err, "stop the other tally explorer, or give another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds")
+		return exitError(exitFailed, err, "stop the other tally explorer, or pass another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds")
 	case errors.Is(err, index.ErrOtherNetwork):
-		return fails(exitFailed, err, "give another --db, or a node of its network after --rpc")
+		return exitError(exitFailed, err, "pass another --db, or set --rpc to a node of the database's network")
+	case errors.Is(err, remote.ErrBoundKey):
+		return exitError(exitUsage, err, "give the explorer an unbound key with the read scope, and list its users' keys in --keys-file")
 	case errors.Is(err, explorer.ErrPruned):
-		return fails(exitFailed, err, "give a node that keeps all blocks after --rpc, or an archive that has them after --archive")
+		return exitError(exitFailed, err, "set --rpc to a node with full history, or --archive to an archive that contains the pruned blocks")
 	}
 	return err
 }

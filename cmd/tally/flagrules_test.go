@@ -100,7 +100,7 @@ func TestAmbiguousCommandLinesExit2(t *testing.T) {
 		{"transfer MONEY --to ADDRESS --memo -h", "--memo has no value"},
 		{"transfer MONEY --to ADDRESS --also-sign ADDRESS,", "--also-sign has an empty item"},
 		{"transfer MONEY --to ADDRESS --also-sign ADDRESS\nADDRESS", "--also-sign has several lines"},
-		{"transfer MONEY --to ADDRESS --yes false", "one too many"},
+		{"transfer MONEY --to ADDRESS --yes false", "unexpected argument"},
 		{"transfer MONEY --to ADDRESS --valid-for 10", "--valid-for"},
 		{"tx build --leg x --sender EMPTY", "--sender is empty"},
 		{"tx build --body b.json --nonce 7", "--nonce cannot be combined with --body"},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,20 +11,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/helptext"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/card"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// createFlags say what is agreed upon besides the cards.
+// createFlags are the flags of `tally genesis create`.
 type createFlags struct {
 	networkID, time    string
 	chainID            uint64
@@ -34,31 +37,28 @@ type createFlags struct {
 func newGenesisCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "create CARD...",
-		Short: "Make a network's genesis document from its members' cards",
-		Long: "Make the genesis document of a network whose members are those of the cards. The same cards in any\n" +
-			"order and the same flags give the same bytes, on any machine and at any time, so any founder can\n" +
-			"make it, and all can. Nothing that exists is replaced.\n\n" +
-			"--settlement names the asset that a wallet's Send button moves, and who may issue it: a member's\n" +
-			"name or admin address. --file is a JSON object of what else the network starts with: params,\n" +
-			"settlement, assets, accounts and balances, as in app_state.",
+		Short: "Create a genesis document from the founders' cards",
+		Long: "Create the genesis document of a network whose founding members are described by the cards. The same flags and cards, in any order, always produce identical bytes, so every founder can create the document independently. An existing file is never replaced.\n\n" +
+			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. Its ISSUER is a member's name or admin address.\n\n" +
+			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
 		Example: "  tally genesis create --network-id eu-clearing --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
 			"  tally genesis create --network-id eu-clearing --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
-	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's `ID`: 1 to 50 letters, digits, dots, hyphens, underscores; never used again for another")
-	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the `number` by which Ethereum wallets know the network; left out, it follows from the ID")
-	c.Flags().StringVar(&f.time, "time", "", "the genesis `time`, such as 2026-03-01T08:00:00Z; left out, when the latest card was made")
-	c.Flags().StringVar(&f.policy, "policy", "", "who may hold an account: `admitted` (those whom a member admits) or open (who receives); left out, admitted")
-	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, `SYMBOL:DECIMALS:NAME:ISSUER`")
-	c.Flags().StringVar(&f.file, "file", "", "a JSON `file` of what else the network starts with")
-	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `file` to write; - for standard output")
-	return running(c, func(c *cobra.Command, arguments []string) error { return f.create(c, arguments) })
+	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's `ID`: 1 to 50 letters, digits, dots, hyphens or underscores; never reuse the ID of another network")
+	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the chain `ID` for Ethereum wallets; derived from the network ID if omitted")
+	c.Flags().StringVar(&f.time, "time", "", "the genesis `TIME`, such as 2026-03-01T08:00:00Z; defaults to the time of the latest card")
+	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; a member must admit each account) or open (any address can receive funds)")
+	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, as `SYMBOL:DECIMALS:NAME:ISSUER`")
+	c.Flags().StringVar(&f.file, "file", "", "a JSON `FILE` with the rest of the initial state")
+	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `FILE` to write; - for standard output")
+	return withAction(c, f.create)
 }
 
 func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if f.networkID == "" {
-		return fails(exitUsage, errors.New("--network-id is missing"), "choose an ID that no network ever had, such as eu-clearing-1")
+		return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-1")
 	}
 	cards, err := readCards(files)
 	if err != nil {
@@ -70,7 +70,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	}
 	document, err := founding.Document()
 	if err != nil {
-		return fails(exitConfig, err, "")
+		return exitError(exitConfig, err, "")
 	}
 	if f.output == "-" {
 		warnOfFoundingPowers(c, cards)
@@ -78,24 +78,24 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 		return err
 	}
 	if err := writeNew(f.output, document); err != nil {
-		return fails(exitConfig, err, "choose another --output, or remove that file")
+		return exitError(exitConfig, err, "choose another --output, or remove that file")
 	}
 	report, err := genesis.Describe(f.output)
 	if err != nil {
 		return err
 	}
-	return show(c, report, genesisWords(report)+fmt.Sprintf("\n%s is written. Every founder: compare the hash with the others over another\nchannel, and then\n\n"+
+	return show(c, report, genesisText(report)+fmt.Sprintf("\nWrote %s. Each founder should compare the hash with the others over a\nseparate channel, and then run:\n\n"+
 		"  tally genesis install --home HOME %s\n", f.output, shellWord(f.output)))
 }
 
-// writeNew durably creates a file. It accepts an existing file only if it has the same content.
+// writeNew durably creates a file. If the file exists with different content, writeNew fails.
 func writeNew(path string, data []byte) error {
 	err := atomicfile.WriteNew(path, 0o644, atomicfile.Bytes(data))
 	if errors.Is(err, os.ErrExist) {
-		if have, read := os.ReadFile(path); read == nil && bytes.Equal(have, data) {
+		if existing, err := os.ReadFile(path); err == nil && bytes.Equal(existing, data) {
 			return nil
 		}
-		return fmt.Errorf("%s already exists, and says something else", path)
+		return fmt.Errorf("%s already exists with different content", path)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -106,8 +106,8 @@ func writeNew(path string, data []byte) error {
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 	founding := genesis.Founding{NetworkID: f.networkID, ChainID: f.chainID, Cards: cards, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
 	if f.file != "" {
-		if err := readStart(f.file, &founding); err != nil {
-			return founding, fails(exitConfig, err, "")
+		if err := readStartFile(f.file, &founding); err != nil {
+			return founding, exitError(exitConfig, err, "")
 		}
 	}
 	if f.policy != "" {
@@ -116,35 +116,34 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 	if f.time != "" {
 		at, err := time.Parse(time.RFC3339, f.time)
 		if err != nil {
-			return founding, fails(exitUsage, fmt.Errorf("--time %q is no time", f.time), "write it like 2026-03-01T08:00:00Z")
+			return founding, exitError(exitUsage, fmt.Errorf("--time %q is not a valid time", f.time), "use the format 2026-03-01T08:00:00Z")
 		}
 		founding.Time = at
 	}
 	if f.settlement != "" {
 		asset, err := parseSettlement(f.settlement, cards)
 		if err != nil {
-			return founding, fails(exitUsage, fmt.Errorf("--settlement %q: %w", f.settlement, err), "write it like EUR:2:Euro:\"Bank A\"")
+			return founding, exitError(exitUsage, fmt.Errorf("--settlement %q: %w", f.settlement, err), "use SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\"")
 		}
 		founding.Settlement, founding.Assets = asset.Symbol, append([]ledger.GenesisAsset{asset}, founding.Assets...)
 	}
 	if founding.Settlement == "" {
-		return founding, fails(exitUsage, errors.New("the network needs a settlement asset"),
-			"give --settlement SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\", or settlement and assets in --file")
+		return founding, exitError(exitUsage, errors.New("the network needs a settlement asset"),
+			"pass --settlement SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\", or set settlement and assets in --file")
 	}
 	return founding, nil
 }
 
-// parseSettlement reads SYMBOL:DECIMALS:NAME:ISSUER. The issuer may be left out
-// where only one member has that role: who may make money is not for this program
-// to choose.
+// parseSettlement parses SYMBOL:DECIMALS:NAME:ISSUER. ISSUER is optional only if exactly one member
+// has the issuer role, because the command must not guess who may create money.
 func parseSettlement(text string, cards []*card.Card) (a ledger.GenesisAsset, err error) {
 	parts := strings.SplitN(text, ":", 4)
 	if len(parts) < 3 {
-		return a, errors.New("it has fewer than three parts")
+		return a, errors.New("the value has fewer than three parts")
 	}
 	decimals, err := strconv.ParseUint(parts[1], 10, 8)
 	if err != nil {
-		return a, fmt.Errorf("%q is no number of decimals", parts[1])
+		return a, fmt.Errorf("%q is not a valid number of decimals", parts[1])
 	}
 	a = ledger.GenesisAsset{Symbol: parts[0], Name: parts[2], Decimals: uint8(decimals)}
 	var issuers []string
@@ -155,16 +154,16 @@ func parseSettlement(text string, cards []*card.Card) (a ledger.GenesisAsset, er
 		}
 	}
 	if len(parts) == 4 {
-		a.Issuer, err = issuerCalled(parts[3], cards)
+		a.Issuer, err = findIssuer(parts[3], cards)
 		return a, err
 	}
 	if len(issuers) != 1 {
-		return a, fmt.Errorf("it must say who issues it, one of %s", strings.Join(issuers, ", "))
+		return a, fmt.Errorf("the issuer is missing: choose one of %s", strings.Join(issuers, ", "))
 	}
 	return a, nil
 }
 
-func issuerCalled(name string, cards []*card.Card) (crypto.Address, error) {
+func findIssuer(name string, cards []*card.Card) (crypto.Address, error) {
 	address, notAddress := pasted.Address(name)
 	var names []string
 	for _, c := range cards {
@@ -173,30 +172,28 @@ func issuerCalled(name string, cards []*card.Card) (crypto.Address, error) {
 		}
 		names = append(names, fmt.Sprintf("%q", c.Name))
 	}
-	return crypto.Address{}, fmt.Errorf("the issuer %q is none of the members: %s", name, strings.Join(names, ", "))
+	return crypto.Address{}, fmt.Errorf("the issuer %q is not a member: choose one of %s", name, strings.Join(names, ", "))
 }
 
 func newGenesisVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "verify [FILE] [CARD...]",
 		Aliases: []string{"show"},
-		Short:   "Check a genesis document and its cards, and say what it means",
-		Long: "Check the genesis document FILE, or that in --home, as a node does before it starts: every field, and\n" +
-			"the three signatures of each member's card. Then print its hash, which all founders compare over\n" +
-			"another channel before they start, and say in words what network it makes. Each CARD that is given\n" +
-			"must be in the document, unchanged. The hash is the SHA-256 of the file, as `sha256sum` prints it.",
+		Short:   "Verify and summarise a genesis document",
+		Long: "Verify the genesis document FILE, or the one in --home, as a node does at startup: every field, and the three signatures on each member's card. Each CARD must appear in the document unchanged.\n\n" +
+			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. All founders should compare the hash over a separate channel before starting their nodes.",
 		Example: "  tally genesis verify genesis.json\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 		Args:    cobra.ArbitraryArgs,
 	}
 	home := homeFlag(c)
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		path := nodehome.Dir(*home).GenesisFile()
 		if len(arguments) > 0 {
 			path, arguments = arguments[0], arguments[1:]
 		}
 		report, err := genesis.Describe(path)
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
 		cards, err := readCards(arguments)
 		if err != nil {
@@ -204,41 +201,36 @@ func newGenesisVerify() *cobra.Command {
 		}
 		for i, given := range cards {
 			if err := report.Includes(given); err != nil {
-				return fails(exitConfig, fmt.Errorf("%s and %s: %w", path, arguments[i], err), "do not start from this document before it is clear why")
+				return exitError(exitConfig, fmt.Errorf("%s and %s: %w", path, arguments[i], err), "do not use this document until the difference is explained")
 			}
 		}
-		return show(c, report, genesisWords(report))
+		return show(c, report, genesisText(report))
 	})
 }
 
 func newGenesisInstall() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "install FILE",
-		Short: "Put a verified genesis document into a node's directory",
-		Long: "Check the genesis document FILE, put it into --home, and add the other founders' nodes to p2p.peers\n" +
-			"in its config.toml, where nothing else changes. The node in --home must be a founder's, or join the\n" +
-			"network later, with --join. A home that has another network's document is left as it is.",
+		Short: "Verify a genesis document and install it in a node's home",
+		Long: "Verify the genesis document FILE, copy it into --home, and add the other founders' nodes to p2p.peers in config.toml. Other settings are unchanged.\n\n" +
+			"The node must belong to a founder, unless --join is set. Another network's genesis document is never replaced.",
 		Example: "  tally genesis install --home /srv/tally genesis.json",
 	}
-	home := homeFlag(c)
-	joins := c.Flags().Bool("join", false, "the node's organisation is no founder, and joins the network that runs")
-	return running(c, func(c *cobra.Command, arguments []string) error {
-		if _, err := loadConfig(*home); err != nil {
-			return err
-		}
-		done, err := genesis.Install(nodehome.Dir(*home), arguments[0], *joins)
-		if errors.Is(err, genesis.ErrNoFounder) {
-			return fails(exitConfig, err, "who joins the network later says so with --join")
+	joins := c.Flags().Bool("join", false, "join an existing network as an organisation that is not a founder")
+	return localCommand(c, func(n localNode, arguments []string) error {
+		done, err := genesis.Install(n.dir(), arguments[0], *joins)
+		if errors.Is(err, genesis.ErrNotFounder) {
+			return exitError(exitConfig, err, "to join an existing network, add --join")
 		}
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
-		text := fmt.Sprintf("%s is a node of %q now, one of the %s founders of %s.\n\n  hash    %s\n", done.Home, done.Member,
-			strconv.Itoa(len(done.Report.Members)), done.Report.NetworkID, done.Hash)
+		text := fmt.Sprintf("%s is now a node of %q, a founder of %s.\n\n  hash    %s\n", done.Home, done.Member,
+			done.Report.NetworkID, done.Hash)
 		next := "when all founders have the same hash"
 		if done.Member == "" {
-			text = fmt.Sprintf("%s is a node of %s now.\n\n  hash    %s\n", done.Home, done.Report.NetworkID, done.Hash)
-			next = "when a member has told you the same hash over another channel, and its network has admitted you"
+			text = fmt.Sprintf("%s is now a node of %s.\n\n  hash    %s\n", done.Home, done.Report.NetworkID, done.Hash)
+			next = "when a member has confirmed this hash over a separate channel and the network has admitted you"
 		}
 		for _, peer := range done.Peers {
 			text += "  peer    " + peer + "\n"
@@ -247,20 +239,19 @@ func newGenesisInstall() *cobra.Command {
 	})
 }
 
-// maxStartBytes bounds what a network starts with.
-const maxStartBytes = 64 << 20
+// maxStartFileBytes limits the size of a start file: the initial state given with --file.
+const maxStartFileBytes = 64 << 20
 
-// readStart reads what a network starts with besides its members. What the file
-// leaves out stays as it is.
-func readStart(path string, f *genesis.Founding) error {
+// readStartFile reads a start file into f. Fields that the file omits are unchanged.
+func readStartFile(path string, f *genesis.Founding) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
 	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxStartBytes+1))
-	if err == nil && len(data) > maxStartBytes {
-		err = fmt.Errorf("more than %d bytes", maxStartBytes)
+	data, err := io.ReadAll(io.LimitReader(file, maxStartFileBytes+1))
+	if err == nil && len(data) > maxStartFileBytes {
+		err = fmt.Errorf("the file is larger than %d bytes", maxStartFileBytes)
 	}
 	if err == nil {
 		data, err = textfile.Decode(data)
@@ -271,10 +262,10 @@ func readStart(path string, f *genesis.Founding) error {
 	return f.ParseStartFile("--file "+path, data)
 }
 
-func genesisWords(r *genesis.Report) string {
+func genesisText(r *genesis.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nbegins      %s\n", r.Hash, r.NetworkID, r.ChainID, describe.UTC(r.Time))
-	signed := "each proved by a card with three good signatures"
+	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nstarts      %s\n", r.Hash, r.NetworkID, r.ChainID, describe.UTC(r.Time))
+	signed := "each with a card that has three valid signatures"
 	if !r.Signed {
 		signed = "without cards"
 	}
@@ -284,7 +275,7 @@ func genesisWords(r *genesis.Report) string {
 	for _, m := range r.Members {
 		fmt.Fprintf(&b, "  %s\n    admin     %s\n    roles     %s\n", m.Name, m.Admin, strings.Join(m.Roles, ", "))
 		if m.Power > 0 {
-			fmt.Fprintf(&b, "    power     %d, %s%% of the whole\n", m.Power, m.PowerPercent)
+			fmt.Fprintf(&b, "    power     %d, %s%% of the total\n", m.Power, m.PowerPercent)
 		}
 		fmt.Fprintf(&b, "    key       %s\n", m.ConsensusKey)
 		for _, id := range m.NodeIDs {
@@ -299,26 +290,22 @@ func genesisWords(r *genesis.Report) string {
 	if r.StoppedBy == 1 {
 		are = "is"
 	}
-	fmt.Fprintf(&b, "\nThe network stops while %d of its %d validators %s away (those with the most power).\n", r.StoppedBy, r.Validators, are)
-	thresholdWords(&b, r.Thresholds)
-	policy := "Only accounts that a member has admitted may act or receive."
+	fmt.Fprintf(&b, "\nThe network halts if %d of its %d validators %s offline (counting from the highest power).\n", r.StoppedBy, r.Validators, are)
+	writeThresholds(&b, r.Thresholds)
+	policy := "Only accounts that a member has admitted can send or receive."
 	if r.AccountPolicy == "open" {
-		policy = "Anybody may receive, and has an account then."
+		policy = "Any address can receive funds, which creates its account."
 	}
-	fmt.Fprintf(&b, "\nAccounts: %d at the start, %d balances. %s\n", r.Accounts, r.Balances, policy)
+	fmt.Fprintf(&b, "\nInitial state: %s, %s. %s\n", english.Plural(r.Accounts, "account", ""), english.Plural(r.Balances, "balance", ""), policy)
 	for _, a := range r.Assets {
-		issuer := a.IssuerName
-		if issuer == "" {
-			issuer = a.Issuer.String()
-		}
 		settlement := ""
 		if a.Settlement {
-			settlement = "; what a wallet's Send button moves"
+			settlement = "; the settlement asset"
 		}
-		fmt.Fprintf(&b, "  %s, %q, %d decimals, issued by %s%s\n", a.Symbol, a.Name, a.Decimals, issuer, settlement)
+		fmt.Fprintf(&b, "  %s, %q, %d decimals, issued by %s%s\n", a.Symbol, a.Name, a.Decimals, cmp.Or(a.IssuerName, a.Issuer.String()), settlement)
 	}
 	if left := time.Until(time.Unix(int64(r.Time), 0)); left > 0 {
-		fmt.Fprintf(&b, "\nIt begins in %s: nodes that are started wait until then.\n", left.Round(time.Second))
+		fmt.Fprintf(&b, "\nThe network starts in %s. Nodes that are started earlier wait until then.\n", left.Round(time.Second))
 	}
 	for _, w := range r.Warnings {
 		fmt.Fprintf(&b, "\nWarning: %s.\n", w)
@@ -326,45 +313,18 @@ func genesisWords(r *genesis.Report) string {
 	return b.String()
 }
 
-func thresholdWords(b *strings.Builder, thresholds []genesis.ThresholdReport) {
-	if len(thresholds) == 0 {
-		return
+// writeThresholds lists the kinds of action, grouped by the number of votes that they need.
+func writeThresholds(b *strings.Builder, thresholds []genesis.ThresholdReport) {
+	if len(thresholds) > 0 {
+		b.WriteString("Votes that a proposal needs:\n")
 	}
-	fmt.Fprintf(b, "Votes that a proposal needs:\n")
-	done := map[int]bool{}
+	actions := map[int][]string{}
 	for _, t := range thresholds {
-		if done[t.Needs] {
-			continue
-		}
-		done[t.Needs] = true
-		var actions []string
-		for _, other := range thresholds {
-			if other.Needs == t.Needs {
-				actions = append(actions, other.Action)
-			}
-		}
-		head := fmt.Sprintf("  %d of %d  ", t.Needs, t.Of)
-		fmt.Fprintf(b, "%s%s\n", head, wrapped(actions, len(head)))
+		actions[t.Needs] = append(actions[t.Needs], t.Action)
 	}
-}
-
-// wrapped joins names with commas, in lines of helpColumns that begin after an
-// indent.
-func wrapped(names []string, indent int) string {
-	var b strings.Builder
-	column := indent
-	for i, name := range names {
-		if i > 0 {
-			b.WriteByte(',')
-			if column+len(name)+2 > helpColumns {
-				b.WriteString("\n" + strings.Repeat(" ", indent))
-				column = indent
-			} else {
-				b.WriteByte(' ')
-			}
+	for _, t := range thresholds {
+		if names := actions[t.Needs]; names[0] == t.Action {
+			fmt.Fprintln(b, helptext.Wrap(fmt.Sprintf("  %d of %d  ", t.Needs, t.Of), strings.Join(names, ", ")))
 		}
-		b.WriteString(name)
-		column += len(name) + 2
 	}
-	return b.String()
 }

@@ -1,88 +1,121 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// commandHints say what to do in this program's words, where the node's are
-// about its methods.
+// commandHints replace the node's hints, which name RPC methods, with hints that name
+// commands. The key is the error's name.
 var commandHints = map[string]string{
-	"unknownHeight":                          "`tally status` shows the newest height",
+	"reasonWithheld":                         "check your own balances and holds, and ask the other parties to check theirs",
+	"unknownHeight":                          "`tally status` shows the latest height",
 	"notKept":                                "use --rpc to ask a node that retains earlier blocks",
 	"noSuchAsset":                            "`tally asset list` shows the assets",
-	"catchingUp":                             "`tally status` says when it is up to date; or ask another node with --rpc",
-	client.NameUnreachable:                   "check that the node runs, or give the address of another with --rpc or $" + rpcVariable,
-	client.NameTimeout:                       "give it more --timeout, or the address of another node with --rpc or $" + rpcVariable,
-	"rateLimited":                            "try again shortly, or ask another node with --rpc",
-	"methodNotFound":                         "the node's version does not fit this program's: `tally version` shows this one's, `tally status` the node's",
-	"invalidRequest":                         "the node's version may not fit this program's: `tally version` shows this one's, `tally status` the node's",
-	"keyMissing":                             "ask the node's operator for a key, and give it with --api-key-file or $TALLY_API_KEY",
-	ledger.CodeMalformed.String():            "make the transaction with `tally tx build`",
-	ledger.CodeWrongNetwork.String():         "`tally status` shows which network this node is of",
+	"catchingUp":                             "wait until `tally status` reports that the node is up to date, or use --rpc to ask another node",
+	client.NameUnreachable:                   "check that the node is running, or select another node with --rpc or $" + rpcVariable,
+	client.NameTimeout:                       "increase --timeout, or select another node with --rpc or $" + rpcVariable,
+	"rateLimited":                            "try again shortly, or use --rpc to ask another node",
+	"methodNotFound":                         "the node's release is incompatible with this binary: compare `tally version` with `tally status`",
+	"invalidRequest":                         "the node's release may be incompatible with this binary: compare `tally version` with `tally status`",
+	"keyMissing":                             "ask the node's operator for an API key, and pass it with --api-key-file or $TALLY_API_KEY",
+	ledger.CodeMalformed.String():            "create the transaction with `tally tx build`",
+	ledger.CodeWrongNetwork.String():         "`tally status` shows the node's network",
 	ledger.CodeNonceSpent.String():           "check the transaction that spent the nonce with `tally tx get`: if it is another draft of this payment, do not pay again",
 	ledger.CodeDuplicateNonce.String():       "either transaction may be committed",
 	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
 	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",
-	ledger.CodeExpired.String():              "it can be signed again with a later expiry (--valid-for)",
-	ledger.CodeUnauthorized.String():         "the sender and every account that pays must sign: see --also-sign, and `tally tx sign`; `tally tx show` with --rpc counts",
-	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc says which; take it out of the file's signatures",
-	ledger.CodeInsufficientBalance.String():  "`tally account show` shows what there is",
-	ledger.CodeRecipientNotAdmitted.String(): "a member's registrar admits it with `tally account admit`",
-	ledger.CodeKeylessRecipient.String():     "check the recipient's address; a hold is paid with `tally hold capture`",
+	ledger.CodeExpired.String():              "the transaction can be signed again with a later expiry (--valid-for)",
+	ledger.CodeUnauthorized.String():         "the sender and every payer must sign, with --also-sign or `tally tx sign`; `tally tx show` with --rpc lists the missing signatures",
+	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
+	ledger.CodeTooManySignatures.String():    "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
+	ledger.CodeUnknownSender.String():        noAccountHint,
+	ledger.CodeInsufficientBalance.String():  "`tally account show` shows the available balance",
+	ledger.CodeRecipientNotAdmitted.String(): "a registrar must first admit the account with `tally account admit`",
+	ledger.CodeKeylessRecipient.String():     "check the recipient's address; to pay out a hold, use `tally hold capture`",
 	ledger.CodeUnknownAsset.String():         "`tally asset list` shows the assets",
 	ledger.CodeLifetimeTooLong.String():      "use a shorter --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
 	ledger.CodeLifetimeRequired.String():     "use --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
-	ledger.CodeNotMember.String():            "send it from a member's admin account: `tally member list` shows them",
-	ledger.CodeMissingRole.String():          "`tally member show` shows the roles; members give others by `tally proposal create --set-roles`",
-	ledger.CodeNotIssuer.String():            "`tally asset show` shows the issuer: name its key with --from",
-	ledger.CodeAssetPaused.String():          "`tally asset resume`, or `tally proposal create --resume` where the members paused it",
-	ledger.CodeAssetNotPaused.String():       "`tally asset show` shows who paused it, if anybody did",
-	ledger.CodeCapExceeded.String():          "`tally asset show` shows its cap and how much there is",
-	ledger.CodeAssetHasHolds.String():        "`tally asset show` shows how many, and `tally asset history` which",
-	ledger.CodeAccountHasBalances.String():   "`tally account show` shows them",
-	ledger.CodeAccountHasHolds.String():      "`tally account show` shows how many, and `tally account history` which",
-	ledger.CodeRecipientNotApproved.String(): "the issuer approves with `tally asset approve`",
-	ledger.CodeRecipientFrozen.String():      "the issuer ends that with `tally asset unfreeze`",
-	ledger.CodeSourceFrozen.String():         "the issuer ends that with `tally asset unfreeze`",
-	ledger.CodeBalanceFrozen.String():        "`tally account show` shows how much is frozen; the issuer changes it with `tally asset freeze-balance`",
-	ledger.CodeNotIssuerMember.String():      "`tally member list` shows the members; they give the role by `tally proposal create --set-roles`",
-	ledger.CodeTooManyProposals.String():     "withdraw one with `tally proposal withdraw`, or wait until one has ended: `tally proposal list`",
-	ledger.CodeUnknownMember.String():        "`tally member list` shows them, by the addresses of their admin accounts",
-	ledger.CodeNoConsensusKey.String():       "it sets one with `tally member rotate-key`",
-	ledger.CodeNoNodes.String():              "it lists its nodes with `tally member nodes set`",
-	ledger.CodeDelayTooShort.String():        "`tally proposal params` shows the least: give it with --delay",
-	ledger.CodeKeyCooldown.String():          "`tally proposal params` shows how long to wait between two changes",
-	ledger.CodeUpgradeScheduled.String():     "`tally proposal create --cancel-upgrade`",
-	ledger.CodeUnknownHold.String():          "the receipt names it: `tally tx get`",
-	ledger.CodeExceedsHold.String():          "`tally hold show` shows what is left",
-	ledger.CodeNotHoldParty.String():         "`tally hold show` shows its parties",
-	ledger.CodeUnknownProposal.String():      "`tally proposal list` shows them",
-	ledger.CodeProposalClosed.String():       "`tally proposal show` shows where it stands",
+	ledger.CodeNotMember.String():            "send the transaction from a member's admin account; `tally member list` shows these accounts",
+	ledger.CodeMissingRole.String():          "`tally member show` shows the member's roles; to change them, use `tally proposal create --set-roles`",
+	ledger.CodeNotIssuer.String():            "`tally asset show` shows the issuer; pass the issuer's key with --from",
+	ledger.CodeAssetPaused.String():          "use `tally asset resume`, or `tally proposal create --resume` if the members paused the asset",
+	ledger.CodeAssetNotPaused.String():       "`tally asset show` shows whether the issuer or the members paused the asset",
+	ledger.CodeCapExceeded.String():          "`tally asset show` shows the cap and the current supply",
+	ledger.CodeAssetHasHolds.String():        "`tally asset show` counts the open holds, and `tally asset history` lists them",
+	ledger.CodeAccountHasBalances.String():   "`tally account show` lists the balances",
+	ledger.CodeAccountHasHolds.String():      "`tally account show` counts the open holds, and `tally account history` lists them",
+	ledger.CodeRecipientNotApproved.String(): "the issuer must first approve the recipient with `tally asset approve`",
+	ledger.CodeRecipientFrozen.String():      "the issuer can lift the freeze with `tally asset unfreeze`",
+	ledger.CodeSourceFrozen.String():         "the issuer can lift the freeze with `tally asset unfreeze`",
+	ledger.CodeBalanceFrozen.String():        "`tally account show` shows the frozen amount; the issuer can change it with `tally asset freeze-balance`",
+	ledger.CodeNotIssuerMember.String():      "`tally member list` shows the members' roles; to grant the issuer role, use `tally proposal create --set-roles`",
+	ledger.CodeTooManyProposals.String():     "withdraw a proposal with `tally proposal withdraw`, or wait until one ends; `tally proposal list` shows them",
+	ledger.CodeUnknownMember.String():        "`tally member list` shows the members and their admin addresses",
+	ledger.CodeNoConsensusKey.String():       "the member must first set a key with `tally member rotate-key`",
+	ledger.CodeNoNodes.String():              "the member must first list its nodes with `tally member nodes set`",
+	ledger.CodeDelayTooShort.String():        "increase --delay; `tally proposal params` shows the minimum",
+	ledger.CodeKeyCooldown.String():          "`tally proposal params` shows the minimum time between key rotations",
+	ledger.CodeUpgradeScheduled.String():     "cancel the scheduled upgrade first with `tally proposal create --cancel-upgrade`",
+	ledger.CodeUnknownHold.String():          "the hold's address is in the receipt of the transaction that created it: see `tally tx get`",
+	ledger.CodeExceedsHold.String():          "`tally hold show` shows the remaining amount",
+	ledger.CodeNotHoldParty.String():         "`tally hold show` shows the payer, payee and arbiter",
+	ledger.CodeUnknownProposal.String():      "`tally proposal list` shows the proposals",
+	ledger.CodeProposalClosed.String():       "`tally proposal show` shows the proposal's status",
 	ledger.CodeParameterRange.String():       "`tally proposal params` shows each parameter's range",
-	ledger.CodeKeyUsed.String():              "make a new one: `tally member rotate-key --help`",
-	ledger.CodeInvalidField.String():         "no address may be zero, who pays by a hold or clawback is not who receives, and texts have no control characters",
-	ledger.CodeLimitExceeded.String():        fmt.Sprintf("a memo has at most %d bytes, a reference %d, a transaction %d legs", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
+	ledger.CodeKeyUsed.String():              "generate a new key: see `tally member rotate-key --help`",
+	ledger.CodeInvalidField.String():         "no address may be zero, a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
+	ledger.CodeLimitExceeded.String():        fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }
 
-// notThere says of things that are not on the ledger where to look for others.
-var notThere = map[string]string{
+// notFoundHints are the hints for missing items, by the first word of the error message.
+var notFoundHints = map[string]string{
 	"asset":    "`tally asset list` shows the assets",
-	"hold":     "it never was, or it has ended: captured, released or expired",
-	"member":   "`tally member list` shows the members, by the addresses of their admin accounts",
-	"proposal": "`tally proposal list` shows them",
-	"account":  "it begins with what it first receives, or when a member admits it",
+	"hold":     "the hold never existed, or it was captured, was released or has expired",
+	"member":   "`tally member list` shows the members and their admin addresses",
+	"proposal": "`tally proposal list` shows the proposals",
+	"account":  noAccountHint,
 }
 
-// whereToLook is the hint of what a message begins with.
-func whereToLook(message string) string {
-	thing, _, _ := strings.Cut(message, " ")
-	return notThere[thing]
+// The hints for an address that has no account. noAccountHint applies if the network's account policy is unknown.
+const (
+	admitHint     = "check the address; a registrar creates an account with `tally account admit`"
+	noAccountHint = admitHint + ", and a first payment creates one only if the network's account policy is open"
+)
+
+var policyHints = map[ledger.AccountPolicy]string{
+	ledger.PolicyAdmitted: admitHint + ", which this network requires before an account can send or receive",
+	ledger.PolicyOpen:     "check the address; on this network, an account is created when it first receives a payment",
+}
+
+// withPolicyHint converts err to a failure. If the failure is about a missing account, its hint says how accounts
+// are created on the node's network.
+func withPolicyHint(ctx context.Context, node *client.Client, err error) error {
+	err = fromClient(err)
+	f, ok := errors.AsType[*failure](err)
+	if !ok || f.hint != noAccountHint {
+		return err
+	}
+	f.hint = cmp.Or(policyHints[readAccountPolicy(ctx, node)], f.hint)
+	return err
+}
+
+// readAccountPolicy returns the network's account policy, or 0 if the node does not report it.
+func readAccountPolicy(ctx context.Context, node *client.Client) ledger.AccountPolicy {
+	if params, err := node.Params(ctx); err == nil {
+		for _, p := range params.Parameters {
+			if p.Name == "accountPolicy" {
+				return ledger.AccountPolicy(p.Value)
+			}
+		}
+	}
+	return 0
 }
 
 func commandHint(e *client.Error) string {
@@ -95,23 +128,32 @@ func commandHint(e *client.Error) string {
 	return e.Hint
 }
 
-// kindHints say it where the operation makes a difference: by its kind, and the name of
-// what stands against it.
+// kindHints override commandHints for one kind of operation.
 var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindPauseAsset:   {ledger.CodeAssetPaused.String(): "there is nothing to do"},
-	ledger.KindRedeem:       {ledger.CodeNotIssuer.String(): "the issuer sends the redemption (--from), and the holder signs it too (--holder and --also-sign)"},
-	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "who loses it and who receives it must differ (--to, left out, is the issuer), and --reason is above 0"},
-	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none of them be zero"},
+	ledger.KindRedeem:       {ledger.CodeNotIssuer.String(): "the issuer must send the redemption (--from), and the holder must also sign it (--holder and --also-sign)"},
+	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
+	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
 	ledger.KindChangeIssuer: {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
-	ledger.KindPropose: {ledger.CodeInvalidField.String(): "voting takes from 60s to 90d and the delay is at most 90d; a power is 0 or from 1000000 to 2^50, " +
-		"a threshold from 1/2 to below 1, a resolution from 1 to 1024 bytes"},
+	ledger.KindPropose: {ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d; the delay must be at most 90d; a voting power must be 0, or from 1000000 to 2^50; " +
+		"a threshold must be at least 1/2 and below 1; the text of a resolution must be 1 to 1024 bytes"},
 }
 
-// hintedFor gives an error about an operation the hint that its kind has.
-func hintedFor(kind ledger.Kind, err error) error {
+// withKindHint converts err to a failure and applies kindHints.
+func withKindHint(kind ledger.Kind, err error) error {
 	err = fromClient(err)
-	if f, is := errors.AsType[*failure](err); is && kindHints[kind][f.name] != "" {
+	if f, ok := errors.AsType[*failure](err); ok && kindHints[kind][f.name] != "" {
 		f.hint = kindHints[kind][f.name]
+	}
+	return err
+}
+
+// withHint converts err to a failure. If the failure has the given name, a non-empty hint replaces the
+// failure's hint.
+func withHint(err error, name, hint string) error {
+	err = fromClient(err)
+	if f, ok := errors.AsType[*failure](err); ok && f.name == name {
+		f.hint = cmp.Or(hint, f.hint)
 	}
 	return err
 }

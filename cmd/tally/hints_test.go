@@ -36,7 +36,7 @@ func TestHintsNameCommands(t *testing.T) {
 // Only a measurement has the flag --registrar.
 func TestHintOfAccountsThatAreNotAdmitted(t *testing.T) {
 	refused := &client.Error{Name: ledger.CodeRecipientNotAdmitted.String()}
-	for err, bench := range map[error]bool{fromClient(refused): false, hintedForBench(refused): true} {
+	for err, bench := range map[error]bool{fromClient(refused): false, withRegistrarHint(refused): true} {
 		if f := asFailure(err); strings.Contains(f.hint, "--registrar") != bench || strings.Contains(f.hint, "tally account admit") == bench {
 			t.Errorf("of bench: %t, and the hint is %q", bench, f.hint)
 		}

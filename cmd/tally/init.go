@@ -14,10 +14,10 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// initFlags say what node to make.
+// initFlags are the flags of `tally init`.
 type initFlags struct {
 	name, moniker, address string
 	rpcListen, metrics     string
@@ -29,31 +29,29 @@ type initFlags struct {
 func newInit() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "init",
-		Short: "Make the directory, keys and configuration of a new node",
-		Long: "Make a new node in --home: its node key, its consensus key, and config.toml with every setting\n" +
-			"explained. With --name it is the node of an organisation that founds or joins a network, and gets\n" +
-			"the organisation's admin key too, encrypted. Nothing that exists is replaced.\n\n" +
-			"With --signer-listen and --signer-key the consensus key is with a signer and not here; `tally signer init`\n" +
-			"makes one and shows them.",
+		Short: "Create a node's home directory, keys and configuration",
+		Long: "Create a node in --home, with a node key, a consensus key and a config.toml that explains every setting. Existing files are never replaced.\n\n" +
+			"Use --name for an organisation that founds or joins a network. This flag also creates the organisation's encrypted admin key.\n\n" +
+			"With --signer-listen and --signer-key, a remote signer holds the consensus key instead. `tally signer init` creates a signer and prints these flags.",
 		Example: "  tally init --home /srv/tally --name \"Bank A\" --address node.bank-a.example:26656\n" +
 			"  tally init --home /srv/tally --moniker reader-1",
 	}
 	home := homeFlag(c)
 	f := initFlags{}
-	c.Flags().StringVar(&f.name, "name", "", "the organisation's `name` on the ledger; makes its admin key")
-	c.Flags().StringVar(&f.moniker, "moniker", "", "the `name` that the node shows to its peers; left out, the organisation's, or the machine's")
-	c.Flags().StringVar(&f.address, "address", "", "the `host:port` where peers reach the node; it listens on that port")
-	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `host:port` where wallets connect")
-	c.Flags().StringVar(&f.metrics, "metrics-listen", config.Default().Metrics.Listen, "the `host:port` of metrics and health")
-	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "", "the `file` whose first line is the passphrase of the admin key; also $"+passphraseVariable+"; otherwise it is asked for")
-	c.Flags().StringVar(&f.signer.Listen, "signer-listen", "", "the `host:port` where the signer connects that has the consensus key")
-	c.Flags().StringVar(&f.signer.Key, "signer-key", "", "the signer's consensus `key`")
+	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME` on the ledger; also creates its admin key")
+	c.Flags().StringVar(&f.moniker, "moniker", "", "the `NAME` that the node shows to its peers; defaults to --name, then the host name")
+	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; the node listens on that port")
+	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `HOST:PORT` on which to serve JSON-RPC")
+	c.Flags().StringVar(&f.metrics, "metrics-listen", config.Default().Metrics.Listen, "the `HOST:PORT` on which to serve metrics and health checks")
+	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "", "a `FILE` whose first line is the admin key's passphrase; if omitted, use $"+passphraseVariable+" or prompt")
+	c.Flags().StringVar(&f.signer.Listen, "signer-listen", "", "the `HOST:PORT` on which to listen for the remote signer")
+	c.Flags().StringVar(&f.signer.Key, "signer-key", "", "the remote signer's public consensus `KEY`")
 	c.Flags().StringVar(&f.signer.ID, "signer-id", "", "the only signer `ID` to accept; omit it for Horcrux, whose ID changes at every start")
 	f.light = lightFlag(c)
-	return running(c, func(c *cobra.Command, _ []string) error { return f.make(c, nodehome.Dir(*home)) })
+	return withAction(c, func(c *cobra.Command, _ []string) error { return f.create(c, nodehome.Dir(*home)) })
 }
 
-func (f *initFlags) make(c *cobra.Command, home nodehome.Dir) error {
+func (f *initFlags) create(c *cobra.Command, home nodehome.Dir) error {
 	settings, err := f.settings(c)
 	if err != nil {
 		return err
@@ -61,15 +59,15 @@ func (f *initFlags) make(c *cobra.Command, home nodehome.Dir) error {
 	if !c.Flags().Changed("name") {
 		identity, err := nodehome.Init(home, settings)
 		if err != nil {
-			return initFailed(err)
+			return initFailure(err)
 		}
 		return showIdentity(c, home, identity, settings.Signer)
 	}
 	if err := nodehome.CheckName(f.name); err != nil {
-		return fails(exitUsage, fmt.Errorf("--%w", err), "give the organisation's name as others should read it")
+		return exitError(exitUsage, fmt.Errorf("--%w", err), "pass the organisation's name as other members should see it")
 	}
-	if _, err := os.Lstat(home.ConfigFile()); err == nil { // before a passphrase is asked for
-		return initFailed(fmt.Errorf("init %s: %s: %w", home, home.ConfigFile(), fs.ErrExist))
+	if _, err := os.Lstat(home.ConfigFile()); err == nil { // fail before prompting for a passphrase
+		return initFailure(fmt.Errorf("init %s: %s: %w", home, home.ConfigFile(), fs.ErrExist))
 	}
 	admin, err := crypto.GenerateKey()
 	if err != nil {
@@ -85,14 +83,14 @@ func (f *initFlags) make(c *cobra.Command, home nodehome.Dir) error {
 		return err
 	})
 	if err != nil {
-		return initFailed(err)
+		return initFailure(err)
 	}
 	return showOrganisation(c, home, identity, organisation, f.address, settings.Signer)
 }
 
-func initFailed(err error) error {
+func initFailure(err error) error {
 	if errors.Is(err, fs.ErrExist) {
-		return fails(exitConfig, err, "choose another --home, or remove what is there if nobody needs those keys")
+		return exitError(exitConfig, err, "choose another --home, or remove the existing directory if its keys are no longer needed")
 	}
 	return err
 }
@@ -106,16 +104,16 @@ func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
 	s.RPC.Listen, s.Metrics.Listen, s.Signer = f.rpcListen, f.metrics, f.signer
 	if f.address != "" {
 		if err := config.CheckAddress(f.address); err != nil {
-			return s, fails(exitUsage, fmt.Errorf("--address %w", err), "")
+			return s, exitError(exitUsage, fmt.Errorf("--address %w", err), "")
 		}
-		s.P2P.External, s.P2P.Listen = f.address, listenFor(f.address)
+		s.P2P.External, s.P2P.Listen = f.address, listenAddressFor(f.address)
 	}
-	return s, fails(exitUsage, s.Validate(), "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
+	return s, exitError(exitUsage, s.Validate(), "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
 }
 
-// listenFor is where a node listens that peers reach at an address: its port on
-// every interface, or on loopback alone where the address is on it.
-func listenFor(address string) string {
+// listenAddressFor returns the listen address for an external address: the same port on all interfaces,
+// or the address itself if it is a loopback address.
+func listenAddressFor(address string) string {
 	host, port, _ := net.SplitHostPort(address) // the caller has checked it
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsLoopback() {
 		return address
@@ -123,11 +121,10 @@ func listenFor(address string) string {
 	return net.JoinHostPort("0.0.0.0", port)
 }
 
-// defaultMoniker is the organisation's name or else the machine's, in the
-// letters of a moniker.
+// defaultMoniker converts name, or the host name if name is empty, to a valid moniker.
 func defaultMoniker(name string) string {
 	if name == "" {
-		name, _ = os.Hostname() // a machine may have none
+		name, _ = os.Hostname() // an empty name falls back to the default below
 	}
 	plain := strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
@@ -143,14 +140,18 @@ func defaultMoniker(name string) string {
 	return settings.Moniker
 }
 
+// initDocument is the JSON output of `tally init`. Organisation is nil without --name.
+type initDocument struct {
+	Home nodehome.Dir `json:"home"`
+	nodehome.Identity
+	*nodehome.Organisation
+}
+
 func showIdentity(c *cobra.Command, home nodehome.Dir, identity nodehome.Identity, signer config.Signer) error {
-	document := struct {
-		Home string `json:"home"`
-		nodehome.Identity
-	}{string(home), identity}
-	return show(c, document, identityText(home, identity)+signerText(identity, signer)+fmt.Sprintf(`
-Next: put the network's genesis.json into it, name its peers in %s
-(p2p.peers, by their node IDs), and run
+
+	return show(c, initDocument{home, identity, nil}, identityText(home, identity)+signerText(identity, signer)+fmt.Sprintf(`
+Next, copy the network's genesis.json into that directory, list the node's peers
+under p2p.peers in %s, and run:
 
   tally start --home %s
 
@@ -159,7 +160,7 @@ To found or join a network as an organisation, use --name.
 }
 
 func identityText(home nodehome.Dir, identity nodehome.Identity) string {
-	return fmt.Sprintf(`A new node is in %s
+	return fmt.Sprintf(`Created a node in %s
 
   node ID             %s
   consensus key       0x%x
@@ -167,8 +168,7 @@ func identityText(home nodehome.Dir, identity nodehome.Identity) string {
 `, home, identity.NodeID, identity.ConsensusKey, strings.ToLower(identity.ValidatorAddress))
 }
 
-// signerText says how to start the signer that has the node's consensus key; nothing where the node
-// has it.
+// signerText explains how to start the node's remote signer. It is empty if the node has none.
 func signerText(identity nodehome.Identity, signer config.Signer) string {
 	if signer.Listen == "" {
 		return ""
@@ -178,31 +178,27 @@ func signerText(identity nodehome.Identity, signer config.Signer) string {
 		host = "HOST"
 	}
 	return fmt.Sprintf(`
-Start the signer, and let it run: the card needs its signature too. NETWORK is the
-ID that the network has or will have
+Start the signer and leave it running, because it must also sign the member card.
+Replace NETWORK with the network's existing or planned ID:
 
   tally signer start --home SIGNER --network NETWORK --node %s@%s
 `, identity.NodeID, net.JoinHostPort(host, port))
 }
 
 func showOrganisation(c *cobra.Command, home nodehome.Dir, identity nodehome.Identity, o nodehome.Organisation, address string, signer config.Signer) error {
-	document := struct {
-		Home string `json:"home"`
-		nodehome.Identity
-		nodehome.Organisation
-	}{string(home), identity, o}
+
 	option := ""
 	if address == "" {
 		option = " --address HOST:PORT"
 	}
-	return show(c, document, identityText(home, identity)+fmt.Sprintf(`  organisation        %s
+	return show(c, initDocument{home, identity, &o}, identityText(home, identity)+fmt.Sprintf(`  organisation        %s
   admin account       %s
 
 Keep a copy of %s, and the passphrase, in a safe place.
-The admin key speaks for the organisation: who has it votes in its name.
+Anyone who has the admin key can act and vote as the organisation.
 %s
-Next: print the organisation's card, and give it to the other founders, or to a
-member that proposes to admit you
+Next, create the organisation's card. Send it to the other founders, or to the
+member that will propose your admission:
 
   tally member card --home %s%s > card.json
 `, o.Name, o.Admin, home.KeysDir(), signerText(identity, signer), shellWord(string(home)), option))

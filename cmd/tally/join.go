@@ -10,28 +10,27 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 func newJoin() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "join",
-		Short: "Make a node of a running network ready, and run it",
-		Long: "Fetch a snapshot of the ledger from the node's peers, prove it from the genesis document, and run\n" +
-			"the node in --home from there, until Ctrl-C. Later, `tally start` is enough. It is for a new node\n" +
-			"and for one whose data/ was lost. Where --home has no node, one is made. Interrupted, it goes on\n" +
-			"where it was. If no peer has a snapshot, the node runs all blocks since the genesis instead.\n" +
-			"It fails if no peer answers for ten minutes.",
+		Short: "Sync a node from a snapshot of a running network, and start it",
+		Long: "Fetch a snapshot of the ledger from peers, verify it against the genesis document, and run the node in --home from that state until Ctrl-C. Afterwards, use `tally start`.\n\n" +
+			"Use this command for a new node, or for a node that has lost data/. If --home has no node, one is created. If no peer has a snapshot, the node replays all blocks from genesis instead.\n\n" +
+			"The command fails if no peer answers for ten minutes. If it is interrupted, run it again to resume.",
 		Example: "  tally join --home /srv/tally --genesis genesis.json --peers 8c1f…@node.bank-a.example:26656\n" +
 			"  tally join --home /srv/tally",
 	}
 	home := homeFlag(c)
-	document := c.Flags().String("genesis", "", "the network's genesis document, a `file`; left out, the one in --home")
-	peers := c.Flags().StringSlice("peers", nil, "`ID@HOST:PORT` of nodes to fetch from, with commas; left out, those of p2p.peers\nand of the cards in the genesis document")
-	return running(c, func(c *cobra.Command, _ []string) error {
+	document := c.Flags().String("genesis", "", "`FILE` with the network's genesis document; defaults to the one in --home")
+	peers := c.Flags().StringSlice("peers", nil, "comma-separated `ID@HOST:PORT` of the nodes to fetch from; defaults to p2p.peers and the member cards in the genesis document")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		return runNode(c, *home, func() (config.Config, error) {
-			settings, err := prepareJoin(c, nodehome.Dir(*home), *document, *peers)
+			settings, err := prepareJoin(nodehome.Dir(*home), *document, *peers)
 			if err != nil {
 				return settings, err
 			}
@@ -40,71 +39,71 @@ func newJoin() *cobra.Command {
 	})
 }
 
-// peersVariable is the setting p2p.peers in the environment.
+// peersVariable is the environment variable for p2p.peers.
 const peersVariable = "TALLY_P2P_PEERS"
 
-// prepareJoin puts the flags' part into the home, which it makes where there is none.
-func prepareJoin(c *cobra.Command, home nodehome.Dir, document string, peers []string) (config.Config, error) {
+// prepareJoin applies --genesis and --peers to the home, and creates the home if necessary.
+func prepareJoin(home nodehome.Dir, document string, peers []string) (config.Config, error) {
 	if _, err := os.Stat(home.ConfigFile()); errors.Is(err, fs.ErrNotExist) {
 		if document == "" {
-			return config.Config{}, fails(exitUsage, fmt.Errorf("there is no node in %s yet", home), "to make one, name the network with --genesis FILE and nodes of it with --peers ID@HOST:PORT")
+			return config.Config{}, exitError(exitUsage, fmt.Errorf("there is no node in %s yet", home), "to create one, pass --genesis FILE and --peers ID@HOST:PORT")
 		}
 		settings := config.Default()
 		settings.Moniker, settings.P2P.Peers = defaultMoniker(""), peers
 		if err := settings.Validate(); err != nil {
-			return settings, fails(exitUsage, err, "write each of --peers as ID@HOST:PORT")
+			return settings, exitError(exitUsage, err, "write each of --peers as ID@HOST:PORT")
 		}
-		// What would fail later is refused before there are keys.
-		g, err := genesis.Joinable(home, document)
+		// Check the inputs before any keys are generated.
+		g, err := genesis.ReadForJoin(home, document)
 		if err != nil {
-			return settings, fails(exitConfig, err, "")
+			return settings, exitError(exitConfig, err, "")
 		}
 		if len(peers) == 0 && len(g.Cards) == 0 && os.Getenv(peersVariable) == "" {
-			return settings, noPeer()
+			return settings, noPeerFailure()
 		}
 		if _, err := nodehome.Init(home, settings); err != nil {
-			return settings, initFailed(err)
+			return settings, initFailure(err)
 		}
 	} else if len(peers) > 0 {
 		if err := config.AddPeers(home.ConfigFile(), peers); err != nil {
-			return config.Config{}, fails(exitConfig, err, "")
+			return config.Config{}, exitError(exitConfig, err, "")
 		}
 	}
 	if document != "" {
 		if err := genesis.Join(home, document); err != nil {
-			return config.Config{}, fails(exitConfig, err, "")
+			return config.Config{}, exitError(exitConfig, err, "")
 		}
 	}
 	settings, err := loadConfig(string(home))
 	if err == nil && len(settings.P2P.Peers) == 0 {
-		err = noPeer()
+		err = noPeerFailure()
 	}
 	return settings, err
 }
 
-func noPeer() error {
-	return fails(exitUsage, errors.New("there is no peer to fetch from"), "name some with --peers ID@HOST:PORT")
+func noPeerFailure() error {
+	return exitError(exitUsage, errors.New("there is no peer to fetch from"), "pass --peers ID@HOST:PORT")
 }
 
-// join makes the node's data, unless it has some.
+// join restores a snapshot from peers, unless the node already has blocks.
 func join(c *cobra.Command, settings config.Config, home string) error {
-	log, _ := node.NewLeveledLogger(c.ErrOrStderr(), settings.Log)
+	log := node.NewLogger(c.ErrOrStderr(), settings.Log)
 	identity, err := nodehome.ReadIdentity(nodehome.Dir(home))
 	if err != nil {
-		return inHome(err, home, "")
+		return homeFailure(err, home, "")
 	}
-	say := func(text string) { fmt.Fprintln(c.ErrOrStderr(), text) }
-	say(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: on a network with members, one of them must list it.", len(settings.P2P.Peers), identity.NodeID))
-	joined, err := node.Join(c.Context(), settings, home, log, say)
+	p := newProgress(c)
+	p.notify(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: on a network with members, a member must list this ID among its nodes.", len(settings.P2P.Peers), identity.NodeID))
+	joined, err := recovery.Join(c.Context(), settings, home, log, recovery.JoinReporter{Reporter: p.reporter(), Chunks: counter[int](p, "Downloaded chunk %d of %d")})
 	switch {
-	case errors.Is(err, node.ErrHasChain):
-		say(fmt.Sprintf("Nothing is fetched: %s. It goes on from there.", err))
+	case errors.Is(err, recovery.ErrHasChain):
+		p.notify(fmt.Sprintf("No snapshot is needed: %s. Starting from that block.", err))
 		return nil
-	case errors.Is(err, node.ErrNoSnapshot):
-		say("No peer has a snapshot that is good: the node runs all blocks since the genesis.")
+	case errors.Is(err, recovery.ErrNoSnapshot):
+		p.notify("No peer has a valid snapshot, so the node replays all blocks from genesis.")
 		return nil
 	case err != nil:
 		return resumable(c, err)
 	}
-	return show(c, joined, "\nThis node has the ledger as of\n"+joinedText(joined))
+	return show(c, joined, "\nRestored the snapshot.\n"+checkHashText(joined))
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -10,18 +9,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/spf13/cobra"
-
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // The environment may name the peers, as it may any setting.
 func TestJoinPeersInEnvironment(t *testing.T) {
 	const peer = "0123456789012345678901234567890123456789@127.0.0.1:1"
 	t.Setenv(peersVariable, peer)
-	command := &cobra.Command{}
-	command.SetErr(new(bytes.Buffer))
-	settings, err := prepareJoin(command, nodehome.Dir(t.TempDir()), documentWithoutCards(t), nil)
+	settings, err := prepareJoin(nodehome.Dir(t.TempDir()), documentWithoutCards(t), nil)
 	if err != nil || !slices.Equal(settings.P2P.Peers, []string{peer}) {
 		t.Errorf("the peers are %v: %v", settings.P2P.Peers, err)
 	}
@@ -77,9 +72,7 @@ func TestJoinRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		command := &cobra.Command{}
-		command.SetErr(new(bytes.Buffer))
-		if _, err := prepareJoin(command, home, path, c.peers); err == nil || asFailure(err).code != c.code {
+		if _, err := prepareJoin(home, path, c.peers); err == nil || asFailure(err).code != c.code {
 			t.Errorf("%s: %v", name, err)
 		}
 		if _, err := os.Stat(string(home)); !errors.Is(err, fs.ErrNotExist) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
@@ -19,63 +21,62 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 )
 
-// maxSecretBytes bounds what is read as a secret to import.
+// maxSecretBytes limits the size of an imported secret.
 const maxSecretBytes = keystore.MaxFileSize
 
 func newKeyNew() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new",
-		Short: "Make a new key and keep it, encrypted",
-		Long: "Make a new key from the system's random source and write it to an encrypted key file, the kind\n" +
-			"that every Ethereum wallet reads. With --words the key comes from a new mnemonic, which is shown\n" +
-			"once: write it down. Key files do not hold it, so it cannot be shown again.",
+		Short: "Generate a key and store it encrypted",
+		Long: "Generate a random key and write it to an encrypted key file in the standard Ethereum format.\n\n" +
+			"With --words, the key is derived from a new mnemonic. Write the mnemonic down: it is shown only once, and is not stored in the key file.",
 		Example: "  tally key new\n  tally key new --words 24",
 	}
-	f := keyFlags{}
-	f.add(c)
-	words := c.Flags().Int("words", 0, "make it from a new mnemonic of so many words: 12, 15, 18, 21 or 24")
-	extra := mnemonicPassphraseFlag(c)
+	f := addKeyFlags(c)
+	words := c.Flags().Int("words", 0, "derive the key from a new mnemonic with this `NUMBER` of words: 12, 15, 18, 21 or 24")
+	mnemonicPassphraseFile := mnemonicPassphraseFlag(c)
 	light := lightFlag(c)
-	return running(c, func(c *cobra.Command, _ []string) error {
-		if *extra != "" && !c.Flags().Changed("words") {
-			return fails(exitUsage, errors.New("--mnemonic-passphrase-file: only a mnemonic has one"), "give --words too")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		if *mnemonicPassphraseFile != "" && !c.Flags().Changed("words") {
+			return exitError(exitUsage, errors.New("--mnemonic-passphrase-file applies only to a mnemonic"), "add --words")
 		}
-		key, phrase, err := newSecret(c, *words, c.Flags().Changed("words"), *extra)
+		key, phrase, err := generateKey(c, *words, *mnemonicPassphraseFile)
 		if err != nil {
 			return err
 		}
-		kept, err := f.keep(c, []*crypto.PrivateKey{key}, *light)
+		stored, err := f.store(c, []*crypto.PrivateKey{key}, *light)
 		if err != nil {
 			return err
 		}
 		out := struct {
 			keyFile
 			Mnemonic string `json:"mnemonic,omitempty"`
-		}{kept[0], phrase}
-		text := fmt.Sprintf("address  %s\nfile     %s\n", out.Address, out.File)
+		}{stored[0], phrase}
+		text := out.text()
 		if phrase != "" {
-			text += fmt.Sprintf("words    %s\n\nWrite the words down and keep them safe: whoever has them has the key (%s).\n", phrase, mnemonic.Path(0))
+			text += fmt.Sprintf("words    %s\n\nWrite the words down and keep them safe: anyone who has them can derive the key (path %s).\n", phrase, mnemonic.Path(0))
 		}
 		return show(c, out, text)
 	})
 }
 
 func lightFlag(c *cobra.Command) *bool {
-	return c.Flags().Bool("light", false, "encrypt with less work: faster, and easier to guess")
+	return c.Flags().Bool("light", false, "use weaker key derivation, which is faster but makes the passphrase easier to brute-force")
 }
 
 func mnemonicPassphraseFlag(c *cobra.Command) *string {
-	return c.Flags().String("mnemonic-passphrase-file", "", "the `file` whose first line is the passphrase of a mnemonic (BIP-39), where it has one: other\npassphrases give other keys, and none is wrong")
+	return c.Flags().String("mnemonic-passphrase-file", "", "a `FILE` whose first line is the mnemonic's optional BIP-39 passphrase; a mistyped passphrase gives different keys, not an error")
 }
 
-func newSecret(c *cobra.Command, words int, wanted bool, passphraseFile string) (*crypto.PrivateKey, string, error) {
-	if !wanted {
+// generateKey returns a random key, and its mnemonic if --words is set.
+func generateKey(c *cobra.Command, words int, passphraseFile string) (*crypto.PrivateKey, string, error) {
+	if !c.Flags().Changed("words") {
 		key, err := crypto.GenerateKey()
 		return key, "", err
 	}
 	phrase, err := mnemonic.New(words)
 	if err != nil {
-		return nil, "", fails(exitUsage, fmt.Errorf("--words %d: %w", words, err), "")
+		return nil, "", exitError(exitUsage, fmt.Errorf("--words %d: %w", words, err), "")
 	}
 	keys, err := deriveKeys(c, phrase, passphraseFile, 0, 1)
 	if err != nil {
@@ -84,153 +85,149 @@ func newSecret(c *cobra.Command, words int, wanted bool, passphraseFile string) 
 	return keys[0], phrase, nil
 }
 
-// maxImported bounds how many keys of a mnemonic are imported at once.
+// maxImported limits the number of keys imported from a mnemonic at once.
 const maxImported = 100
 
-// deriveKeys makes count keys of a mnemonic, from the one with the index on.
+// deriveKeys derives count consecutive keys from a mnemonic, starting at index.
 func deriveKeys(c *cobra.Command, phrase, passphraseFile string, index, count uint32) ([]*crypto.PrivateKey, error) {
 	passphrase := ""
 	if passphraseFile != "" {
-		given, err := passphraseIn("--mnemonic-passphrase-file", passphraseFile)
+		given, err := readPassphraseFile("--mnemonic-passphrase-file", passphraseFile)
 		if err != nil {
 			return nil, err
 		}
-		if passphrase = given.stored; given.typed != passphrase || given.unreadable != nil {
-			fmt.Fprintf(c.ErrOrStderr(), "tally: %s: the passphrase of the mnemonic is taken as it stands, with the spaces or the\n"+
-				"byte-order mark around it or in its own encoding: typed into a wallet, it gives other addresses\n", passphraseFile)
+		if passphrase = given.raw; given.normalised != passphrase || given.decodeErr != nil {
+			fmt.Fprintf(c.ErrOrStderr(), "tally: %s: the mnemonic's passphrase is used byte for byte, including surrounding spaces, a\n"+
+				"byte-order mark or an unusual encoding; typing it into a wallet will give different addresses\n", passphraseFile)
 		}
 	}
 	keys := make([]*crypto.PrivateKey, count)
 	for i := range count {
 		var err error
 		if keys[i], err = mnemonic.Derive(phrase, passphrase, index+i); err != nil {
-			return nil, fails(exitConfig, err, secretForms)
+			return nil, exitError(exitConfig, err, secretForms)
 		}
 	}
 	return keys, nil
 }
 
-// keep encrypts keys into the directory under one passphrase. It names those that are there
-// already and passes over them, and fails where that is all.
-func (f *keyFlags) keep(c *cobra.Command, keys []*crypto.PrivateKey, light bool) ([]keyFile, error) {
-	there, _, err := f.list()
+// store encrypts keys into the key directory under one passphrase. It reports and skips keys that
+// are already stored, and fails if every key is already stored.
+func (f *keyFlags) store(c *cobra.Command, keys []*crypto.PrivateKey, light bool) ([]keyFile, error) {
+	existing, _, err := f.list()
 	if err != nil {
 		return nil, err
 	}
-	var missing []*crypto.PrivateKey
-	var known []error
-	for _, key := range keys {
-		i := slices.IndexFunc(there, func(k keyFile) bool { return k.Address == key.Address() })
-		if i < 0 {
-			missing = append(missing, key)
-			continue
+	var duplicates []error
+	keys = slices.DeleteFunc(keys, func(key *crypto.PrivateKey) bool {
+		i := slices.IndexFunc(existing, func(k keyFile) bool { return k.Address == key.Address() })
+		if i >= 0 {
+			duplicates = append(duplicates, fmt.Errorf("the key for %s is already in %s", existing[i].Address, existing[i].File))
 		}
-		known = append(known, fmt.Errorf("the key of %s is already in %s", there[i].Address, there[i].File))
+		return i >= 0
+	})
+	if len(keys) == 0 {
+		return nil, exitError(exitFailed, errors.Join(duplicates...), "to store it under another passphrase, import it into a different --keys directory")
 	}
-	if keys = missing; len(keys) == 0 {
-		return nil, fails(exitFailed, errors.Join(known...), "to give it another passphrase, import it into another --keys directory")
+	for _, duplicate := range duplicates {
+		fmt.Fprintf(c.ErrOrStderr(), "tally: %s\n", safetext.Escape(duplicate.Error()))
 	}
-	for _, k := range known {
-		fmt.Fprintf(c.ErrOrStderr(), "tally: %s\n", visible(k.Error()))
-	}
-	whose := keys[0].Address().String()
+	prompt := "new passphrase for " + keys[0].Address().String()
 	if len(keys) > 1 {
-		whose += fmt.Sprintf(" and %d more", len(keys)-1)
+		prompt += fmt.Sprintf(" and %d more", len(keys)-1)
 	}
-	passphrase, err := f.newPassphrase(c, "new passphrase for "+whose)
+	passphrase, err := f.newPassphrase(c, prompt)
 	if err != nil {
 		return nil, err
 	}
-	var kept []keyFile
+	var stored []keyFile
 	for _, key := range keys {
 		path, err := keystore.Store(f.dir, key, passphrase, light)
 		if err != nil {
-			return nil, fails(exitFailed, err, "")
+			return nil, exitError(exitFailed, err, "")
 		}
-		kept = append(kept, keyFile{key.Address(), path})
+		stored = append(stored, keyFile{key.Address(), path})
 	}
-	return kept, nil
+	return stored, nil
 }
 
 func newKeyImport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Bring a key from elsewhere, and keep it encrypted",
-		Long: "Read a private key in hex, the words of a mnemonic or another program's key file from FILE, or\n" +
-			"from standard input where FILE is -, and keep it in an encrypted key file. A secret is never taken\n" +
-			"from the command line, where other users of the machine could see it.",
+		Short: "Import a private key, mnemonic or key file",
+		Long: "Read a hex private key, a mnemonic or another wallet's key file from FILE, and store the key in an encrypted key file. If FILE is -, read standard input.\n\n" +
+			"Secrets are never accepted on the command line, because other users of the machine could see them.",
 		Example: "  tally key import secret.txt\n  tally key import --index 2 words.txt\n  tally key import --count 5 words.txt\n  tally key import UTC--2026-01-02T03-04-05.000000000Z--7e5f4552091a69125d5dfcb7b8c2659029395bdf",
 	}
-	f := keyFlags{}
-	f.add(c)
-	index := c.Flags().Uint32("index", 0, "which key of a mnemonic: the last number of its path m/44'/60'/0'/0/i")
-	count := c.Flags().Uint32("count", 1, "how many keys of a mnemonic, from that one on")
-	extra := mnemonicPassphraseFlag(c)
-	from := c.Flags().String("from-passphrase-file", "", "the `file` whose first line is the passphrase of a key file that is imported; left out, the same as for the new one")
+	f := addKeyFlags(c)
+	index := c.Flags().Uint32("index", 0, "the `INDEX` i of the key to derive from a mnemonic, at the path m/44'/60'/0'/0/i")
+	count := c.Flags().Uint32("count", 1, "the `NUMBER` of keys to derive from a mnemonic, starting at --index")
+	mnemonicPassphraseFile := mnemonicPassphraseFlag(c)
+	from := c.Flags().String("from-passphrase-file", "", "a `FILE` whose first line is the passphrase of the imported key file; if omitted, that passphrase is read in the same way as the new passphrase")
 	light := lightFlag(c)
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		if *count < 1 || *count > maxImported {
-			return fails(exitUsage, fmt.Errorf("--count %d: want 1 to %d", *count, maxImported), "")
+			return exitError(exitUsage, fmt.Errorf("--count %d: must be from 1 to %d", *count, maxImported), "")
 		}
 		secret, err := readSecret(c.InOrStdin(), arguments[0])
 		if err != nil {
 			return err
 		}
-		keys, err := f.parseSecret(c, secret, *index, *count, *extra, *from)
+		keys, err := f.parseSecret(c, secret, *index, *count, *mnemonicPassphraseFile, *from)
 		if err != nil {
 			return err
 		}
-		kept, err := f.keep(c, keys, *light)
+		stored, err := f.store(c, keys, *light)
 		if err != nil {
 			return err
 		}
 		text := ""
-		for _, k := range kept {
-			text += fmt.Sprintf("address  %s\nfile     %s\n", k.Address, k.File)
+		for _, k := range stored {
+			text += k.text()
 		}
 		if c.Flags().Changed("count") {
-			return show(c, kept, text)
+			return show(c, stored, text)
 		}
-		return show(c, kept[0], text)
+		return show(c, stored[0], text)
 	})
 }
 
-// fewestWords is how many words the shortest mnemonic has.
-const fewestWords = 12
+// minMnemonicWords is the length of the shortest mnemonic.
+const minMnemonicWords = 12
 
-// readSecret reads a file, or in where the name is -.
+// readSecret reads the named file, or the reader named in if the name is "-".
 func readSecret(in io.Reader, name string) (string, error) {
 	if name != "-" {
 		file, err := os.Open(name)
-		if err != nil && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= fewestWords) {
-			return "", fails(exitConfig, errors.New("there is no such file; its name is not repeated, because it may be the secret itself"),
-				"write the secret into a file and name that, or give - and type it")
+		if err != nil && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
+			return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
+				"pass the name of a file that contains the secret, or pass - and type the secret")
 		}
 		if err != nil {
-			return "", fails(exitConfig, err, "")
+			return "", exitError(exitConfig, err, "")
 		}
 		defer file.Close()
 		in = file
 	}
 	data, err := io.ReadAll(io.LimitReader(in, maxSecretBytes+1))
 	if err != nil {
-		return "", fails(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
+		return "", exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
 	}
 	if len(data) > maxSecretBytes {
-		return "", fails(exitConfig, fmt.Errorf("%s is longer than any key: at most %d bytes", name, maxSecretBytes), "")
+		return "", exitError(exitConfig, fmt.Errorf("%s is too large to be a key: the limit is %d bytes", name, maxSecretBytes), "")
 	}
 	secret, err := textfile.Secret(data)
 	if err != nil {
-		return "", fails(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
+		return "", exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
 	}
 	return string(secret), nil
 }
 
-const secretForms = "give 64 hex digits, the words of a mnemonic, or a key file"
+const secretForms = "provide 64 hex digits, a mnemonic or a key file"
 
-// parseSecret tells the three kinds of secret apart: a key file is JSON, a
-// mnemonic has several words. Only a mnemonic has several keys.
-func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uint32, extra, passphraseFile string) ([]*crypto.PrivateKey, error) {
+// parseSecret returns the keys in a secret, which is a JSON key file, a mnemonic or a hex private
+// key. Only a mnemonic can yield more than one key.
+func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uint32, mnemonicPassphraseFile, passphraseFile string) ([]*crypto.PrivateKey, error) {
 	isFile := strings.HasPrefix(secret, "{")
 	if !isFile {
 		secret, _ = pasted.Find(secret)
@@ -241,30 +238,30 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 	case secret == "":
 		err = errors.New("there is nothing to import")
 	case !isFile && hasWords(secret):
-		return deriveKeys(c, secret, extra, index, count)
-	case count > 1 || index > 0 || extra != "":
-		return nil, fails(exitUsage, errors.New("--index, --count, --mnemonic-passphrase-file: what is imported is no mnemonic"), "leave them out")
+		return deriveKeys(c, secret, mnemonicPassphraseFile, index, count)
+	case count > 1 || index > 0 || mnemonicPassphraseFile != "":
+		return nil, exitError(exitUsage, errors.New("--index, --count and --mnemonic-passphrase-file apply only to a mnemonic"), "omit these flags")
 	case isFile:
 		old := *f
 		if passphraseFile != "" {
 			old.passphraseFile = passphraseFile
 		}
-		passphrase, asked := old.passphrase(c, "passphrase of the file that is imported", false)
-		if asked != nil {
-			return nil, asked
+		passphrase, err := old.passphrase(c, "passphrase of the imported file", false)
+		if err != nil {
+			return nil, err
 		}
 		err = passphrase.try(func(p string) (err error) {
 			key, err = keystore.Decrypt([]byte(secret), p)
 			return err
 		})
-		return []*crypto.PrivateKey{key}, fails(exitConfig, err, hintToOpen(err))
+		return []*crypto.PrivateKey{key}, exitError(exitConfig, err, decryptHint(err))
 	default:
 		key, err = parseDigits(secret)
 	}
-	return []*crypto.PrivateKey{key}, fails(exitConfig, err, secretForms)
+	return []*crypto.PrivateKey{key}, exitError(exitConfig, err, secretForms)
 }
 
-// hasWords tells a mnemonic from a private key, whose digits may stand in groups.
+// hasWords distinguishes a mnemonic from a private key whose hex digits are written in groups.
 func hasWords(secret string) bool {
 	words := strings.FieldsFunc(secret, func(r rune) bool { return unicode.IsSpace(r) || r == ',' || r == ';' })
 	return len(words) > 1 && strings.ContainsFunc(norm.NFKC.String(secret), func(r rune) bool {
@@ -272,24 +269,24 @@ func hasWords(secret string) bool {
 	})
 }
 
-// parseDigits reads a private key as it was pasted: its digits may stand in groups, or be
-// full-width ones. The error repeats nothing of it.
+// parseDigits parses a pasted private key, whose digits may be grouped or full-width. The error
+// never includes any part of the key.
 func parseDigits(secret string) (*crypto.PrivateKey, error) {
 	secret = strings.Join(strings.Fields(norm.NFKC.String(secret)), "")
 	key, err := crypto.ParsePrivateKey(secret)
 	digits := strings.TrimPrefix(strings.ToLower(secret), "0x")
-	const whole, fewest = 2 * crypto.PrivateKeySize, 2*crypto.PrivateKeySize - 4
-	if missing := whole - len(digits); missing > 0 && len(digits) >= fewest && strings.Trim(digits, "0123456789abcdef") == "" {
-		return nil, fmt.Errorf("%w: it has %d digits of %d; some programs leave out zeros at the beginning: put %d there, and compare the address",
-			crypto.ErrPrivateKey, len(digits), whole, missing)
+	const wantDigits, minDigits = 2 * crypto.PrivateKeySize, 2*crypto.PrivateKeySize - 4
+	if missing := wantDigits - len(digits); missing > 0 && len(digits) >= minDigits && strings.Trim(digits, "0123456789abcdef") == "" {
+		return nil, fmt.Errorf("%w: it has %d digits instead of %d; some programs omit leading zeros, so add %d and then check the address",
+			crypto.ErrPrivateKey, len(digits), wantDigits, missing)
 	}
 	return key, err
 }
 
-// hintToOpen is what to do about a key file that is not opened.
-func hintToOpen(err error) string {
+// decryptHint returns the hint for an imported key file that cannot be decrypted.
+func decryptHint(err error) string {
 	if errors.Is(err, keystore.ErrPassphrase) {
-		return "give the passphrase with which that file was made: --from-passphrase-file has it where the new one is another"
+		return "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"
 	}
 	return "export the key from its wallet again"
 }
@@ -297,16 +294,14 @@ func hintToOpen(err error) string {
 func newKeyExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export KEY",
-		Short: "Print a key file, or with --private-key the bare key",
-		Long: "Print the encrypted key file of KEY (an address or a file), for another wallet to import: MetaMask\n" +
-			"(JSON file), geth, ethers. A mnemonic cannot be exported: key files hold one key and no words. With\n" +
-			"--private-key print the private key itself in hex, which gives whoever sees it the account.",
+		Short: "Print a key file or an unencrypted private key",
+		Long: "Print the encrypted key file of KEY (an address or a file), which wallets such as MetaMask (JSON file), geth and ethers can import. A mnemonic cannot be exported, because key files do not store it.\n\n" +
+			"With --private-key, print the private key in hex instead. Anyone who sees it can control the account.",
 		Example: "  tally key export 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf > key.json\n  tally key export --private-key 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf",
 	}
-	f := keyFlags{}
-	f.add(c)
-	plain := c.Flags().Bool("private-key", false, "print the private key itself, unprotected")
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	f := addKeyFlags(c)
+	plain := c.Flags().Bool("private-key", false, "print the unencrypted private key")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		k, err := f.find(arguments[0])
 		if err != nil {
 			return err
@@ -321,7 +316,7 @@ func newKeyExport() *cobra.Command {
 		}
 		data, err := readKeyFile(k.File)
 		if err != nil {
-			return fails(exitConfig, err, "")
+			return exitError(exitConfig, err, "")
 		}
 		_, err = c.OutOrStdout().Write(append(data, '\n'))
 		return err
@@ -331,45 +326,39 @@ func newKeyExport() *cobra.Command {
 func newKeyList() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "list",
-		Short:   "List the keys that are kept",
+		Short:   "List the stored keys",
 		Example: "  tally key list\n  tally key list --keys /srv/keys --json",
 	}
-	f := keyFlags{}
-	f.add(c)
-	return running(c, func(c *cobra.Command, _ []string) error {
-		keys, others, err := f.list()
+	f := addKeyFlags(c)
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		keys, skipped, err := f.list()
 		if err != nil {
 			return err
 		}
-		for _, why := range others {
-			fmt.Fprintf(c.ErrOrStderr(), "tally: passed over %s\n", visible(why.Error()))
+		for _, reason := range skipped {
+			fmt.Fprintf(c.ErrOrStderr(), "tally: skipped %s\n", safetext.Escape(reason.Error()))
 		}
 		var b strings.Builder
 		for _, k := range keys {
 			fmt.Fprintf(&b, "%s  %s\n", k.Address, k.File)
 		}
-		if len(keys) == 0 {
-			fmt.Fprintf(&b, "no keys in %s: make one with `tally key new`\n", f.dir)
-		}
-		return show(c, keys, b.String())
+		return show(c, keys, cmp.Or(b.String(), "no keys in "+f.dir+": create one with `tally key new`\n"))
 	})
 }
 
 func newKeyShow() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "show [KEY]",
-		Short: "Show a key's address and file",
-		Long: "Show the address and the file of KEY (an address or a file), or of the only key. With --check the\n" +
-			"file is decrypted too, which proves that the passphrase is known.",
+		Use:     "show [KEY]",
+		Short:   "Show a key's address and file",
+		Long:    "Show the address and file of KEY (an address or a file). KEY is optional if there is only one key.",
 		Example: "  tally key show\n  tally key show --check 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf",
 	}
-	f := keyFlags{}
-	f.add(c)
-	check := c.Flags().Bool("check", false, "decrypt it, to prove that the passphrase is right")
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	f := addKeyFlags(c)
+	check := c.Flags().Bool("check", false, "decrypt the key to verify the passphrase")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		k, err := f.find(strings.Join(arguments, ""))
-		if many, ok := errors.AsType[*failure](err); ok && len(arguments) == 0 && many.code == exitUsage {
-			many.hint = "say which; `tally key list` shows them"
+		if ambiguous, ok := errors.AsType[*failure](err); ok && len(arguments) == 0 && ambiguous.code == exitUsage {
+			ambiguous.hint = "choose one from `tally key list`"
 		}
 		if err != nil {
 			return err
@@ -380,8 +369,8 @@ func newKeyShow() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			k.Address, text = key.Address(), "opened   the passphrase is right\n"
+			k.Address, text = key.Address(), "checked  the passphrase is correct\n"
 		}
-		return show(c, k, fmt.Sprintf("address  %s\nfile     %s\n", k.Address, k.File)+text)
+		return show(c, k, k.text()+text)
 	})
 }

@@ -11,16 +11,16 @@ func TestTypedEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	end := make(chan struct{})
 	defer close(end)
-	_, err := typed(ctx, func() (string, error) {
+	_, err := readTerminal(ctx, func() (string, error) {
 		cancel()
 		<-end
 		return "too late", nil
 	})
 	if !errors.Is(err, errInterrupted) {
-		t.Errorf("typed after its context has ended: %v", err)
+		t.Errorf("readTerminal after its context has ended: %v", err)
 	}
-	text, err := typed(t.Context(), func() (string, error) { return "yes", nil })
+	text, err := readTerminal(t.Context(), func() (string, error) { return "yes", nil })
 	if text != "yes" || err != nil {
-		t.Errorf("typed: %q, %v", text, err)
+		t.Errorf("readTerminal: %q, %v", text, err)
 	}
 }

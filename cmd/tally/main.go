@@ -1,10 +1,9 @@
-// Command tally runs a Tallystick node and talks to one.
+// Command tally runs a Tallystick node and is its command-line client.
 //
-// Commands are a noun and a verb, or one word for the node itself: tally help
-// lists them. With --json a command writes exactly one JSON document on
-// standard output (one a line where there is a stream), and an error as
-// {"error":{code,name,message,hint}} on standard error; without it, an error is
-// one line, "tally: what was wrong; what to do". The exit codes stand in exit.go.
+// Most commands have the form `tally <noun> <verb>`; root.go lists them. With --json, a command
+// writes one JSON document to standard output (one per line for a stream), and writes errors to
+// standard error as {"error":{code,name,message,hint}}. Otherwise an error has the form
+// "tally: problem; remedy". The exit codes are in exit.go.
 package main
 
 import (
@@ -16,9 +15,8 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal ends ctx, which ends the command in good order. Letting
-	// go of signals then makes the second one end the process at once.
+	// The first signal cancels ctx for a graceful shutdown. Restoring the default
+	// handlers then lets a second signal kill the process.
 	context.AfterFunc(ctx, stop)
-	code := execute(ctx, os.Args[1:], os.Stdout, os.Stderr)
-	os.Exit(code)
+	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }

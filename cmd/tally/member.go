@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -20,15 +21,17 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/card"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func newMemberList() *cobra.Command {
-	return reading(&cobra.Command{
-		Use: "list", Short: "List all members, removed ones included", Example: "  tally member list --json",
+	return readCommand(&cobra.Command{
+		Use: "list", Short: "List all members, including removed ones", Example: "  tally member list --json",
 	}, (*client.Client).AllMembers, membersText)
 }
 
@@ -37,14 +40,11 @@ func membersText(members []wire.Member) string {
 	for _, m := range members {
 		fmt.Fprintf(&t, "%s  %s  power %d  %s  (%s)\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "))
 	}
-	if len(members) == 0 {
-		t.WriteString("no members: the validators of this network are fixed\n")
-	}
-	return t.String()
+	return cmp.Or(t.String(), "no members: the validators of this network are fixed\n")
 }
 
 func newMemberShow() *cobra.Command {
-	return finding(&cobra.Command{
+	return lookupCommand(&cobra.Command{
 		Use:     "show MEMBER",
 		Short:   "Show a member, by the address of its admin account",
 		Example: "  tally member show 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
@@ -58,7 +58,7 @@ func memberText(m *wire.Member) string {
 		key = m.ConsensusKey.String()
 	}
 	if m.Power != m.Target {
-		power += fmt.Sprintf(", on its way to %d", m.Target)
+		power += fmt.Sprintf(", changing to %d", m.Target)
 	}
 	fmt.Fprintf(&t, "member         %s\nname           %s\nstatus         %s\nroles          %s\nconsensus key  %s\npower          %s\n",
 		m.Member, m.Name, m.Status, strings.Join(m.Roles, ", "), key, power)
@@ -70,43 +70,42 @@ func memberText(m *wire.Member) string {
 }
 
 func newMemberValidators() *cobra.Command {
-	return reading(&cobra.Command{
+	return readCommand(&cobra.Command{
 		Use:     "validators",
-		Short:   "List who votes on the next block, and who has signed lately",
+		Short:   "List the validators, their power and their recent signatures",
 		Example: "  tally member validators",
 	}, (*client.Client).Validators, validatorsText)
 }
 
 func validatorsText(v *wire.Validators) string {
 	var t strings.Builder
-	for _, one := range v.Items {
-		name := one.Name
-		if one.Member == nil {
-			name = "of no member"
+	for _, item := range v.Items {
+		name := item.Name
+		if item.Member == nil {
+			name = "(no member)"
 		}
-		fmt.Fprintf(&t, "0x%x  power %d of %d  signed %d of %d  %s\n", []byte(one.ConsensusAddress), one.Power, v.TotalPower, one.Signed, v.Window, name)
+		fmt.Fprintf(&t, "0x%x  power %d of %d  signed %d of %d  %s\n", []byte(item.ConsensusAddress), item.Power, v.TotalPower, item.Signed, v.Window, name)
 	}
 	return t.String()
 }
 
 func newMemberNodesSet() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "set NODEID…",
-		Short: "Replace the list of your member's nodes that may connect",
-		Long: "Replace the list of the nodes of the sender's member that other nodes let connect, up to 16. A node\n" +
-			"that is left out is cut off.",
+		Use:     "set NODEID…",
+		Short:   "Replace the list of your member's nodes that may connect",
+		Long:    "Replace the list of your member's nodes. Other nodes accept connections from the nodes on this list. The list can have up to 16 node IDs. A node that is no longer listed is disconnected. The sender must be the member's admin account.",
 		Example: "  tally member nodes set 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6 9f0d2c4b6a8e1f3d5c7b9a0e2d4c6b8a1f3e5d7c",
 		Args:    cobra.ArbitraryArgs,
 	}
-	none := c.Flags().Bool("none", false, "let none connect")
-	return sending(c, func(o *offer) ledger.Operation {
+	none := c.Flags().Bool("none", false, "clear the list, so that none of the member's nodes may connect")
+	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		if *none != (len(o.arguments) == 0) {
-			o.fail(fails(exitUsage, errors.New("give the IDs of all nodes that may connect, or --none alone"), ""))
+			o.fail(exitError(exitUsage, errors.New("pass either the IDs of all nodes that may connect, or --none"), ""))
 		}
 		op := &ledger.SetNodes{}
 		for _, text := range o.arguments {
 			var id ledger.NodeID
-			o.fail(fails(exitUsage, id.UnmarshalText([]byte(text)), "`tally init` shows a node's ID, and `tally status` that of one that runs"))
+			o.fail(exitError(exitUsage, id.UnmarshalText([]byte(text)), "`tally init` prints a new node's ID, and `tally status` shows a running node's ID"))
 			op.NodeIDs = append(op.NodeIDs, id)
 		}
 		slices.SortFunc(op.NodeIDs, func(a, b ledger.NodeID) int { return slices.Compare(a[:], b[:]) })
@@ -117,68 +116,64 @@ func newMemberNodesSet() *cobra.Command {
 func newMemberRotateKey() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rotate-key",
-		Short: "Give your member's validator another consensus key",
-		Long: "Give the validator of the sender's member another consensus key, which nobody ever had. It votes with\n" +
-			"the new key from the second block after the transaction's on, and with the old one until then:\n\n" +
-			"  1. Make the key:      tally init --home NEXT\n" +
-			"  2. Announce it:       tally member rotate-key --key-file NEXT/keys/priv_validator_key.json\n" +
-			"  3. Wait until `tally member validators` lists its address, a moment.\n" +
-			"  4. Stop the node, put the new file in the place of its keys/priv_validator_key.json, leave its\n" +
-			"     data/priv_validator_state.json as it is, and start it.\n\n" +
-			"Where a signer has the key, make the next one with `tally signer init --home NEXT`, announce it with\n" +
-			"--key, and in step 4 stop both, set signer.key and signer.id, and start the node and the new signer.\n\n" +
-			"Never put the new file in place before step 3: the network would wait for votes that nobody gives.",
+		Short: "Replace your validator's consensus key",
+		Long: "Replace the consensus key of your member's validator with a key that has never been used. The new key takes effect two blocks after the transaction. Until then, the validator votes with the old key.\n\n" +
+			"  1. Create the key with `tally init --home NEXT`.\n" +
+			"  2. Run this command with --key-file NEXT/keys/priv_validator_key.json.\n" +
+			"  3. Wait until `tally member validators` lists the new key's address.\n" +
+			"  4. Stop the node, replace its keys/priv_validator_key.json, and start it.\n\n" +
+			"With a remote signer, create the key with `tally signer init --home NEXT` and pass it with --key. In step 4, stop the node and the old signer, set signer.key and signer.id, and start the node and the new signer.\n\n" +
+			"Never install the new key before step 3 is complete, because the network would still be waiting for votes from the old key. Do not change data/priv_validator_state.json.",
 		Example: "  tally member rotate-key --key-file next/keys/priv_validator_key.json\n" +
 			"  tally member rotate-key --key 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c",
 	}
-	f := sendFlags{}
-	f.add(c)
-	text := c.Flags().String("key", "", "the new Ed25519 public `key`: 0x and 64 hex digits, as `tally init` shows it, or its base64")
-	file := c.Flags().String("key-file", "", "the `file` of the new key, in place of --key: only its public half is sent")
+	f := addSendFlags(c)
+	text := c.Flags().String("key", "", "the new Ed25519 public `KEY`: 0x and 64 hex digits, as printed by tally init, or base64")
+	file := c.Flags().String("key-file", "", "the new key's `FILE`, instead of --key; only the public key is sent")
 	c.MarkFlagsMutuallyExclusive("key", "key-file")
 	c.MarkFlagsOneRequired("key", "key-file")
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		key, err := newConsensusKey(*text, *file)
 		if err != nil {
 			return err
 		}
-		again := ""
-		err = f.send(c, arguments, func(o *offer) ledger.Operation {
+		cooldown := ""
+		err = f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
 			if o.connected() {
-				again = rotatesAgain(o.ctx, o.node, o.from.Address)
+				cooldown = cooldownHint(o.ctx, o.node, o.from.Address)
 			}
 			return &ledger.RotateValidatorKey{ConsensusKey: key}
 		})
 		if err != nil {
-			return hintTooSoon(err, again)
+			return withHint(err, ledger.CodeKeyCooldown.String(), cooldown)
 		}
 		if f.out == "" && !asJSON(c) {
 			address := key.Address()
-			fmt.Fprintf(c.OutOrStdout(), "\nNext: when `tally member validators` lists 0x%x, stop the node, put\n"+
-				"the new key in its place, and start the node. `tally member rotate-key --help` has every step.\n", address[:])
+			fmt.Fprintf(c.OutOrStdout(), "\nNext, when `tally member validators` lists 0x%x, stop the node,\n"+
+				"install the new key, and start the node. See `tally member rotate-key --help` for details.\n", address[:])
 		}
 		return nil
 	})
 }
 
-// newConsensusKey is the public key of --key, or in the file of --key-file.
+// newConsensusKey returns the public key given by --key or --key-file.
 func newConsensusKey(text, file string) (key ledger.ConsensusKey, err error) {
 	if file != "" {
 		key, err = nodehome.ReadConsensusKey(file)
-		return key, fails(exitConfig, err, "give keys/priv_validator_key.json of the directory that `tally init` made for the new key")
+		return key, exitError(exitConfig, err, "pass keys/priv_validator_key.json from the directory that `tally init` created for the new key")
 	}
 	if raw, err := base64.StdEncoding.DecodeString(text); err == nil && len(raw) == len(key) {
 		return ledger.ConsensusKey(raw), nil
 	}
 	if err := key.UnmarshalText([]byte(text)); err != nil {
-		return key, fails(exitUsage, fmt.Errorf("--key: %w", err), "or give --key-file")
+		return key, exitError(exitUsage, fmt.Errorf("--key: %w", err), "pass a valid public key, or use --key-file")
 	}
 	return key, nil
 }
 
-// rotatesAgain says when a member may change its consensus key again, or nothing
-// where it may now or that is not known.
-func rotatesAgain(ctx context.Context, n *client.Client, member crypto.Address) string {
+// cooldownHint describes when a member's key rotation cooldown ends. It returns "" if the member
+// has never rotated its key, or if a query fails.
+func cooldownHint(ctx context.Context, n *client.Client, member crypto.Address) string {
 	m, err := n.Member(ctx, member)
 	if err != nil || m.RotatedAt == 0 {
 		return ""
@@ -187,73 +182,57 @@ func rotatesAgain(ctx context.Context, n *client.Client, member crypto.Address) 
 	if err != nil {
 		return ""
 	}
-	return cooledDown(m, p)
-}
-
-func cooledDown(m *wire.Member, p *wire.Params) string {
-	for _, one := range p.Parameters {
-		if one.Name == "keyRotationCooldown" {
-			return fmt.Sprintf("it did so at %s, and may again from %s on (keyRotationCooldown is %d seconds)",
-				describe.UTC(m.RotatedAt), describe.UTC(m.RotatedAt+one.Value), one.Value)
+	for _, item := range p.Parameters {
+		if item.Name == "keyRotationCooldown" {
+			return fmt.Sprintf("the key was last rotated at %s, and can be rotated again from %s (keyRotationCooldown is %d seconds)",
+				describe.UTC(m.RotatedAt), describe.UTC(m.RotatedAt+item.Value), item.Value)
 		}
 	}
 	return ""
 }
 
-// hintTooSoon adds to a refusal for the cooldown when it ends.
-func hintTooSoon(err error, again string) error {
-	var f *failure
-	if again != "" && errors.As(fromClient(err), &f) && f.name == ledger.CodeKeyCooldown.String() {
-		f.hint = again
-		return f
-	}
-	return err
-}
-
-// cardFlags say what a card asks for.
+// cardFlags are the flags of `tally member card`.
 type cardFlags struct {
 	name, address, networkID string
 	admin                    string
 	roles                    []string
 	power                    uint64
-	keys                     keyFlags
+	keys                     *keyFlags
 }
 
 func newMemberCard() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "card",
-		Short: "Print the organisation's signed identity card",
-		Long: "Print the card with which the organisation whose node is in --home founds a network: its name, its\n" +
-			"admin account, its keys and where its node is reached, signed by each of those keys. It holds\n" +
-			"nothing secret. Give it to the other founders; `tally genesis create` makes the network of all.",
+		Short: "Print the organisation's signed member card",
+		Long: "Print the member card of the organisation whose node is in --home. The card lists its name, admin account, public keys and node address, and is signed by each of those keys. It contains no secrets.\n\n" +
+			"Send the card to the other founders for `tally genesis create`, or to a member that will propose your admission.",
 		Example: "  tally member card --home /srv/tally > bank-a.json\n" +
 			"  tally member card --home /srv/tally --address node.bank-a.example:26656 --network-id eu-clearing",
 	}
 	home := homeFlag(c)
 	f := cardFlags{}
-	c.Flags().StringVar(&f.name, "name", "", "the organisation's `name`; left out, the one given to `tally init`")
-	c.Flags().StringVar(&f.address, "address", "", "the `host:port` where peers reach the node; left out, what its configuration says")
-	c.Flags().StringVar(&f.networkID, "network-id", "", "the `ID` of the one network that the card is for; left out, for any")
-	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"}, "what the organisation wants to be: of validator, issuer, registrar, auditor")
-	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "its voting power in consensus, at least 1000000; 0 without the role validator")
-	c.Flags().StringVar(&f.admin, "admin", "", "the admin `key`, an address or a key file; left out, the one that `tally init` made")
-	f.keys.add(c)
-	c.Flags().Lookup("keys").DefValue = "" // that of the home
-	return running(c, func(c *cobra.Command, _ []string) error {
-		made, err := f.make(c, nodehome.Dir(*home))
+	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME`; defaults to the name given to tally init")
+	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; defaults to the address in its configuration")
+	c.Flags().StringVar(&f.networkID, "network-id", "", "restrict the card to the network with this `ID`; if omitted, the card is valid for any network")
+	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"}, "comma-separated `ROLES` to request: validator, issuer, registrar or auditor")
+	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, a `NUMBER` of at least 1000000, or 0 if the member is not a validator")
+	c.Flags().StringVar(&f.admin, "admin", "", "the admin `KEY`, by address or file; defaults to the key created by tally init")
+	f.keys = addKeyFlags(c)
+	c.Flags().Lookup("keys").DefValue = "" // the fill method sets the default: the home's key directory
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		signed, err := f.sign(c, nodehome.Dir(*home))
 		if err != nil {
 			return err
 		}
-		text := made.Text()
 		if asJSON(c) {
-			return json.NewEncoder(c.OutOrStdout()).Encode(made)
+			return json.NewEncoder(c.OutOrStdout()).Encode(signed)
 		}
-		_, err = c.OutOrStdout().Write(text)
+		_, err = c.OutOrStdout().Write(signed.Text())
 		return err
 	})
 }
 
-func (f *cardFlags) make(c *cobra.Command, home nodehome.Dir) (*card.Card, error) {
+func (f *cardFlags) sign(c *cobra.Command, home nodehome.Dir) (*card.Card, error) {
 	settings, err := loadConfig(string(home))
 	if err != nil {
 		return nil, err
@@ -263,79 +242,75 @@ func (f *cardFlags) make(c *cobra.Command, home nodehome.Dir) (*card.Card, error
 	}
 	roles, err := ledger.ParseRoles(f.roles)
 	if err != nil {
-		return nil, fails(exitUsage, fmt.Errorf("--roles: %w", err), "")
+		return nil, exitError(exitUsage, fmt.Errorf("--roles: %w", err), "")
 	}
 	if !roles.Has(ledger.RoleValidator) && !c.Flags().Changed("power") {
 		f.power = 0
 	}
-	wish := card.Card{
-		Name: f.name, Address: f.address, Roles: roles.Names(), Power: f.power, NetworkID: f.networkID, Time: ledger.UnixTime(time.Now().Unix()),
+	unsigned := card.Card{
+		Name: f.name, Address: cmp.Or(f.address, peerAddress(settings)), Roles: roles.Names(), Power: f.power,
+		NetworkID: f.networkID, Time: ledger.UnixTime(time.Now().Unix()),
 	}
-	if wish.Address == "" {
-		wish.Address = reachedAt(settings)
-	}
-	if wish.Address == "" {
-		return nil, fails(exitUsage, errors.New("the card must say where peers reach the node, and the configuration does not"),
-			"give --address host:port, or set p2p.external in "+home.ConfigFile())
+	if unsigned.Address == "" {
+		return nil, exitError(exitUsage, errors.New("the card needs the address at which peers reach the node, but none is configured"),
+			"pass --address host:port, or set p2p.external in "+home.ConfigFile())
 	}
 	admin, err := f.keys.unlock(c, f.admin)
 	if err != nil {
 		return nil, err
 	}
 	if settings.Signer.Listen == "" {
-		made, err := nodehome.SignCard(home, wish, admin)
-		return made, fails(exitConfig, err, "")
+		signed, err := nodehome.SignCard(home, unsigned, admin)
+		return signed, exitError(exitConfig, err, "")
 	}
-	return signCardApart(c, settings, home, wish, admin)
+	return signCardRemotely(c, settings, home, unsigned, admin)
 }
 
-// signCardApart has a card signed by the signer that has the consensus key.
-func signCardApart(c *cobra.Command, settings config.Config, home nodehome.Dir, wish card.Card, admin *crypto.PrivateKey) (*card.Card, error) {
+// signCardRemotely signs a card when a remote signer holds the consensus key.
+func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Dir, unsigned card.Card, admin *crypto.PrivateKey) (*card.Card, error) {
 	fmt.Fprintf(c.ErrOrStderr(), "waiting for the validator's signer at %s\n", settings.Signer.Listen)
-	key, closing, err := node.CardSigner(settings, home, node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "error"}))
+	key, closeSigner, err := validator.CardSigner(settings, home, node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "error"}))
 	if err != nil {
-		return nil, signerFailed(err)
+		return nil, signerFailure(err)
 	}
-	made, err := nodehome.SignCardBy(home, wish, admin, key)
-	return made, fails(exitConfig, errors.Join(err, closing()), "")
+	signed, err := nodehome.SignCardWith(home, unsigned, admin, key)
+	return signed, exitError(exitConfig, errors.Join(err, closeSigner()), "")
 }
 
-// signerFailed says what to do about a signer that does not sign.
-func signerFailed(err error) error {
+// signerFailure adds an exit code and a hint to a remote signer's error.
+func signerFailure(err error) error {
 	switch {
-	case errors.Is(err, node.ErrWrongSigner):
-		return fails(exitConfig, err, "correct signer.key or signer.id of the node, or what the signer was started with")
-	case errors.Is(err, node.ErrSignerAway):
-		return fails(exitFailed, err, "start it with `tally signer start`, which needs this node's ID and that address")
+	case errors.Is(err, remotesigner.ErrWrongSigner):
+		return exitError(exitConfig, err, "correct the node's signer.key or signer.id, or the signer's flags")
+	case errors.Is(err, remotesigner.ErrUnreachable):
+		return exitError(exitFailed, err, "run `tally signer start` with this node's ID and signer.listen address")
 	}
 	return err
 }
 
-// fill takes what was not given from the home.
+// fill reads the defaults of omitted flags from the node's home.
 func (f *cardFlags) fill(c *cobra.Command, home nodehome.Dir) error {
 	if !c.Flags().Changed("keys") {
 		f.keys.dir = home.KeysDir()
 	}
 	o, err := nodehome.ReadOrganisation(home)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fails(exitConfig, err, "")
+		return exitError(exitConfig, err, "")
 	}
-	if f.name == "" {
-		f.name = o.Name
-	}
+	f.name = cmp.Or(f.name, o.Name)
 	if f.admin == "" && !o.Admin.IsZero() {
 		f.admin = o.Admin.String()
 	}
 	if f.name == "" {
-		return fails(exitUsage, fmt.Errorf("the node in %s was made without an organisation's name", home),
-			"give --name, and --admin with its admin key (`tally key new` makes one)")
+		return exitError(exitUsage, fmt.Errorf("the node in %s was created without an organisation name", home),
+			"pass --name, and the admin key with --admin (`tally key new` creates a key)")
 	}
 	return nil
 }
 
-// reachedAt is where peers reach a node by its configuration, or nothing where
-// that says only on which interfaces it listens.
-func reachedAt(s config.Config) string {
+// peerAddress returns the configured address at which peers reach the node, or "" if the node
+// has only a wildcard listen address.
+func peerAddress(s config.Config) string {
 	for _, address := range []string{s.P2P.External, s.P2P.Listen} {
 		if config.CheckAddress(address) == nil {
 			return address
@@ -349,10 +324,10 @@ func readCards(files []string) ([]*card.Card, error) {
 	for _, file := range files {
 		c, err := genesis.ReadCard(file)
 		if errors.Is(err, os.ErrNotExist) {
-			return nil, fails(exitConfig, err, "give the files of the founders' cards")
+			return nil, exitError(exitConfig, err, "pass the founders' card files")
 		}
 		if err != nil {
-			return nil, fails(exitConfig, err, "a card is made with `tally member card` and handed on unchanged")
+			return nil, exitError(exitConfig, err, "create the card with `tally member card`, and do not edit it")
 		}
 		cards = append(cards, c)
 	}

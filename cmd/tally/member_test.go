@@ -14,9 +14,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // twoMembers is a network of two members, whose admin accounts are the first

@@ -7,11 +7,14 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -27,7 +30,7 @@ type paymentReport struct {
 	Address *crypto.Address `json:"address,omitempty"`
 }
 
-// summary states the hash and outcome of a transaction that was sent, and is otherwise "".
+// summary states the transaction's hash and outcome. It returns "" if no transaction was sent.
 func (p paymentReport) summary() string {
 	switch {
 	case p.Hash == nil:
@@ -54,14 +57,29 @@ func (f *failure) advice() string {
 
 // warn prints a warning on standard error.
 func warn(c *cobra.Command, format string, args ...any) {
-	fmt.Fprintln(c.ErrOrStderr(), visible("tally: warning: "+fmt.Sprintf(format, args...)))
+	fmt.Fprintln(c.ErrOrStderr(), safetext.Escape("tally: warning: "+fmt.Sprintf(format, args...)))
+}
+
+// shellWord quotes text, if necessary, for use as one word of a shell command.
+func shellWord(text string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-+:,@%=", r)
+	}
+	if text != "" && !strings.ContainsFunc(text, special) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // predictRejection returns the reason for which the ledger would reject body now. It
-// returns nil if there is none, or if no up-to-date node can tell. It ignores a spent
-// nonce, because this very transaction may have spent it.
+// returns nil if the ledger would accept body, or if no up-to-date node answers. It
+// ignores a spent nonce, because this very transaction may have spent it. If the API key may not simulate
+// body, predictRejection returns that denial.
 func predictRejection(ctx context.Context, node *client.Client, body ledger.Body) *client.Error {
 	e, failed := errors.AsType[*client.Error](node.Check(ctx, body))
+	if client.IsNotPermitted(e) {
+		return e
+	}
 	if !failed || e.Code != wire.CodeRejected || e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow {
 		return nil
 	}
@@ -71,17 +89,20 @@ func predictRejection(ctx context.Context, node *client.Client, body ledger.Body
 	return e
 }
 
-// warnOfRejection is for drafts, which may be prepared before they can be applied.
-func warnOfRejection(ctx context.Context, c *cobra.Command, node *client.Client, body ledger.Body) {
-	if e := predictRejection(ctx, node, body); e != nil {
+// warnOfRejection prints a rejection from predictRejection as a warning. The rejection is not an error, because a
+// user may prepare a draft that only becomes valid later.
+func warnOfRejection(c *cobra.Command, e *client.Error) {
+	if client.IsNotPermitted(e) {
+		warn(c, "not checked: %s", notSimulatedText)
+	} else if e != nil {
 		warn(c, "the ledger would reject this transaction now: %s", e.Message)
 	}
 }
 
 // reportOutcome prints the result of a submission and returns the matching failure. It
 // calls retryFile only if the outcome is unknown.
-func reportOutcome(c *cobra.Command, d describer, r *wire.Receipt, err error, retryFile func() string) error {
-	// The exit code must state the outcome even if the output cannot be written.
+func reportOutcome(c *cobra.Command, d clearsign.Describer, r *wire.Receipt, err error, retryFile func() string) error {
+	// The exit code must reflect the transaction's outcome even if the output cannot be written.
 	signal.Ignore(syscall.SIGPIPE)
 	if r == nil {
 		f := asFailure(fromClient(err))
@@ -90,7 +111,7 @@ func reportOutcome(c *cobra.Command, d describer, r *wire.Receipt, err error, re
 		}
 		return f
 	}
-	err = show(c, r, d.receipt(r))
+	err = show(c, r, receiptText(d, r))
 	if ledger.Code(r.Code) != ledger.Applied {
 		return refusedInBlock(r)
 	}
@@ -104,26 +125,29 @@ func refusedInBlock(r *wire.Receipt) error {
 	info := ledger.Code(r.Code).Info()
 	err := errors.New("refused: " + info.Meaning)
 	if info.Code == ledger.CodeUpgradeHeight {
-		err = fmt.Errorf("%w, which was %d: %d was the lowest", err, r.Height, ledger.LeastUpgradeHeight(ledger.Height(r.Height)))
+		err = fmt.Errorf("%w (the block height was %d, so the minimum was %d)", err, r.Height, ledger.LeastUpgradeHeight(ledger.Height(r.Height)))
 	}
 	return &failure{code: exitRefused, name: info.Name, err: err, payment: paymentReport{Outcome: wire.OutcomeFailed, Hash: &r.Hash},
-		hint: joinClauses(commandHints[info.Name], "its nonce is spent: sign again with another")}
+		hint: joinClauses(commandHints[info.Name], "the nonce is spent, so a retry needs a new one")}
 }
 
-func (d describer) receipt(r *wire.Receipt) string {
+func receiptText(d clearsign.Describer, r *wire.Receipt) string {
 	var t strings.Builder
-	fmt.Fprintf(&t, "%s  %s\nhash     %s\nblock    %d, place %d, %s\nsender   %s, nonce %d\n",
+	fmt.Fprintf(&t, "%s  %s\nhash     %s\nblock    %d, index %d, %s\nsender   %s, nonce %d\n",
 		r.Status, r.Kind, r.Hash, r.Height, r.Index, describe.UTC(r.BlockTime), r.Sender, r.Nonce)
 	if r.Message != "" {
 		fmt.Fprintf(&t, "reason   %s\n", r.Message)
 	}
+	if r.Partial {
+		t.WriteString("partial  " + partialText + "\n")
+	}
 	for i := range r.Events {
-		t.WriteString("event    " + d.event(&r.Events[i].Event) + "\n")
+		t.WriteString("event    " + d.Event(&r.Events[i].Event) + "\n")
 	}
 	for i := range r.Events {
 		if e := &r.Events[i]; e.Type == ledger.EventVoteCast {
-			if p := d.findProposal(ledger.ProposalID(e.Number)); p != nil {
-				fmt.Fprintf(&t, "proposal %d: %s\n", p.Proposal, nextWords(p))
+			if p := d.FindProposal(ledger.ProposalID(e.Number)); p != nil {
+				fmt.Fprintf(&t, "proposal %d: %s\n", p.Proposal, nextStepText(p))
 			}
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/card"
-	"github.com/tallystick/tallystick/node/mediantime"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/mediantime"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// warnOfFoundingPowers warns on standard error if the founders' voting powers are
-// exposed to the median-time advisory.
+// warnOfFoundingPowers warns on standard error if the founders' voting powers are affected by the median-time
+// advisory in docs/SECURITY.md.
 func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	var powers []uint64
 	for _, founder := range cards {
@@ -27,18 +27,8 @@ func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 	}
 }
 
-// warnOfPowers prints the powerWarning for the actions on standard error.
-func warnOfPowers(ctx context.Context, c *cobra.Command, node *client.Client, actions ledger.ActionList) error {
-	if asJSON(c) {
-		return nil
-	}
-	warning, err := powerWarning(ctx, node, actions)
-	fmt.Fprint(c.ErrOrStderr(), warning)
-	return err
-}
-
-// powerWarning returns a line of text if the actions would lead to or through voting
-// powers that are exposed to the median-time advisory, and "" otherwise.
+// powerWarning returns a warning if the median-time advisory in docs/SECURITY.md applies to the voting powers
+// during or after the change that the actions make. Otherwise it returns "".
 func powerWarning(ctx context.Context, node *client.Client, actions ledger.ActionList) (string, error) {
 	members, err := node.AllMembers(ctx)
 	if err != nil {
@@ -47,8 +37,8 @@ func powerWarning(ctx context.Context, node *client.Client, actions ledger.Actio
 	return exposureText(ledger.PreviewPowers(memberRecords(members), actions)), nil
 }
 
-// exposureText describes the most serious exposure in a sequence of power sets. The
-// last set is permanent, and each of the others lasts for one block.
+// exposureText returns the most serious median-time warning for a sequence of voting power sets. The last set
+// is permanent, and each of the others lasts for one block.
 func exposureText(sets [][]uint64) string {
 	for i, powers := range slices.Backward(sets) {
 		warning := mediantime.Warning(powers)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,36 +13,34 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
+	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/card"
-	"github.com/tallystick/tallystick/node/replay"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func newReceiptProof() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "proof HASH",
-		Short: "Write a transaction's receipt with its proof to a file",
-		Long: "Write what became of a transaction to a file, with all that somebody needs who wants to check it and\n" +
-			"trusts no node: `tally receipt verify` does that. It is the file that the explorer's page of the\n" +
-			"transaction offers. The header of the next block commits to the outcome, so this waits for that block.\n\n" +
-			"With --full it can be checked by who has the network's genesis hash and nothing else, however often the\n" +
-			"validators have changed by then and since the genesis.\n\n" +
-			"With --archive no node is needed, so it works for pruned transactions. The archives must start at block 1:\n" +
-			"all blocks up to the transaction are replayed.",
+		Short: "Export a transaction's receipt with its proof",
+		Long: "Write a transaction's receipt and its proof to a file, which anyone can check with `tally receipt verify` without trusting a node. The explorer offers the same file on the transaction's page. The command waits for the next block, whose header commits to the outcome.\n\n" +
+			"With --full, the proof can be verified with only the network's genesis hash, however often the validators have changed.\n\n" +
+			"With --archive, no node is needed, so this also works for pruned transactions. The archives must start at block 1, because all blocks up to the transaction are replayed.",
 		Example: "  tally receipt proof 0x5f3c… --out receipt.json\n  tally receipt proof 0x5f3c… --full --out receipt.json\n  tally receipt proof 0x5f3c… --archive /mnt/archive --out receipt.json\n  tally receipt proof 0x5f3c… | tally receipt verify - --genesis genesis.json",
 	}
-	f := nodeFlags{}
-	f.add(c)
-	out := c.Flags().String("out", "-", "the `file` to write, which must not be there; - for standard output")
-	full := c.Flags().Bool("full", false, "with the way from the genesis to the validators that signed")
-	archives := c.Flags().StringSlice("archive", nil, "the `directory` of an archive to read instead of asking a node; several with commas")
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	f := addNodeFlags(c)
+	out := c.Flags().String("out", "-", "write to a new `FILE`, or - for standard output")
+	full := c.Flags().Bool("full", false, "include every validator set change since genesis")
+	archives := c.Flags().StringSlice("archive", nil, "read from the archive in `DIR` instead of a node; separate several with commas")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		hash, err := parseTxHash(arguments[0])
 		if err != nil {
 			return err
@@ -50,14 +49,12 @@ func newReceiptProof() *cobra.Command {
 			return proveFromArchives(c, *archives, hash, *out, *full)
 		}
 		return f.with(c.Context(), func(ctx context.Context, node *client.Client) error {
+			var p any
 			if *full {
-				p, err := awaitProof(ctx, node, hash, node.FullReceiptProof)
-				if err != nil {
-					return err
-				}
-				return writeFullProof(c, *out, p)
+				p, err = awaitProof(ctx, node, hash, node.FullReceiptProof)
+			} else {
+				p, err = awaitProof(ctx, node, hash, node.ReceiptProof)
 			}
-			p, err := awaitProof(ctx, node, hash, node.ReceiptProof)
 			if err != nil {
 				return err
 			}
@@ -69,134 +66,118 @@ func newReceiptProof() *cobra.Command {
 // proveFromArchives writes the receipt proof of an archived transaction to out.
 func proveFromArchives(c *cobra.Command, dirs []string, hash crypto.Hash, out string, full bool) error {
 	if c.Flags().Changed("rpc") {
-		return fails(exitUsage, errors.New("--archive, --rpc: give only one of them"), "")
+		return exitError(exitUsage, errors.New("--archive and --rpc cannot be used together"), "")
 	}
 	archives, err := openArchives(dirs)
 	if err != nil {
 		return err
 	}
-	p, err := replay.ProveReceipt(c.Context(), archives, hash, everySecond(c, "Replayed block %d of at most %d.\n"))
+	p, err := archiveproof.ProveReceipt(c.Context(), archives, hash, counter[ledger.Height](newProgress(c), "Replayed block %d of at most %d"))
 	switch {
-	case errors.Is(err, replay.ErrNotArchived):
-		return fails(exitNotFound, err, "check the hash; for a later transaction, ask a node")
+	case errors.Is(err, archiveproof.ErrNotArchived):
+		return exitError(exitNotFound, err, "check the hash; for a later transaction, ask a node")
 	case err != nil:
-		return fails(exitFailed, err, "")
+		return exitError(exitFailed, err, "")
 	case full:
-		return writeFullProof(c, out, p)
+		return writeProof(c, out, p)
 	}
 	return writeProof(c, out, &p.Receipt)
 }
 
-// proofEvery is how often a proof is asked for that the next block makes possible.
-const proofEvery = 250 * time.Millisecond
+// proofPollInterval is the time between requests for a proof while the next block is not committed.
+const proofPollInterval = 250 * time.Millisecond
 
-// awaitProof asks until the next block is there.
-func awaitProof[T any](ctx context.Context, node *client.Client, hash crypto.Hash, ask func(context.Context, crypto.Hash) (*T, error)) (*T, error) {
+// awaitProof repeats the request for a proof until the block after the transaction is committed.
+func awaitProof[T any](ctx context.Context, node *client.Client, hash crypto.Hash, request func(context.Context, crypto.Hash) (*T, error)) (*T, error) {
 	for {
-		p, err := ask(ctx, hash)
+		p, err := request(ctx, hash)
 		if err == nil && p == nil {
 			err := unknownTx(ctx, node, hash)
 			if asFailure(err).name == "" {
-				err = fails(exitNotFound, fmt.Errorf("no committed transaction has the hash %s", hash), "`tally tx get` says whether it is pending")
+				err = exitError(exitNotFound, fmt.Errorf("no committed transaction has the hash %s", hash), "`tally tx get` shows whether it is pending")
 			}
 			return nil, err
 		}
-		var early *client.Error
-		if !errors.As(err, &early) || early.Name != "notYetProvable" {
+		if e, ok := errors.AsType[*client.Error](err); !ok || e.Name != "notYetProvable" {
 			return p, err
 		}
-		select {
-		case <-ctx.Done():
+		if !awake.Sleep(ctx, proofPollInterval) {
 			return nil, err
-		case <-time.After(proofEvery):
 		}
 	}
 }
 
-func writeProof(c *cobra.Command, name string, p *wire.ReceiptProof) error {
-	data, err := json.MarshalIndent(p, "", "  ")
-	if err != nil {
+// writeProof writes a *wire.ReceiptProof with indentation, or a *wire.FullReceiptProof in its
+// canonical, compact encoding.
+func writeProof(c *cobra.Command, name string, p any) error {
+	var data bytes.Buffer
+	encoder := json.NewEncoder(&data)
+	next := "Anyone with the network's genesis hash can verify it:\n\n  tally receipt verify %s --genesis-hash …\n"
+	if _, full := p.(*wire.FullReceiptProof); !full {
+		encoder.SetIndent("", "  ")
+		next = "Anyone with the network's genesis document can verify it:\n\n  tally receipt verify %s --genesis genesis.json\n"
+	}
+	if err := encoder.Encode(p); err != nil {
 		return err
 	}
-	return writeProofFile(c, name, data, "Whoever has the network's genesis document can check it:\n\n  tally receipt verify %s --genesis genesis.json\n")
-}
-
-// writeFullProof writes the one form that there is.
-func writeFullProof(c *cobra.Command, name string, p *wire.FullReceiptProof) error {
-	data, err := json.Marshal(p)
-	if err != nil {
-		return err
-	}
-	return writeProofFile(c, name, data, "Whoever knows the network's genesis hash can check it:\n\n  tally receipt verify %s --genesis-hash …\n")
-}
-
-func writeProofFile(c *cobra.Command, name string, data []byte, next string) error {
-	data = append(data, '\n')
 	if name == "-" {
-		_, err := c.OutOrStdout().Write(data)
+		_, err := c.OutOrStdout().Write(data.Bytes())
 		return err
 	}
-	if err := writeNew(name, data); err != nil {
-		return fails(exitConfig, err, "choose another --out, or remove that file")
+	if err := writeNew(name, data.Bytes()); err != nil {
+		return exitError(exitConfig, err, "choose another --out, or remove the existing file")
 	}
-	return show(c, map[string]string{"file": name}, fmt.Sprintf("%s is written. "+next, name, shellWord(name)))
+	return show(c, map[string]string{"file": name}, fmt.Sprintf("Wrote %s. "+next, name, shellWord(name)))
 }
 
-// verifyFlags say what is known of the network from elsewhere.
+// verifyFlags specify what the user trusts, independently of the proof.
 type verifyFlags struct{ genesis, genesisHash, validators string }
 
 func newReceiptVerify() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify FILE",
-		Short: "Check a receipt proof, and say what it shows and by whose signatures",
-		Long: "Check the receipt proof in FILE, with no node: that the transaction is in its block, that its outcome is\n" +
-			"what the next block commits to, and that more than two thirds of the power of that block's validators\n" +
-			"signed it. Then say what is proved, and who signed.\n\n" +
-			"That these are the network's validators has to be known from elsewhere. --genesis takes the network's\n" +
-			"genesis document: more than a third of its founders' power must have signed, and if the set is another\n" +
-			"one by now, that is said. --validators takes the hash of the set, as a person or node whom you trust\n" +
-			"names it. With neither, the proof is checked against itself alone.\n\n" +
-			"A full proof (`tally receipt proof --full`) needs only --genesis-hash, which `tally genesis verify` prints:\n" +
-			"it shows itself how the validators came to be those that signed. FILE may also have the texts of the QR codes\n" +
-			"that the explorer prints, in any order.",
+		Short: "Verify a receipt proof offline",
+		Long: "Verify the receipt proof in FILE without a node, then show the outcome and the signers. The command checks that the transaction is in its block, that the next block commits to its outcome, and that validators with more than two thirds of the voting power signed that next block.\n\n" +
+			"To confirm that the signers are the network's validators, give a trusted reference. With --genesis, more than a third of the genesis validators' power must have signed, and the output notes whether the set has changed. With --validators, the set must have the given hash, which you get from a person or node that you trust. With neither, the proof is only checked for internal consistency.\n\n" +
+			"A full proof (`tally receipt proof --full`) includes every validator set change, so it needs only --genesis-hash, which `tally genesis verify` prints. FILE can also contain the text of the explorer's QR codes, in any order.",
 		Example: "  tally receipt verify receipt.json --genesis genesis.json\n" +
 			"  tally receipt verify receipt.json --validators 0x8e9b… --json\n" +
 			"  tally receipt verify full-receipt.json --genesis-hash 4f2a…",
 	}
 	f := verifyFlags{}
-	c.Flags().StringVar(&f.genesis, "genesis", "", "the network's genesis document, a `file`")
-	c.Flags().StringVar(&f.genesisHash, "genesis-hash", "", "the `hash` of the genesis document, for a full proof")
-	c.Flags().StringVar(&f.validators, "validators", "", "the `hash` of the validators of the block after the transaction's (its header's validatorsHash)")
-	return running(c, func(c *cobra.Command, arguments []string) error {
+	c.Flags().StringVar(&f.genesis, "genesis", "", "the network's genesis `FILE`")
+	c.Flags().StringVar(&f.genesisHash, "genesis-hash", "", "`HASH` of the genesis document, for a full proof")
+	c.Flags().StringVar(&f.validators, "validators", "", "`HASH` of the trusted validator set: validatorsHash in the header of the block that follows the transaction's block")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		trust, err := f.trust()
 		if err != nil {
 			return err
 		}
-		data, err := readAtMost(c, arguments[0], proof.MaxBytes, "a receipt proof")
+		data, err := readInput(c, arguments[0], proof.MaxBytes)
 		if err != nil {
 			return err
 		}
 		if proof.AreCodes(data) {
 			if data, err = proof.FromCodes(data); err != nil {
-				return fails(exitConfig, fmt.Errorf("%s: %w", arguments[0], err), "scan every code of the page into a line of its own")
+				return exitError(exitConfig, fmt.Errorf("%s: %w", arguments[0], err), "scan every QR code on the page, one per line")
 			}
 		}
 		if proof.IsFull(data) {
 			return f.verifyFull(c, arguments[0], data, trust)
 		}
 		if f.genesisHash != "" {
-			return fails(exitUsage, fmt.Errorf("%s is no full receipt proof, and --genesis-hash is not enough for it", arguments[0]), "give the document as --genesis, or ask for a full proof: `tally receipt proof --full`")
+			return exitError(exitUsage, fmt.Errorf("%s is not a full receipt proof, so --genesis-hash cannot verify it", arguments[0]), "pass the genesis document with --genesis, or ask for a full proof: `tally receipt proof --full`")
 		}
 		p, err := proof.Read(data)
 		if err != nil {
-			return fails(exitConfig, fmt.Errorf("%s: %w", arguments[0], err), "")
+			return exitError(exitConfig, fmt.Errorf("%s: %w", arguments[0], err), "")
 		}
 		proven, err := proof.Verify(p, trust)
 		return showProven(c, arguments[0], proven, &trust, err)
 	})
 }
 
-// verifyFull checks a full proof against a genesis hash, or a document's.
+// verifyFull verifies a full proof against --genesis-hash or the hash of --genesis.
 func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, trust proof.Trust) error {
 	if f.genesisHash != "" {
 		hash, err := pasted.Hash("0x" + strings.TrimPrefix(f.genesisHash, "0x"))
@@ -204,31 +185,31 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 			err = fmt.Errorf("%s has the hash %x", f.genesis, trust.GenesisHash)
 		}
 		if err != nil {
-			return fails(exitUsage, fmt.Errorf("--genesis-hash: %w", err), "give the 64 hex digits that `tally genesis verify` prints")
+			return exitError(exitUsage, fmt.Errorf("--genesis-hash: %w", err), "give the 64 hex digits that `tally genesis verify` prints")
 		}
 		trust.GenesisHash = hash
 	}
 	if trust.GenesisHash == (crypto.Hash{}) || f.validators != "" {
-		return fails(exitUsage, fmt.Errorf("%s is a full receipt proof, which is checked by the genesis hash", name), "give --genesis-hash alone: any member's `tally genesis verify` prints it")
+		return exitError(exitUsage, fmt.Errorf("%s is a full receipt proof, which must be verified against the genesis hash", name), "give only --genesis-hash; any member can print the hash with `tally genesis verify`")
 	}
 	p, err := proof.ReadFull(data)
 	if err != nil {
-		return fails(exitConfig, fmt.Errorf("%s: %w", name, err), "")
+		return exitError(exitConfig, fmt.Errorf("%s: %w", name, err), "")
 	}
 	proven, err := proof.VerifyFull(p, trust.GenesisHash)
 	if errors.Is(err, proof.ErrNotTrusted) {
-		return fails(exitFailed, fmt.Errorf("%s: %w", name, err), "do not rely on it; or the hash that you gave is wrong: compare it with what `tally genesis verify` prints at a member whom you trust")
+		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "do not rely on this proof; to rule out a wrong --genesis-hash, ask a member that you trust to run `tally genesis verify`")
 	}
 	return showProven(c, name, proven, &trust, err)
 }
 
-// showProven says what was found.
+// showProven prints the result of a verification, or returns its failure.
 func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proof.Trust, err error) error {
 	if errors.Is(err, proof.ErrNotTrusted) {
-		return fails(exitFailed, fmt.Errorf("%s: %w", name, err), "the signatures hold, but are those of others: compare the network, or, if all its founders have other keys by now, ask for a proof made with `tally receipt proof --full`, which needs the genesis hash alone")
+		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "the signatures are valid, but not from the validators that you trust: check the network, or if its genesis validators have changed, ask for a full proof (`tally receipt proof --full`)")
 	}
 	if err != nil {
-		return fails(exitFailed, fmt.Errorf("%s proves nothing: %w", name, err), "do not rely on it; ask for it again, from somebody else")
+		return exitError(exitFailed, fmt.Errorf("%s is not a valid proof: %w", name, err), "do not rely on it; request the proof from another source")
 	}
 	return show(c, provenJSON(proven, trust), provenText(proven, trust))
 }
@@ -237,28 +218,28 @@ func (f *verifyFlags) trust() (t proof.Trust, err error) {
 	if f.genesis != "" {
 		document, err := os.ReadFile(f.genesis)
 		if err != nil {
-			return t, fails(exitConfig, err, "")
+			return t, exitError(exitConfig, err, "")
 		}
 		document = textfile.Lines(document)
 		if _, notCard := card.Parse(document); notCard == nil {
-			return t, fails(exitConfig, fmt.Errorf("%s is a member's card", f.genesis), "give the network's genesis document: every node has it as genesis.json")
+			return t, exitError(exitConfig, fmt.Errorf("%s is a member card, not a genesis document", f.genesis), "give the network's genesis document, which is genesis.json in every node's home directory")
 		}
 		if t, err = proof.Genesis(document); err != nil {
-			return t, fails(exitConfig, fmt.Errorf("%s: %w", f.genesis, err), "")
+			return t, exitError(exitConfig, fmt.Errorf("%s: %w", f.genesis, err), "")
 		}
 	}
 	if f.validators != "" {
 		if t.ValidatorsHash, err = pasted.Hash(f.validators); err == nil && t.ValidatorsHash == (crypto.Hash{}) {
-			err = errors.New("zero is the hash of no set")
+			err = errors.New("the hash must not be zero")
 		}
 		if err != nil {
-			return t, fails(exitUsage, fmt.Errorf("--validators: %w", err), "give 0x and 64 hex digits: validatorsHash in the header of the block")
+			return t, exitError(exitUsage, fmt.Errorf("--validators: %w", err), "give the block header's validatorsHash, as 0x followed by 64 hex digits")
 		}
 	}
 	return t, nil
 }
 
-// provenDocument is what `tally receipt verify --json` writes.
+// provenDocument is the output of `tally receipt verify --json`.
 type provenDocument struct {
 	Hash      crypto.Hash   `json:"hash"`
 	NetworkID string        `json:"networkId"`
@@ -270,7 +251,7 @@ type provenDocument struct {
 	Message   string        `json:"message"`
 	BodyHash  crypto.Hash   `json:"bodyHash"`
 	Events    []wire.Event  `json:"events"`
-	Tx        *ledger.Body  `json:"tx"` // null where its bytes cannot be read
+	Tx        *ledger.Body  `json:"tx"` // null if the transaction cannot be decoded
 
 	Validators     []provenSigner `json:"validators"`
 	ValidatorsHash crypto.Hash    `json:"validatorsHash"`
@@ -285,7 +266,7 @@ type provenSigner struct {
 	Vote      string     `json:"vote"`
 }
 
-// provenTrust says what connects the signers with whom the user trusts.
+// provenTrust describes how the proof's signers relate to the validators that the user trusts.
 type provenTrust struct {
 	By string `json:"by"` // "genesis" (a full proof), "validators", "founders" (the set of the genesis), "someFounders" or "nothing"
 
@@ -326,10 +307,10 @@ func provenJSON(p *proof.Proven, t *proof.Trust) provenDocument {
 	return d
 }
 
-// provenText says what is proved, by whose signatures, and what is not.
+// provenText describes the proven outcome, its signers and the limits of the proof.
 func provenText(p *proof.Proven, t *proof.Trust) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Transaction %s\nis in block %d of %s, made at %s,\n", p.Hash, p.Height, quoted(p.NetworkID), describe.UTC(uint64(p.Time)))
+	fmt.Fprintf(&b, "Transaction %s\nis in block %d of %s, dated %s,\n", p.Hash, p.Height, safetext.Quote(p.NetworkID), describe.UTC(uint64(p.Time)))
 	if p.Code == ledger.Applied {
 		effects := "effects"
 		if len(p.Events) == 1 {
@@ -342,55 +323,54 @@ func provenText(p *proof.Proven, t *proof.Trust) string {
 	if p.Tx != nil {
 		fmt.Fprintf(&b, "sender   %s\nnonce    %d\nkind     %s\n", p.Tx.Sender, p.Tx.Nonce, p.Tx.Op.Kind())
 		if p.Tx.Memo != "" {
-			fmt.Fprintf(&b, "memo     %s\n", quoted(p.Tx.Memo))
+			fmt.Fprintf(&b, "memo     %s\n", safetext.Quote(p.Tx.Memo))
 		}
 	}
-	units := false
+	hasAmounts := false
 	for i := range p.Events {
-		fmt.Fprintf(&b, "effect   %s\n", offline.event(&p.Events[i]))
-		units = units || !p.Events[i].Amount.IsZero()
+		fmt.Fprintf(&b, "effect   %s\n", clearsign.Offline.Event(&p.Events[i]))
+		hasAmounts = hasAmounts || !p.Events[i].Amount.IsZero()
 	}
-	if units {
-		b.WriteString("units    the smallest of the asset: with 2 decimals, 250 units are 2.50\n")
+	if hasAmounts {
+		b.WriteString("units    amounts are in the asset's smallest unit: with 2 decimals, 250 units are 2.50\n")
 	}
-	fmt.Fprintf(&b, "block    %s\n\nSigned by validators with %s of the power:\n", p.BlockHash, share(p.Signed, p.Power))
+	fmt.Fprintf(&b, "block    %s\n\nSigned by validators with %s of the voting power:\n", p.BlockHash, share(p.Signed, p.Power))
 	for _, v := range p.Signers {
 		vote := map[string]string{"signed": "signed", "nil": "voted for no block", "missing": "no vote in this proof"}[v.Vote]
 		fmt.Fprintf(&b, "  0x%x  power %d  %s\n", v.PublicKey, v.Power, vote)
 	}
-	fmt.Fprintf(&b, "Their set has the hash %s.\n\n%s", p.ValidatorsHash, trustText(p, t))
+	fmt.Fprintf(&b, "The validator set has the hash %s.\n\n%s", p.ValidatorsHash, trustText(p, t))
 	return b.String()
 }
 
-// trustText says why these signatures are worth something, and how far.
+// trustText explains how far the signers can be trusted.
 func trustText(p *proof.Proven, t *proof.Trust) string {
 	var b strings.Builder
 	if p.Trusted.Set {
-		b.WriteString("This is the set that you named.\n")
+		b.WriteString("This is the set given with --validators.\n")
 	}
 	switch {
 	case p.Trusted.Followed:
-		fmt.Fprintf(&b, "They follow from the validators of the genesis document with the hash\n%x:\n"+
-			"each set was signed for by more than two thirds of the power before it.\n", t.GenesisHash)
+		fmt.Fprintf(&b, "This set descends from the validators of the genesis document with the hash\n%x:\n"+
+			"each change was signed by more than two thirds of the previous set's voting power.\n", t.GenesisHash)
 	case t.Network != nil && p.Trusted.Same:
 		fmt.Fprintf(&b, "These are the validators of the genesis document with the hash\n%x, with the same powers.\n", t.GenesisHash)
 	case t.Network != nil:
-		fmt.Fprintf(&b, "These are not the validators of the genesis document with the hash\n%x: the set has changed since. Of those founders' power,\n"+
-			"%s signed here.", t.GenesisHash, share(p.Trusted.Signed, p.Trusted.Power))
+		fmt.Fprintf(&b, "The validator set has changed since the genesis document with the hash\n%x.\nGenesis validators with %s of the original voting power signed this proof.", t.GenesisHash, share(p.Trusted.Signed, p.Trusted.Power))
 		if !p.Trusted.Set {
-			b.WriteString(" How the set came to change is not shown: who does not trust those\n" +
-				"founders still should ask for the hash of the set elsewhere, and give it as --validators.")
+			b.WriteString("\nThe proof does not show how the set changed. If you no longer trust the genesis validators,\n" +
+				"get the set's hash from a trusted source and pass it with --validators.")
 		}
 		b.WriteString("\n")
 	case !p.Trusted.Set:
-		b.WriteString("Whether these are the network's validators is not shown: compare the hash of their set\n" +
-			"with one from somebody whom you trust, or give the network's document as --genesis.\n")
+		b.WriteString("The proof does not show that these are the network's validators. Compare the set's hash with\n" +
+			"one from a trusted source, or pass the genesis document with --genesis.\n")
 	}
-	b.WriteString("Not shown is that the validators never signed another block at this height: a third\nof their power would have had to sign twice.\n")
+	b.WriteString("The proof cannot rule out a conflicting block at this height, but that would require\nvalidators with a third of the voting power to sign twice.\n")
 	return b.String()
 }
 
-// share is a part of a power in words.
+// share formats a fraction of the voting power.
 func share(part, whole uint64) string {
 	percent := 0.0
 	if whole > 0 {

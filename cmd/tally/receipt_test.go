@@ -58,7 +58,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 	}
 	genesis := filepath.Join(devnet, "node0", "genesis.json")
 	says(tally(exitOK, "receipt", "verify", path, "--genesis", genesis), receipt.Hash.String(), "and was applied, with 2 effects", `memo     "to be proved"`,
-		"paid 125 units of asset", "(100.0%) of the power", "These are the validators of the genesis document")
+		"paid 125 units of asset", "(100.0%) of the voting power", "These are the validators of the genesis document")
 	var proven provenDocument
 	if err := json.Unmarshal([]byte(tally(exitOK, "receipt", "verify", path, "--genesis", genesis, "--json")), &proven); err != nil {
 		t.Fatal(err)
@@ -66,20 +66,20 @@ func testReceipt(t *testing.T, devnet, url string) {
 	if proven.Hash != receipt.Hash || proven.Status != "applied" || proven.Trust.By != "founders" || proven.Tx == nil || len(proven.Validators) != 1 || proven.Trust.FoundersSignedPower != proven.Power {
 		t.Errorf("proved is %+v", proven)
 	}
-	says(tally(exitOK, "receipt", "verify", path), "Whether these are the network's validators is not shown")
-	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set that you named")
-	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()), "not signed by whom you trust", "those of others")
+	says(tally(exitOK, "receipt", "verify", path), "does not show that these are the network's validators")
+	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set given with --validators")
+	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()), "not signed by trusted validators", "not from the validators that you trust")
 	tally(exitUsage, "receipt", "verify", path, "--validators", "0x12")
 	tally(exitUsage, "receipt", "verify", path, "--validators", crypto.Hash{}.String())
 
 	full := filepath.Join(dir, "full.json")
 	says(tally(exitOK, "receipt", "proof", receipt.Hash.String(), "--full", "--out", full, "--rpc", url), "tally receipt verify "+full+" --genesis-hash")
 	hash := proven.Trust.GenesisHash
-	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(), "They follow from the validators of the genesis document", hash)
+	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(), "This set descends from the validators of the genesis document", hash)
 	says(tally(exitOK, "receipt", "verify", full, "--genesis", genesis, "--json"), `"by":"genesis"`)
-	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)), "not signed by whom you trust", hash, "compare it with what `tally genesis verify` prints")
-	says(tally(exitUsage, "receipt", "verify", full), "give --genesis-hash")
-	says(tally(exitUsage, "receipt", "verify", path, "--genesis-hash", hash), "no full receipt proof")
+	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)), "not signed by trusted validators", hash, "to run `tally genesis verify`")
+	says(tally(exitUsage, "receipt", "verify", full), "give only --genesis-hash")
+	says(tally(exitUsage, "receipt", "verify", path, "--genesis-hash", hash), "not a full receipt proof")
 
 	source := sourceAt(t, url)
 	far, err := source.ReceiptProof(t.Context(), receipt.Hash)
@@ -91,7 +91,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 	}
 
 	changed := file("changed.json", bytes.Replace(proof, []byte(`"code": 0`), []byte(`"code": 100`), 1))
-	says(tally(exitFailed, "receipt", "verify", changed, "--genesis", genesis), "proves nothing", "do not rely on it")
+	says(tally(exitFailed, "receipt", "verify", changed, "--genesis", genesis), "is not a valid proof", "do not rely on it")
 	says(tally(exitConfig, "receipt", "verify", file("bad.json", append(proof, '1'))), "after the JSON value")
 	tally(exitConfig, "receipt", "verify", filepath.Join(dir, "nothing"))
 	tally(exitConfig, "receipt", "verify", path, "--genesis", path)
@@ -101,5 +101,5 @@ func testReceipt(t *testing.T, devnet, url string) {
 	}
 	network := []byte(proven.NetworkID)
 	other := file("other.json", bytes.ReplaceAll(document, network, append([]byte("x"), network...)))
-	says(tally(exitFailed, "receipt", "verify", path, "--genesis", other), "the proof is of the network")
+	says(tally(exitFailed, "receipt", "verify", path, "--genesis", other), "the proof is for network")
 }

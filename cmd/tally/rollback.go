@@ -7,30 +7,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
 func newRollback() *cobra.Command {
 	c := &cobra.Command{
-		Use: "rollback", Short: "Undo the last block's results, for another release to run it",
-		Long: "Take the state of the stopped node in --home back by one block. The block stays, and so does the\n" +
-			"record of what was signed. `tally start` runs the block again: give the command for the day when a\n" +
-			"release came to wrong results, and start a release that is right.\n\n" +
-			"All nodes that had the wrong results do the same, and name the same block. A block on whose results the\n" +
-			"next one was built already cannot be undone: it is the network's.",
+		Use: "rollback", Short: "Revert the last block, to execute it with another release",
+		Long: "Revert the state of the stopped node in --home by one block. Use this command if a faulty release computed wrong results, and then start a corrected release, which executes the block again. The block and the last-sign state are kept. The node's keys and signer are not needed.\n\n" +
+			"Run the command on every node that has the wrong results; all must report the same block. A block's results cannot be changed once the next block is committed.",
 		Example: "  tally rollback --home /srv/tally",
 	}
-	home := homeFlag(c)
-	return running(c, func(c *cobra.Command, _ []string) error {
-		settings, err := loadConfig(*home)
+	return localCommand(c, func(n localNode, _ []string) error {
+		log := node.NewLogger(c.ErrOrStderr(), n.settings.Log)
+		reverted, err := recovery.RollBack(context.WithoutCancel(c.Context()), n.settings, n.home, recovery.Options{Log: log, Version: readBuild().Version})
 		if err != nil {
 			return err
 		}
-		log, _ := node.NewLeveledLogger(c.ErrOrStderr(), settings.Log)
-		undone, err := node.RollBack(context.WithoutCancel(c.Context()), settings, *home, node.Options{Logger: log, Version: readBuild().Version})
-		if err != nil {
-			return err
-		}
-		return show(c, undone, fmt.Sprintf("Block %d is undone, and runs again at the next start.\n\nNext, when the other nodes with wrong results name this block too:\n\n"+
-			"  tally start --home %s\n", undone.Height, shellWord(*home)))
+		return show(c, reverted, fmt.Sprintf("Rolled back block %d. It is executed again at the next start.\n\nNext, once all other affected nodes have reported the same block:\n\n"+
+			"  tally start --home %s\n", reverted.Height, shellWord(n.home)))
 	})
 }

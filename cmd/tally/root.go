@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,9 +15,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/signing"
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // execute runs one command line and returns its exit code.
@@ -45,36 +49,36 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 
 // executeRoot runs the selected command, and reports a damaged database as an ordinary error.
 func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
-	defer node.OnDatabaseFailure(func(cause error) {
-		err = fails(exitFailed, cause, "check the disk, then recover the node with `tally restore` or `tally join`")
+	defer comet.OnDatabaseFailure(func(cause error) {
+		err = exitError(exitFailed, cause, "check the disk, then recover the node with `tally restore` or `tally join`")
 	})
 	return root.ExecuteContext(ctx)
 }
 
-// keyDigits is what may be a private key, whole or almost.
+// keyDigits matches text that may be all or most of a private key.
 var keyDigits = regexp.MustCompile(`(0[xX])?[0-9a-fA-F]{60,}`)
 
-// withoutKeys takes out of what is said of a wrong command line each private key and
-// mnemonic that was typed there by mistake: what is said ends in logs.
-func withoutKeys(said string, arguments []string) string {
+// withoutKeys redacts private keys and mnemonics from a message. A user may type one on the
+// command line by mistake, and error messages end up in logs.
+func withoutKeys(message string, arguments []string) string {
 	secrets := keyDigits.FindAllString(strings.Join(arguments, " "), -1)
 	for _, a := range arguments {
-		if _, value, is := strings.Cut(a, "="); is {
+		if _, value, ok := strings.Cut(a, "="); ok {
 			a = value
 		}
-		if len(strings.Fields(a)) >= fewestWords {
+		if len(strings.Fields(a)) >= minMnemonicWords {
 			secrets = append(secrets, a)
 		}
 	}
 	for _, secret := range secrets {
-		said = strings.ReplaceAll(said, secret, "(not repeated: it may be a private key)")
+		message = strings.ReplaceAll(message, secret, "(not repeated: it may be a private key)")
 	}
-	return said
+	return message
 }
 
-// suggest says what to do about a command line that cannot be understood.
+// suggest returns a hint for an invalid command line.
 func suggest(root *cobra.Command, arguments []string) string {
-	found, rest, _ := root.Find(arguments) // its error is the one at hand
+	found, rest, _ := root.Find(arguments) // the caller is already reporting this error
 	if len(rest) > 0 {
 		if near := found.SuggestionsFor(rest[0]); len(near) > 0 {
 			return fmt.Sprintf("did you mean `%s %s`?", found.CommandPath(), near[0])
@@ -83,20 +87,21 @@ func suggest(root *cobra.Command, arguments []string) string {
 	return fmt.Sprintf("see `%s --help`", found.CommandPath())
 }
 
-// nearestFlag is the one that was meant by a flag that there is not, if any is near.
+// nearestFlag returns the flag that an unknown flag is probably a misspelling of, or "".
 func nearestFlag(c *cobra.Command, err error) string {
-	unknown, is := errors.AsType[*pflag.NotExistError](err)
-	if !is {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
 		return ""
 	}
 	var names []string
 	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	given := unknown.GetSpecifiedName()
 	near := config.Nearest(given, names)
-	// Nearest guesses freely. A flag must be nearer than a text that
-	// is two slips away, or three where the name is long, or begin as was typed.
-	far := given + strings.Repeat(" ", 2+len(given)/6)
-	if strings.HasPrefix(near, given) || config.Nearest(given, []string{far, near}) == near {
+	// Nearest also returns poor matches. Suggest a flag only if it starts with the typed name, or differs from that
+	// name by at most one edit (more for a long name). The decoy enforces this limit: it is the typed name padded
+	// with spaces, so that it is one edit beyond the limit.
+	decoy := given + strings.Repeat(" ", 2+len(given)/6)
+	if strings.HasPrefix(near, given) || config.Nearest(given, []string{decoy, near}) == near {
 		return near
 	}
 	return ""
@@ -105,18 +110,18 @@ func nearestFlag(c *cobra.Command, err error) string {
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "tally",
-		Short: "Run a Tallystick node, and talk to one",
-		Long: "Tallystick gives every member of a consortium a full, matching, signed copy of one ledger.\n" +
-			"`tally devnet` starts a whole network on this machine.",
+		Short: "Run and use a Tallystick blockchain node",
+		Long: "Tallystick is a permissioned blockchain for assets. Every member of a consortium keeps a full, signed copy of the same ledger.\n\n" +
+			"To try it, run `tally devnet`, which starts a complete network on this machine.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		// suggest makes one line of them.
+		// The suggest function gives a one-line hint instead of cobra's suggestions.
 		DisableSuggestions:         true,
 		SuggestionsMinimumDistance: 2,
 	}
-	root.PersistentFlags().Bool("json", false, "write JSON, for programs")
+	root.PersistentFlags().Bool("json", false, "print machine-readable JSON")
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return fillFlags(c) }
-	version := root.Flags().Bool("version", false, "say what this program was built from")
+	version := root.Flags().Bool("version", false, "show version and build information")
 	root.RunE = func(c *cobra.Command, arguments []string) error {
 		if *version {
 			return showVersion(c)
@@ -126,18 +131,64 @@ func newRoot() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		if near := nearestFlag(c, err); near != "" {
-			return fails(exitUsage, err, "did you mean --"+near+"?")
+			return exitError(exitUsage, err, "did you mean --"+near+"?")
 		}
 		return plainFlagError(err)
 	})
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages ", fmt.Sprintf("Flags.FlagUsagesWrapped %d ", helpColumns)))
-	root.AddCommand(commands()...)
-	wantArguments(root)
+	helptext.Install(root)
+	addCommands(root)
+	setArgumentChecks(root)
 	return root
 }
 
-// flagForms say how the values of a type of flag are written, where the library's
-// own errors speak of Go.
+// addCommands adds every command to root, in the sections of `tally --help`.
+func addCommands(root *cobra.Command) {
+	section := func(title string, commands ...*cobra.Command) {
+		root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+		for _, c := range commands {
+			c.GroupID = title
+		}
+		root.AddCommand(commands...)
+	}
+	section("Getting started", newDevnet(), newVersion())
+	root.SetHelpCommandGroupID("Getting started")
+	section("Accounts and payments", newTransfer(), newPay(), newAccount(), newAsset(),
+		group("key", "Create, import and export account keys", newKeyNew(), newKeyImport(), newKeyExport(), newKeyList(), newKeyShow()),
+		group("hold", "Reserve funds, then capture, release or settle them", newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
+		group("tx", "Build, sign, send and look up transactions", newTxBuild(), newTxShow(), newTxSign(), newTxJoin(), newTxSend(), newTxGet(), newTxFind(),
+			newTxPending()))
+	section("Inspecting and verifying the ledger", newExplorer(), newAudit(),
+		group("block", "Show blocks", newBlockShow()),
+		group("receipt", "Create and verify proofs of a transaction's result", newReceiptProof(), newReceiptVerify()))
+	section("Founding and governing a network",
+		group("genesis", "Create, verify and install a network's genesis document", newGenesisCreate(), newGenesisVerify(), newGenesisInstall()),
+		group("member", "Show members, and manage your own membership", newMemberCard(), newMemberList(), newMemberShow(), newMemberValidators(),
+			newMemberRotateKey(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
+		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
+			newProposalList(), newProposalParams()))
+	section("Running a node", newInit(), newStart(), newJoin(),
+		group("config", "Show and check a node's configuration, and add peers", newConfigShow(), newConfigCheck(), newConfigAddPeers()),
+		group("apikey", "Create, list and revoke API keys for a node's clients", newAPIKeyNew(), newAPIKeyList(), newAPIKeyRevoke()),
+		group("signer", "Run a remote signer for a validator's consensus key", signerCommands()...))
+	section("Monitoring and diagnostics", newStatus(), newPeers(), newHealth(), newDoctor(), newBench())
+	section("Backup and recovery", newBackup(), newRestore(),
+		group("snapshot", "Manage the state snapshots from which new nodes start", newSnapshotList(), newSnapshotCreate(), newSnapshotExport(),
+			newSnapshotImport(), newSnapshotVerify()),
+		group("archive", "Create, verify and restore archives of blocks", newArchiveCreate(), newArchiveVerify(), newArchiveList(), newArchiveRestore()),
+		newRollback(), newResumeVotes())
+}
+
+// signerCommands returns the remote signer's commands, for keys in files. HSMs need tally-signer.
+func signerCommands() []*cobra.Command {
+	all := signing.Commands("tally signer", nil)
+	for _, c := range all {
+		c.RunE = run(c.RunE)
+		c.Args = nil // setArgumentChecks gives clearer messages than cobra
+	}
+	return all
+}
+
+// flagForms describes the valid values of each flag type, to replace strconv's errors.
 var flagForms = map[string]string{
 	"bool": "true or false",
 	"int":  "a whole number",
@@ -146,8 +197,7 @@ var flagForms = map[string]string{
 	"float64": "a number",
 }
 
-// plainFlagError names a flag and its value, and what is wanted there: in the
-// flag's own words, or in ours where those are Go's.
+// plainFlagError rewrites an invalid-value error to name the flag, the value and the expected form.
 func plainFlagError(err error) error {
 	invalid, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
@@ -156,125 +206,86 @@ func plainFlagError(err error) error {
 	cause := invalid.Unwrap()
 	_, notNumber := errors.AsType[*strconv.NumError](cause)
 	if form, known := flagForms[invalid.GetFlag().Value.Type()]; known && notNumber {
-		cause = fmt.Errorf("want %s", form)
+		cause = fmt.Errorf("must be %s", form)
 	}
 	return fmt.Errorf("--%s %q: %w", invalid.GetFlag().Name, invalid.GetValue(), cause)
 }
 
-// groupErrors are the library's errors about flags that are missing or do not go
-// together, and how we say them of the flags that they name.
+// groupErrors maps cobra's errors about missing or conflicting flags to shorter messages.
 var groupErrors = []struct {
-	library *regexp.Regexp
-	ours    string
+	pattern *regexp.Regexp
+	format  string
 }{
 	{regexp.MustCompile(`^required flag\(s\) (.+) not set$`), "%s: missing"},
-	{regexp.MustCompile(`^at least one of the flags in the group \[(.+)\] is required$`), "%s: one of them is missing"},
-	{regexp.MustCompile(`^if any flags in the group \[.+\] are set none of the others can be; \[(.+)\] were all set$`), "%s: give only one of them"},
+	{regexp.MustCompile(`^at least one of the flags in the group \[(.+)\] is required$`), "%s: one of these flags is required"},
+	{regexp.MustCompile(`^if any flags in the group \[.+\] are set none of the others can be; \[(.+)\] were all set$`), "%s: these flags cannot be combined"},
 }
 
-// plainGroupError says what the library says of several flags as we do.
+// plainGroupError rewrites err if it is one of groupErrors.
 func plainGroupError(err error) error {
 	for _, e := range groupErrors {
-		if m := e.library.FindStringSubmatch(err.Error()); m != nil {
+		if m := e.pattern.FindStringSubmatch(err.Error()); m != nil {
 			names := strings.FieldsFunc(m[1], func(r rune) bool { return strings.ContainsRune(`", `, r) })
-			return fmt.Errorf(e.ours, "--"+strings.Join(names, ", --"))
+			return fmt.Errorf(e.format, "--"+strings.Join(names, ", --"))
 		}
 	}
 	return err
 }
 
-// helpColumns is the width to which the descriptions of flags are wrapped.
-const helpColumns = 80
-
-// action is what a command does. Its errors that are no failure yet become one.
+// action is the body of a command.
 type action func(c *cobra.Command, arguments []string) error
 
+// run wraps f so that every error it returns is a failure with an exit code.
 func run(f action) action {
 	return func(c *cobra.Command, arguments []string) error {
 		err := fromClient(f(c, arguments))
 		if err == nil {
 			return nil
 		}
-		if _, is := err.(*failure); is {
+		if _, ok := err.(*failure); ok {
 			return err
+		}
+		if f, ok := errors.AsType[*signing.Failure](err); ok {
+			return exitError(f.Code, f.Err, f.Hint)
 		}
 		if errors.Is(err, context.Canceled) && c.Context().Err() != nil {
 			err = errors.New("interrupted")
 		}
-		return fails(exitFailed, err, "")
+		return exitError(exitFailed, err, "")
 	}
 }
 
-// commands are all of them.
-func commands() []*cobra.Command {
-	return []*cobra.Command{
-		newDevnet(), newInit(), newStart(), newJoin(), newSnapshot(), newArchive(), newAudit(), newBackup(), newRestore(), newRollback(), newHealth(), newDoctor(), newResumeVotes(), newVersion(), newExplorer(), newBench(),
-		newStatus(), newPeers(), newTransfer(), newAccount(), newAsset(),
-		group("genesis", "Found a network from its members' cards", newGenesisCreate(), newGenesisVerify(), newGenesisInstall()),
-		group("key", "Make, keep and show keys", newKeyNew(), newKeyImport(), newKeyExport(), newKeyList(), newKeyShow()),
-		group("member", "An organisation's part in a network", newMemberCard(), newMemberList(), newMemberShow(), newMemberValidators(),
-			newMemberRotateKey(), group("nodes", "Say which nodes of your member may connect", newMemberNodesSet())),
-		group("proposal", "Put changes to the vote of the members", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
-			newProposalList(), newProposalParams()),
-		group("hold", "Set funds aside, and settle with them", newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
-		group("tx", "Build, sign, send and show transactions", newTxBuild(), newTxShow(), newTxSign(), newTxJoin(), newTxSend(), newTxGet(), newTxFind(),
-			newTxPending()),
-		group("receipt", "Prove what became of a transaction, and check such a proof", newReceiptProof(), newReceiptVerify()),
-		group("block", "Show blocks", newBlockShow()),
-		group("signer", "Keep a validator's consensus key apart from its node", signerCommands()...),
-		group("config", "Show and check a node's configuration", newConfigShow(), newConfigCheck(), newConfigAddPeers()),
-		group("apikey", "Make and list the keys that a node's callers need", newAPIKeyNew(), newAPIKeyList()),
-	}
-}
-
-// running makes c do f.
-func running(c *cobra.Command, f action) *cobra.Command {
+// withAction sets c's action and returns c.
+func withAction(c *cobra.Command, f action) *cobra.Command {
 	c.RunE = run(f)
 	return c
 }
 
-// wantArguments has each command that does not judge its arguments itself want those that its
-// usage line names; [ONE] may be left out.
-func wantArguments(c *cobra.Command) {
+// setArgumentChecks gives each command an argument check based on its usage line, unless the command already
+// has a check. An argument in brackets, such as [KEY], is optional, and one such as FILE... can be repeated.
+func setArgumentChecks(c *cobra.Command) {
 	for _, verb := range c.Commands() {
-		wantArguments(verb)
+		setArgumentChecks(verb)
 	}
 	if c.Args != nil || c.HasSubCommands() {
 		return
 	}
 	names := strings.Fields(c.Use)[1:]
-	c.Args = exactly(names...)
-	if len(names) == 1 && names[0][0] == '[' {
-		c.Args = atMost(strings.Trim(names[0], "[]"))
-	}
+	c.Args = func(_ *cobra.Command, given []string) error { return checkArguments(names, given) }
 }
 
-// exactly wants as many arguments as it names.
-func exactly(names ...string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, given []string) error {
-		if len(given) < len(names) {
-			return fmt.Errorf("the argument %s is missing", names[len(given)])
-		}
-		return atMost(names...)(nil, given)
-	}
-}
-
-// atMost wants no more arguments than it names.
-func atMost(names ...string) cobra.PositionalArgs {
-	return func(_ *cobra.Command, given []string) error {
-		if len(given) > len(names) {
-			return fmt.Errorf("the argument %q is one too many%s", given[len(names)], wanted(names))
-		}
+func checkArguments(names, given []string) error {
+	switch {
+	case len(given) < len(names) && !strings.HasPrefix(names[len(given)], "["):
+		return fmt.Errorf("the argument %s is missing", strings.TrimSuffix(names[len(given)], "..."))
+	case len(given) <= len(names):
+		return nil
+	case len(names) == 0:
+		return fmt.Errorf("unexpected argument %q", given[0])
+	case strings.HasSuffix(names[len(names)-1], "..."):
 		return nil
 	}
-}
-
-// wanted says which arguments there may be.
-func wanted(names []string) string {
-	if len(names) == 0 {
-		return ""
-	}
-	return ": want " + strings.Join(names, " ")
+	return fmt.Errorf("unexpected argument %q: the command accepts only %s", given[len(names)], strings.Join(names, " "))
 }
 
 func asJSON(c *cobra.Command) bool {
@@ -282,26 +293,18 @@ func asJSON(c *cobra.Command) bool {
 	return err == nil && yes
 }
 
-// show writes v as JSON, or text for a person.
+// show prints v as JSON if --json is set, and otherwise prints the text argument.
 func show(c *cobra.Command, v any, text string) error {
 	if asJSON(c) {
 		return json.NewEncoder(c.OutOrStdout()).Encode(v)
 	}
-	_, err := fmt.Fprint(c.OutOrStdout(), visible(text))
+	_, err := fmt.Fprint(c.OutOrStdout(), safetext.Escape(text))
 	return err
 }
 
-// homeVariable names the environment variable for the node's directory.
+// homeVariable is the environment variable for the node's home directory.
 const homeVariable = "TALLY_HOME"
 
 func homeFlag(c *cobra.Command) *string {
-	return c.Flags().String("home", defaultHome(), "the node's `directory`; also $"+homeVariable)
-}
-
-// defaultHome is $TALLY_HOME, or .tallystick/node in the user's directory.
-func defaultHome() string {
-	if home := os.Getenv(homeVariable); home != "" {
-		return home
-	}
-	return nodehome.OfUser("node")
+	return c.Flags().String("home", cmp.Or(os.Getenv(homeVariable), nodehome.UserPath("node")), "the node's home `DIR`; can also be set with $"+homeVariable)
 }

@@ -75,7 +75,7 @@ func TestPassphraseIsWhatIsTyped(t *testing.T) {
 		tallyHere(t, "key", "new", "--light", "--keys", keys, "--passphrase-file", file)
 		tallyHere(t, "key", "show", "--check", "--keys", keys, "--passphrase-file", file)
 		t.Setenv(passphraseVariable, typed)
-		if out := tallyHere(t, "key", "show", "--check", "--keys", keys); !strings.Contains(out, "is right") {
+		if out := tallyHere(t, "key", "show", "--check", "--keys", keys); !strings.Contains(out, "is correct") {
 			t.Errorf("%s: %s", how, out)
 		}
 	}
@@ -122,7 +122,7 @@ func TestPrivateKeyAsItIsPasted(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		digits[2:]:                  "62 digits of 64; some programs leave out zeros",
+		digits[2:]:                  "62 digits instead of 64; some programs omit leading zeros",
 		digits[:32] + " " + "0b0b0": "not a private key",
 		"{“version”: 3}":            "not JSON",
 	} {
@@ -161,7 +161,7 @@ func TestKeyListNamesOthers(t *testing.T) {
 	short := address[:6] + "…" + address[38:]
 	for _, line := range [][]string{{"key", "show", "--keys", keys, short}, {"transfer", "--keys", keys, "--to", short, "--asset", "EUR", "--amount", "1"}, {"tx", "get", short}} {
 		errs.Reset()
-		if code := execute(t.Context(), line, &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "short form") {
+		if code := execute(t.Context(), line, &out, &errs); code != exitUsage || !strings.Contains(errs.String(), "abbreviated") {
 			t.Errorf("%q: exit code %d, %s", line, code, errs.String())
 		}
 	}
@@ -208,7 +208,7 @@ func TestPassphraseOfWordsStays(t *testing.T) {
 	address := func(stored string, warns bool) string {
 		var out, errs bytes.Buffer
 		line := []string{"key", "import", "--light", "--keys", t.TempDir(), "--mnemonic-passphrase-file", fileWith(t, stored), words}
-		if code := execute(t.Context(), line, &out, &errs); code != exitOK || strings.Contains(errs.String(), "as it stands") != warns {
+		if code := execute(t.Context(), line, &out, &errs); code != exitOK || strings.Contains(errs.String(), "byte for byte") != warns {
 			t.Fatalf("%q: exit code %d, %s", stored, code, errs.String())
 		}
 		return strings.Fields(out.String())[1]

@@ -12,16 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// sendFlags are those of every command that signs and sends a transaction.
+// sendFlags are the flags of every command that signs and sends a transaction.
 type sendFlags struct {
-	node     nodeFlags
-	keys     keyFlags
+	command  *cobra.Command // receives warnings
+	node     *nodeFlags
+	keys     *keyFlags
 	from     string
 	also     []string
 	nonce    uint64
@@ -32,41 +35,41 @@ type sendFlags struct {
 	record   string
 }
 
-func (f *sendFlags) add(c *cobra.Command) {
-	f.node.add(c)
-	f.keys.add(c)
-	c.Flags().StringVar(&f.from, "from", "", "the `key` of the sender, by address or file; left out, the only one there is")
-	c.Flags().StringSliceVar(&f.also, "also-sign", nil, "further `keys` that sign, where the transaction needs them")
-	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce, which is then never changed; defaults to the account's next free one")
-	durationVar(c, &f.validFor, "valid-for", 10*time.Minute, "how long it may be included; 0 is for ever")
-	c.Flags().StringVar(&f.memo, "memo", "", "up to 256 bytes of text, visible to everybody")
-	c.Flags().BoolVar(&f.yes, "yes", false, "do not ask before signing")
-	c.Flags().StringVar(&f.out, "build", "", "write the unsigned transaction to this `file` in place of signing and sending it")
-	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to this new `file` before sending it, so that it can be retried safely after a crash")
+func addSendFlags(c *cobra.Command) *sendFlags {
+	f := &sendFlags{command: c, node: addNodeFlags(c), keys: addKeyFlags(c)}
+	c.Flags().StringVar(&f.from, "from", "", "address or file of the sender's `KEY`; optional if there is only one key")
+	c.Flags().StringSliceVar(&f.also, "also-sign", nil, "additional `KEYS` to sign with, if the transaction needs them")
+	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "use exactly nonce `N`; defaults to the account's next free nonce")
+	durationVar(c, &f.validFor, "valid-for", 10*time.Minute, "time until the transaction expires; 0 means no expiry")
+	c.Flags().StringVar(&f.memo, "memo", "", "public `TEXT` of up to 256 bytes")
+	c.Flags().BoolVar(&f.yes, "yes", false, "sign without asking for confirmation")
+	c.Flags().StringVar(&f.out, "build", "", "write the unsigned transaction to `FILE` instead of signing and sending it")
+	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to a new `FILE` before sending it, so that it can be retried safely after a crash")
 	c.MarkFlagsMutuallyExclusive("record", "build")
 	c.MarkFlagsMutuallyExclusive("record", "nonce")
+	return f
 }
 
-// send makes a transaction, shows it in words and has it confirmed, signs it,
-// sends it and waits.
-func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offer) ledger.Operation) (err error) {
-	record := &recordWriter{path: f.record}
-	defer record.close()
-	if err := record.checkUnused(); err != nil {
+// send builds a transaction, asks the user to confirm it, signs and sends it, and waits
+// for the receipt. With --build, it only writes a draft.
+func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *operationBuilder) ledger.Operation) (err error) {
+	record := &txfile.RecordWriter{Path: f.record}
+	defer record.Close()
+	if err := checkRecordUnused(record); err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil { // a concurrent command with the same record may have made the payment
-			err = cmp.Or(record.checkUnused(), err)
+			err = cmp.Or(checkRecordUnused(record), err)
 		}
 	}()
-	o := &offer{flags: f, c: c, arguments: arguments}
+	o := &operationBuilder{flags: f, c: c, arguments: arguments}
 	defer func() {
 		if o.node != nil {
 			o.done()
 		}
 	}()
-	op := make(o)
+	op := build(o)
 	if !o.connected() {
 		return o.err
 	}
@@ -76,19 +79,20 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, make func(o *offe
 	}
 	switch {
 	case f.out != "":
-		return writeDraft(o.ctx, c, o.node, f.out, body, c.Flags().Changed("nonce"))
+		warnOfRejection(c, predictRejection(o.ctx, o.node, body))
+		return writeDraft(c, f.out, o.node.Network(), &body, c.Flags().Changed("nonce"))
 	case c.Flags().Changed("nonce"):
-		return hintedFor(op.Kind(), f.sendWithNonce(o, body))
+		return withKindHint(op.Kind(), f.sendWithNonce(o, body))
 	}
-	return hintedFor(op.Kind(), f.pay(o, body, record))
+	return withKindHint(op.Kind(), f.pay(o, body, record))
 }
 
-// pay makes a one-step payment, which moves to another nonce if its first is taken.
-func (f *sendFlags) pay(o *offer, body ledger.Body, record *recordWriter) error {
+// pay makes the payment with client.Pay, which signs again under another nonce if the first nonce is taken.
+func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.RecordWriter) error {
 	network := o.node.Network()
-	allocator := newPaymentNonces(nonceFileOf(network, body.Sender), body.Nonce, body.ValidUntil)
-	defer allocator.close()
-	body.Nonce = allocator.shown
+	allocator := nonceFile(network, body.Sender).Allocator(body.Nonce, body.ValidUntil)
+	defer allocator.Close()
+	body.Nonce = allocator.First
 	confirmed, signers, err := f.authorise(o, body)
 	if err != nil {
 		return err
@@ -98,66 +102,87 @@ func (f *sendFlags) pay(o *offer, body ledger.Body, record *recordWriter) error 
 		if latest = tx; f.record == "" {
 			return nil
 		}
-		return record.write(newSignedFile(recordFormat, network, tx))
+		return record.Write(txfile.FromTx(network, tx, true))
 	}}
-	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
-		receipt, err := confirmed.pay(ctx, node, options, signers...)
-		if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed {
-			if err := record.discard(); err != nil {
-				warn(o.c, "the record of the failed payment must be deleted, not sent: %v", err)
-			}
+	ctx, cancel := f.node.newTimeout(o.c.Context())
+	defer cancel()
+	receipt, err := confirmed.pay(ctx, o.node, options, signers...)
+	if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed {
+		if err := record.Discard(); err != nil {
+			warn(o.c, "the payment failed, but its record could not be removed; the file must be deleted, not sent: %v", err)
 		}
-		return reportOutcome(o.c, describerOf(ctx, node), receipt, err, func() string {
-			if f.record != "" {
-				return f.record
-			}
-			return saveUnresolved(recordFormat, network, latest)
-		})
+	}
+	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string {
+		if f.record != "" {
+			return f.record
+		}
+		return saveUnresolved(network, latest, true)
 	})
 }
 
 // sendWithNonce signs and sends a transaction under the nonce that the user chose.
-func (f *sendFlags) sendWithNonce(o *offer, body ledger.Body) error {
+func (f *sendFlags) sendWithNonce(o *operationBuilder, body ledger.Body) error {
 	confirmed, signers, err := f.authorise(o, body)
 	if err != nil {
 		return err
 	}
-	tx, err := confirmed.sign(o.c.Context(), o.node, ledger.SchemeTypedData, signers...)
+	tx, err := confirmed.sign(o.c.Context(), o.node, signers...)
 	if err != nil {
 		return err
 	}
-	nonceFileOf(o.node.Network(), body.Sender).claim(&body)
-	return f.node.withNewTimeout(o.c.Context(), o.node, func(ctx context.Context, node *client.Client) error {
-		receipt, err := node.SubmitAndWait(ctx, tx.Raw)
-		if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed && e.LedgerCode == ledger.CodeNonceSpent {
-			// A repeated command has a later expiry, so its first run looks like another payment.
-			return &failure{code: exitRefused, name: e.Name, err: errors.New(e.Message), payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: e.Submitted},
-				hint: fmt.Sprintf("an earlier run of this command may have made the payment: check `tally tx get %s` before you use another nonce", e.Hash)}
-		}
-		return reportOutcome(o.c, describerOf(ctx, node), receipt, err, func() string { return saveUnresolved("", node.Network(), tx) })
-	})
+	nonceFile(o.node.Network(), body.Sender).Claim(&body)
+	ctx, cancel := f.node.newTimeout(o.c.Context())
+	defer cancel()
+	receipt, err := o.node.SubmitAndWait(ctx, tx.Raw)
+	if e, failed := errors.AsType[*client.Error](err); failed && e.Outcome == wire.OutcomeFailed && e.LedgerCode == ledger.CodeNonceSpent {
+		// If the user reruns the command, the new body has a later expiry. The first run's transaction then looks like
+		// a different payment that spent the nonce.
+		return &failure{code: exitRefused, name: e.Name, err: errors.New(e.Message), payment: paymentReport{Outcome: wire.OutcomeUnknown, Hash: e.Submitted},
+			hint: fmt.Sprintf("an earlier run of this command may have made the payment: check `tally tx get %s` before you use another nonce", e.Hash)}
+	}
+	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string { return saveUnresolved(o.node.Network(), tx, false) })
 }
 
 // authorise simulates a transaction, asks the user to confirm it, and unlocks its keys.
-func (f *sendFlags) authorise(o *offer, body ledger.Body) (confirmedTx, []client.Signer, error) {
-	keys, question, err := f.signing(o.ctx, o.node, body, o.from)
+func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedTx, []client.Signer, error) {
+	keys, err := f.signingKeys(o.ctx, o.node, body, o.from)
 	if err != nil {
 		return confirmedTx{}, nil, err
 	}
+	d := clearsign.Online(o.ctx, o.node)
 	if e := predictRejection(o.ctx, o.node, body); e != nil {
-		printStatement(o.c, describerOf(o.ctx, o.node), o.node.Network(), body, f.yes)
-		return confirmedTx{}, nil, e
+		printStatement(o.c, d, o.node.Network(), body, f.yes)
+		return confirmedTx{}, nil, withPolicyHint(o.ctx, o.node, e)
 	}
-	confirmed, err := present(o.c, describerOf(o.ctx, o.node), o.node.Network(), body, f.yes, question)
+	confirmed, err := review(o.c, d, o.node.Network(), body, f.yes, signingQuestion(keys))
 	if err != nil {
 		return confirmedTx{}, nil, err
 	}
-	signers, err := f.signers(o.c, keys)
+	signers, err := f.unlock(o.c, keys)
 	return confirmed, signers, err
 }
 
-// sender finds the key that --from names. The account's address is enough to write a
-// transaction for others to sign, and where other keys sign for it.
+func signingQuestion(keys []keyFile) string {
+	addresses := make([]string, len(keys))
+	for i, k := range keys {
+		addresses[i] = k.Address.String()
+	}
+	return "Sign as " + strings.Join(addresses, " and ") + ", and send?"
+}
+
+// unlock decrypts the keys.
+func (f *sendFlags) unlock(c *cobra.Command, keys []keyFile) (signers []client.Signer, err error) {
+	signers = make([]client.Signer, len(keys))
+	for i, k := range keys {
+		if signers[i], err = f.keys.signer(c, k.File); err != nil {
+			return nil, err
+		}
+	}
+	return signers, nil
+}
+
+// sender finds the key that --from names. With --build or --also-sign, an address without
+// a key is enough, because other keys can sign for the account.
 func (f *sendFlags) sender() (keyFile, error) {
 	address, notAddress := pasted.Address(f.from)
 	if notAddress == nil && f.out != "" {
@@ -170,78 +195,79 @@ func (f *sendFlags) sender() (keyFile, error) {
 	return k, err
 }
 
-// body builds the transaction. Without --nonce it has the account's next nonce, which
-// the caller replaces with a reserved one.
+// body builds the transaction. Without --nonce the body gets the account's next
+// nonce, which the caller replaces with a reserved nonce.
 func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Client, sender crypto.Address, op ledger.Operation) (ledger.Body, error) {
 	o := client.BuildOptions{ValidFor: f.validFor, Memo: f.memo}
 	switch {
 	case f.validFor < 0:
-		return ledger.Body{}, fails(exitUsage, fmt.Errorf("--valid-for %s: must not be negative", f.validFor), "")
+		return ledger.Body{}, exitError(exitUsage, fmt.Errorf("--valid-for %s: must not be negative", f.validFor), "")
 	case f.validFor == 0:
-		o.ValidFor = -1 // for ever
+		o.ValidFor = -1 // no expiry
 	}
 	if c.Flags().Changed("nonce") {
 		nonce := ledger.Nonce(f.nonce)
 		o.Nonce = &nonce
 	}
 	body, err := node.Build(ctx, sender, op, o)
-	return body, hintedFor(op.Kind(), err)
-}
-
-func (f *sendFlags) signers(c *cobra.Command, keys []keyFile) (signers []client.Signer, err error) {
-	for _, k := range keys {
-		s, err := f.keys.signer(c, k.File)
-		if err != nil {
-			return nil, err
-		}
-		signers = append(signers, s)
+	if client.IsNotPermitted(err) {
+		return body, notBound("sender", sender, otherKeyHint)
 	}
-	return signers, nil
+	return body, withKindHint(op.Kind(), withPolicyHint(ctx, node, err))
 }
 
-// signing finds the keys that sign, and asks about them: those of --also-sign, and the
-// sender's own unless it acts for no account of the transaction any more.
-func (f *sendFlags) signing(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) (keys []keyFile, question string, err error) {
-	t := txFile{Tx: body}
-	accounts, err := t.count(ctx, node)
+// signingKeys returns the keys of --also-sign, plus the sender's own key. It omits the sender's key if the
+// sender's account exists and none of the accounts that must authorise the transaction lists that key. It also
+// omits surplus keys, such as the third of a 2-of-3 account.
+func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) (keys []keyFile, err error) {
+	progress, err := (&txfile.File{Body: body}).Progress(ctx, node.Authority)
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	if from.File != "" && (accounts.acts(from.Address) || !accounts.exists(from.Address)) {
+	if unchecked := progress.Unchecked(); len(unchecked) > 0 && unchecked[0] == body.Sender {
+		return nil, notBound("sender", body.Sender, otherKeyHint)
+	} else if len(unchecked) > 0 { // a one-step payment must be simulated, and the node would deny that
+		return nil, notBound("co-signer", unchecked[0], "use --build, and collect the signatures with `tally tx sign`")
+	}
+	if from.File != "" && (progress.Needs(from.Address) || !progress.Exists(from.Address)) {
 		keys = append(keys, from)
 	}
 	for _, name := range f.also {
 		k, err := f.keys.find(name)
 		if err != nil {
-			return nil, "", err
+			return nil, err
 		}
 		if slices.ContainsFunc(keys, func(other keyFile) bool { return other.Address == k.Address }) {
-			return nil, "", fails(exitUsage, fmt.Errorf("the key %s is given twice", k.Address), "the key of --from signs already; name only others with --also-sign, each once")
+			return nil, exitError(exitUsage, fmt.Errorf("the key %s is given twice", k.Address), "the --from key signs automatically; list each additional key once in --also-sign")
 		}
-		if err := accounts.check(k.Address); err != nil {
-			return nil, "", err
+		if err := progress.CheckSigner(k.Address); err != nil {
+			return nil, exitError(exitFailed, err, unneededSignerHint)
 		}
 		keys = append(keys, k)
 	}
 	if len(keys) == 0 {
-		return nil, "", fails(exitConfig, fmt.Errorf("the key %s does not act for its account any more: others have taken its place", from.Address),
-			fmt.Sprintf("`tally account keys show %s` shows them; name them with --also-sign", from.Address))
+		return nil, exitError(exitConfig, fmt.Errorf("the key %s can no longer sign for its account, because the account has other keys", from.Address),
+			fmt.Sprintf("`tally account keys show %s` lists them; pass them with --also-sign", from.Address))
 	}
-	names := make([]string, len(keys))
-	for i, k := range keys {
-		names[i] = k.Address.String()
-	}
-	return keys, "Sign as " + strings.Join(names, " and ") + ", and send?", nil
+	return neededKeys(f.command, progress, keys), nil
 }
 
-// acts reports whether a key could sign for one of the accounts.
-func (p *progress) acts(key crypto.Address) bool {
-	return slices.ContainsFunc(p.Accounts, func(a accountProgress) bool {
-		return slices.ContainsFunc(a.Missing, func(k ledger.Key) bool { return k.Address == key })
-	})
+// sufficientKeys is like signingKeys, but also fails if the keys cannot authorise the transaction. Commands that
+// sign many transactions call it with a sample.
+func (f *sendFlags) sufficientKeys(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) ([]keyFile, error) {
+	keys, err := f.signingKeys(ctx, node, body, from)
+	if err != nil {
+		return nil, err
+	}
+	progress, err := (&txfile.File{Body: body}).Progress(ctx, node.Authority)
+	if err == nil && !progress.Sufficient(addressesOf(keys)) {
+		err = exitError(exitConfig, fmt.Errorf("the given keys do not reach the threshold of the account %s", from.Address),
+			fmt.Sprintf("`tally account keys show %s` lists its keys; pass them with --also-sign", from.Address))
+	}
+	return keys, err
 }
 
-// exists reports whether there is such an account among those that must authorise.
-func (p *progress) exists(account crypto.Address) bool {
-	return slices.ContainsFunc(p.Accounts, func(a accountProgress) bool { return a.Account == account && a.Threshold > 0 })
+// cosignHelp returns the help text for a transaction that a second party must sign.
+func cosignHelp(party string) string {
+	return party + " must also sign: use --also-sign if that key is on this machine, or otherwise --build and `tally tx sign`."
 }

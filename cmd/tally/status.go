@@ -17,34 +17,33 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
-	healthTimeout  = 4 * time.Second // less than what Docker allows
+	healthTimeout  = 4 * time.Second // shorter than the Docker health check's timeout
 	maxHealthBytes = 1 << 20
 )
 
 func newHealth() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
-		Short: "Ask a node whether it is well",
-		Long: "Ask a running node whether it is well, and with --ready whether it is ready for clients.\n" +
-			"The exit code is 0 for yes and 4 for no.",
+		Short: "Check whether a node is healthy or ready",
+		Long:  "Check whether a running node is healthy or, with --ready, whether it is ready for clients. The exit code is 0 if it is, and 4 if it is not.",
 		Example: "  tally health --home /srv/tally\n  tally health --url http://127.0.0.1:9464 --ready\n" +
 			"  tally health --rpc http://node1:8545 --ready",
 	}
 	home := homeFlag(c)
-	url := c.Flags().String("url", "", "the `URL` of the node's metrics server, in place of what --home says")
-	ready := c.Flags().Bool("ready", false, "ask whether it is ready for clients")
-	f := nodeFlags{}
-	f.addOptional(c)
+	url := c.Flags().String("url", "", "the `URL` of the node's metrics server; defaults to the address configured in --home")
+	ready := c.Flags().Bool("ready", false, "check whether the node is ready for clients")
+	f := addOptionalNodeFlags(c)
 	rpc, timeout := c.Flags().Lookup("rpc"), c.Flags().Lookup("timeout")
-	rpc.Usage = "the `URL` of the node's JSON-RPC, in place of its metrics server"
+	rpc.Usage = "check the node at this JSON-RPC `URL` instead of using its metrics server"
 	f.timeout, timeout.DefValue = healthTimeout, healthTimeout.String()
 	c.MarkFlagsMutuallyExclusive("url", "rpc")
-	return running(c, func(c *cobra.Command, _ []string) error {
+	return withAction(c, func(c *cobra.Command, _ []string) error {
 		if len(f.urls) > 0 {
 			return f.health(c, *ready)
 		}
@@ -59,55 +58,54 @@ func newHealth() *cobra.Command {
 		if *ready {
 			path = "/readyz"
 		}
-		h, err := askHealth(c.Context(), base+path, f.timeout)
+		h, err := fetchHealth(c.Context(), base+path, f.timeout)
 		if err != nil {
-			return fails(exitUnhealthy, err, "is the node running, and is this its metrics server?")
+			return exitError(exitUnhealthy, err, "check that the node is running and that this is the address of its metrics server")
 		}
 		return showHealth(c, h)
 	})
 }
 
-func showHealth(c *cobra.Command, h node.Health) error {
+func showHealth(c *cobra.Command, h monitor.Health) error {
 	if !h.OK {
-		return fails(exitUnhealthy, errors.New(strings.Join(h.Reasons, "; ")), "")
+		return exitError(exitUnhealthy, errors.New(strings.Join(h.Reasons, "; ")), "")
 	}
 	return show(c, h, fmt.Sprintf("ok, at height %d\n", h.Height))
 }
 
-// health asks over JSON-RPC, where whoever answers is well.
+// health checks a node over JSON-RPC. Any node that responds counts as healthy.
 func (f *nodeFlags) health(c *cobra.Command, ready bool) error {
 	err := fromClient(f.with(c.Context(), func(ctx context.Context, n *client.Client) error {
 		s, err := n.Status(ctx)
 		if err != nil {
 			return err
 		}
-		h := node.Health{OK: true, Height: s.Height, Reasons: []string{}}
+		h := monitor.Health{OK: true, Height: s.Height, Reasons: []string{}}
 		if ready && (s.CatchingUp || s.Halted != "") {
-			h.OK, h.Reasons = false, []string{cmp.Or(s.Halted, s.Reason, "it is catching up with the network")}
+			h.OK, h.Reasons = false, []string{cmp.Or(s.Halted, s.Reason, "the node is catching up with the network")}
 		}
 		return showHealth(c, h)
 	}))
-	if e, is := errors.AsType[*failure](err); is && e.code == exitUnreachable {
+	if e, ok := errors.AsType[*failure](err); ok && e.code == exitUnreachable {
 		e.code = exitUnhealthy
 	}
 	return err
 }
 
-// metricsURL is where the node in home serves its health to its own machine.
+// metricsURL returns the local URL of the metrics server of the node in home.
 func metricsURL(home string) (string, error) {
 	settings, err := loadConfig(home)
 	if err != nil {
 		return "", err
 	}
-	listen := settings.Metrics.Listen
-	if listen == "" {
-		return "", fails(exitConfig, fmt.Errorf("the node in %s serves no metrics", home), "set metrics.listen")
+	if settings.Metrics.Listen == "" {
+		return "", exitError(exitConfig, fmt.Errorf("the node in %s has its metrics server disabled", home), "set metrics.listen")
 	}
-	return node.LocalURL("http", listen), nil
+	return api.LocalURL("http", settings.Metrics.Listen), nil
 }
 
-func askHealth(ctx context.Context, url string, limit time.Duration) (node.Health, error) {
-	var h node.Health
+func fetchHealth(ctx context.Context, url string, limit time.Duration) (monitor.Health, error) {
+	var h monitor.Health
 	ctx, cancel := awake.WithTimeout(ctx, limit)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
@@ -127,13 +125,13 @@ func askHealth(ctx context.Context, url string, limit time.Duration) (node.Healt
 		err = json.Unmarshal(body, &h)
 	}
 	if err != nil || response.StatusCode != http.StatusOK && response.StatusCode != http.StatusServiceUnavailable {
-		return h, fmt.Errorf("%s does not answer as a node does (%s)", url, response.Status)
+		return h, fmt.Errorf("%s did not return a node's health report (%s)", url, response.Status)
 	}
 	return h, nil
 }
 
 func newStatus() *cobra.Command {
-	return reading(&cobra.Command{
+	return readCommand(&cobra.Command{
 		Use:     "status",
 		Short:   "Show a node's network, height and version",
 		Example: "  tally status\n  tally status --rpc http://node1:8545 --json",
@@ -148,11 +146,13 @@ func statusText(s *wire.Status) string {
 	if s.CatchingUp {
 		state = "catching up with the network"
 	}
-	if s.Reason != "" {
+	if s.Reason != "" && state == "up to date" {
+		state += ", but " + s.Reason
+	} else if s.Reason != "" {
 		state += ": " + s.Reason
 	}
 	if s.Halted != "" {
-		state = "and no further: " + s.Halted
+		state = "halted: " + s.Halted
 	}
 	retained := ""
 	if s.EarliestHeight != 0 {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/compat/surface"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Command lines that were written for the released commit work.
@@ -23,13 +23,10 @@ func TestCommandLineStays(t *testing.T) {
 func TestTransactionFileStays(t *testing.T) {
 	var changes []string
 	old := surface.Baseline(t, "transaction.json")
-	if _, _, err := parseTx(old); err != nil {
+	if _, err := txfile.Parse(old); err != nil {
 		changes = append(changes, fmt.Sprintf("one that the released program wrote is refused: %v", err))
 	}
-	now, err := json.MarshalIndent(sampleTx(t), "", " ")
-	if err != nil {
-		t.Fatal(err)
-	}
+	now := sampleTxJSON(t)
 	if !bytes.Equal(bytes.TrimSpace(old), now) {
 		changes = append(changes, fmt.Sprintf("it has other content, which the released program may refuse: %s", now))
 	}
@@ -37,19 +34,31 @@ func TestTransactionFileStays(t *testing.T) {
 }
 
 // sampleTx is a transaction that one has signed.
-func sampleTx(t *testing.T) *txFile {
+func sampleTx(t *testing.T) *txfile.File {
 	t.Helper()
 	key, err := crypto.PrivateKeyFromBytes(bytes.Repeat([]byte{1}, 32))
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := &txFile{NetworkID: "test-1", ChainID: 7, Tx: ledger.Body{Sender: key.Address(), Nonce: 5, ValidUntil: 1_800_000_000, Memo: "rent",
-		Op: &ledger.Transfer{Legs: []ledger.Leg{{From: key.Address(), To: crypto.Address{19: 2}, Asset: crypto.Address{19: 3}, Amount: ledger.NewAmount(12), Reference: "INV-1"}}}}}
-	network, err := file.network()
+	network, err := ledger.NewNetwork("test-1", 7, crypto.Address{}, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	signature, signer := key.Sign(network.TypedDataDigest(&file.Tx)), key.Address()
-	file.Signatures = []wire.Signature{{Signature: signature[:], Signer: &signer}}
+	file := &txfile.File{Network: network, Body: ledger.Body{Sender: key.Address(), Nonce: 5, ValidUntil: 1_800_000_000, Memo: "rent",
+		Op: &ledger.Transfer{Legs: []ledger.Leg{{From: key.Address(), To: crypto.Address{19: 2}, Asset: crypto.Address{19: 3}, Amount: ledger.NewAmount(12), Reference: "INV-1"}}}}}
+	file.Add(ledger.SchemeTypedData, key.Sign(network.TypedDataDigest(&file.Body)), key.Address())
 	return file
+}
+
+// sampleTxJSON is sampleTx with the indentation of the recorded baseline.
+func sampleTxJSON(t *testing.T) []byte {
+	t.Helper()
+	data, err := sampleTx(t).Marshal()
+	if err == nil {
+		data, err = json.MarshalIndent(json.RawMessage(data), "", " ")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
 }

@@ -8,31 +8,28 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func newTransfer() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "transfer",
-		Short: "Pay somebody",
-		Long: "Move an amount of an asset from the sender's account to another. For several legs or several\n" +
-			"signers see `tally tx build`.",
+		Short: "Send a payment",
+		Long:  "Transfer an amount of an asset from the sender's account to another account. For several legs or signers, use `tally tx build`.",
 		Example: "  tally transfer --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 12.34\n" +
 			"  tally transfer --from 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --asset USD --amount 5 --reference invoice-17 --yes",
 	}
-	to := c.Flags().String("to", "", "the `address` that receives")
-	m := moneyFlags{}
-	m.add(c)
-	required(c, "to", "asset", "amount")
-	return sending(c, func(o *offer) ledger.Operation {
+	to := c.Flags().String("to", "", "recipient's `ADDRESS`")
+	m := addMoneyFlags(c)
+	required(c, "to")
+	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		leg := ledger.Leg{To: o.address(*to), Reference: m.reference}
-		leg.Asset, leg.Amount = o.money(m)
+		leg.Asset, leg.Amount = o.money(m.asset, m.amount)
 		leg.From = o.from.Address
 		return &ledger.Transfer{Legs: []ledger.Leg{leg}}
 	})
 }
 
-// required marks flags that a command cannot do without.
+// required marks flags as mandatory.
 func required(c *cobra.Command, names ...string) {
 	for _, name := range names {
 		if err := c.MarkFlagRequired(name); err != nil {
@@ -41,28 +38,28 @@ func required(c *cobra.Command, names ...string) {
 	}
 }
 
-// moneyFlags say how much of what.
+const referenceUsage = "public `TEXT` of up to 35 bytes for the recipient's records, such as an invoice number"
+
+// moneyFlags specify an asset, an amount and a reference.
 type moneyFlags struct {
 	asset, amount, reference string
 }
 
-func (m *moneyFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&m.asset, "asset", "", "the `symbol` or address of the asset")
-	c.Flags().StringVar(&m.amount, "amount", "", "how much, as people write it, such as 12.34")
-	c.Flags().StringVar(&m.reference, "reference", "", "up to 35 bytes of text for the recipient's books, visible to everybody")
+func addMoneyFlags(c *cobra.Command) *moneyFlags {
+	m := &moneyFlags{}
+	c.Flags().StringVar(&m.asset, "asset", "", "symbol or address of the `ASSET`")
+	c.Flags().StringVar(&m.amount, "amount", "", "decimal `AMOUNT`, such as 12.34")
+	c.Flags().StringVar(&m.reference, "reference", "", referenceUsage)
+	required(c, "asset", "amount")
+	return m
 }
 
-// read finds the asset and the amount in its smallest unit.
-func (m *moneyFlags) read(ctx context.Context, node *client.Client) (crypto.Address, ledger.Amount, error) {
-	asset, err := findAsset(ctx, node, m.asset)
+// parseMoney looks up the asset and converts the amount to the asset's smallest unit.
+func parseMoney(ctx context.Context, node *client.Client, name, decimal string) (crypto.Address, ledger.Amount, error) {
+	asset, err := findAsset(ctx, node, name)
 	if err != nil {
 		return crypto.Address{}, ledger.Amount{}, err
 	}
-	amount, err := client.ParseDecimal(m.amount, asset.Decimals)
-	return asset.Asset, amount, fails(exitUsage, err, "")
-}
-
-// money writes an amount with its symbol.
-func money(amount ledger.Amount, asset *wire.Asset) string {
-	return client.FormatDecimal(amount, asset.Decimals) + " " + asset.Symbol
+	amount, err := client.ParseDecimal(decimal, asset.Decimals)
+	return asset.Asset, amount, exitError(exitUsage, err, "")
 }

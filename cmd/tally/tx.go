@@ -4,21 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// buildFlags are what tx build makes a transaction from.
+// buildFlags are the flags of tx build.
 type buildFlags struct {
-	node      nodeFlags
+	node      *nodeFlags
 	body      string
 	sender    string
 	legs      []string
@@ -33,97 +35,72 @@ type buildFlags struct {
 func newTxBuild() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "build",
-		Short: "Write a transaction to a file, for its signers",
-		Long: "Write an unsigned transaction to a file, which goes from signer to signer (`tally tx sign`) and is\n" +
-			"then sent (`tally tx send`). It is made from legs FROM:TO:ASSET:AMOUNT or FROM:TO:ASSET:AMOUNT:REFERENCE,\n" +
-			"which are applied together or not at all; or with --body from the JSON form of a transaction. With\n" +
-			"--body, --network-id and --chain-id no node is needed.",
+		Short: "Write an unsigned transaction to a file",
+		Long: "Write an unsigned transaction to a file. Each signer then runs `tally tx sign` on it, and anyone can submit it with `tally tx send`.\n\n" +
+			"Give either one or more --leg flags, which are applied atomically, or --body with the transaction in JSON. No node is needed if you give --body, --network-id and --chain-id.",
 		Example: "  tally tx build --leg 0xf39F…:0x7099…:EUR:100:invoice-7 --leg 0x7099…:0xf39F…:GOLD:1.5 --out swap.json\n" +
 			"  tally tx build --body body.json --network-id my-network --chain-id 7077 --out tx.json",
 	}
-	f := buildFlags{}
-	f.node.add(c)
-	c.Flags().StringVar(&f.body, "body", "", "the `file` with the transaction in JSON, - for standard input")
-	c.Flags().StringVar(&f.sender, "sender", "", "the `address` whose nonce it takes; left out, that of the first leg")
-	c.Flags().StringArrayVar(&f.legs, "leg", nil, "a movement `FROM:TO:ASSET:AMOUNT[:REFERENCE]`; may be repeated")
-	c.Flags().StringVar(&f.memo, "memo", "", "up to 256 bytes of text, visible to everybody")
-	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "the nonce; defaults to the sender's next free one")
-	durationVar(c, &f.validFor, "valid-for", 24*time.Hour, "how long it may be included; 0 is for ever")
-	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's ID, to build without a node")
-	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the network's chain ID, to build without a node")
-	c.Flags().StringVar(&f.out, "out", "-", "the `file` to write, - for standard output")
-	return running(c, func(c *cobra.Command, _ []string) error { return f.build(c) })
+	f := buildFlags{node: addNodeFlags(c)}
+	c.Flags().StringVar(&f.body, "body", "", "read the transaction in JSON from `FILE`, or - for standard input")
+	c.Flags().StringVar(&f.sender, "sender", "", "`ADDRESS` whose nonce is used; defaults to the first leg's payer")
+	c.Flags().StringArrayVar(&f.legs, "leg", nil, "add a payment `LEG`, written as FROM:TO:ASSET:AMOUNT[:REFERENCE]; can be repeated")
+	c.Flags().StringVar(&f.memo, "memo", "", "public `TEXT` of up to 256 bytes")
+	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "use nonce `N`; defaults to the sender's next free nonce")
+	durationVar(c, &f.validFor, "valid-for", 24*time.Hour, "time until the transaction expires; 0 means no expiry")
+	c.Flags().StringVar(&f.networkID, "network-id", "", "network `ID`, for building without a node")
+	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "chain `ID`, for building without a node")
+	c.Flags().StringVar(&f.out, "out", "-", "write to `FILE`, or - for standard output")
+	return withAction(c, func(c *cobra.Command, _ []string) error { return f.build(c) })
 }
 
 func (f *buildFlags) build(c *cobra.Command) error {
 	switch {
 	case (f.body == "") == (len(f.legs) == 0):
-		return fails(exitUsage, errors.New("give either --body or one or more --leg"), "run `tally tx build --help`")
+		return exitError(exitUsage, errors.New("give either --body or one or more --leg flags"), "run `tally tx build --help`")
 	case (f.networkID == "") != (f.chainID == 0):
-		return fails(exitUsage, errors.New("--network-id and --chain-id go together"), "`tally status` shows both")
+		return exitError(exitUsage, errors.New("--network-id and --chain-id must be used together"), "`tally status` shows both")
 	case f.networkID != "" && f.body == "":
-		return fails(exitUsage, errors.New("legs need a node, which knows the assets"), "leave --network-id out, or give --body")
+		return exitError(exitUsage, errors.New("--leg needs a node to look up the assets"), "omit --network-id and --chain-id, or use --body")
 	}
 	if f.networkID != "" {
 		network, err := ledger.NewNetwork(f.networkID, f.chainID, crypto.Address{}, 0)
 		if err != nil {
-			return fails(exitUsage, err, "")
+			return exitError(exitUsage, err, "")
 		}
-		return f.fromBody(c, network, func(body ledger.Body) error { return writeNumbered(c, f.out, network, body) })
-	}
-	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-		if f.body != "" {
-			return f.fromBody(c, node.Network(), func(body ledger.Body) error { return writeDraft(ctx, c, node, f.out, body, true) })
-		}
-		body, err := f.fromLegs(ctx, c, node)
+		body, err := f.fromBody(c, network)
 		if err != nil {
 			return err
 		}
-		return writeDraft(ctx, c, node, f.out, body, c.Flags().Changed("nonce"))
+		return writeDraft(c, f.out, network, &body, true)
+	}
+	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) (err error) {
+		var body ledger.Body
+		if f.body != "" {
+			body, err = f.fromBody(c, node.Network())
+		} else {
+			body, err = f.fromLegs(ctx, c, node)
+		}
+		if err != nil {
+			return err
+		}
+		warnOfRejection(c, predictRejection(ctx, node, body))
+		return writeDraft(c, f.out, node.Network(), &body, f.body != "" || c.Flags().Changed("nonce"))
 	})
 }
 
-func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network, write func(ledger.Body) error) error {
-	data, err := readLimited(c, f.body)
+func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network) (body ledger.Body, err error) {
+	data, err := readInput(c, f.body, txfile.MaxBytes)
 	if err != nil {
-		return err
+		return body, err
 	}
-	var body ledger.Body
-	if err := strictly(data, &body); err != nil {
-		return fails(exitConfig, fmt.Errorf("transaction in %s: %w", f.body, err), "")
+	if err := jsonfile.UnmarshalStrict(data, jsonfile.SchemaOf(&body), &body); err != nil {
+		return body, exitError(exitConfig, fmt.Errorf("transaction in %s: %w", f.body, err), "")
 	}
-	if code := checkUnsettled(network, &body); code != ledger.Applied {
-		return client.InvalidBody(&body, code)
+	if code := txfile.CheckBody(network, &body); code != ledger.Applied {
+		return body, client.InvalidBody(&body, code)
 	}
-	return write(body)
-}
-
-// writeDraft writes an unsigned transaction. Unless the user chose its nonce, it gets
-// the first nonce from body.Nonce on that no other local draft or payment has.
-func writeDraft(ctx context.Context, c *cobra.Command, node *client.Client, name string, body ledger.Body, explicitNonce bool) (err error) {
-	warnOfRejection(ctx, c, node, body)
-	if explicitNonce {
-		return writeNumbered(c, name, node.Network(), body)
-	}
-	if err := mayReplace(name); err != nil {
-		return err
-	}
-	if _, err := os.Stat(name); err == nil {
-		warn(c, "%s is replaced by a draft with a new nonce; copies of the old draft can still be signed and paid", name)
-	}
-	if body.Nonce, err = nonceFileOf(node.Network(), body.Sender).reserveDraft(c, body.Nonce, body.ValidUntil); err != nil {
-		return err
-	}
-	return writeUnsigned(c, name, node.Network(), body)
-}
-
-// writeNumbered writes an unsigned transaction under the nonce that the user chose.
-func writeNumbered(c *cobra.Command, name string, network *ledger.Network, body ledger.Body) error {
-	if err := mayReplace(name); err != nil {
-		return err
-	}
-	nonceFileOf(network, body.Sender).claim(&body)
-	return writeUnsigned(c, name, network, body)
+	return body, nil
 }
 
 func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, error) {
@@ -145,15 +122,16 @@ func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *clien
 			return body, err
 		}
 	}
-	fill := sendFlags{nonce: f.nonce, validFor: f.validFor, memo: f.memo}
-	return fill.body(ctx, c, node, sender, transfer)
+	flags := sendFlags{nonce: f.nonce, validFor: f.validFor, memo: f.memo}
+	body, err := flags.body(ctx, c, node, sender, transfer)
+	return body, withHint(err, client.NameNotPermitted, "name one of the key's accounts with --sender")
 }
 
 // parseLeg reads FROM:TO:ASSET:AMOUNT[:REFERENCE].
 func parseLeg(ctx context.Context, node *client.Client, text string) (leg ledger.Leg, err error) {
 	parts := strings.SplitN(text, ":", 5)
 	if len(parts) < 4 {
-		return leg, fails(exitUsage, fmt.Errorf("--leg %q: want FROM:TO:ASSET:AMOUNT[:REFERENCE]", text), "")
+		return leg, exitError(exitUsage, fmt.Errorf("--leg %q: expected FROM:TO:ASSET:AMOUNT[:REFERENCE]", text), "")
 	}
 	if leg.From, err = parseAddress(parts[0]); err != nil {
 		return leg, err
@@ -161,34 +139,25 @@ func parseLeg(ctx context.Context, node *client.Client, text string) (leg ledger
 	if leg.To, err = parseAddress(parts[1]); err != nil {
 		return leg, err
 	}
-	m := moneyFlags{asset: parts[2], amount: parts[3]}
-	asset, amount, err := m.read(ctx, node)
-	if err != nil {
-		return leg, err
-	}
-	leg.Asset, leg.Amount = asset, amount
 	if len(parts) == 5 {
 		leg.Reference = parts[4]
 	}
-	return leg, nil
+	leg.Asset, leg.Amount, err = parseMoney(ctx, node, parts[2], parts[3])
+	return leg, err
 }
 
 func newTxSend() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send FILE",
-		Short: "Send a signed transaction file, and wait for the receipt",
-		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. Sending\n" +
-			"the same file again never pays twice. After exit code 8 the outcome is unknown: run the command again.",
+		Short: "Send a signed transaction file and wait for the receipt",
+		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. Sending the same file again never pays twice. After exit code 8 the outcome is unknown: run the command again.\n\n" +
+			"If a transaction file has more signatures than the accounts need, the surplus signatures are dropped and reported. The file is not changed.",
 		Example: "  tally tx send swap.json\n" +
 			"  tally tx send swap.json --rpc http://node1:8545,http://node2:8545 --json",
 	}
-	f := nodeFlags{}
-	f.add(c)
-	return running(c, func(c *cobra.Command, arguments []string) error {
-		t, network, err := readTx(c, arguments[0])
-		if err == nil {
-			err = t.checkSettled(c, arguments[0])
-		}
+	f := addNodeFlags(c)
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		t, err := readFinal(c, arguments[0])
 		if err != nil {
 			return err
 		}
@@ -196,29 +165,60 @@ func newTxSend() *cobra.Command {
 		if err != nil { // an earlier command may have sent the file
 			unsent := asFailure(fromClient(err))
 			unsent.payment = paymentReport{Outcome: wire.OutcomeUnknown, File: arguments[0]}
-			if raw, err := t.raw(network); err == nil {
+			if raw, err := t.Raw(t.Network); err == nil {
 				hash := crypto.Keccak256(raw)
 				unsent.payment.Hash = &hash
 			}
 			return unsent
 		}
 		defer done()
-		return t.send(ctx, c, node, arguments[0])
+		return sendFile(ctx, c, node, t, arguments[0])
 	})
 }
 
-func (t *txFile) send(ctx context.Context, c *cobra.Command, node *client.Client, name string) error {
-	if err := t.ofNetwork(name, node.Network()); err != nil {
+func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string) error {
+	if err := checkNetwork(t, name, node); err != nil {
 		return err
 	}
-	raw, err := t.raw(node.Network())
+	receipt, err := submitFile(ctx, node, t)
+	if needed := withoutSurplus(ctx, c, node, t, err); needed != nil {
+		receipt, err = submitFile(ctx, node, needed)
+	}
+	return reportOutcome(c, clearsign.Online(ctx, node), receipt, withPolicyHint(ctx, node, err), func() string { return name })
+}
+
+func submitFile(ctx context.Context, node *client.Client, t *txfile.File) (*wire.Receipt, error) {
+	raw, err := t.Raw(node.Network())
+	switch {
+	case err != nil:
+		return nil, err
+	case t.IsRecord:
+		return node.ResumePayment(ctx, raw)
+	}
+	return node.SubmitAndWait(ctx, raw)
+}
+
+// withoutSurplus returns a copy of t with only the signatures that the accounts' current keys need, if a node has
+// rejected t for having too many. Otherwise it returns nil. The copy has the same body, so it is the same payment. The
+// file keeps all its signatures, because a later attempt may need different signatures if the keys change.
+func withoutSurplus(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, rejection error) *txfile.File {
+	e, rejected := errors.AsType[*client.Error](rejection)
+	if t.IsRecord || !rejected || e.LedgerCode != ledger.CodeSuperfluous && e.LedgerCode != ledger.CodeTooManySignatures {
+		return nil
+	}
+	progress, err := t.Progress(ctx, node.Authority)
 	if err != nil {
-		return err
+		warn(c, "cannot read the accounts' keys to choose which signatures to send: %v", err)
+		return nil
 	}
-	submit := node.SubmitAndWait
-	if t.Format == recordFormat {
-		submit = node.ResumePayment
+	// If an account is unchecked, the surplus is a guess. A wrong guess is harmless, because the node rejects the copy.
+	surplus := progress.Surplus(t.Signers())
+	needed := t.Without(surplus)
+	if len(surplus) == 0 || len(needed.Signatures) == 0 {
+		return nil
 	}
-	receipt, err := submit(ctx, raw)
-	return reportOutcome(c, describerOf(ctx, node), receipt, err, func() string { return name })
+	for _, key := range surplus {
+		warn(c, "the signature of %s is dropped: %s", key, progress.WhySurplus(key))
+	}
+	return needed
 }

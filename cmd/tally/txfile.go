@@ -1,371 +1,180 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"slices"
-	"strings"
-	"time"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/client/noncefile"
+	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// txFile is a transaction on its way from one signer to the next, as a file.
-// Everything that a signature binds stands in it, so it can be signed on a
-// machine that reaches no node.
-type txFile struct {
-	Format     string           `json:"format,omitempty"` // recordFormat, or empty
-	NetworkID  string           `json:"networkId"`
-	ChainID    uint64           `json:"chainId"`
-	Tx         ledger.Body      `json:"tx"`
-	Signatures []wire.Signature `json:"signatures"`
+// readInput reads a text file of at most limit bytes. The name - means standard input.
+func readInput(c *cobra.Command, name string, limit int) ([]byte, error) {
+	data, err := readBytes(c, name, limit)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = textfile.Decode(data); err != nil {
+		return nil, exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
+	}
+	return data, nil
 }
 
-// maxTxFileBytes bounds a file: 4096 legs with references have about 1.2 MiB.
-const maxTxFileBytes = 4 << 20
-
-// network is the network as far as signatures are concerned.
-func (t *txFile) network() (*ledger.Network, error) {
-	return ledger.NewNetwork(t.NetworkID, t.ChainID, crypto.Address{}, 0)
-}
-
-// readLimited reads the text of a file, or of standard input where the name is -.
-func readLimited(c *cobra.Command, name string) ([]byte, error) {
-	return readAtMost(c, name, maxTxFileBytes, "a transaction")
-}
-
-// readAtMost is readLimited for what can be of another size.
-func readAtMost(c *cobra.Command, name string, limit int, what string) ([]byte, error) {
+// readBytes is like readInput, but does not decode the text.
+func readBytes(c *cobra.Command, name string, limit int) ([]byte, error) {
 	in := c.InOrStdin()
 	if name != "-" {
 		file, err := os.Open(name)
 		if err != nil {
-			return nil, fails(exitConfig, err, "")
+			return nil, exitError(exitConfig, err, "")
 		}
 		defer file.Close()
 		in = file
 	}
 	data, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
 	if err == nil && len(data) > limit {
-		err = fmt.Errorf("longer than %s can be: at most %d bytes", what, limit)
-	}
-	if err == nil {
-		data, err = textfile.Decode(data)
+		err = fmt.Errorf("the file exceeds the limit of %d bytes", limit)
 	}
 	if err != nil {
-		return nil, fails(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
+		return nil, exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
 	}
 	return data, nil
 }
 
-func readTx(c *cobra.Command, name string) (*txFile, *ledger.Network, error) {
-	data, err := readLimited(c, name)
+const unreadableTxHint = "if this file was ever sent, it may have been paid: check `tally account history` before you build another"
+
+func readTx(c *cobra.Command, name string) (*txfile.File, error) {
+	data, err := readInput(c, name, txfile.MaxBytes)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	t, network, err := parseTx(data)
+	t, err := txfile.Parse(data)
 	if err != nil {
-		return nil, nil, fails(exitConfig, fmt.Errorf("transaction file %s: %w", name, err), "if this file was ever sent, it may have been paid: check `tally account history` before you build another")
+		return nil, exitError(exitConfig, fmt.Errorf("transaction file %s: %w", name, err), unreadableTxHint)
 	}
-	return t, network, nil
+	return t, nil
 }
 
-// readDraft reads a file for a command that changes or copies signatures. It rejects
-// payment records, because their signatures identify the payment.
-func readDraft(c *cobra.Command, name string) (*txFile, *ledger.Network, error) {
-	t, network, err := readTx(c, name)
-	if err == nil && t.Format == recordFormat {
-		err = fails(exitConfig, fmt.Errorf("%s is a payment record, which is already signed", name), "use `tally tx send` to finish the payment")
+// readDraft reads a file for a command that changes or copies signatures. It rejects payment records: a record
+// with different signatures would identify a different payment.
+func readDraft(c *cobra.Command, name string) (*txfile.File, error) {
+	t, err := readTx(c, name)
+	if err == nil && t.IsRecord {
+		err = exitError(exitConfig, fmt.Errorf("%s is a payment record, which is already signed", name), "use `tally tx send` to finish the payment")
 	}
-	return t, network, err
+	return t, err
 }
 
-// parseTx reads the content of a transaction file strictly.
-func parseTx(data []byte) (*txFile, *ledger.Network, error) {
-	var t txFile
-	if err := strictly(data, &t); err != nil {
-		return nil, nil, err
+// readFinal reads a file for a command that reports an outcome. It rejects a payment
+// record if the command that wrote the record is still running and could sign again.
+func readFinal(c *cobra.Command, name string) (*txfile.File, error) {
+	t, err := readTx(c, name)
+	if err != nil || !t.IsRecord {
+		return t, err
 	}
-	if t.Format != "" && t.Format != recordFormat {
-		return nil, nil, fmt.Errorf("this release does not support the format %q", t.Format)
+	if name == "-" {
+		return nil, exitError(exitUsage, errors.New("a payment record cannot be read from standard input"), "give the path of the file")
 	}
-	if t.Format == recordFormat && len(t.Signatures) == 0 {
-		// Without its signatures, the record's own payment would look like another sender's.
-		return nil, nil, errors.New("the payment record has no signatures")
+	inUse, err := t.InUse(name)
+	if inUse {
+		return nil, &failure{code: exitPending, name: "recordInUse", payment: paymentReport{Outcome: wire.OutcomeUnknown, File: name},
+			err: fmt.Errorf("the command that writes %s is still running", name)}
 	}
-	network, err := t.network()
-	if err != nil {
-		return nil, nil, err
-	}
-	if code := checkUnsettled(network, &t.Tx); code != ledger.Applied {
-		return nil, nil, fmt.Errorf("%s: %s", code, client.InvalidBody(&t.Tx, code).Message)
-	}
-	if len(t.Signatures) > ledger.MaxSignatures {
-		return nil, nil, fmt.Errorf("%d signatures: at most %d", len(t.Signatures), ledger.MaxSignatures)
-	}
-	for i := range t.Signatures {
-		if err := t.recover(network, i); err != nil {
-			return nil, nil, err
-		}
-	}
-	return &t, network, nil
+	return t, exitError(exitConfig, err, unreadableTxHint)
 }
 
-// checkUnsettled is CheckBody for a network whose settlement asset is not
-// known: only a node can tell a cancel from another transfer of nothing.
-func checkUnsettled(network *ledger.Network, body *ledger.Body) ledger.Code {
-	if t, is := body.Op.(*ledger.Transfer); is && len(t.Legs) == 1 && t.Legs[0].Amount.IsZero() && t.Legs[0].From == t.Legs[0].To {
-		return ledger.Applied
+// checkNetwork rejects a node that is not on the file's network.
+func checkNetwork(t *txfile.File, name string, node *client.Client) error {
+	if n := node.Network(); n.ID != t.Network.ID || n.ChainID != t.Network.ChainID {
+		return exitError(exitConfig, fmt.Errorf("%s is for the network %s (chain %d), but the node is on %s (chain %d)",
+			name, t.Network.ID, t.Network.ChainID, n.ID, n.ChainID), "use --rpc to select a node on the file's network")
 	}
-	return ledger.CheckBody(network, body)
-}
-
-// recover fills in who made signature i, and checks what the file says of it.
-func (t *txFile) recover(network *ledger.Network, i int) error {
-	s := &t.Signatures[i]
-	if s.Scheme > uint8(ledger.SchemeBodyHash) {
-		return fmt.Errorf("signature %d: scheme %d is neither 0 nor 1", i, s.Scheme)
-	}
-	signature, err := crypto.ParseSignature(s.Signature)
-	if err != nil {
-		return fmt.Errorf("signature %d: %w", i, err)
-	}
-	signer, err := crypto.Recover(network.Digest(&t.Tx, ledger.Scheme(s.Scheme)), signature)
-	if err != nil {
-		return fmt.Errorf("signature %d: %w", i, err)
-	}
-	if s.Signer != nil && *s.Signer != signer {
-		return fmt.Errorf("signature %d is said to be of %s, but it is not over this transaction by that key: the transaction was changed after it was signed, or the signature is damaged", i, *s.Signer)
-	}
-	for _, before := range t.Signatures[:i] {
-		if *before.Signer == signer {
-			return fmt.Errorf("signature %d: %s has signed already", i, signer)
-		}
-	}
-	s.Signer, s.Signature = &signer, signature[:]
 	return nil
 }
 
-func (t *txFile) marshal() ([]byte, error) {
-	if t.Signatures == nil {
-		t.Signatures = []wire.Signature{}
+// writeTx replaces a file atomically. The name - means standard output.
+func writeTx(c *cobra.Command, name string, t *txfile.File) error {
+	if name != "-" {
+		return exitError(exitFailed, t.Save(name), "")
 	}
-	data, err := json.MarshalIndent(t, "", "  ")
-	return append(data, '\n'), err
+	data, err := t.Marshal()
+	if err == nil {
+		_, err = c.OutOrStdout().Write(data)
+	}
+	return err
 }
 
-// write replaces the file atomically. - is standard output.
-func (t *txFile) write(c *cobra.Command, name string) error {
-	data, err := t.marshal()
-	if err != nil {
+// writeDraft writes an unsigned transaction, and replaces an existing file only if the file also holds an
+// unsigned transaction. Unless the user chose the nonce, the draft gets the first nonce from body.Nonce
+// onwards that no other local draft or payment has reserved, and body is updated.
+func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) error {
+	old, err := os.ReadFile(name)
+	if name != "-" && !errors.Is(err, fs.ErrNotExist) && (err != nil || !txfile.IsUnsigned(textfile.Plain(old))) {
+		return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", name), "choose another file, or remove this one")
+	}
+	if reserved := nonceFile(network, body.Sender); explicitNonce {
+		reserved.Claim(body)
+	} else {
+		if _, err := os.Stat(name); err == nil {
+			warn(c, "%s is replaced by a draft with a new nonce; copies of the old draft can still be signed and paid", name)
+		}
+		if body.Nonce, err = reserved.ReserveDraft(body.Nonce, body.ValidUntil); errors.Is(err, noncefile.ErrTooManyDrafts) {
+			return exitError(exitFailed, err, fmt.Sprintf("send some of them first, or delete %s if they are abandoned", reserved))
+		} else if err != nil {
+			warn(c, "cannot reserve a nonce (%v); this draft has a random nonce, so check that no other draft uses it", err)
+		}
+	}
+	if err := writeTx(c, name, &txfile.File{Network: network, Body: *body}); err != nil || name == "-" {
 		return err
 	}
-	if name == "-" {
-		_, err := c.OutOrStdout().Write(data)
-		return err
-	}
-	return fails(exitFailed, atomicfile.WriteFile(name, 0o600, data), "")
+	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(body)},
+		fmt.Sprintf("wrote %s (body hash %s)\nsign it with `tally tx sign %s` (add --rpc to see asset names), then send it with `tally tx send %s`\n",
+			name, network.BodyHash(body), shellWord(name), shellWord(name)))
 }
 
-// mayReplace keeps a new transaction from taking the place of what somebody has
-// signed, or of a file of another kind.
-func mayReplace(name string) error {
-	data, err := os.ReadFile(name)
-	if name == "-" || errors.Is(err, fs.ErrNotExist) {
+// nonceFile returns the file of nonce reservations that all of this user's commands share.
+func nonceFile(network *ledger.Network, sender crypto.Address) noncefile.File {
+	return noncefile.In(nodehome.UserPath("nonces"), network, sender)
+}
+
+// checkRecordUnused fails if an earlier command has already written the --record file. The error reports the
+// payment's outcome as unknown, because that command may have made the same payment.
+func checkRecordUnused(w *txfile.RecordWriter) error {
+	if w.Path == "" || w.Written() {
 		return nil
 	}
-	var old txFile
-	if err == nil && strictly(textfile.Plain(data), &old) == nil && len(old.Signatures) == 0 {
+	if w.Path == "-" {
+		return exitError(exitUsage, errors.New("--record needs a file, not standard output"), "")
+	}
+	_, err := os.Lstat(w.Path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
+	case err != nil:
+		return exitError(exitConfig, fmt.Errorf("--record: %w", err), "")
 	}
-	return fails(exitConfig, fmt.Errorf("%s already exists, and is no transaction without signatures", name), "choose another file, or remove that one")
+	return &failure{code: exitPending, name: "recordExists", payment: paymentReport{Outcome: wire.OutcomeUnknown, File: w.Path},
+		err: fmt.Errorf("%s already exists, so another command may have made this payment", w.Path)}
 }
 
-// writeUnsigned writes a transaction for others to sign.
-func writeUnsigned(c *cobra.Command, name string, network *ledger.Network, body ledger.Body) error {
-	t := txFile{NetworkID: network.ID, ChainID: network.ChainID, Tx: body}
-	if err := t.write(c, name); err != nil || name == "-" {
-		return err
+// saveUnresolved saves a transaction whose outcome is unknown in the user's directory.
+// It returns the path, or "" if the file cannot be written.
+func saveUnresolved(network *ledger.Network, tx *ledger.Tx, isRecord bool) string {
+	path := filepath.Join(nodehome.UserPath("payments"), tx.Hash.String()+".json")
+	if os.MkdirAll(filepath.Dir(path), 0o700) != nil || txfile.FromTx(network, tx, isRecord).Save(path) != nil {
+		return ""
 	}
-	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(&body)},
-		fmt.Sprintf("wrote %s (body hash %s)\nsign it with `tally tx sign %s` (with --rpc it names the assets), then send it with `tally tx send %s`\n",
-			name, network.BodyHash(&body), shellWord(name), shellWord(name)))
-}
-
-// text shows a transaction file, but for who has signed it.
-func (t *txFile) text(d describer, network *ledger.Network) string {
-	return d.statement(network, &t.Tx, time.Now()) +
-		fmt.Sprintf("body hash   %s\ndigest      %s (typed data)\n", network.BodyHash(&t.Tx), network.TypedDataDigest(&t.Tx))
-}
-
-// signers says who has signed, as far as that is known without a node.
-func (t *txFile) signers() string {
-	var b strings.Builder
-	for _, account := range t.Tx.Authorisers() {
-		state := "not signed with its own key"
-		if t.has(account) {
-			state = "signed"
-		}
-		fmt.Fprintf(&b, "%s  %s\n", account, state)
-	}
-	for _, s := range t.Signatures {
-		if !slices.Contains(t.Tx.Authorisers(), *s.Signer) {
-			fmt.Fprintf(&b, "%s  signed, as a key of another account\n", *s.Signer)
-		}
-	}
-	return b.String()
-}
-
-func (t *txFile) raw(network *ledger.Network) ([]byte, error) {
-	signatures := make([]ledger.Signature, len(t.Signatures))
-	for i, s := range t.Signatures {
-		signatures[i] = ledger.Signature{Scheme: ledger.Scheme(s.Scheme), Signature: crypto.Signature(s.Signature)}
-	}
-	tx, code := ledger.Build(network, t.Tx, signatures)
-	if code != ledger.Applied {
-		return nil, client.Rejected(code)
-	}
-	return tx.Raw, nil
-}
-
-// progress is how far a transaction file has come: whose signatures count for
-// what, by the keys that act for its accounts now.
-type progress struct {
-	Accounts []accountProgress `json:"accounts"`
-	// Superfluous signers are needed by no account. The ledger refuses a
-	// transaction that has any.
-	Superfluous []crypto.Address `json:"superfluous"`
-	// Complete says that every account reaches its threshold, and that no
-	// signature is superfluous: it can be sent.
-	Complete bool `json:"complete"`
-}
-
-// accountProgress is that of one account that must authorise the transaction.
-type accountProgress struct {
-	Account   crypto.Address `json:"account"`
-	Weight    uint64         `json:"weight"`    // of the signatures that there are
-	Threshold uint64         `json:"threshold"` // the weight that it needs; 0: there is no such account
-	Signed    []ledger.Key   `json:"signed"`
-	Missing   []ledger.Key   `json:"missing"` // keys that could still sign
-}
-
-// count asks a node which keys act for the accounts of a transaction, and counts
-// the signatures.
-func (t *txFile) count(ctx context.Context, node *client.Client) (*progress, error) {
-	p := &progress{Accounts: []accountProgress{}, Superfluous: []crypto.Address{}, Complete: true}
-	needed := map[crypto.Address]bool{}
-	for _, account := range t.Tx.Authorisers() {
-		authority, err := node.Authority(ctx, account)
-		if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
-			authority, err = &wire.Authority{Account: account}, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		a := t.countOf(account, authority)
-		p.Complete = p.Complete && a.Threshold > 0 && a.Weight >= a.Threshold
-		for _, k := range a.Signed {
-			needed[k.Address] = needed[k.Address] || a.Weight-uint64(k.Weight) < a.Threshold
-		}
-		p.Accounts = append(p.Accounts, a)
-	}
-	for _, s := range t.Signatures {
-		if !needed[*s.Signer] {
-			p.Superfluous = append(p.Superfluous, *s.Signer)
-			p.Complete = false
-		}
-	}
-	return p, nil
-}
-
-func (t *txFile) countOf(account crypto.Address, authority *wire.Authority) accountProgress {
-	a := accountProgress{Account: account, Threshold: authority.Threshold, Signed: []ledger.Key{}, Missing: []ledger.Key{}}
-	for _, k := range authority.Keys {
-		if t.has(k.Address) {
-			a.Weight += uint64(k.Weight)
-			a.Signed = append(a.Signed, k)
-		} else {
-			a.Missing = append(a.Missing, k)
-		}
-	}
-	return a
-}
-
-func (t *txFile) has(signer crypto.Address) bool {
-	return slices.ContainsFunc(t.Signatures, func(s wire.Signature) bool { return *s.Signer == signer })
-}
-
-// text describes the signatures that the transaction has and needs.
-func (p *progress) text() string {
-	var b strings.Builder
-	for _, a := range p.Accounts {
-		state := fmt.Sprintf("%d of %d weights", a.Weight, a.Threshold)
-		switch {
-		case a.Threshold == 0:
-			state = "there is no such account"
-		case a.Weight >= a.Threshold:
-			state += ", complete"
-		}
-		fmt.Fprintf(&b, "account     %s  %s\n", a.Account, state)
-		for _, k := range a.Signed {
-			fmt.Fprintf(&b, "  signed    %s  weight %d\n", k.Address, k.Weight)
-		}
-		if a.Weight < a.Threshold {
-			for _, k := range a.Missing {
-				fmt.Fprintf(&b, "  may sign  %s  weight %d\n", k.Address, k.Weight)
-			}
-		}
-	}
-	for _, signer := range p.Superfluous {
-		fmt.Fprintf(&b, "superfluous %s has signed, and no account needs it: take that signature out of the file\n", signer)
-	}
-	return b.String()
-}
-
-// needs reports whether a further signature would bring an account nearer to its
-// threshold.
-func (p *progress) needs(signer crypto.Address) bool {
-	return slices.ContainsFunc(p.Accounts, func(a accountProgress) bool {
-		return a.Weight < a.Threshold && slices.ContainsFunc(a.Missing, func(k ledger.Key) bool { return k.Address == signer })
-	})
-}
-
-// check refuses the signature of who is not needed: the ledger refuses a
-// transaction that has one.
-func (p *progress) check(signer crypto.Address) error {
-	if p.needs(signer) {
-		return nil
-	}
-	for _, a := range p.Accounts {
-		if a.Account == signer && a.Threshold == 0 {
-			return fails(exitFailed, fmt.Errorf("there is no account %s, and so its key cannot sign", signer), "nothing was signed; "+notThere["account"])
-		}
-		if slices.ContainsFunc(a.Missing, func(k ledger.Key) bool { return k.Address == signer }) {
-			return fails(exitFailed, fmt.Errorf("%s need not sign: %d of %d weights for %s are there already", signer, a.Weight, a.Threshold, a.Account),
-				"nothing was signed: one signature too many makes the ledger refuse it")
-		}
-	}
-	return fails(exitFailed, fmt.Errorf("%s acts for no account that must authorise this transaction", signer),
-		"nothing was signed; `tally tx show` with --rpc shows which keys may sign")
-}
-
-// ofNetwork refuses a node of another network than the file's.
-func (t *txFile) ofNetwork(name string, network *ledger.Network) error {
-	if network.ID == t.NetworkID && network.ChainID == t.ChainID {
-		return nil
-	}
-	return fails(exitConfig, fmt.Errorf("%s is for the network %s (chain %d), and the node is of %s (chain %d)",
-		name, t.NetworkID, t.ChainID, network.ID, network.ChainID), "name a node of that network with --rpc")
+	return path
 }

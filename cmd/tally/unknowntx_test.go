@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -42,7 +44,7 @@ func TestUnknownTransactionOfOldBlocks(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err = getTx(t.Context(), node, crypto.Hash{1}, false)
+		err = showTx(t.Context(), &cobra.Command{}, node, crypto.Hash{1}, false)
 		if f := asFailure(err); f.code != exitNotFound || !strings.Contains(f.Error(), want) || f.payment.Outcome != wire.OutcomeUnknown {
 			t.Errorf("all blocks are kept: %t, and it says %v; %s", kept, err, f.hint)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -11,28 +12,28 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// version is that of a release, set by -ldflags '-X main.version=v1.2.3'.
+// version is set in release builds by -ldflags '-X main.version=v1.2.3'.
 var version string
 
-// versionInfo is what `tally version` says.
+// versionInfo is the output of `tally version`.
 type versionInfo struct {
 	Version  string `json:"version"`
-	Commit   string `json:"commit"`   // of the source; empty if unknown
+	Commit   string `json:"commit"`   // empty if unknown
 	Modified bool   `json:"modified"` // the source differed from that commit
-	Protocol uint64 `json:"protocol"` // of the ledger's rules
+	Protocol uint64 `json:"protocol"` // the latest supported protocol version
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	Recovery string `json:"recovery"` // the library that recovers signers
+	Recovery string `json:"recovery"` // the library that recovers public keys from signatures
 }
 
 func readBuild() versionInfo {
-	v := versionInfo{
-		Version: version, Protocol: ledger.Protocol, Go: runtime.Version(),
-		Platform: runtime.GOOS + "/" + runtime.GOARCH, Recovery: crypto.RecoveryLibrary,
-	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = &debug.BuildInfo{}
+	}
+	v := versionInfo{
+		Version: cmp.Or(version, info.Main.Version), Protocol: ledger.Protocol, Go: runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH, Recovery: crypto.RecoveryLibrary,
 	}
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -41,9 +42,6 @@ func readBuild() versionInfo {
 		case "vcs.modified":
 			v.Modified = s.Value == "true"
 		}
-	}
-	if v.Version == "" {
-		v.Version = info.Main.Version
 	}
 	if v.Version == "" || v.Version == "(devel)" {
 		v.Version = "dev"
@@ -54,7 +52,7 @@ func readBuild() versionInfo {
 func newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
-		Short:   "Say what this program was built from",
+		Short:   "Show version and build information",
 		Example: "  tally version --json",
 		RunE:    run(func(c *cobra.Command, _ []string) error { return showVersion(c) }),
 	}

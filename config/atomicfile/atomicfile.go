@@ -32,8 +32,8 @@ func WriteFile(path string, mode fs.FileMode, data []byte) error {
 	return nil
 }
 
-// WritePublic is WriteFile with mode 0644 regardless of the umask, for files that root writes and
-// a node that runs as another user reads.
+// WritePublic is WriteFile with mode 0644 regardless of the umask, so that a node that runs as
+// another user can read a file written by root.
 func WritePublic(path string, data []byte) error {
 	err := Write(path, 0o644, func(to io.Writer) error {
 		_ = to.(*os.File).Chmod(0o644) // some file systems have no modes
@@ -53,13 +53,13 @@ func Bytes(data []byte) func(io.Writer) error {
 	}
 }
 
-// Write is WriteFile for streamed content. If content fails, the file at path is unchanged.
+// Write is WriteFile for streamed content. If the content function fails, the file at path is unchanged.
 func Write(path string, mode fs.FileMode, content func(io.Writer) error) error {
 	return Install(path, mode, content, os.Rename)
 }
 
-// WriteNew is Write, but fails with fs.ErrExist if path exists. On a file system without hard
-// links, such as FAT, it cannot exclude a concurrent writer.
+// WriteNew is Write, but fails with fs.ErrExist if path exists. On a file system without hard links, such as FAT,
+// it may overwrite a file that another process creates at the same time.
 func WriteNew(path string, mode fs.FileMode, content func(io.Writer) error) error {
 	if _, err := os.Lstat(path); err == nil {
 		return fs.ErrExist
@@ -75,8 +75,8 @@ func WriteNew(path string, mode fs.FileMode, content func(io.Writer) error) erro
 	})
 }
 
-// Install is Write with a custom final step, which gives the synced temporary file its name.
-// For example, os.Link refuses to replace an existing file.
+// Install is Write with a custom final step, which gives the synced temporary file its final
+// name. For example, passing os.Link prevents replacing an existing file.
 func Install(path string, mode fs.FileMode, content func(io.Writer) error, install func(temporary, path string) error) error {
 	dir := filepath.Dir(path)
 	temporary := filepath.Join(dir, temporaryPrefix+rand.Text())
@@ -125,7 +125,7 @@ func Rename(from, to string) error {
 
 // SyncDir makes the creation, renaming and removal of entries in dir durable.
 func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" { // it cannot sync a directory
+	if runtime.GOOS == "windows" { // Windows cannot sync a directory
 		return nil
 	}
 	handle, err := os.Open(dir)
@@ -135,8 +135,8 @@ func SyncDir(dir string) error {
 	return errors.Join(handle.Sync(), handle.Close())
 }
 
-// SyncTree syncs dir, every directory below it, and its parent. Afterwards, a power failure
-// cannot lose any synced file in the tree. It does not follow links below dir.
+// SyncTree syncs dir, every directory below it, and dir's parent. Afterwards, a power
+// failure cannot lose any synced file in the tree. It does not follow links below dir.
 func SyncTree(dir string) error {
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() {
@@ -147,7 +147,12 @@ func SyncTree(dir string) error {
 	if err != nil {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
-	// A parent that cannot be read was not created by this program.
+	return SyncParent(dir)
+}
+
+// SyncParent syncs the parent of dir, so that dir's directory entry is durable. It skips a parent
+// that cannot be read, because the caller cannot have created dir there.
+func SyncParent(dir string) error {
 	if err := SyncDir(filepath.Dir(filepath.Clean(dir))); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}

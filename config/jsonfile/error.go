@@ -29,11 +29,11 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// At attributes err to the value at path in data. If err is an *Error from decoding that value
-// separately, its line and path become relative to data.
+// At reports err as an error in the JSON value that path selects in data. If err is an *Error from decoding that
+// value separately, its line and path become relative to data.
 func At(data []byte, path string, err error) error { return nest(Line(data, path), path, err) }
 
-// nest attributes err to the value that has the given path and starts on the given line.
+// nest reports err as an error in the JSON value with the given path and starting line.
 func nest(line int, path string, err error) error {
 	inner, ok := err.(*Error)
 	if !ok {
@@ -65,7 +65,7 @@ type child struct {
 	name   string // the key, or [index]
 	isItem bool
 	data   json.RawMessage
-	offset int // of data in its parent
+	offset int // position of data within the parent value
 }
 
 // children yields the values directly inside a JSON value, in document order.
@@ -104,7 +104,7 @@ func join(parts ...string) string {
 
 func lineAt(data []byte, offset int) int { return 1 + bytes.Count(data[:offset], []byte("\n")) }
 
-// clip bounds the input that a message repeats.
+// clip shortens input that is quoted in an error message.
 func clip(text string) string {
 	const maxBytes = 80
 	if len(text) <= maxBytes {

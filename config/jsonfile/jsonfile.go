@@ -2,9 +2,9 @@
 //
 //	line 7: assets[0].decimals: expected a whole number from 0 to 255, found a string
 //
-// Unmarshal accepts exactly what encoding/json accepts, for files that other programs or later
-// releases may extend. UnmarshalStrict is for input that is signed or agreed on, and rejects
-// anything that two readers could understand differently.
+// Unmarshal accepts the same input as encoding/json, and is for files that other programs or later releases may
+// extend. UnmarshalStrict is for input that is signed or agreed on, and rejects anything that two readers could
+// understand differently.
 //
 // The package's own messages never quote string values, which may be secrets. It does no I/O and
 // is deterministic, because the ledger uses it.
@@ -65,7 +65,7 @@ func narrow(unmarshal func([]byte, any) error, data []byte, t reflect.Type, err 
 	return e
 }
 
-// childType returns the type that c is decoded into as part of a t, or nil if there is none.
+// childType returns the type that c is decoded into when its parent has type t, or nil if there is none.
 func childType(t reflect.Type, c child) reflect.Type {
 	switch kind := t.Kind(); {
 	case c.isItem && (kind == reflect.Slice || kind == reflect.Array), !c.isItem && kind == reflect.Map:

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Schema lists all fields of a JSON object. Their types are those of the Go value decoded into.
+// Schema lists all fields of a JSON object. The field types come from the Go value that the object
+// is decoded into.
 type Schema []Field
 
 // Field is one field of a Schema.
@@ -17,7 +18,7 @@ type Field struct {
 	Name     string
 	Optional bool
 	Nullable bool
-	Fields   Schema // of its object, or of each object in its array; if nil, objects are not inspected
+	Fields   Schema // schema of the field's object, or of each object in its array; if nil, objects are not inspected
 }
 
 // Required returns a schema of required fields.
@@ -52,8 +53,8 @@ func (s Schema) Index(name string) int {
 }
 
 // SchemaOf derives a schema from the type of v, which must not be recursive. Pointers and slices
-// are optional and nullable, omitempty and omitzero fields are optional, and the rest are required.
-// A type with an UnmarshalJSON method checks its own fields.
+// are optional and nullable. Fields tagged omitempty or omitzero are optional. All other fields are
+// required. A type with an UnmarshalJSON method checks its own fields.
 func SchemaOf(v any) Schema { return schemaOf(reflect.TypeOf(v)) }
 
 func schemaOf(t reflect.Type) (s Schema) {
@@ -71,8 +72,8 @@ func schemaOf(t reflect.Type) (s Schema) {
 }
 
 // UnmarshalStrict is Unmarshal, but also rejects invalid Unicode and fields that are unknown,
-// in another letter case, repeated, missing or null. encoding/json would ignore the case, keep
-// the last of two fields, and read a missing or null field as zero.
+// repeated, missing, null or spelled in the wrong letter case. encoding/json would ignore the
+// case, keep the last value of a repeated field, and read a missing or null field as zero.
 func UnmarshalStrict(data []byte, schema Schema, v any) error {
 	if err := CheckSyntax(data); err != nil {
 		return err
@@ -164,7 +165,7 @@ func (c *checker) object(schema Schema) error {
 	return err
 }
 
-// suggest says what could replace an unknown name, if that is brief.
+// suggest returns a short hint for an unknown field name, or "".
 func (s Schema) suggest(unknown string) string {
 	const maxListed = 9
 	var names []string

@@ -24,7 +24,7 @@ func CheckSyntax(data []byte) error {
 	if end == 0 {
 		return &Error{Line: 1, Err: errors.New("expected JSON, but the input is empty")}
 	}
-	// The extra byte is invalid everywhere, so truncated input fails exactly there.
+	// The appended zero byte is never valid JSON, so truncated input fails exactly at that byte.
 	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(append(data[:end:end], 0), new(json.RawMessage)))
 	if !ok || int(syntax.Offset) > end {
 		return &Error{Line: lineAt(data, end), Err: errors.New("unexpected end of JSON input")}

@@ -1,10 +1,8 @@
-// Package textfile reads text as people's programs save it: settings, JSON, keys and
-// secrets that somebody has typed, pasted or sent.
+// Package textfile decodes text that people typed, pasted or saved: settings, JSON, keys and secrets.
 //
-// Windows' editors put a byte-order mark before a text, and PowerShell's > writes UTF-16.
-// Nobody sees either, so a text is the same with and without them. All text is UTF-8 once
-// it is read. What is in another encoding is refused by name: read as if it were UTF-8, it
-// would say something else without a word.
+// Windows editors add a byte-order mark, and PowerShell's > operator writes UTF-16. Users cannot see these
+// differences, so the package converts both forms to plain UTF-8. Other encodings are rejected, because reading
+// them as UTF-8 would silently change the text.
 package textfile
 
 import (
@@ -18,18 +16,18 @@ import (
 	utf16 "golang.org/x/text/encoding/unicode"
 )
 
-// ErrEncoding says that bytes are no text in UTF-8 or UTF-16.
-var ErrEncoding = errors.New("it is no text in UTF-8: save it again in that encoding")
+// ErrEncoding reports that the input is neither UTF-8 nor UTF-16.
+var ErrEncoding = errors.New("the text is not valid UTF-8: save it again as UTF-8")
 
 var mark = []byte("\ufeff")
 
-// Decode returns a text in UTF-8 and without a byte-order mark, which is text itself where
-// it is so already. The error wraps ErrEncoding and repeats nothing of the text.
+// Decode converts text to UTF-8 without a byte-order mark. The result may alias text. The error
+// wraps ErrEncoding and never quotes the input.
 func Decode(text []byte) ([]byte, error) {
 	if order, wide := inUTF16(text); wide {
 		decoded, err := utf16.UTF16(order, utf16.UseBOM).NewDecoder().Bytes(text)
 		if err != nil || bytes.ContainsAny(decoded, "\x00\ufffd") {
-			return nil, fmt.Errorf("%w (it begins like UTF-16, and is damaged or something else)", ErrEncoding)
+			return nil, fmt.Errorf("%w (it starts like UTF-16 but cannot be decoded)", ErrEncoding)
 		}
 		return decoded, nil
 	}
@@ -41,11 +39,10 @@ func Decode(text []byte) ([]byte, error) {
 	for r, size := utf8.DecodeRune(text); r != utf8.RuneError || size > 1; r, size = utf8.DecodeRune(text[at:]) {
 		at += size
 	}
-	return nil, fmt.Errorf("%w (line %d has other bytes)", ErrEncoding, 1+bytes.Count(text[:at], []byte("\n")))
+	return nil, fmt.Errorf("%w (line %d has invalid bytes)", ErrEncoding, 1+bytes.Count(text[:at], []byte("\n")))
 }
 
-// Plain is Decode for a text of which only the ASCII counts, such as PEM or a key file: one
-// in another encoding is left as it is.
+// Plain is like Decode, for ASCII formats such as PEM and key files. It returns undecodable text unchanged.
 func Plain(text []byte) []byte {
 	if decoded, err := Decode(text); err == nil {
 		return decoded
@@ -53,16 +50,16 @@ func Plain(text []byte) []byte {
 	return text
 }
 
-// Lines is Plain for a text that people compare by its hash: with the same line ends however it
-// was saved, and one at the end.
+// Lines is like Plain, for text that people compare by hash. It also normalises line endings and
+// ends the text with exactly one newline.
 func Lines(text []byte) []byte {
 	text = bytes.ReplaceAll(Plain(text), []byte("\r\n"), []byte("\n"))
 	return append(bytes.TrimRight(text, "\n"), '\n')
 }
 
-// inUTF16 reports whether a text is in UTF-16, and in which order. Where no mark says it, the
-// first characters do, which are letters, digits and signs of ASCII: so many zeros in turn
-// are no accident, even in a secret of random bytes.
+// inUTF16 reports whether text is UTF-16, and its byte order. Without a byte-order mark, it
+// assumes that the text starts with ASCII and looks for alternating zero bytes, which are
+// very unlikely even in a random secret.
 func inUTF16(text []byte) (order utf16.Endianness, is bool) {
 	const enough = 8
 	head := text[:min(len(text), enough)]
@@ -83,9 +80,8 @@ func inUTF16(text []byte) (order utf16.Endianness, is bool) {
 	return utf16.Endianness(!zeroFirst), true // little-endian is true
 }
 
-// Secret returns what a person sees of a text that holds a secret: decoded, and without
-// the spaces, line ends and invisible marks around it, which come along when text is copied
-// from a page. The error is that of Decode.
+// Secret is Decode, but also trims the whitespace and invisible characters that are often copied
+// from a web page along with a secret.
 func Secret(text []byte) ([]byte, error) {
 	text, err := Decode(text)
 	return bytes.TrimFunc(text, func(r rune) bool {

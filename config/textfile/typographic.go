@@ -7,9 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Typographic says that the character at an offset of a text is one that word processors
-// and web pages have in the place of a plain quote or space, which look the same and which
-// TOML and JSON do not know. It is "" for any other.
+// Typographic returns an explanation if the character at the given offset is a typographic quote or
+// space, which word processors insert and TOML and JSON reject. Otherwise it returns "".
 func Typographic(text []byte, at int) string {
 	if at < 0 || at >= len(text) {
 		return ""
@@ -28,5 +27,5 @@ func Typographic(text []byte, at int) string {
 	default:
 		return ""
 	}
-	return fmt.Sprintf("%q (%U) stands there, as word processors write it: put %s in its place", r, r, plain)
+	return fmt.Sprintf("found the typographic character %q (%U): replace it with %s", r, r, plain)
 }

@@ -1,11 +1,9 @@
-// Package tomlfile reads the TOML of files that an operator writes: settings, keys
-// of callers, webhooks.
+// Package tomlfile reads the TOML files that operators write: settings, API keys and webhooks.
 //
-// It adds to github.com/pelletier/go-toml what such files need. Errors are plain text
-// with a line, mostly a column too, and quote no values: some of the files stand beside
-// secrets, and people mix them up. A text is read however it was saved (package textfile).
-// And where the library panics over a text, as it has done over "[[key.scopes]]", that is an
-// error of the text: a node that reads a file while it runs must not stop for a typing error.
+// It wraps github.com/pelletier/go-toml and accepts the encodings of package textfile. Errors
+// give a line and usually a column. They never quote values, because an operator may pass a
+// file of secrets by mistake. Parser panics (for example on "[[key.scopes]]") become errors, so
+// that a typo cannot stop a node that reloads a file.
 package tomlfile
 
 import (
@@ -20,8 +18,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 )
 
-// Read decodes text into into, a pointer to a structure or a map. Keys that into
-// has no place for are passed over.
+// Read decodes text into a pointer to a struct or map. It ignores unknown keys.
 func Read(text []byte, into any) error {
 	text, err := textfile.Decode(text)
 	if err != nil {
@@ -30,9 +27,8 @@ func Read(text []byte, into any) error {
 	return decode(toml.NewDecoder(bytes.NewReader(text)), text, into, "")
 }
 
-// ReadStrictly is Read, but a key that into has no place for is an error, one line
-// for each of the first twenty, and no error has a name that only the text has. want
-// says what the file may have, for that error.
+// ReadStrictly is like Read, but rejects unknown keys and reports up to twenty of them. The want
+// argument describes the allowed keys. The errors never quote an unknown name.
 func ReadStrictly(text []byte, into any, want string) error {
 	text, err := textfile.Decode(text)
 	if err != nil {
@@ -41,32 +37,32 @@ func ReadStrictly(text []byte, into any, want string) error {
 	return decode(toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields(), text, into, want)
 }
 
-// decoder is toml.Decoder, or what stands in for one in tests.
+// decoder is a toml.Decoder or a test double.
 type decoder interface {
 	Decode(into any) error
 }
 
-const panicked = "it is no TOML that can be read"
+const panicked = "invalid TOML"
 
 func decode(d decoder, text []byte, into any, want string) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf(panicked+": %v; look for a table or a list where another is expected", p)
+			err = fmt.Errorf(panicked+": %v; check for a table used in place of a list, or a list in place of a table", p)
 		}
 	}()
 	return plain(d.Decode(into), text, want)
 }
 
-// plain says where the text is wrong.
+// plain rewrites a parser error with its position and without the file's content.
 func plain(err error, text []byte, want string) error {
 	if unknown, ok := errors.AsType[*toml.StrictMissingError](err); ok {
-		const most = 20
+		const limit = 20
 		var problems []error
-		for i := range min(len(unknown.Errors), most) {
+		for i := range min(len(unknown.Errors), limit) {
 			line, column := unknown.Errors[i].Position()
-			problems = append(problems, fmt.Errorf("line %d, column %d: there is no such field: want %s", line, column, want))
+			problems = append(problems, fmt.Errorf("line %d, column %d: unknown field: want %s", line, column, want))
 		}
-		if more := len(unknown.Errors) - most; more > 0 {
+		if more := len(unknown.Errors) - limit; more > 0 {
 			problems = append(problems, fmt.Errorf("and %d more", more))
 		}
 		return errors.Join(problems...)
@@ -83,13 +79,13 @@ func plain(err error, text []byte, want string) error {
 		case odd != "":
 			message = odd
 		case kind != nil && kind[1] == "table":
-			message = "a table stands here in place of a value" // its key ends with a name that only the text has
-		case kind != nil && len(syntax.Key()) > 0: // the library names fields and types of Go
+			message = "expected a value, found a table" // its key may contain an unknown name
+		case kind != nil && len(syntax.Key()) > 0: // the library would name Go fields and types
 			message = fmt.Sprintf("%s: the value is of the wrong type, %s", strings.Join(syntax.Key(), "."), kind[1])
-		case want != "" && standsTwice.MatchString(message): // read strictly, and it names what the text names
-			message = "what stands here stands twice, or is one thing here and another above"
+		case want != "" && duplicateKey.MatchString(message): // the library's message may quote an unknown name
+			message = "this key or table is already defined above"
 		default:
-			message, _, _ = strings.Cut(message, ": strconv.") // which quotes the value
+			message, _, _ = strings.Cut(message, ": strconv.") // the strconv error quotes the value
 		}
 		return fmt.Errorf("line %d, column %d: %s", line, column, message)
 	}
@@ -97,6 +93,6 @@ func plain(err error, text []byte, want string) error {
 }
 
 var (
-	wrongType   = regexp.MustCompile(`^cannot decode TOML (.+) into `)
-	standsTwice = regexp.MustCompile(`^(key|table) .* (already|should be) `)
+	wrongType    = regexp.MustCompile(`^cannot decode TOML (.+) into `)
+	duplicateKey = regexp.MustCompile(`^(key|table) .* (already|should be) `)
 )

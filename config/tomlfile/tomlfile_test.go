@@ -21,17 +21,17 @@ func TestRead(t *testing.T) {
 	}{
 		{"", "", ""},
 		{"[[key]]\nname = \"a\"\nscopes = [\"b\"]", "", ""},
-		{"[[key]]\nnames = \"a\"\n[key.more]\nx = 1", "", "line 2, column 1: there is no such field: want name and scopes\nline 3, column 2: there is no such field: want name and scopes"},
+		{"[[key]]\nnames = \"a\"\n[key.more]\nx = 1", "", "line 2, column 1: unknown field: want name and scopes\nline 3, column 2: unknown field: want name and scopes"},
 		{"[[key]]\nname = 7", "line 2, column 8: key.name: the value is of the wrong type, integer", "line 2, column 8: key.name: the value is of the wrong type, integer"},
-		{"[[key]]\nname = \"a\"\nname = \"b\"", "line 3, column 1: key name is already defined", "line 3, column 1: what stands here stands twice"},
+		{"[[key]]\nname = \"a\"\nname = \"b\"", "line 3, column 1: key name is already defined", "line 3, column 1: this key or table is already defined above"},
 		{"[[key]", "line 1, column 6: expected ']]'", "line 1, column 6: expected ']]'"},
 		{"[key]\nname = \"a\"", "", ""}, // a list of one
 		{"[[key]]\nname = 1e999", "line 2, column 8: unable to parse float", "line 2, column 8: unable to parse float"},
-		{"[[key]]\r\nname = “a”", `line 2, column 8: '“' (U+201C) stands there`, `line 2, column 8: '“' (U+201C) stands there`},
-		{"[[key]]\nname\u00a0= \"a\"", `line 2, column 5: '\u00a0' (U+00A0) stands there`, `line 2, column 5: '\u00a0' (U+00A0) stands there`},
+		{"[[key]]\r\nname = “a”", `line 2, column 8: found the typographic character '“' (U+201C)`, `line 2, column 8: found the typographic character '“' (U+201C)`},
+		{"[[key]]\nname\u00a0= \"a\"", `line 2, column 5: found the typographic character '\u00a0' (U+00A0)`, `line 2, column 5: found the typographic character '\u00a0' (U+00A0)`},
 		// Version 2.2.4 of the library panicked over these two.
 		{"[[key.scopes]]", "line 1, column 3: cannot", "line 1, column 3: cannot"},
-		{"[[key.more]]", "", "line 1, column 3: there is no such field"},
+		{"[[key.more]]", "", "line 1, column 3: unknown field"},
 	} {
 		check := func(how, want string, err error) {
 			if (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
@@ -69,7 +69,7 @@ func (breaks) Decode(any) error { panic("reflect: slice index out of range") }
 
 func TestPanicIsAnError(t *testing.T) {
 	err := decode(breaks{}, nil, new(keys), "")
-	if err == nil || !strings.Contains(err.Error(), "no TOML that can be read: reflect: slice index") {
+	if err == nil || !strings.Contains(err.Error(), "invalid TOML: reflect: slice index") {
 		t.Error(err)
 	}
 }

@@ -22,10 +22,10 @@ func FileName(address crypto.Address, created time.Time) string {
 	return "UTC--" + created.UTC().Format(layout) + "--" + hex.EncodeToString(address[:])
 }
 
-// Store encrypts key into a new file in dir and returns the file's path. It creates dir
-// if necessary. The file has mode 0600, and appears under its final name only once it
-// is complete and synced to disk. Store verifies the contents by decrypting them first,
-// so it costs one Encrypt and one Decrypt. An error leaves no partial file behind.
+// Store encrypts key into a new file in dir and returns the file's path. It creates dir if necessary. The file
+// has mode 0600, and appears under its final name only once it is complete and synced to disk. Store verifies
+// the contents by decrypting them first, so it takes as long as one Encrypt call plus one Decrypt call. An
+// error leaves no partial file behind.
 func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (string, error) {
 	data, err := Encrypt(key, passphrase, light)
 	if err != nil {
@@ -39,7 +39,7 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 		return "", fmt.Errorf("read back the key file of %s: %w", key.Address(), ErrAddress)
 	}
 	if err := os.MkdirAll(dir, directoryMode); err != nil {
-		return "", fmt.Errorf("make key directory: %w", err)
+		return "", fmt.Errorf("create key directory: %w", err)
 	}
 	path := filepath.Join(dir, FileName(key.Address(), time.Now()))
 	if err := atomicfile.Write(path, 0o600, atomicfile.Bytes(data)); err != nil {
@@ -48,8 +48,8 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 	return path, nil
 }
 
-// Load decrypts the key file at path. The error wraps the error from Decrypt or the
-// file system. It costs one Decrypt.
+// Load decrypts the key file at path. Errors from Decrypt or the file system are wrapped. Load takes as long as
+// one Decrypt call.
 func Load(path, passphrase string) (*crypto.PrivateKey, error) {
 	data, err := read(path)
 	if err != nil {

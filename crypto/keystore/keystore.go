@@ -20,15 +20,15 @@ var (
 	ErrDamaged    = errors.New("the key file is damaged")
 	ErrCipher     = errors.New("the key file's cipher is not supported")
 	ErrKDF        = errors.New("the key file's key derivation is not supported")
-	ErrCost       = errors.New("the key file's key derivation asks for too much memory or time")
+	ErrCost       = errors.New("the key file's key derivation requires too much memory or time")
 	ErrPassphrase = errors.New("wrong passphrase, or the key file was altered")
-	ErrAddress    = errors.New("the key in the file is not that of the address in the file")
+	ErrAddress    = errors.New("the key does not match the key file's address")
 )
 
-// Encrypt returns the contents of a key file for key. If light is false, key derivation
-// takes 256 MiB of memory and about a second, which also slows down passphrase
-// guessing. If light is true, it takes 4 MiB and a tenth of a second, which suits tests
-// and constrained machines. Encrypt fails only if the system's random source fails.
+// Encrypt returns the contents of a key file for key. If the `light` argument is false, key derivation takes
+// 256 MiB of memory and about a second, which also slows down passphrase guessing. If `light` is true, key
+// derivation takes 4 MiB and a tenth of a second, which suits tests and constrained machines. Encrypt fails
+// only if the system's random source fails.
 func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, error) {
 	id, err := uuid.NewRandom()
 	if err != nil {
@@ -52,11 +52,10 @@ func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, err
 	return data, nil
 }
 
-// Decrypt returns the private key from the contents of a key file. It tries the
-// passphrase as given and then, if different, its Unicode NFKC form, which ethers uses
-// for encryption. The error wraps one of this package's error values. The file's
-// parameters determine the cost of each attempt, which is at most MaxMemory bytes and a
-// few seconds.
+// Decrypt returns the private key from the contents of a key file. It tries the passphrase as given and then,
+// if different, its Unicode NFKC form, which the ethers.js library uses for encryption. The error wraps one of
+// this package's error values. The file's parameters determine the cost of each attempt, which is at most
+// MaxMemory bytes and a few seconds.
 func Decrypt(data []byte, passphrase string) (*crypto.PrivateKey, error) {
 	file, err := parse(data)
 	if err != nil {
@@ -75,14 +74,14 @@ func Decrypt(data []byte, passphrase string) (*crypto.PrivateKey, error) {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if file.hasAddress() && file.address != key.Address() {
-		return nil, fmt.Errorf("%w: the file says %s, the key is that of %s", ErrAddress, file.address, key.Address())
+		return nil, fmt.Errorf("%w: the file specifies %s, but the key belongs to %s", ErrAddress, file.address, key.Address())
 	}
 	return key, nil
 }
 
-// open decrypts the 32-byte key. If the ciphertext is shorter, either the key was
-// encrypted without its leading zeros, as go-ethereum 1.4 did, or the ciphertext's own
-// leading zeros were dropped. The MAC distinguishes the two cases.
+// open decrypts the 32-byte key. If the ciphertext is shorter than 32 bytes, either the key was encrypted
+// without its leading zeros, as go-ethereum 1.4 did, or the ciphertext's own leading zeros were dropped. The
+// MAC distinguishes the two cases.
 func (c *cryptoSection) open(passphrase string) ([]byte, error) {
 	k := &c.KDFParams
 	section := gethkeystore.CryptoJSON{Cipher: c.Cipher, CipherText: c.CipherText, KDF: c.KDF, MAC: c.MAC, KDFParams: map[string]any{

@@ -17,10 +17,10 @@ const (
 	// MaxFileSize is the maximum size of a key file, in bytes. A typical file has about
 	// 500.
 	MaxFileSize = 64 << 10
-	// MaxMemory bounds the memory of a key derivation, in bytes: twice what the
-	// standard parameters take.
+	// MaxMemory bounds the memory of a key derivation, in bytes: twice the memory that the standard scrypt
+	// parameters need.
 	MaxMemory = 512 << 20
-	// MaxScryptWork bounds N·r·p: eight times the standard parameters.
+	// MaxScryptWork limits the product N·r·p of the scrypt parameters to eight times its standard value.
 	MaxScryptWork = 1 << 24
 	// MaxPBKDF2Iterations bounds the iterations of PBKDF2: 64 times what wallets use.
 	MaxPBKDF2Iterations = 1 << 24
@@ -62,8 +62,8 @@ type cipherParams struct {
 	IV string `json:"iv"`
 }
 
-// kdfParams holds the parameters of both derivations: n, r and p are scrypt's,
-// c and prf are PBKDF2's.
+// kdfParams holds the parameters of both key derivation functions. Scrypt uses n, r and p; PBKDF2 uses c and
+// prf.
 type kdfParams struct {
 	DKLen int64   `json:"dklen"`
 	Salt  *string `json:"salt"` // required, but may be empty, as in Trust Wallet's files
@@ -74,8 +74,7 @@ type kdfParams struct {
 	PRF   string  `json:"prf"`
 }
 
-// parse reads and checks everything in a key file that can be checked without
-// the passphrase.
+// parse decodes a key file and runs every check that does not need the passphrase.
 func parse(data []byte) (*keyFile, error) {
 	if len(data) > MaxFileSize {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, len(data), MaxFileSize)
@@ -110,7 +109,7 @@ func checkVersion(data []byte) error {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	if len(head.Version) == 0 {
-		return fmt.Errorf("%w: it names no version, expected %s", ErrVersion, version)
+		return fmt.Errorf("%w: the version is missing, expected %s", ErrVersion, version)
 	}
 	if strings.Trim(string(head.Version), `"`) != version {
 		return fmt.Errorf("%w: version %s, expected %s", ErrVersion, clip(string(head.Version)), version)
@@ -134,14 +133,13 @@ func (f *keyFile) parseAddress() error {
 	return nil
 }
 
-// missingZeros is the number of leading zero bytes that a field may omit. Programs that
-// store these fields as integers drop leading zeros, and more than two practically
-// never occur by chance.
+// missingZeros is the number of leading zero bytes that a field may omit. Programs that store these fields as
+// integers drop leading zeros, and random values practically never start with more than two zero bytes.
 const missingZeros = 2
 
-// check validates the section and normalises each field to the form that go-ethereum
-// expects. The MAC does not cover the IV, so a short IV is accepted only if the file
-// has an address with which to verify the result.
+// check validates the section and normalises each field to the form that go-ethereum expects. The MAC does not
+// cover the IV, so a short IV is accepted only if the file states an address, against which the decrypted key
+// can be verified.
 func (c *cryptoSection) check(hasAddress bool) error {
 	if c.Cipher != cipherName {
 		return fmt.Errorf("%w: %q, expected %q", ErrCipher, clip(c.Cipher), cipherName)
@@ -185,7 +183,7 @@ func digits(text string) string {
 	return text
 }
 
-// padded left-pads digits with zeros to represent size bytes.
+// padded adds leading zeros to a hexadecimal string until it encodes the given number of bytes.
 func padded(digits string, size int) string {
 	return strings.Repeat("0", max(2*size-len(digits), 0)) + digits
 }
@@ -199,7 +197,7 @@ func (c *cryptoSection) checkKDF() error {
 		return fmt.Errorf("%w: dklen is %d, expected %d", ErrKDF, params.DKLen, derivedKeySize)
 	}
 	if params.Salt == nil {
-		return fmt.Errorf("%w: there is no salt", ErrDamaged)
+		return fmt.Errorf("%w: the salt is missing", ErrDamaged)
 	}
 	*params.Salt = digits(*params.Salt)
 	salt, err := hex.DecodeString(*params.Salt)
@@ -220,14 +218,14 @@ func (c *cryptoSection) checkKDF() error {
 // checked against MaxScryptWork before multiplication, so that no product overflows.
 func (k *kdfParams) checkScrypt() error {
 	if k.N < 2 || k.N&(k.N-1) != 0 || k.R < 1 || k.P < 1 {
-		return fmt.Errorf("%w: scrypt needs n a power of two above 1, r and p above 0; they are %d, %d, %d",
+		return fmt.Errorf("%w: scrypt's n must be a power of two above 1, and r and p must be above 0; found n %d, r %d, p %d",
 			ErrDamaged, k.N, k.R, k.P)
 	}
 	tooBig := k.N > MaxScryptWork || k.R > MaxScryptWork || k.P > MaxScryptWork ||
 		k.N*k.R > MaxScryptWork || k.N*k.R*k.P > MaxScryptWork ||
 		128*k.R*(k.N+k.P+2) > MaxMemory
 	if tooBig {
-		return fmt.Errorf("%w: scrypt with n %d, r %d, p %d; at most %d bytes and n·r·p %d are allowed",
+		return fmt.Errorf("%w: scrypt with n %d, r %d, p %d; the limits are %d bytes of memory and %d for n·r·p",
 			ErrCost, k.N, k.R, k.P, MaxMemory, MaxScryptWork)
 	}
 	return nil

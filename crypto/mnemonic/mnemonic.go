@@ -27,9 +27,9 @@ import (
 
 // Errors for an invalid mnemonic or request, for use with errors.Is.
 var (
-	ErrWordCount = errors.New("a mnemonic has 12, 15, 18, 21 or 24 words")
-	ErrWord      = errors.New("not a word of the BIP-39 English list")
-	ErrChecksum  = errors.New("the mnemonic's checksum is wrong: a word is mistaken or out of place")
+	ErrWordCount = errors.New("a mnemonic must have 12, 15, 18, 21 or 24 words")
+	ErrWord      = errors.New("not in the BIP-39 English word list")
+	ErrChecksum  = errors.New("the mnemonic's checksum is wrong: a word is mistyped or out of order")
 	ErrIndex     = errors.New("a key's index must be below 2147483648")
 )
 
@@ -59,11 +59,10 @@ func New(words int) (string, error) {
 	return sentence, nil
 }
 
-// Normalize validates a mnemonic and returns it in BIP-39 form: lowercase words
-// separated by single spaces. The input may contain capital letters, and other
-// whitespace, commas, numbers or quotes between the words. The error wraps
-// ErrWordCount, ErrWord (with the word's position) or ErrChecksum, and never includes a
-// word.
+// Normalize validates a mnemonic and returns it in BIP-39 form: lowercase words separated by single spaces. The
+// input may contain capital letters, and its words may be separated by any whitespace, commas, numbers or
+// quotes. The error wraps ErrWordCount, ErrWord (with the word's position) or ErrChecksum, and never quotes the
+// mnemonic's words.
 func Normalize(mnemonic string) (string, error) {
 	if len(mnemonic) > maxSize {
 		return "", fmt.Errorf("%w: the text has %d bytes", ErrWordCount, len(mnemonic))
@@ -85,10 +84,9 @@ func Normalize(mnemonic string) (string, error) {
 	return sentence, nil
 }
 
-// Derive returns the key at Path(index) for the mnemonic and passphrase. Wallets that
-// do not ask for a passphrase use the empty string. The error comes from Normalize or
-// wraps ErrIndex. It costs 2048 rounds of HMAC-SHA-512 and five derivations, about 2
-// ms.
+// Derive returns the key at Path(index) for the mnemonic and passphrase. Wallets that do not ask for a
+// passphrase use the empty string. The error comes from Normalize or wraps ErrIndex. A call performs 2048
+// rounds of HMAC-SHA-512 and five BIP-32 derivations, about 2 ms.
 func Derive(mnemonic, passphrase string, index uint32) (*crypto.PrivateKey, error) {
 	if index > MaxIndex {
 		return nil, fmt.Errorf("%w, not %d", ErrIndex, index)
@@ -134,8 +132,8 @@ func Seed(mnemonic, passphrase string) ([]byte, error) {
 
 // deriveNode returns the node at path in the BIP-32 tree for seed.
 func deriveNode(seed []byte, path ...uint32) (*hdkeychain.ExtendedKey, error) {
-	// The network parameter affects only the prefix of a node's text form, which is not
-	// used.
+	// The network parameter affects only the prefix of a BIP-32 extended key's text form, which this package
+	// does not use.
 	node, err := hdkeychain.NewMaster(seed, &chaincfg.MainNetParams)
 	if err != nil {
 		return nil, err

@@ -26,11 +26,10 @@ import (
 )
 
 // ErrShort is returned for an abbreviated address or hash.
-var ErrShort = errors.New("this is a short form, and others that begin and end like it are cheap to forge: copy the whole of it")
+var ErrShort = errors.New("the value is abbreviated, and look-alikes are easy to forge: copy the full value")
 
-// Address parses the address in text. The error wraps ErrShort or one of the errors of
-// crypto.ParseAddress. It identifies the first character, if any, that is not a
-// hexadecimal digit.
+// Address parses the address in text. The error wraps ErrShort or one of the errors of crypto.ParseAddress. If
+// a character is not a hexadecimal digit, the error identifies the first such character.
 func Address(text string) (crypto.Address, error) {
 	return read(text, "address", crypto.ParseAddress)
 }
@@ -61,9 +60,9 @@ const (
 	hashLength    = 2 + 2*crypto.HashSize
 )
 
-// Find returns the address or hash in text as 0x followed by its 40 or 64 digits, with
-// their case preserved. If text contains none, or more than one, ok is false and found
-// is text without its surrounding whitespace and punctuation.
+// Find returns the address or hash in text as 0x followed by its 40 or 64 digits, with their case preserved. If
+// text contains no such value, or more than one, ok is false and the `found` result is the input without its
+// surrounding whitespace and punctuation.
 func Find(text string) (found string, ok bool) {
 	text = strings.TrimFunc(text, around)
 	if strings.Contains(text, ":") {
@@ -77,7 +76,7 @@ func Find(text string) (found string, ok bool) {
 	return text, complete(text)
 }
 
-// inLink returns the only address or hash in a link, or "".
+// inLink returns the address or hash in a link, or "" if the link has none or several different ones.
 func inLink(link string) (only string) {
 	for word := range strings.FieldsFuncSeq(link, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 		switch {
@@ -98,9 +97,8 @@ func complete(text string) bool {
 		(strings.HasPrefix(text, "0x") || strings.HasPrefix(text, "0X")) && strings.IndexFunc(text[2:], notHex) < 0
 }
 
-// around reports whether r can be trimmed from around an address: whitespace, invisible
-// characters and punctuation. The ellipsis (…) is excluded, because it represents
-// omitted digits.
+// around reports whether r can be trimmed from either end of an address. This is true of whitespace, invisible
+// characters and punctuation. The ellipsis (…) is excluded, because it represents omitted digits.
 func around(r rune) bool {
 	return unicode.IsSpace(r) || unicode.In(r, unicode.Cc, unicode.Cf) || strings.ContainsRune("\"'`“”„‟‘’‚«»‹›<>()[]{},;.", r)
 }
@@ -120,11 +118,11 @@ func explain(text string) error {
 		switch {
 		case i == 0 && r == '0', i == 1 && r == 'x':
 		case r > 0xff00 && r < 0xff5f:
-			return fmt.Errorf("%w: %q (%U) is a full-width character, type %q", crypto.ErrHex, r, r, r-fullWidth)
+			return fmt.Errorf("%w: %q (%U) is a full-width character, type %q instead", crypto.ErrHex, r, r, r-fullWidth)
 		case i < 2 && r <= unicode.MaxASCII:
 			return nil // the 0x prefix is missing
 		case notHex(r):
-			return fmt.Errorf("%w: %q (%U), character %d", crypto.ErrHex, r, r, i+1)
+			return fmt.Errorf("%w: found %q (%U), character %d of the value", crypto.ErrHex, r, r, i+1)
 		}
 	}
 	return nil

@@ -37,8 +37,8 @@ func TestRefused(t *testing.T) {
 		want error
 		says string
 	}{
-		{"0xf39F…2266", ErrShort, "cheap to forge"},
-		{"0xf39F...2266", ErrShort, "whole"},
+		{"0xf39F…2266", ErrShort, "easy to forge"},
+		{"0xf39F...2266", ErrShort, "full value"},
 		{`"0xf39f…"`, ErrShort, ""},
 		{"0x…2266", ErrShort, ""},
 		{strings.Replace(address, "3", "３", 1), crypto.ErrHex, `'３' (U+FF13) is a full-width character, type '3'`},

@@ -12,20 +12,19 @@ import (
 	"sort"
 )
 
-// entry is a leaf being sorted into place, with the first bits of its path.
+// entry pairs a leaf with the first bits of its path, by which leaves are sorted.
 type entry struct {
 	prefix uint64
 	leaf   handle
 }
 
-// prefixBits is how many bits of the path an entry carries.
+// prefixBits is the number of leading bits of a leaf's path that an entry stores.
 const prefixBits = 64
 
-// Build constructs the tree for a complete table as the given version. The stream
-// yields every key and its value, in strictly ascending order of raw keys, and may
-// reuse its slices. The stream must report its own failures, because Build cannot
-// distinguish a truncated stream from a small table. Verify the result by comparing its
-// root with a known root.
+// Build constructs the tree for a complete table and gives it the specified version number. The stream yields
+// every key and its value, in strictly ascending order of raw keys, and may reuse its slices. The stream must
+// report its own failures, because Build cannot distinguish a truncated stream from a small table. Verify the
+// result by comparing its root with a known root.
 //
 // Build temporarily needs 20 to 40 bytes per key in addition to the tree.
 //

@@ -6,7 +6,7 @@ import "crypto/sha256"
 // used for the path of a key.
 type hash = [32]byte
 
-// pathBits is the number of bits in a path, and so the greatest depth.
+// pathBits is the number of bits in a path, which is also the tree's maximum depth.
 const pathBits = 256
 
 // Domain separation prefixes, so that a leaf cannot be passed off as an inner node.
@@ -20,7 +20,7 @@ func bit(path *hash, i int) byte {
 	return path[i>>3] >> (7 - i&7) & 1
 }
 
-// leafHash hashes the leaf of a value at the path of its key.
+// leafHash returns the hash of a leaf, given its key's path and its value.
 func leafHash(path *hash, value []byte) hash {
 	valueHash := sha256.Sum256(value)
 	var buf [65]byte
@@ -30,7 +30,7 @@ func leafHash(path *hash, value []byte) hash {
 	return sha256.Sum256(buf[:])
 }
 
-// innerHash hashes an inner node over its children's hashes.
+// innerHash computes an inner node's hash from its children's hashes.
 func innerHash(left, right *hash) hash {
 	var buf [65]byte
 	buf[0] = innerTag

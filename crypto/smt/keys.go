@@ -17,7 +17,7 @@ const (
 	slabLength = slabCells * cellBytes
 )
 
-// keyRef locates a raw key by its offset in cells and its length in bytes.
+// keyRef locates a raw key in the arena. The offset is counted in 8-byte cells, and the length in bytes.
 type keyRef struct{ cell, length uint32 }
 
 func (r keyRef) cells() uint32 { return (r.length + cellBytes - 1) / cellBytes }
@@ -26,8 +26,8 @@ func (r keyRef) cells() uint32 { return (r.length + cellBytes - 1) / cellBytes }
 // of retained versions without a lock.
 type keyView []*[slabLength]byte
 
-// key returns the raw key. The result aliases the arena, so copy it before unpinning
-// its version.
+// key returns the raw key. The result aliases the arena, so copy it before unpinning the tree version that
+// contains the key.
 func (v keyView) key(r keyRef) []byte {
 	from := (r.cell & slabMask) * cellBytes
 	return v[r.cell>>slabBits][from : from+r.length : from+r.length]

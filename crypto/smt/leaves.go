@@ -23,8 +23,8 @@ type Subtree struct {
 	single bool // the subtree has exactly one leaf
 }
 
-// SubtreeOf computes the subtree for leaves, whose paths must be distinct and share
-// their first depth bits. It sorts leaves in place.
+// SubtreeOf computes the subtree for leaves, whose paths must be distinct and share their first depth bits.
+// It sorts the slice in place.
 func SubtreeOf(leaves []Leaf, depth int) Subtree {
 	slices.SortFunc(leaves, func(a, b Leaf) int { return bytes.Compare(a.Path[:], b.Path[:]) })
 	return subtreeOf(leaves, depth)

@@ -17,7 +17,7 @@ const (
 	chunkNodes = 1 << chunkBits
 	chunkMask  = chunkNodes - 1
 
-	// blockNodes is how many free handles a writer takes at a time.
+	// blockNodes is the number of free nodes that a writer reserves from the arena in one allocation.
 	blockNodes = 1024
 	// maxNodes is the exclusive upper limit on node numbers.
 	maxNodes = 1 << 31
@@ -74,10 +74,10 @@ func newNodeArena(limit uint32) *nodeArena {
 	return a
 }
 
-// view returns the current chunks.
+// view returns a snapshot of the arena's current list of chunks.
 func (a *nodeArena) view() nodeView { return *a.chunks.Load() }
 
-// take returns a block of free numbers, or ErrFull.
+// take returns a block of free node numbers, or ErrFull.
 func (a *nodeArena) take() ([]uint32, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -106,7 +106,7 @@ func (a *nodeArena) take() ([]uint32, error) {
 	return block, nil
 }
 
-// give frees blocks of numbers that no retained version references.
+// give frees blocks of node numbers that no retained version references.
 func (a *nodeArena) give(blocks [][]uint32) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

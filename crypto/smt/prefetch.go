@@ -1,10 +1,9 @@
 package smt
 
-// A large tree does not fit in the CPU cache, so an update would spend most of its time
-// waiting for memory: at every level for the node, its sibling's hash and the new
-// node's slot. The CPU overlaps independent reads, so reading ahead for several updates
-// lets them share one wait. This file is only an optimisation and does not affect
-// results. In the benchmark
+// A large tree does not fit in the CPU cache, so an update would spend most of its time waiting for memory. At
+// every level it accesses the node, its sibling's hash and the new node's slot. The CPU overlaps independent
+// reads, so reading ahead for several updates lets them share one wait. This file is only an optimisation and
+// does not affect results. In the benchmark
 //
 //	go test ./crypto/smt -run xxx -bench Update1M -cpu 1
 //

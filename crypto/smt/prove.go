@@ -8,14 +8,14 @@ import (
 	ics23 "github.com/cosmos/ics23/go"
 )
 
-// reader walks one pinned version.
+// reader traverses one tree version, which is pinned so that its nodes are not reused.
 type reader struct {
 	nodes nodeView
 	keys  keyView
 	root  handle
 }
 
-// step is an inner node passed on the way down, and the turn taken there.
+// step records an inner node on a path from the root, and whether the path turns left or right there.
 type step struct {
 	node handle
 	turn byte // 0 left, 1 right
@@ -28,14 +28,13 @@ type witness struct {
 	path []*ics23.InnerOp // from the leaf up
 }
 
-// Prove returns a proof that key has its value in the given version, or that it is
-// absent. An absence proof consists of the neighbours of the key's path. The proof can
-// be checked with Verify, or with ics23.VerifyMembership or ics23.VerifyNonMembership
-// and ics23.SmtSpec.
+// Prove returns a proof of key's value in the given version, or a proof that key is absent. An absence proof
+// consists of the neighbours of the key's path. The proof can be checked with Verify, or with
+// ics23.VerifyMembership or ics23.VerifyNonMembership and ics23.SmtSpec.
 //
-// The tree stores no values. Prove calls value, with no lock held, for each key in the
-// proof (the key itself, or up to two neighbours). The callback must return that key's
-// value at that version. Each value is checked against the tree.
+// The tree stores no values. Prove calls the `value` callback, with no lock held, for each key in the proof
+// (the key itself, or up to two neighbours). The callback must return that key's value at that version. Each
+// value is checked against the tree.
 //
 // It returns ErrUnknownVersion, ErrKeyLength, ErrEmptyTree, ErrValueMismatch or the
 // callback's error. It costs one walk down the tree per leaf.
@@ -102,8 +101,8 @@ func (r *reader) descend(path *hash) (steps []step, end handle) {
 	return steps, h
 }
 
-// neighbour returns the leaf nearest to where steps ended, on the given side,
-// or nil when there is none.
+// neighbour returns the nearest leaf on the given side of a path, or nil if there is none. The steps argument
+// describes the path.
 func (r *reader) neighbour(steps []step, side byte) *witness {
 	for i := len(steps) - 1; i >= 0; i-- {
 		h := r.child(steps[i].node, side)
@@ -143,8 +142,8 @@ func (r *reader) key(leaf handle) []byte {
 	return r.keys.key(keyRef{p[0], p[1]})
 }
 
-// existence completes the proof of a leaf with its value. A nil witness has a
-// nil proof.
+// existence builds a leaf's existence proof from its witness and its value. If the witness is nil, the proof is
+// nil.
 func (w *witness) existence(value func(key []byte) ([]byte, error)) (*ics23.ExistenceProof, error) {
 	if w == nil {
 		return nil, nil
@@ -171,9 +170,9 @@ func leafOp() *ics23.LeafOp {
 	}
 }
 
-// innerOp is ics23's description of one level: the hash of a child reached by
-// the given turn goes between prefix and suffix. The slices have no spare
-// capacity, because ics23 appends to them.
+// innerOp returns the ics23 operation for one tree level. The `turn` argument says whether the child is on the
+// left or the right; the verifier inserts the child's hash between the prefix and the suffix. The slices have
+// no spare capacity, because ics23 appends to them.
 func innerOp(turn byte, sibling *hash) *ics23.InnerOp {
 	if turn == 0 {
 		return &ics23.InnerOp{Hash: ics23.HashOp_SHA256, Prefix: []byte{innerTag}, Suffix: bytes.Clone(sibling[:])}

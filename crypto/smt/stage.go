@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// parallelItems is the batch size from which work is split over goroutines.
+// parallelItems is the smallest batch size for which work is split over goroutines.
 const parallelItems = 2048
 
 // Change sets a key to a value, or deletes the key if Value is nil. Setting a key to
@@ -44,10 +44,10 @@ type item struct {
 // the head. The changes may be in any order, but each key may appear only once. Keys
 // and values are read only during the call.
 //
-// Several stages may exist on one head, but only one can be committed. Large batches
-// are hashed on up to GOMAXPROCS goroutines, which does not affect the result. A change
-// costs one hash for each tree level that it does not share with another change, about
-// log2(Len) - log2(len(changes)).
+// Several stages may exist on one head, but only one can be committed. Large batches are hashed on up to
+// GOMAXPROCS goroutines, which does not affect the result. Each change costs one hash per tree level at which
+// its path is separate from the other changes' paths. There are about log2(Len) - log2(len(changes)) such
+// levels.
 //
 // It returns ErrKeyLength, ErrEmptyValue or ErrDuplicateKey for invalid changes,
 // ErrFull if the tree has no handles left, and ErrStale if another stage was committed
@@ -80,8 +80,8 @@ func (t *Tree) stage(changes []Change, workers int) (*Staged, error) {
 	return s, nil
 }
 
-// Root returns the root the head will have once s is committed. It stays
-// readable after s is closed.
+// Root returns the root that the head will have once s is committed. Root can still be called after s is
+// committed or discarded.
 func (s *Staged) Root() [32]byte { return s.hash }
 
 // Discard abandons the stage and frees its memory. It does nothing if s is already

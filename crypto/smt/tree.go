@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Tree is a sparse Merkle tree that retains its head and recent earlier versions. It is
-// safe for concurrent use, and no method blocks while another hashes or builds a proof.
+// Tree is a sparse Merkle tree that retains its head and recent earlier versions. It is safe for concurrent
+// use, and computing hashes or building a proof does not block other calls.
 type Tree struct {
 	nodes *nodeArena
 	keys  *keyArena
@@ -27,13 +27,13 @@ type version struct {
 
 	pins int // active readers; guarded by Tree.mu
 
-	// Nodes and keys that are reachable from this version but not from the next. They
-	// are set when the next version is committed. Guarded by Tree.mu.
+	// Nodes and keys that are reachable from this version but not from the next. These lists are set when the
+	// next version is committed. Guarded by Tree.mu.
 	deadNodes [][]uint32
 	deadKeys  []keyRef
 }
 
-// New returns an empty tree. Its version is 0 and its root 32 zero bytes.
+// New returns an empty tree. Its version is 0 and its root is 32 zero bytes.
 func New() *Tree { return newTree(maxNodes, maxSlabs) }
 
 func newTree(nodeLimit uint32, slabLimit int) *Tree {
@@ -114,9 +114,9 @@ func (t *Tree) RootAt(version uint64) ([32]byte, bool) {
 // Commit makes s the head, with the given version number. It closes s and every other
 // stage on the old head. The cost does not depend on the size of the batch.
 //
-// It returns ErrVersionOrder, and leaves s open, if number is not above the head's. It
-// returns ErrClosed if s was already committed or discarded, and ErrStale if s was not
-// staged on the current head of this tree.
+// It returns ErrVersionOrder, and leaves s open, if the given number is not above the head's version number. It
+// returns ErrClosed if s was already committed or discarded, and ErrStale if s was not staged on the current
+// head of this tree.
 func (t *Tree) Commit(s *Staged, number uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,15 +12,13 @@ import (
 // or, if value is nil, that key is absent. Any error wraps ErrProof and describes the
 // problem.
 //
-// The proof may be untrusted. Before passing it to the ics23 verifier, Verify requires
-// the canonical form that Prove produces: a single proof of the requested kind, for
-// this key, with every part present, with exactly the leaf and inner operations of
-// ics23.SmtSpec, at most 256 inner operations, and turns that follow the key's path.
-// Verify does not modify proof.
+// The proof may be untrusted. Before passing it to the ics23 verifier, Verify requires the canonical form that
+// Prove produces. The proof must be a single, complete proof of the requested kind for this key. Its leaf and
+// inner operations must match ics23.SmtSpec exactly. There may be at most 256 inner operations, and their turns
+// must follow the key's path. Verify does not modify proof.
 func Verify(root [32]byte, key, value []byte, proof *ics23.CommitmentProof) (err error) {
-	// ics23 indexes out of range if the paths of two neighbours never diverge. Such
-	// paths can share a root only through a SHA-256 collision, but the proof is
-	// untrusted, so guard against any panic.
+	// ics23 panics with an out-of-range index if the paths of two neighbours never diverge. Such paths can
+	// share a root only through a SHA-256 collision, but the proof is untrusted, so guard against any panic.
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v", ErrProof, r)
@@ -111,7 +109,7 @@ func cleanExistence(p *ics23.ExistenceProof) (*ics23.ExistenceProof, error) {
 			return nil, fmt.Errorf("operation %d: %w", i, err)
 		}
 		if turn != bit(&path, len(p.Path)-1-i) {
-			return nil, fmt.Errorf("operation %d: turn is not the key's", i)
+			return nil, fmt.Errorf("operation %d: direction does not match the key's path", i)
 		}
 		clean.Path = append(clean.Path, &ics23.InnerOp{
 			Hash: op.Hash, Prefix: bytes.Clone(op.Prefix)[:len(op.Prefix):len(op.Prefix)], Suffix: op.Suffix,
@@ -128,7 +126,7 @@ func checkLeafOp(op *ics23.LeafOp) error {
 	case op.Hash != want.Hash, op.PrehashKey != want.PrehashKey,
 		op.PrehashValue != want.PrehashValue, op.Length != want.Length,
 		!bytes.Equal(op.Prefix, want.Prefix):
-		return fmt.Errorf("leaf operation is not the tree's")
+		return fmt.Errorf("leaf operation does not match the tree's specification")
 	}
 	return nil
 }
@@ -142,11 +140,11 @@ func checkInnerOp(op *ics23.InnerOp) (turn byte, err error) {
 	case op.Hash != ics23.HashOp_SHA256:
 		return 0, fmt.Errorf("hash is not SHA-256")
 	case len(op.Prefix) == 0 || op.Prefix[0] != innerTag:
-		return 0, fmt.Errorf("prefix is not an inner node's")
+		return 0, fmt.Errorf("invalid inner node prefix")
 	case len(op.Prefix) == 1 && len(op.Suffix) == len(hash{}):
 		return 0, nil
 	case len(op.Prefix) == 1+len(hash{}) && len(op.Suffix) == 0:
 		return 1, nil
 	}
-	return 0, fmt.Errorf("prefix of %d and suffix of %d bytes", len(op.Prefix), len(op.Suffix))
+	return 0, fmt.Errorf("prefix of %d and suffix of %d bytes do not match the tree's specification", len(op.Prefix), len(op.Suffix))
 }

@@ -90,7 +90,7 @@ func (w *writer) graft(leaf handle, items []item, depth int) handle {
 	return w.graftAt(leaf, &path, items, depth)
 }
 
-// graftAt is graft with the leaf's path known.
+// graftAt is like graft, but the caller supplies the leaf's path.
 func (w *writer) graftAt(leaf handle, path *hash, items []item, depth int) handle {
 	if len(items) == 0 {
 		return leaf
@@ -140,8 +140,8 @@ func (w *writer) replace(old handle, it *item) handle {
 	return w.leaf(ref, sum)
 }
 
-// join returns the subtree over two children, in place of the inner or empty
-// subtree old. A lone leaf is hoisted.
+// join returns the parent of two children. The parent replaces the `old` argument, which is an inner node or
+// empty. If one child is a leaf and the other is empty, join returns that leaf instead.
 func (w *writer) join(old, left, right handle) handle {
 	if old != empty {
 		if l, r := w.nodes.children(old); l == left && r == right {
@@ -180,7 +180,7 @@ func (w *writer) leaf(ref keyRef, sum hash) handle {
 	return h
 }
 
-// alloc returns a free number, or 0 and sets w.err.
+// alloc returns a free node number. If there is none, it sets w.err and returns 0.
 func (w *writer) alloc() uint32 {
 	if len(w.block) == 0 {
 		if w.err != nil {
@@ -227,7 +227,7 @@ func (w *writer) absorb(other *writer) {
 	w.nodes = w.arena.view()
 }
 
-// unused removes the unused numbers from the last block taken and returns them.
+// unused removes and returns the node numbers that remain in the writer's most recently allocated block.
 func (w *writer) unused() []uint32 {
 	rest := w.block
 	if last := len(w.taken) - 1; last >= 0 {
@@ -263,7 +263,7 @@ func (w *writer) keyRef(leaf handle) keyRef {
 	return keyRef{p[0], p[1]}
 }
 
-// rootHash is the hash of a root, which may be empty.
+// rootHash returns the hash of the tree rooted at h. The tree may be empty.
 func (w *writer) rootHash(h handle) hash {
 	if h == empty {
 		return hash{}

@@ -1,4 +1,4 @@
-# The home that `tally init` and `tally genesis install` made:
+# Install the chart from a home directory created by `tally init` and `tally genesis install`:
 #
 #   helm install bank-a . --namespace tallystick --create-namespace \
 #     --set image=registry.example/tallystick:v0.1.0 \
@@ -10,11 +10,11 @@ genesis: ""
 validatorKey: ""
 nodeKey: ""
 
-# A Secret of yours in the namespace tallystick, whose files are in /data/secrets: for tls_cert,
-# keys_file and the like. The node reads them when its pod starts: kubectl rollout restart.
+# The name of an optional Secret in the tallystick namespace. Its files are mounted at /data/secrets,
+# for settings such as tls_cert and keys_file. After changing it, run kubectl rollout restart.
 secrets: ""
 
-# How peers reach port 26656.
+# The type of the Service that exposes port 26656 to peers.
 service: LoadBalancer
 
 disk: 100Gi

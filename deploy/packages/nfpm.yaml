@@ -1,4 +1,4 @@
-# The .deb and .rpm packages, which scripts/release makes in a directory with the programs.
+# Defines the .deb and .rpm packages. scripts/release builds them in the directory with the binaries.
 name: tallystick
 version: ${VERSION}
 arch: ${ARCH}
@@ -21,7 +21,7 @@ contents:
   - {src: NOTICE, dst: /usr/share/doc/tallystick/NOTICE}
   - {src: licences, dst: /usr/share/doc/tallystick/licences, type: tree}
 scripts: {postinstall: postinstall.sh, preremove: preremove.sh}
-overrides: # tally needs no library; tally-signer needs this one
+overrides: # tally is static; only tally-signer needs libc
   deb: {depends: [passwd], recommends: ["libc6 (>= 2.34)"]}
   rpm: {depends: [shadow-utils], recommends: ["glibc >= 2.34"]}
 rpm: {buildhost: localhost}

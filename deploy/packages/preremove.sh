@@ -1,4 +1,4 @@
 #!/bin/sh
-# Stops the node before its program goes. An upgrade, which gives another argument, leaves it running.
+# Stops the node when the package is removed. An upgrade passes another argument and leaves it running.
 set -e
 case $1 in remove | 0) [ ! -d /run/systemd/system ] || systemctl disable --now tally ;; esac

@@ -1,23 +1,24 @@
 // Package api is the explorer's REST API, under /api/v1.
 //
-// Every operation reads the index through query.Reader; none changes anything.
-// The OpenAPI 3.1 document is made from the types and the parameters that the
-// operations declare (by huma), so that it cannot say what they do not do.
+// Every operation is read-only and queries the index through query.Reader. huma generates the
+// OpenAPI 3.1 document from the operations' types, so the document matches the implementation.
 //
-// Errors are problem+json (RFC 9457): 404 where there is no such thing, 422 where a
-// parameter cannot be meant, with the parameter's name and a reason, and 400 where
-// the request itself cannot be read. A 500 is a fault here or in the database, never
-// an answer to what a caller wrote.
+// Errors are problem+json (RFC 9457): 404 if the object is not found, 422 for an invalid parameter (with its
+// name and the reason), and 400 for a malformed request. A 500 indicates a bug or a database failure, and is
+// never caused by the caller's input.
 //
-// Every answer comes from one commit of the index and states its height (height.go). A
+// Every response is read from one database snapshot and states the last block that it reflects (height.go). A
 // request for a past time that the index has not reached fails with 503.
 //
-// What can never change (a block; a transaction that spent its nonce) may be cached
-// for ever. Everything else may be kept, and must be asked for again with its ETag,
-// which package server in front of this one makes and compares.
+// Package server authenticates requests. policy.go declares what a key that is bound to accounts gets from each
+// operation; a denial is a 403.
+//
+// Immutable objects (blocks, and transactions that spent their nonce) can be cached. Other
+// responses must be revalidated with their ETag, which package server generates and compares.
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,45 +32,45 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// Prefix is where the operations are.
+// Prefix is the path prefix of all operations.
 const Prefix = "/api/v1"
 
-// DocumentPath is where the OpenAPI document is.
+// DocumentPath is the path of the OpenAPI document.
 const DocumentPath = Prefix + "/openapi.json"
 
-// Options are what an API needs.
+// Options configure an API.
 type Options struct {
 	Queries *query.Reader
-	// Proofs proves receipts; without it none is provable.
+	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
-	// Events answers Prefix + "/events", which the document describes.
+	// Events handles Prefix + "/events".
 	Events http.Handler
-	// Version is the program's, for the document.
+	// Version is the release number to show in the OpenAPI document.
 	Version string
-	Log     *slog.Logger
+	// BasePath is the path under which a reverse proxy publishes the explorer, such as /ledger. It is empty by default.
+	BasePath string
+	Log      *slog.Logger
 }
 
 // API serves the operations and their document.
 type API struct {
-	handler  http.Handler
+	mux      *http.ServeMux
 	huma     huma.API
 	document []byte
 }
 
-// server has the operations.
+// server implements the operations.
 type server struct {
 	q      *query.Reader
 	proofs explorer.Prover
 	log    *slog.Logger
 }
 
-// New makes the API.
+// New returns an API with all operations registered.
 func New(o Options) *API {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	registry := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
-	nameTypes(registry)
+	registerAliases(registry)
 	config := huma.Config{
 		OpenAPI: &huma.OpenAPI{
 			OpenAPI: "3.1.0",
@@ -85,18 +86,23 @@ func New(o Options) *API {
 		Formats:                      huma.DefaultFormats,
 		DefaultFormat:                "application/json",
 		RejectUnknownQueryParameters: true,
-		Transformers:                 []huma.Transformer{onlyChosen},
+		Transformers:                 []huma.Transformer{filterFields},
+	}
+	if o.BasePath != "" {
+		config.Servers = []*huma.Server{{URL: o.BasePath}}
 	}
 	mux := http.NewServeMux()
-	a := &API{huma: humago.New(mux, config)}
+	a := &API{mux: mux, huma: humago.New(mux, config)}
 	s := &server{q: o.Queries, proofs: o.Proofs, log: o.Log}
 	s.chain(a.huma)
 	s.proof(a.huma)
+	s.payments(a.huma)
 	s.money(a.huma)
 	s.holdings(a.huma)
 	s.govern(a.huma)
 	s.network(a.huma)
 	describeEvents(a.huma.OpenAPI())
+	describeAccess(a.huma.OpenAPI())
 	completeSchemas(registry)
 	a.document = writeDocument(a.huma.OpenAPI())
 	if o.Events != nil {
@@ -104,134 +110,147 @@ func New(o Options) *API {
 	}
 	mux.HandleFunc("GET "+DocumentPath, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/vnd.oai.openapi+json;version=3.1")
-		w.Header().Set("Cache-Control", revalidate)
+		w.Header().Set("Cache-Control", cacheRevalidate)
 		w.Write(a.document)
 	})
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { unknown(w, r, mux) })
-	a.handler = mux
+	mux.HandleFunc(unknownPattern, func(w http.ResponseWriter, r *http.Request) { serveUnknown(w, r, mux, o.BasePath) })
 	return a
 }
 
-// Document is the OpenAPI document in JSON. It must not be changed.
+// Document returns the OpenAPI document as JSON. The caller must not modify it.
 func (a *API) Document() []byte { return a.document }
 
-// OpenAPI is the document as values, for the reference page.
+// OpenAPI returns the document's model, for the reference page.
 func (a *API) OpenAPI() *huma.OpenAPI { return a.huma.OpenAPI() }
 
 // ServeHTTP implements http.Handler.
-func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.handler.ServeHTTP(w, r) }
+func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !a.admits(r) {
+		Problem(w, http.StatusForbidden, deniedRoute)
+		return
+	}
+	a.mux.ServeHTTP(w, r)
+}
 
-// Lifetimes of answers, as Cache-Control says them.
+// Cache-Control values.
 const (
-	forever    = "public, max-age=31536000, immutable"
-	lasting    = "public, max-age=3600" // of a height: another network may come to stand at this address
-	revalidate = "public, no-cache"
+	cacheImmutable  = "public, max-age=31536000, immutable"
+	cacheOneHour    = "public, max-age=3600" // for a block by height: the server may later serve another network
+	cacheRevalidate = "public, no-cache"
 )
 
-// answer is what every operation answers with.
-type answer[T any] struct {
-	CacheControl string `header:"Cache-Control" doc:"How long the answer may be kept"`
-	Height       uint64 `header:"Tally-Height" doc:"The last block that the answer reflects"`
+// response is an operation's body and headers.
+type response[T any] struct {
+	CacheControl string `header:"Cache-Control" doc:"How long the response can be cached"`
+	Height       uint64 `header:"Tally-Height" doc:"The last block that the response reflects"`
 	Body         T
 }
 
-// current is an answer that may be another one in a moment.
-func current[T any](v *T, err error) (*answer[T], error) {
+// The `current` function wraps a result that can change with the next block.
+func current[T any](v *T, err error) (*response[T], error) {
 	if err != nil {
 		return nil, err
 	}
-	return &answer[T]{CacheControl: revalidate, Body: *v}, nil
+	return &response[T]{CacheControl: cacheRevalidate, Body: *v}, nil
 }
 
-// series are samples over time, the oldest first.
+// series is a list of samples, oldest first.
 type series[T any] struct {
 	query.Stamp
 	Items []T `json:"items"`
 }
 
-// sampled is a series of at most as many samples as were asked for.
-func sampled[T any](points []T, err error) (*answer[series[T]], error) {
+// The `sampled` function returns a response that contains the samples as a series.
+func sampled[T any](points []T, err error) (*response[series[T]], error) {
 	return current(&series[T]{Items: points}, err)
 }
 
-// read registers an operation that is answered from one commit of the index.
+// The `read` function registers an operation that is served from one database snapshot.
 func read[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
 	register(a, s, op, s.q.Together, f)
 }
 
-// forward registers an operation that calls the node. It holds no database connection
-// during the call.
+// The `forward` function registers an operation that calls the node. It holds no database connection during the
+// call.
 func forward[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	register(a, s, op, func(ctx context.Context, ask func(context.Context) error) error { return ask(ctx) }, f)
+	register(a, s, op, func(ctx context.Context, run func(context.Context) error) error { return run(ctx) }, f)
 }
 
-// register runs f inside scope, adds the height to its answer, and turns errors into problems.
+// register adds an operation that runs f inside the `scope` function, adds the height to f's response, and
+// converts errors to problem+json responses.
 func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(context.Context, func(context.Context) error) error, f func(context.Context, *I) (*O, error)) {
 	op.Method, op.Path = http.MethodGet, Prefix+op.Path
 	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable)
-	choosable[O](a, &op)
+	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {
 		var at query.AsOf
 		err = scope(ctx, func(ctx context.Context) (err error) {
-			// Read the height first, so that a 404 never names a block that f did not search.
+			// Read the height first, so that a 404 never claims to cover a block that f did not search.
 			if at, err = s.q.AsOf(ctx); err != nil {
 				return err
+			}
+			if param, ok := any(in).(pathParam); ok {
+				if err := param.resolve(ctx, s); err != nil {
+					return err
+				}
 			}
 			if out, err = f(ctx, in); err != nil {
 				return err
 			}
-			at, err = s.q.AsOf(ctx) // f may have made the answer provisional
+			at, err = s.q.AsOf(ctx) // f may have made the response provisional
 			return err
 		})
 		if err != nil {
 			return nil, s.problem(ctx, op.OperationID, at, err)
 		}
-		if answer, ok := any(out).(interface{ stamp(query.AsOf) }); ok { // an export sets its own headers
-			answer.stamp(at)
+		if response, ok := any(out).(interface{ stamp(query.AsOf) }); ok { // an export sets its own headers
+			response.stamp(at)
 		}
 		return out, nil
 	})
 }
 
-// problem is what a caller is told of an error.
+// server.problem converts an error to the problem+json response that the client receives.
 func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, err error) error {
 	var status huma.StatusError
 	var invalid *query.InvalidError
 	var behind *query.NotIndexedError
 	switch {
 	case errors.As(err, &status):
-		return err // with its headers
+		return err // keeps its headers
 	case errors.Is(err, query.ErrNotFound):
 		return notFound(tip)
+	case errors.Is(err, query.ErrForbidden), errors.Is(err, query.ErrPartial):
+		return huma.Error403Forbidden(err.Error())
 	case errors.As(err, &behind):
 		return notIndexed(behind)
 	case errors.As(err, &invalid):
-		return wrong(invalid.Field, "", invalid.Reason)
+		return invalidParam(invalid.Field, "", invalid.Reason)
 	case ctx.Err() != nil:
-		return huma.NewError(http.StatusServiceUnavailable, "the request ended before its answer was there")
+		return huma.NewError(http.StatusServiceUnavailable, "the request timed out or was cancelled; try again")
 	}
-	s.log.Error("explorer: the index does not answer", "operation", operation, "err", err)
-	return huma.Error500InternalServerError("the index does not answer; this has been logged")
+	s.log.Error("explorer: index query failed", "operation", operation, "err", err)
+	return huma.Error500InternalServerError("the index query failed; the explorer's log has the cause")
 }
 
-// wrong is the problem of a parameter.
-func wrong(name string, value any, reason string) error {
+// invalidParam returns the 422 problem for a parameter.
+func invalidParam(name string, value any, reason string) error {
 	return huma.Error422UnprocessableEntity("validation failed", &huma.ErrorDetail{Location: name, Message: reason, Value: value})
 }
 
-// unknown answers where there is no operation.
-func unknown(w http.ResponseWriter, r *http.Request, mux *http.ServeMux) {
-	status, text := http.StatusNotFound, "there is no such operation; the reference is at /api"
+// serveUnknown handles requests that match no operation.
+func serveUnknown(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, basePath string) {
+	status, text := http.StatusNotFound, "unknown endpoint; see the API reference at "+basePath+"/api"
 	get := r.Clone(r.Context())
 	get.Method = http.MethodGet
-	if _, pattern := mux.Handler(get); pattern != "/" && r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if _, pattern := mux.Handler(get); pattern != unknownPattern && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		status, text = http.StatusMethodNotAllowed, "this API is read only: use GET"
+		status, text = http.StatusMethodNotAllowed, "this API is read-only: use GET"
 	}
 	Problem(w, status, text)
 }
 
-// Problem writes a problem+json answer, for what is refused before an operation.
+// Problem writes a problem+json response for an error that occurs outside an operation.
 func Problem(w http.ResponseWriter, status int, detail string) {
 	body, err := json.Marshal(struct {
 		Title  string `json:"title"`
@@ -239,7 +258,7 @@ func Problem(w http.ResponseWriter, status int, detail string) {
 		Detail string `json:"detail"`
 	}{http.StatusText(status), status, detail})
 	if err != nil {
-		panic("api: a string does not marshal: " + err.Error())
+		panic("api: marshal problem: " + err.Error())
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")

@@ -302,9 +302,9 @@ func TestLifetimes(t *testing.T) {
 	h, index := newHarness(t)
 	tx := h.known["hash"]
 	for target, want := range map[string]string{
-		"/blocks/5": lasting, "/blocks/latest": revalidate, "/blocks/" + index.Chain.At(5).Hash.String(): forever,
-		"/transactions/" + tx: forever, "/transactions/" + tx + "/receipt": forever, "/transactions": revalidate, "/status": revalidate,
-		"/accounts/" + h.known["account"]: revalidate,
+		"/blocks/5": cacheOneHour, "/blocks/latest": cacheRevalidate, "/blocks/" + index.Chain.At(5).Hash.String(): cacheImmutable,
+		"/transactions/" + tx: cacheImmutable, "/transactions/" + tx + "/receipt": cacheImmutable, "/transactions": cacheRevalidate, "/status": cacheRevalidate,
+		"/accounts/" + h.known["account"]: cacheRevalidate,
 	} {
 		if w := h.get(Prefix + target); w.Header().Get("Cache-Control") != want {
 			t.Errorf("%s: %q", target, w.Header().Get("Cache-Control"))

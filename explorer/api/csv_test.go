@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"math/big"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
@@ -50,12 +50,12 @@ func TestStatementCSV(t *testing.T) {
 
 func TestHarmless(t *testing.T) {
 	for _, text := range []string{"=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "\r=1", "＝1", "|cmd"} {
-		if got := harmless(text); got != "'"+text {
+		if got := safetext.Cell(text); got != "'"+text {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
 	for _, text := range []string{"", "INV-1", "a=b", "'quoted"} {
-		if got := harmless(text); got != text {
+		if got := safetext.Cell(text); got != text {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
@@ -64,13 +64,19 @@ func TestHarmless(t *testing.T) {
 // For a spreadsheet an export says that it is UTF-8, and texts stay as they were written.
 func TestSpreadsheet(t *testing.T) {
 	for _, text := range []string{"0001234", "1234", "1.5", "1,000", "1e5", "3-4", "2026-12-31", "12/3", "31.12.2026", "5 PM", "MAR1", "1 Mar", "Dec 2026", "TRUE", " 7", "=1+1"} {
-		if got := literal(text); got != "'"+text {
+		if got := escapeLiteral(text); got != "'"+text {
 			t.Errorf("%q became %q", text, got)
 		}
 	}
 	for _, text := range []string{"", "INV-0001234", "Rechnung 7", "March", "7 apples", "true story", "2026-INV-7", "Maier 7b"} {
-		if got := literal(text); got != text {
+		if got := escapeLiteral(text); got != text {
 			t.Errorf("%q became %q", text, got)
+		}
+	}
+	// A spreadsheet that separates cells with semicolons starts new cells inside these texts.
+	for text, want := range map[string]string{"a;=1+1": "a;'=1+1", "a\n@b; c": "a\n'@b; c", `a;"-1`: `a;"'-1`} {
+		if got := escapeLiteral(text); got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
 		}
 	}
 	h, _ := newHarness(t)
@@ -106,8 +112,7 @@ func TestExportIsTheStatement(t *testing.T) {
 					t.Fatal(err)
 				}
 				for i := range s.Items {
-					want := statementRow(&s.Items[i], s.Decimals, harmless)
-					want[len(want)-1] = strconv.FormatUint(s.AsOf.Height, 10)
+					want := statementFile{Statement: &s}.movementRow(&s.Items[i], safetext.Cell)
 					if len(rows) == 0 || !slices.Equal(rows[0], want) {
 						t.Fatalf("%s: a line of the export is %q, want %q", asset, rows[:min(1, len(rows))], want)
 					}
@@ -117,8 +122,7 @@ func TestExportIsTheStatement(t *testing.T) {
 					rows, lines = rows[1:], lines+1
 				}
 				if s.Next == nil {
-					want := balanceRow("balance so far", s.Newest, s.Closing, s.Decimals)
-					want[len(want)-1] = strconv.FormatUint(s.AsOf.Height, 10)
+					want := statementFile{Statement: &s}.balanceRow("balance so far", s.Newest, s.Closing, escapeLiteral)
 					if !slices.Equal(last, want) {
 						t.Errorf("%s: the last line is %q, want %q", asset, last, want)
 					}

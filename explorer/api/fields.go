@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -13,13 +14,13 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-// fieldsParam is the parameter that chooses fields.
+// fieldsParam is the query parameter that selects response fields.
 const fieldsParam = "fields"
 
-// choosable gives an operation that answers with JSON of type O the parameter fields:
-// the answer, or each item of a list, then has only those. It is not a field of the
-// operation's input, since it is about the answer alone, and so huma is not shown it.
-func choosable[O any](a huma.API, op *huma.Operation) {
+// addFieldsParam adds the fields parameter to an operation whose response type O has a JSON body.
+// The parameter affects only the response, so it is removed from the request before huma parses the
+// input.
+func addFieldsParam[O any](a huma.API, op *huma.Operation) {
 	known := fieldNames(reflect.TypeFor[O]())
 	if known == nil {
 		return
@@ -27,7 +28,7 @@ func choosable[O any](a huma.API, op *huma.Operation) {
 	longest := len(strings.Join(known, ","))
 	op.Parameters = append(op.Parameters, &huma.Param{
 		Name: fieldsParam, In: "query",
-		Description: "Only these fields of the answer, or of each item of a list, with commas between",
+		Description: "Comma-separated names of the fields to return. For a list, the selection applies to each item",
 		Schema:      &huma.Schema{Type: huma.TypeString, MaxLength: &longest},
 	})
 	op.Middlewares = append(op.Middlewares, func(c huma.Context, next func(huma.Context)) {
@@ -37,7 +38,7 @@ func choosable[O any](a huma.API, op *huma.Operation) {
 			next(c)
 			return
 		}
-		chosen, err := chooseFields(query[fieldsParam], known)
+		chosen, err := parseFields(query[fieldsParam], known)
 		if err != nil {
 			huma.WriteErr(a, c, http.StatusUnprocessableEntity, "validation failed",
 				&huma.ErrorDetail{Location: "query." + fieldsParam, Message: err.Error()})
@@ -45,33 +46,34 @@ func choosable[O any](a huma.API, op *huma.Operation) {
 		}
 		query.Del(fieldsParam)
 		u.RawQuery = query.Encode()
-		next(&choosing{request: c, url: u, fields: chosen})
+		next(&fieldSelection{request: c, url: u, fields: chosen})
 	})
 }
 
-// request lets choosing embed a huma.Context, which has a method of that name.
+// The alias `request` lets a struct embed huma.Context under another name: a field named Context would hide its
+// Context method.
 type request = huma.Context
 
-// choosing is a request whose answer has only some of its fields.
-type choosing struct {
+// fieldSelection is a request that selects some fields of the response.
+type fieldSelection struct {
 	request
 	url    url.URL
 	fields []string
 }
 
-// URL is the request's, without the parameter.
-func (c *choosing) URL() url.URL { return c.url }
+// URL returns the request's URL without the fields parameter.
+func (c *fieldSelection) URL() url.URL { return c.url }
 
-// chooseFields reads the parameter's values.
-func chooseFields(values, known []string) ([]string, error) {
+// parseFields validates the values of the fields parameter.
+func parseFields(values, known []string) ([]string, error) {
 	var chosen []string
 	for _, value := range values {
 		for name := range strings.SplitSeq(value, ",") {
 			if !slices.Contains(known, name) {
-				return nil, fmt.Errorf("the answer has no field %.60q; it has %s", name, strings.Join(known, ", "))
+				return nil, fmt.Errorf("unknown field %.60q; the available fields are %s", name, strings.Join(known, ", "))
 			}
 			if slices.Contains(chosen, name) {
-				return nil, fmt.Errorf("%s is named twice", name)
+				return nil, fmt.Errorf("%s is listed twice", name)
 			}
 			chosen = append(chosen, name)
 		}
@@ -79,13 +81,13 @@ func chooseFields(values, known []string) ([]string, error) {
 	return chosen, nil
 }
 
-// itemsField is where a list has its items.
+// itemsField is the JSON field that holds a list's items.
 const itemsField = "items"
 
-// fieldNames lists the fields of JSON that can be chosen of an answer: of its body,
-// or of the items of its body. It is nil for what does not answer with an object.
-func fieldNames(answer reflect.Type) []string {
-	body, ok := answer.FieldByName("Body")
+// fieldNames lists the selectable JSON fields of a response's body, or of its items if the body is
+// a list. It returns nil if the body is not an object.
+func fieldNames(response reflect.Type) []string {
+	body, ok := response.FieldByName("Body")
 	if !ok || body.Type.Kind() != reflect.Struct {
 		return nil
 	}
@@ -98,7 +100,7 @@ func fieldNames(answer reflect.Type) []string {
 	return namesOf(body.Type)
 }
 
-// namesOf lists the fields that a struct has in JSON.
+// namesOf lists a struct's JSON field names.
 func namesOf(t reflect.Type) (names []string) {
 	for _, f := range reflect.VisibleFields(t) {
 		if name := nameOf(f); name != "" && f.IsExported() && (!f.Anonymous || f.Tag.Get("json") != "") {
@@ -108,7 +110,7 @@ func namesOf(t reflect.Type) (names []string) {
 	return names
 }
 
-// nameOf is a field's name in JSON, empty where it has none.
+// nameOf returns a field's JSON name, or "" if it has none.
 func nameOf(f reflect.StructField) string {
 	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 	if name == "-" {
@@ -117,15 +119,15 @@ func nameOf(f reflect.StructField) string {
 	return name
 }
 
-// onlyChosen leaves the fields of an answer that were asked for. Problems stay whole.
-func onlyChosen(c huma.Context, status string, v any) (any, error) {
-	chosen, ok := c.(*choosing)
+// filterFields removes the fields that were not selected. It does not change error responses.
+func filterFields(c huma.Context, status string, v any) (any, error) {
+	chosen, ok := c.(*fieldSelection)
 	if !ok || status != "200" {
 		return v, nil
 	}
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // as huma writes answers
+	encoder.SetEscapeHTML(false) // matches huma's encoding
 	if err := encoder.Encode(v); err != nil {
 		return nil, err
 	}
@@ -153,10 +155,7 @@ func onlyChosen(c huma.Context, status string, v any) (any, error) {
 	return whole, nil
 }
 
+// keep removes all other fields except `partial`, without which a removed value would look like an empty one.
 func keep(object map[string]json.RawMessage, fields []string) {
-	for name := range object {
-		if !slices.Contains(fields, name) {
-			delete(object, name)
-		}
-	}
+	maps.DeleteFunc(object, func(name string, _ json.RawMessage) bool { return name != "partial" && !slices.Contains(fields, name) })
 }

@@ -40,7 +40,7 @@ func chosenFields(t *testing.T, h *harness) {
 	chosen := 0
 	for path, item := range h.document.Paths {
 		if !slices.ContainsFunc(item.Get.Parameters, func(p parameter) bool { return p.Name == fieldsParam }) {
-			if !strings.HasSuffix(path, ".csv") && path != Prefix+"/events" {
+			if !strings.Contains(path, ".") && path != Prefix+"/events" {
 				t.Errorf("%s has no such parameter", path)
 			}
 			continue

@@ -9,15 +9,15 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// HeightHeader is the response header that states the last block an answer reflects.
+// HeightHeader is the response header that states the last block a response reflects.
 const HeightHeader = "Tally-Height"
 
 // RetryNotIndexed is the Retry-After value, in seconds, for a *query.NotIndexedError.
 const RetryNotIndexed = "5"
 
-// stamp states the answer's height in its header and, if the body embeds query.Stamp, in
-// its body. A body that already names a block keeps it.
-func (a *answer[T]) stamp(at query.AsOf) {
+// stamp writes the last indexed height to the response header, and to the body if the body embeds query.Stamp.
+// If the body already has a height, stamp uses that height for the header too.
+func (a *response[T]) stamp(at query.AsOf) {
 	if body, ok := any(&a.Body).(interface{ Stamped() *query.AsOf }); ok {
 		if *body.Stamped() == (query.AsOf{}) {
 			*body.Stamped() = at
@@ -27,9 +27,9 @@ func (a *answer[T]) stamp(at query.AsOf) {
 	a.Height = at.Height
 }
 
-// notFound never claims that the object does not exist: the index may be lagging.
+// notFound returns a 404. It never claims that the object does not exist, because the index may be lagging.
 func notFound(tip query.AsOf) error {
-	detail := "not found in the index: " + tip.Coverage() + ". It may be pending or in a later block; this answer does not prove that a payment failed"
+	detail := "not found in the index: " + tip.Coverage() + ". It may be pending or in a later block; this does not prove that a payment failed"
 	return huma.ErrorWithHeaders(huma.Error404NotFound(detail), problemHeaders(tip))
 }
 

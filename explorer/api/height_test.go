@@ -34,8 +34,9 @@ func withParameter(target, name string, value any) string {
 func TestEveryAnswerStatesItsHeight(t *testing.T) {
 	h, index := newHarness(t)
 	top := index.Chain.Top()
-	// These bodies name their own block. The export has its own test.
-	headerOnly := []string{"getStatus", "getBlock", "getTransaction", "getReceipt", "getReceiptProof", "getFullReceiptProof", "exportStatement"}
+	// These bodies name their own block. The exports have their own tests.
+	headerOnly := []string{"getStatus", "getBlock", "getTransaction", "getReceipt", "getReceiptProof", "getFullReceiptProof", "exportStatement",
+		"exportCamt053", "exportHolders", "exportPayments"}
 	for path, item := range h.document.Paths {
 		if item.Get.OperationID == "followEvents" {
 			continue // the ID of each event is its height
@@ -73,7 +74,7 @@ func TestLaggingIndex(t *testing.T) {
 	chain.Pause(3 * Day)
 	chain.Block()
 	indextest.Update(t, db, chain)
-	h := harnessOf(t, query.New(db, disconnected{}), indextest.Known{"account": ledgertest.Address("alice").String(), "asset": "COIN", "hash": nothing})
+	h := harnessOf(t, query.New(db, disconnected{}), indextest.Known{"account": ledgertest.Address("alice").String(), "asset": "GOLD", "hash": nothing})
 	checked := 0
 	for path, item := range h.document.Paths {
 		base := h.fill(path, h.good())
@@ -86,7 +87,10 @@ func TestLaggingIndex(t *testing.T) {
 			w := h.get(target)
 			wantHeight(t, target, w, http.StatusServiceUnavailable, 1)
 			h.check(t, path, target, w)
-			for day, provisional := range map[string]bool{"2023-11-15": false, "2999-01-01": !strings.HasSuffix(path, ".csv")} {
+			for day, provisional := range map[string]bool{"2023-11-15": false, "2999-01-01": !strings.Contains(path, ".")} {
+				if strings.HasSuffix(path, ".xml") && day == "2999-01-01" {
+					continue // camt.053 rejects a period that has not begun
+				}
 				if w := h.get(withParameter(base, p.Name, day)); w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"provisional":true`) != provisional {
 					t.Errorf("%s with %s=%s: %d %.200s", path, p.Name, day, w.Code, w.Body)
 				}
@@ -134,8 +138,8 @@ func TestExportIgnoresNewBlocks(t *testing.T) {
 		t.Fatalf("%d rows, want %d (%v)", len(rows), want, err)
 	}
 	for _, row := range rows[1:] {
-		if row[len(row)-1] != "1" {
-			t.Fatalf("a row does not end with the height: %v", row)
+		if row[slices.Index(rows[0], "as of height")] != "1" {
+			t.Fatalf("a row has the wrong height: %v", row)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestReceiptProof(t *testing.T) {
 	h, index := newHarness(t)
 	path := Prefix + "/transactions/{hash}/proof"
 	target := h.fill(path, h.good())
-	if w := h.get(target); w.Code != http.StatusOK || w.Header().Get("Cache-Control") != revalidate || !strings.Contains(w.Body.String(), `"format":"tallystick-receipt-proof-1"`) {
+	if w := h.get(target); w.Code != http.StatusOK || w.Header().Get("Cache-Control") != cacheRevalidate || !strings.Contains(w.Body.String(), `"format":"tallystick-receipt-proof-1"`) {
 		t.Fatalf("%d %v %s", w.Code, w.Header(), w.Body)
 	}
 	for _, c := range []struct {
@@ -50,9 +50,9 @@ func TestReceiptProof(t *testing.T) {
 		status int
 		says   string
 	}{
-		{fmt.Errorf("%w: secret", explorer.ErrNoProof), http.StatusConflict, "before the next block"},
-		{errors.Join(explorer.ErrPruned, errors.New("secret")), http.StatusGone, "no longer keeps"},
-		{errors.New("secret"), http.StatusBadGateway, "does not answer"},
+		{fmt.Errorf("%w: secret", explorer.ErrNoProof), http.StatusConflict, "until the next block"},
+		{errors.Join(explorer.ErrPruned, errors.New("secret")), http.StatusGone, "has pruned the block"},
+		{errors.New("secret"), http.StatusBadGateway, "did not return the proof"},
 	} {
 		h.node.err = c.err
 		w := h.get(target)

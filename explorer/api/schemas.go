@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Patterns of values in parameters and answers.
+// Patterns and examples for the schemas.
 const (
 	addressPattern = "^0x[0-9a-fA-F]{40}$"
 	hashPattern    = "^0x[0-9a-fA-F]{64}$"
@@ -24,7 +24,7 @@ const (
 	sampleHash     = "0x4f5f5a2c0d5b3e0c8b5f0d1e6a7c9b8d3e2f1a0b9c8d7e6f5a4b3c2d1e0f9a8b"
 )
 
-// These stand in the schemas for types that write their own JSON.
+// These types supply the schemas of types that have custom JSON encodings.
 type (
 	addressText struct{}
 	hashText    struct{}
@@ -53,7 +53,7 @@ func (bytesText) Schema(huma.Registry) *huma.Schema {
 }
 
 func (amountText) Schema(huma.Registry) *huma.Schema {
-	return text(decimalPattern, "A whole number below 2^128 in the asset's smallest unit", "1234")
+	return text(decimalPattern, "An integer below 2^128, in the asset's smallest unit", "1234")
 }
 
 func object(doc string, properties map[string]*huma.Schema, required ...string) *huma.Schema {
@@ -65,16 +65,16 @@ func (eventJSON) Schema(huma.Registry) *huma.Schema {
 	for _, t := range ledger.EventTypes() {
 		names = append(names, t.Name())
 	}
-	return object("An event: its type, and that type's fields (docs/FORMATS.md lists them)",
+	return object("An event's type and the fields of that type, which docs/FORMATS.md lists",
 		map[string]*huma.Schema{"type": {Type: huma.TypeString, Enum: names}}, "type")
 }
 
 func (bodyJSON) Schema(huma.Registry) *huma.Schema {
-	return object("A transaction's content as JSON of the native RPC: sender, nonce, validUntil, memo and the operation under its kind's name", nil)
+	return object("A transaction's body in the JSON-RPC format: sender, nonce, validUntil, memo, and the operation in a field named after its kind", nil)
 }
 
 func (actionsJSON) Schema(huma.Registry) *huma.Schema {
-	return &huma.Schema{Type: huma.TypeArray, Description: "What the proposal does, in order: each an object with one field, named for the kind of action",
+	return &huma.Schema{Type: huma.TypeArray, Description: "The proposal's actions, in order. Each is an object with one field, named after the kind of action",
 		Items: &huma.Schema{Type: huma.TypeObject, AdditionalProperties: true}}
 }
 
@@ -82,24 +82,20 @@ func (nodesJSON) Schema(huma.Registry) *huma.Schema {
 	return &huma.Schema{Type: huma.TypeArray, Items: text(nodeIDPattern, "A node's ID: 40 hex digits", "8b5f0d1e6a7c9b8d3e2f1a0b9c8d7e6f5a4b3c2d")}
 }
 
-// nameTypes tells the registry of the types that write their own JSON.
-func nameTypes(r huma.Registry) {
-	for _, pair := range [][2]reflect.Type{
-		{reflect.TypeFor[crypto.Address](), reflect.TypeFor[addressText]()},
-		{reflect.TypeFor[crypto.Hash](), reflect.TypeFor[hashText]()},
-		{reflect.TypeFor[wire.Bytes](), reflect.TypeFor[bytesText]()},
-		{reflect.TypeFor[ledger.Amount](), reflect.TypeFor[amountText]()},
-		{reflect.TypeFor[wire.Event](), reflect.TypeFor[eventJSON]()},
-		{reflect.TypeFor[ledger.Body](), reflect.TypeFor[bodyJSON]()},
-		{reflect.TypeFor[ledger.ActionList](), reflect.TypeFor[actionsJSON]()},
-		{reflect.TypeFor[ledger.NodeIDs](), reflect.TypeFor[nodesJSON]()},
-	} {
-		r.RegisterTypeAlias(pair[0], pair[1])
-	}
+// registerAliases maps the types that have custom JSON encodings to their schemas.
+func registerAliases(r huma.Registry) {
+	r.RegisterTypeAlias(reflect.TypeFor[crypto.Address](), reflect.TypeFor[addressText]())
+	r.RegisterTypeAlias(reflect.TypeFor[crypto.Hash](), reflect.TypeFor[hashText]())
+	r.RegisterTypeAlias(reflect.TypeFor[wire.Bytes](), reflect.TypeFor[bytesText]())
+	r.RegisterTypeAlias(reflect.TypeFor[ledger.Amount](), reflect.TypeFor[amountText]())
+	r.RegisterTypeAlias(reflect.TypeFor[wire.Event](), reflect.TypeFor[eventJSON]())
+	r.RegisterTypeAlias(reflect.TypeFor[ledger.Body](), reflect.TypeFor[bodyJSON]())
+	r.RegisterTypeAlias(reflect.TypeFor[ledger.ActionList](), reflect.TypeFor[actionsJSON]())
+	r.RegisterTypeAlias(reflect.TypeFor[ledger.NodeIDs](), reflect.TypeFor[nodesJSON]())
 }
 
-// completeSchemas says what the JSON encoder does and huma does not see: a pointer
-// may be null, whatever it points to, and the index never answers with a null list.
+// completeSchemas corrects the nullability that huma derives: every pointer can be null, and lists
+// are never null.
 func completeSchemas(r huma.Registry) {
 	for name, schema := range r.Map() {
 		t := r.TypeFromRef("#/components/schemas/" + name)
@@ -121,12 +117,25 @@ func completeSchemas(r huma.Registry) {
 	}
 }
 
-// writeDocument writes the OpenAPI document. It fails for a fault in this package
-// alone, which every test finds.
+// writeDocument marshals the OpenAPI document. Only a bug in this package can make it panic.
 func writeDocument(o *huma.OpenAPI) []byte {
 	b, err := json.Marshal(o)
 	if err != nil {
-		panic(fmt.Sprintf("api: the document does not marshal: %v", err))
+		panic(fmt.Sprintf("api: marshal OpenAPI document: %v", err))
 	}
 	return b
+}
+
+// movementType is the name of an event type that moves funds.
+type movementType string
+
+func (movementType) Schema(huma.Registry) *huma.Schema { return enumOf(ledger.MovementTypes()) }
+
+// enumOf returns the schema of a string that names one of the event types.
+func enumOf(types []ledger.EventType) *huma.Schema {
+	s := &huma.Schema{Type: huma.TypeString}
+	for _, t := range types {
+		s.Enum = append(s.Enum, t.Name())
+	}
+	return s
 }

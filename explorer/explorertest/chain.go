@@ -1,6 +1,6 @@
-// Package explorertest is a chain for tests of the explorer: members, assets with
-// every flag, holds, proposals and refusals, block by block, with commits and proofs
-// like a node's. A seed makes the same chain again.
+// Package explorertest generates chains for the explorer's tests. They contain members, assets with
+// every flag, holds, proposals and refused transactions, with commits and state proofs like a
+// node's. The same seed generates the same chain.
 package explorertest
 
 import (
@@ -20,36 +20,36 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Chain is a growing chain; Source is how an explorer sees it.
+// Chain is a growing test chain. Its Source method exposes it to an explorer.
 type Chain struct {
 	t      testing.TB
 	net    *ledger.Network
 	params ledger.Params
 	random *rand.Rand
 	nonces map[crypto.Address]ledger.Nonce
-	keys   int // consensus keys made up
+	keys   int // number of consensus keys generated
 	pause  ledger.UnixTime
 
 	mu     sync.Mutex
 	states []ledger.MapState // by height
-	blocks []*explorer.Block // by height; 0 is the genesis
-	root   *crypto.Hash      // of the last state; nil until it is known
-	grown  chan struct{}     // closed at the next block
+	blocks []*explorer.Block // indexed by height; 0 is genesis
+	root   *crypto.Hash      // root of the last state; nil until computed
+	grown  chan struct{}     // closed when the next block is added
 
-	// Lie, if set, changes what Proof says of a key. It is for the test alone.
+	// Lie is an optional function that alters the value that Proof returns for a key.
 	Lie func(key, value []byte) []byte
 }
 
-// The people of every chain. Members are m0 to m3.
+// People are the account holders of every chain. The members are m0 to m3.
 var People = []string{"issuer", "alice", "bob", "carol", "dave"}
 
-// New makes the genesis of a chain.
+// New returns a chain that has only its genesis block.
 func New(t testing.TB, seed uint64) *Chain {
 	t.Helper()
 	return NewOf(t, seed, func(*ledger.Genesis) {})
 }
 
-// NewOf makes a genesis that is changed before it is built.
+// NewOf is like New, but the `change` function can modify the genesis document first.
 func NewOf(t testing.TB, seed uint64, change func(*ledger.Genesis)) *Chain {
 	t.Helper()
 	t.Logf("chain of seed %d", seed)
@@ -106,10 +106,10 @@ func (c *Chain) Grow(blocks int) {
 	}
 }
 
-// Pause lets so many more seconds go by before the next block.
+// Pause delays the next block by the given number of seconds.
 func (c *Chain) Pause(seconds ledger.UnixTime) { c.pause += seconds }
 
-// Block adds a block of these transactions.
+// Block adds a block that contains txs.
 func (c *Chain) Block(txs ...*ledger.Tx) *explorer.Block {
 	c.t.Helper()
 	c.mu.Lock()
@@ -138,7 +138,7 @@ func (c *Chain) Block(txs ...*ledger.Tx) *explorer.Block {
 	}
 	b.Results, b.Events = result.Results, result.Events
 	c.commit(b, before)
-	after := before // the same, where nothing has changed
+	after := before // shared if the block changed nothing
 	if len(result.Changes) > 0 {
 		after, c.root = applied(before, result.Changes), nil
 	}
@@ -148,7 +148,7 @@ func (c *Chain) Block(txs ...*ledger.Tx) *explorer.Block {
 	return b
 }
 
-// commit makes up who signed the block before b, and who proposed b.
+// commit generates b's proposer and the votes on the previous block.
 func (c *Chain) commit(b *explorer.Block, state ledger.MapState) {
 	members, err := ledger.ReadMembers(state)
 	if err != nil {
@@ -173,7 +173,7 @@ func (c *Chain) commit(b *explorer.Block, state ledger.MapState) {
 	}
 }
 
-// rootOf is the root of the last state.
+// rootOf returns and caches the Merkle root of the latest state.
 func (c *Chain) rootOf(state ledger.MapState) crypto.Hash {
 	if c.root == nil {
 		root := crypto.Hash(tree(c.t, uint64(len(c.states)), state).Root())
@@ -196,21 +196,21 @@ func tree(t testing.TB, height uint64, state ledger.MapState) *smt.Tree {
 	return built
 }
 
-// State is the ledger's state after a block.
+// State returns the ledger's state after block h.
 func (c *Chain) State(h ledger.Height) ledger.MapState {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.states[h]
 }
 
-// At is a block.
+// At returns block h.
 func (c *Chain) At(h ledger.Height) *explorer.Block {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.blocks[h]
 }
 
-// Top is the last height.
+// Top returns the last height.
 func (c *Chain) Top() ledger.Height {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -240,10 +240,11 @@ func (c *Chain) WaitHeight(ctx context.Context, h ledger.Height) error {
 	}
 }
 
-// source keeps the name Block free for making one.
+// source implements explorer.Source. Chain cannot implement that interface, because Chain.Block adds a block
+// instead of returning one.
 type source struct{ *Chain }
 
-// Source is the chain as an explorer.Source.
+// Source returns the chain as an explorer.Source.
 func (c *Chain) Source() explorer.Source { return source{c} }
 
 func (s source) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
@@ -258,7 +259,7 @@ func (s source) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	return s.blocks[h], nil
 }
 
-// Proof proves a value of the state before the last block.
+// Proof returns a value and its proof from the state that preceded the last block.
 func (s source) Proof(ctx context.Context, key []byte) (*explorer.Proof, error) {
 	top := s.Top()
 	if top < 2 {
@@ -280,12 +281,12 @@ func (s source) Proof(ctx context.Context, key []byte) (*explorer.Proof, error) 
 	return &explorer.Proof{Height: top - 1, Value: value, Proof: bytes}, ctx.Err()
 }
 
-// ReceiptProof proves nothing: nobody signs this chain.
+// ReceiptProof always returns ErrNoProof, because the test chain has no signed commits.
 func (s source) ReceiptProof(context.Context, crypto.Hash) (*wire.ReceiptProof, error) {
 	return nil, explorer.ErrNoProof
 }
 
-// FullReceiptProof proves nothing either.
+// FullReceiptProof always returns ErrNoProof.
 func (s source) FullReceiptProof(context.Context, crypto.Hash) (*wire.FullReceiptProof, error) {
 	return nil, explorer.ErrNoProof
 }

@@ -15,18 +15,18 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// PostgresVariable names the variable of the environment with the URL of a
-// PostgreSQL database for tests. scripts/postgres sets it.
+// PostgresVariable is the environment variable that holds the URL of a PostgreSQL database for
+// tests. scripts/postgres sets it.
 const PostgresVariable = "TALLY_TEST_POSTGRES"
 
-// PostgresAlone is true where TALLY_TEST_POSTGRES_ALONE is set: then tests that run on
-// every kind of database run on PostgreSQL alone, for the others have been there before.
+// PostgresAlone reports whether TALLY_TEST_POSTGRES_ALONE is set. If so, tests skip SQLite, which
+// an earlier run has covered.
 func PostgresAlone() bool { return os.Getenv("TALLY_TEST_POSTGRES_ALONE") != "" }
 
-// Database is an empty database of one kind. Open opens it, as often as is asked.
+// Database is an empty test database. It can be opened several times.
 type Database struct {
 	Kind  string
-	Where string // what store.Open takes
+	Where string // the argument of store.Open
 }
 
 // Open opens the database until the end of the test.
@@ -44,13 +44,13 @@ func (d Database) Open(t testing.TB) *store.Store {
 	return s
 }
 
-// SQLite is a new file.
+// SQLite returns a new SQLite database.
 func SQLite(t testing.TB) Database {
 	return Database{"sqlite", filepath.Join(t.TempDir(), "explorer.db")}
 }
 
-// Postgres is a new schema of the database in PostgresVariable; ok is false where
-// that is not set.
+// Postgres creates a schema in the database that PostgresVariable names. ok is false if the
+// variable is not set.
 func Postgres(t testing.TB) (d Database, ok bool) {
 	t.Helper()
 	where := os.Getenv(PostgresVariable)
@@ -68,7 +68,7 @@ func Postgres(t testing.TB) (d Database, ok bool) {
 	t.Cleanup(func() { execute(t, where, "DROP SCHEMA "+schema+" CASCADE") })
 	q := u.Query()
 	q.Set("search_path", schema)
-	q.Set("statement_timeout", "0") // a machine that stands still is no fault of a query
+	q.Set("statement_timeout", "0") // a stalled test machine must not fail queries
 	q.Set("connect_timeout", "600")
 	u.RawQuery = q.Encode()
 	return Database{"postgres", u.String()}, true
@@ -76,7 +76,7 @@ func Postgres(t testing.TB) (d Database, ok bool) {
 
 func execute(t testing.TB, where, statement string) {
 	t.Helper()
-	ctx := context.Background() // also at the end of the test
+	ctx := context.Background() // t.Context is already cancelled during cleanup
 	conn, err := pgx.Connect(ctx, where)
 	if err == nil {
 		_, err = conn.Exec(ctx, statement)
@@ -87,7 +87,7 @@ func execute(t testing.TB, where, statement string) {
 	}
 }
 
-// Each runs a test on an empty database of each kind there is.
+// Each runs a test on an empty database of each kind.
 func Each(t *testing.T, test func(*testing.T, Database)) {
 	if !PostgresAlone() {
 		t.Run("sqlite", func(t *testing.T) { test(t, SQLite(t)) })

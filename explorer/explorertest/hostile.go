@@ -9,20 +9,18 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// Texts that must never be taken for markup, and never steer a terminal or the order of a
-// line. A ledger applies the name and the reference; the memo stands in blocks in what is at
-// fault.
+// These strings must never be interpreted as markup, terminal escapes or bidirectional controls.
+// The ledger accepts the name and the reference. The memo appears only in invalid transactions.
 const (
 	HostileName      = `<script>alert(1)</script>"'&`
 	HostileMemo      = "\u202Egnp.exe\u2066 \x1b[31mred\x1b[0m </pre><img src=x onerror=alert(1)> {{.}} ' OR 1=1; --"
 	HostileReference = `=HYPERLINK("http://x")<b>&'"`
 )
 
-// Hostile is a chain with all that an enemy can bring into blocks: names, memos and
-// references like markup, amounts and numbers as great as they can be, and
-// transactions at fault in every way, which are refused and stand there all the same.
-// The first block has what is applied, the last what is at fault, and those between
-// are as of every chain.
+// Hostile returns a chain with the worst content that an attacker can get into blocks: names, memos
+// and references that resemble markup, maximal numbers, and all kinds of invalid transactions. The
+// first block has the applied transactions, the last has the invalid ones, and the blocks in
+// between are ordinary.
 func Hostile(t testing.TB, seed uint64, blocks int) *Chain {
 	t.Helper()
 	c := NewOf(t, seed, func(g *ledger.Genesis) {
@@ -54,7 +52,7 @@ func (c *Chain) assetOf(symbol string) (found crypto.Address) {
 	return found
 }
 
-// Faulty are transactions that no block should have, and that one has all the same.
+// Faulty returns invalid transactions that a faulty proposer could include in a block.
 func (c *Chain) Faulty() (txs []*ledger.Tx) {
 	from := ledgertest.Address("dave")
 	leg := ledger.Leg{From: from, To: ledgertest.Address("bob"), Asset: c.asset(), Amount: ledger.NewAmount(1)}

@@ -13,8 +13,8 @@ import (
 
 var memos = []string{"", "", "", "Invoice 17, Zürich office", "rent for März", "order №5 <b>\"quoted\"</b>", "line one\nline two", "100% of 'it'; DROP TABLE"}
 
-// Sign makes a transaction of one of the people or members. A random number of
-// nonces before it stays unspent.
+// Sign returns a transaction signed by the named account holder or member. It randomly leaves gaps between
+// nonces.
 func (c *Chain) Sign(by string, op ledger.Operation, memo string) *ledger.Tx {
 	c.t.Helper()
 	sender := ledgertest.Address(by)
@@ -37,7 +37,7 @@ func (c *Chain) transactions() (txs []*ledger.Tx) {
 
 func pick[T any](c *Chain, list ...T) T { return list[c.random.IntN(len(list))] }
 
-// stranger is an account that nobody has a key of; there are few.
+// stranger returns one of a few accounts whose keys are unknown.
 func (c *Chain) stranger() (a crypto.Address) {
 	a[19] = byte(1 + c.random.IntN(9))
 	return a
@@ -54,7 +54,7 @@ func (c *Chain) account() crypto.Address {
 
 func (c *Chain) state() ledger.MapState { return c.State(c.Top()) }
 
-// under lists the state's keys with a prefix, without it.
+// The `under` function lists the state keys that have the given prefix, with the prefix removed.
 func under(state ledger.MapState, prefix string) (keys []string) {
 	for _, k := range slices.Sorted(maps.Keys(state)) {
 		if rest, ok := strings.CutPrefix(k, prefix); ok {
@@ -74,7 +74,7 @@ func (c *Chain) reference() string {
 	return pick(c, "", "", "INV-1", "inv-2", "Rechnung ä", fmt.Sprint("REF/", c.random.IntN(20)))
 }
 
-// operation is what somebody does; some of it is refused.
+// operation returns a random operation and its sender. The ledger refuses some of these operations.
 func (c *Chain) operation() (string, ledger.Operation) {
 	by := c.person()
 	from := ledgertest.Address(by)

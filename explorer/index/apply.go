@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
@@ -13,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// blockIndexer is a place in the chain whose events are applied, one after another.
+// blockIndexer applies the events of one block in order, and tracks the current position.
 type blockIndexer struct {
 	*state
 	ctx context.Context
@@ -21,15 +20,17 @@ type blockIndexer struct {
 	height   ledger.Height
 	time     ledger.UnixTime
 	position store.Position
-	n        int64 // of the event at hand
+	n        int64 // index of the current event at this position
 
-	movements     int64 // at this place
-	firstMovement int64 // its number among the events; -1 for none
-	transfers     int64 // of the whole block
+	movements     int64 // number of movements at this position
+	firstMovement int64 // event index of the first movement; -1 if none
+	transfers     int64 // number of transfers in the block
 }
 
-// toldByMovement reports whether a movement tells all of its event.
-func toldByMovement(t ledger.EventType) bool {
+// inMovementsOnly reports whether events of a type are stored only in the movements
+// table, which has all their fields. This set of types is part of the database format. Events of all other
+// types, including new types, are stored in the events table.
+func inMovementsOnly(t ledger.EventType) bool {
 	switch t {
 	case ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventHoldCaptured:
 		return true
@@ -37,28 +38,20 @@ func toldByMovement(t ledger.EventType) bool {
 	return false
 }
 
-// apply writes one event, and what it comes to.
+// apply writes one event and its effects.
 func (h *blockIndexer) apply(e *ledger.Event) error {
 	if e.Type.Name() == "unknown" {
-		return fmt.Errorf("event type %d is not known to the explorer: it needs a later version", e.Type)
+		return unknownEvent(e)
 	}
-	if slices.Contains(store.MovementTypes, e.Type) {
-		if err := h.move(e); err != nil {
+	if !inMovementsOnly(e.Type) {
+		if err := h.addEvent(e); err != nil {
 			return err
 		}
 	}
-	if !toldByMovement(e.Type) {
-		if err := h.keep(e); err != nil {
-			return err
-		}
+	if m := e.Type.Movement(); !m.IsZero() {
+		return h.move(e, m)
 	}
 	switch e.Type {
-	case ledger.EventTransfer, ledger.EventClawback:
-		return nil
-	case ledger.EventIssue, ledger.EventRedeem:
-		return h.supply(e)
-	case ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased:
-		return h.hold(e)
 	case ledger.EventAccountCreated, ledger.EventAccountAdmitted, ledger.EventAccountFrozen, ledger.EventAccountUnfrozen,
 		ledger.EventAccountClosed, ledger.EventAuthorityChanged:
 		return h.account(e)
@@ -73,8 +66,12 @@ func (h *blockIndexer) apply(e *ledger.Event) error {
 	return h.govern(e)
 }
 
-// keep writes an event that no movement tells whole.
-func (h *blockIndexer) keep(e *ledger.Event) error {
+func unknownEvent(e *ledger.Event) error {
+	return fmt.Errorf("event type %d is not known to the explorer: upgrade to a newer release", e.Type)
+}
+
+// addEvent writes a row of the events table.
+func (h *blockIndexer) addEvent(e *ledger.Event) error {
 	body, err := json.Marshal(wire.Event{Event: *e})
 	if err != nil {
 		return fmt.Errorf("event %s: %w", e.Type.Name(), err)
@@ -83,7 +80,7 @@ func (h *blockIndexer) keep(e *ledger.Event) error {
 	return nil
 }
 
-// optional is an address, or NULL for none.
+// The `optional` function returns the address as a column value, or NULL for the zero address.
 func optional(a crypto.Address) []byte {
 	if a.IsZero() {
 		return nil
@@ -91,52 +88,68 @@ func optional(a crypto.Address) []byte {
 	return a[:]
 }
 
-// The sides of entries. The numbers stand in the database.
-const (
-	sideOut     = 0 // from what is available
-	sideIn      = 1 // to what is available
-	sideHold    = 2 // from available to held, of the same account
-	sideUnhold  = 3 // back
-	sideHeldOut = 4 // from what is held, to another account
-)
+// sides maps a balance change to the number stored in the side column of entries.
+var sides = [...]int64{
+	ledger.BalanceDebit: 0, ledger.BalanceCredit: 1, ledger.BalanceHold: 2, ledger.BalanceRelease: 3, ledger.BalanceDebitHeld: 4,
+}
 
-// move writes a movement, and an entry for each account that it changes.
-func (h *blockIndexer) move(e *ledger.Event) error {
-	hold := e.Other // of the events of holds alone
-	h.w.Add(store.Movements, int64(h.position), h.n, int64(e.Type), e.Asset[:], optional(e.From), optional(e.To),
-		store.AmountBytes(e.Amount), optional(hold), e.SenderReference(), store.ReferenceKey(e.SenderReference()))
+// move writes one movement row, and one entry row for each changed balance. It also updates the supply or hold.
+func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
+	if err := h.addMovement(e); err != nil {
+		return err
+	}
 	if h.movements++; h.firstMovement < 0 {
 		h.firstMovement = h.n
 	}
 	h.assetMovements[e.Asset]++
-	switch e.Type {
-	case ledger.EventTransfer, ledger.EventClawback:
-		h.transfers++
-		return cmp.Or(h.entry(e, e.From, sideOut), h.entry(e, e.To, sideIn))
-	case ledger.EventIssue:
-		return h.entry(e, e.To, sideIn)
-	case ledger.EventRedeem:
-		return h.entry(e, e.From, sideOut)
-	case ledger.EventHoldCreated:
-		return h.entry(e, e.From, sideHold)
-	case ledger.EventHoldReleased:
-		return h.entry(e, e.From, sideUnhold)
+	if err := cmp.Or(h.entry(e, e.From, m.From), h.entry(e, e.To, m.To)); err != nil {
+		return err
 	}
-	h.transfers++
-	return cmp.Or(h.entry(e, e.From, sideHeldOut), h.entry(e, e.To, sideIn))
+	if m.Issues() || m.Redeems() {
+		return h.supply(e, m)
+	}
+	if m.ChangesOwner() {
+		h.transfers++
+	}
+	if m.UsesHold() {
+		return h.hold(e)
+	}
+	return nil
 }
 
-// entry changes a balance and writes what was left.
-func (h *blockIndexer) entry(e *ledger.Event, account crypto.Address, side int64) error {
+// addMovement writes a row of the movements table. The row of a capture also gets the reference of its hold.
+func (h *blockIndexer) addMovement(e *ledger.Event) error {
+	hold := e.Other // zero unless the event concerns a hold
+	table, row := store.Movements, []any{int64(h.position), h.n, int64(e.Type), e.Asset[:], optional(e.From), optional(e.To),
+		store.AmountBytes(e.Amount), optional(hold), e.SenderReference(), store.ReferenceKey(e.SenderReference())}
+	if e.Type == ledger.EventHoldCaptured {
+		r, err := h.find(h.ctx, store.KindHold, hold[:])
+		if err != nil {
+			return err
+		}
+		if placed, ok := r.value.(*store.HoldRecord); ok && placed.Reference != "" { // blockIndexer.hold reports a missing hold
+			table, row = store.Captures, append(row, placed.Reference, store.ReferenceKey(placed.Reference))
+		}
+	}
+	h.w.Add(table, row...)
+	return nil
+}
+
+// entry changes a balance and writes an entry with the new balance.
+func (h *blockIndexer) entry(e *ledger.Event, account crypto.Address, change ledger.BalanceChange) error {
+	if change == ledger.BalanceUnchanged {
+		return nil
+	}
 	b, err := h.balance(h.ctx, balanceID{account, e.Asset})
 	if err != nil {
 		return err
 	}
 	had := !b.IsZero()
-	if !b.change(side, e.Amount) {
-		return fmt.Errorf("%w: %s of %s, balance of %s in asset %s", errAddUp, e.Type.Name(), e.Amount, account, e.Asset)
+	after, ok := b.After(change, e.Amount)
+	if !ok {
+		return fmt.Errorf("%w: %s of %s cannot be applied to the balance of %s in asset %s", errInconsistent, e.Type.Name(), e.Amount, account, e.Asset)
 	}
-	b.position = h.position
+	b.Balance, b.position = after, h.position
 	if has := !b.IsZero(); had != has {
 		if has {
 			h.assetHolders[e.Asset]++
@@ -145,46 +158,15 @@ func (h *blockIndexer) entry(e *ledger.Event, account crypto.Address, side int64
 		}
 	}
 	h.moved[b] = true
-	h.w.Add(store.Entries, b.account[:], b.asset[:], int64(h.position), h.n, side,
+	h.w.Add(store.Entries, b.account[:], b.asset[:], int64(h.position), h.n, sides[change],
 		store.AmountBytes(e.Amount), store.AmountBytes(b.Available), store.AmountBytes(b.Held))
 	return nil
 }
 
-// change moves an amount; ok is false where it is not there.
-func (b *balance) change(side int64, amount ledger.Amount) (ok bool) {
-	taken, given := &b.Available, &b.Held
-	switch side {
-	case sideOut:
-		given = nil
-	case sideIn:
-		taken, given = nil, &b.Available
-	case sideUnhold:
-		taken, given = &b.Held, &b.Available
-	case sideHeldOut:
-		taken, given = &b.Held, nil
-	}
-	if taken != nil {
-		if *taken, ok = taken.Sub(amount); !ok {
-			return false
-		}
-	}
-	if given != nil {
-		if *given, ok = given.Add(amount); !ok {
-			return false
-		}
-	}
-	_, ok = b.Available.Add(b.Held)
-	return ok
-}
-
-// supply follows an issue or a redemption.
-func (h *blockIndexer) supply(e *ledger.Event) error {
+// supply applies an issue or a redemption to the asset's supply.
+func (h *blockIndexer) supply(e *ledger.Event, m ledger.Movement) error {
 	return change(h.ctx, h.state, store.KindAsset, e.Asset[:], e, func(a *store.AssetRecord) (ok bool) {
-		if e.Type == ledger.EventIssue {
-			a.Supply, ok = a.Supply.Add(e.Amount)
-		} else {
-			a.Supply, ok = a.Supply.Sub(e.Amount)
-		}
+		a.Supply, ok = m.SupplyAfter(a.Supply, e.Amount)
 		h.w.Add(store.Supplies, e.Asset[:], int64(h.position), h.n, store.AmountBytes(a.Supply))
 		return ok
 	})

@@ -19,16 +19,16 @@ import (
 // block writes a block into the open transaction.
 func (s *state) block(ctx context.Context, b *explorer.Block) error {
 	if len(b.Txs) != len(b.Results) || len(b.Txs) > store.MaxTransactions {
-		return fmt.Errorf("it has %d transactions and %d results", len(b.Txs), len(b.Results))
+		return fmt.Errorf("the block has %d transactions and %d results", len(b.Txs), len(b.Results))
 	}
 	if b.Height > 1 && b.ParentHash != s.prevHash {
-		return fmt.Errorf("its parent is %s and block %d is %s: the source tells of another chain", b.ParentHash, b.Height-1, s.prevHash)
+		return fmt.Errorf("its parent hash is %s, but block %d is %s: the source is on another chain", b.ParentHash, b.Height-1, s.prevHash)
 	}
 	h := &blockIndexer{state: s, ctx: ctx, height: b.Height, time: b.Time}
 	if err := h.genesis(b); err != nil {
 		return err
 	}
-	if err := h.own(b, false); err != nil {
+	if err := h.blockEvents(b, false); err != nil {
 		return err
 	}
 	refused := int64(0)
@@ -40,7 +40,7 @@ func (s *state) block(ctx context.Context, b *explorer.Block) error {
 			refused++
 		}
 	}
-	if err := h.own(b, true); err != nil { // a power moves after what may have made the member
+	if err := h.blockEvents(b, true); err != nil { // power changes may concern a member admitted in this block
 		return err
 	}
 	h.subjects(crypto.Address{}, b.Events)
@@ -51,23 +51,23 @@ func (s *state) block(ctx context.Context, b *explorer.Block) error {
 	return h.versions()
 }
 
-// genesis writes what no event tells of a network's beginning.
+// genesis writes the initial data that has no events.
 func (h *blockIndexer) genesis(b *explorer.Block) error {
 	if b.Height > 0 {
 		return nil
 	}
 	if b.Params == nil {
-		return fmt.Errorf("the genesis comes without its parameters")
+		return fmt.Errorf("the genesis block has no parameters")
 	}
 	for _, name := range []string{"accounts", "assets", "members", "proposals", "holds"} {
-		h.counts[name] = 0 // so that there is a row of it
+		h.counts[name] = 0 // creates the row
 	}
 	return h.create(store.KindParameters, parametersKey, &store.ParametersRecord{Protocol: 1, Params: *b.Params})
 }
 
-// own applies the block's own events: those before its transactions, or the powers
-// that moved after them.
-func (h *blockIndexer) own(b *explorer.Block, after bool) error {
+// blockEvents applies the block-level events. Power changes are applied after the transactions, and
+// all other events before them.
+func (h *blockIndexer) blockEvents(b *explorer.Block, after bool) error {
 	h.position = store.OwnAt(b.Height)
 	for i := range b.Events {
 		if (b.Events[i].Type == ledger.EventPowerMoved) != after {
@@ -75,7 +75,7 @@ func (h *blockIndexer) own(b *explorer.Block, after bool) error {
 		}
 		h.n = int64(i)
 		if err := cmp.Or(h.apply(&b.Events[i]), h.w.FlushIfLarge(h.ctx)); err != nil {
-			return fmt.Errorf("its own event %d: %w", i, err)
+			return fmt.Errorf("block-level event %d: %w", i, err)
 		}
 	}
 	return nil
@@ -97,7 +97,7 @@ func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult
 	for _, a := range tx.Signers {
 		signers = append(signers, a[:]...)
 	}
-	memo := strings.ReplaceAll(strings.ToValidUTF8(tx.Memo, "�"), "\x00", "�") // of bytes at fault
+	memo := strings.ReplaceAll(strings.ToValidUTF8(tx.Memo, "�"), "\x00", "�") // an invalid transaction may contain any bytes
 	h.w.Add(store.Transactions, int64(h.position), tx.Hash[:], result.BodyHash[:], tx.Sender[:], int64(tx.Nonce), int64(kind),
 		int64(tx.Envelope), int64(result.Code), int64(tx.ValidUntil), int64(len(tx.Raw)), int64(len(result.Events)), h.movements, h.firstMovement,
 		memo, signers, tx.Raw)
@@ -108,8 +108,8 @@ func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult
 	return nil
 }
 
-// subjects writes whom and what a transaction concerns, or what a block did by
-// itself, each once.
+// blockIndexer.subjects indexes a transaction under its sender, and under each other account, member or hold in
+// its events.
 func (h *blockIndexer) subjects(sender crypto.Address, events []ledger.Event) {
 	list := []crypto.Address{sender}
 	for i := range events {
@@ -124,7 +124,7 @@ func (h *blockIndexer) subjects(sender crypto.Address, events []ledger.Event) {
 	}
 }
 
-// header writes the block itself, and counts it.
+// header writes the block's row and adds it to the statistics.
 func (h *blockIndexer) header(b *explorer.Block, refused int64) {
 	time := int64(b.Time)*1000 + int64(b.Millis)
 	interval := int64(0)
@@ -144,13 +144,13 @@ func (h *blockIndexer) header(b *explorer.Block, refused int64) {
 	}
 	h.w.Add(store.Blocks, int64(b.Height), b.Hash[:], b.ParentHash[:], b.AppHash[:], b.ResultsHash[:], time, interval, proposer,
 		int64(b.SizeBytes), int64(len(b.Txs)), refused, h.transfers, int64(len(b.Events)), setHeight, votes)
-	if b.Height > 0 { // genesis is no block of the statistics
-		h.tally(time/1000, int64(len(b.Txs)), refused, h.transfers, int64(b.SizeBytes), interval)
+	if b.Height > 0 { // statistics exclude the genesis
+		h.addStatistics(time/1000, int64(len(b.Txs)), refused, h.transfers, int64(b.SizeBytes), interval)
 	}
 	h.prevHash, h.prevTime = b.Hash, time
 }
 
-// versions writes each record that the block changed, as it is after it.
+// blockIndexer.versions writes a new version of each record that the block changed.
 func (h *blockIndexer) versions() error {
 	for r := range h.changed {
 		text, err := json.Marshal(r.value)
@@ -166,14 +166,14 @@ func (h *blockIndexer) versions() error {
 	return nil
 }
 
-// validatorSet is who votes, since a height.
+// validatorSet is the encoded validator set that has been active since height.
 type validatorSet struct {
 	height     int64
 	validators []byte
 }
 
-// votes notes where the validators have changed: a block tells the votes, and so the
-// validators, of the one before it.
+// blockIndexer.votes records a change of the validator set. The votes in b are for the previous block, so they
+// show the previous block's validator set.
 func (h *blockIndexer) votes(b *explorer.Block) error {
 	if len(b.LastCommit) == 0 {
 		return nil

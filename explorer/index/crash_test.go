@@ -92,7 +92,7 @@ func TestDamagedRow(t *testing.T) {
 		}
 		from := ledger.Height(2)
 		err = New(db, chain.Source(), Options{Fatal: true, Reconcile: -1, From: &from}).Run(t.Context())
-		if err == nil || !strings.Contains(err.Error(), "has 1 bytes and not 20") {
+		if err == nil || !strings.Contains(err.Error(), "has 1 bytes, want 20") {
 			t.Fatalf("the index says %v", err)
 		}
 	})
@@ -142,7 +142,7 @@ func TestWaitsForItsTurn(t *testing.T) {
 			case <-time.After(time.Millisecond):
 			}
 		}
-		if says := x.Problem(); says != "another program writes its database" {
+		if says := x.Problem(); says != "another process is writing to its database" {
 			t.Errorf("it says that %q", says)
 		}
 		if err := w.Close(); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// commit writes what the open transaction has come to, and ends it.
+// commit writes the accumulated changes and commits the open transaction.
 func (s *state) commit(ctx context.Context, height ledger.Height) error {
 	for r := range s.touched {
 		if err := cmp.Or(putRecord(s.w, r.kind, []byte(r.key), r.value, r.fresh), s.w.FlushIfLarge(ctx)); err != nil {
@@ -34,24 +34,27 @@ func (s *state) commit(ctx context.Context, height ledger.Height) error {
 	for id, b := range s.buckets {
 		s.w.Add(store.Statistics, id.seconds, id.start, b.blocks, b.transactions, b.refused, b.transfers, b.size, b.maxSize, b.interval, b.maxInterval)
 	}
+	for _, row := range s.periods.Rows() {
+		s.w.Add(store.ValidatorPeriods, row...)
+	}
 	if err := s.w.Commit(ctx, height); err != nil {
 		return err
 	}
-	s.settle()
+	s.resetPending()
 	return nil
 }
 
 func putBalance(w *store.Writer, b *balance) error {
 	total, ok := b.Available.Add(b.Held)
 	if !ok {
-		return fmt.Errorf("%w: balance of %s in asset %s, %s and %s", errAddUp, b.account, b.asset, b.Available, b.Held)
+		return fmt.Errorf("%w: balance of %s in asset %s overflows: %s available plus %s held", errInconsistent, b.account, b.asset, b.Available, b.Held)
 	}
 	w.Add(store.Balances, b.account[:], b.asset[:], store.AmountBytes(b.Available), store.AmountBytes(b.Held), store.AmountBytes(total), int64(b.position))
 	return nil
 }
 
-// putRecord writes the newest version of a record where it is asked for. A fresh
-// one must not be there yet.
+// putRecord writes the latest version of a record to its query table. If `fresh` is true, the record must not
+// exist in the table yet.
 func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fresh bool) error {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -79,22 +82,26 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 		w.Add(store.Members, key, v.Name, record)
 	case *store.ProposalRecord:
 		w.Add(store.Proposals, int64(binary.BigEndian.Uint64(key)), v.Proposer[:], int64(v.Status), record)
-	case *store.ParametersRecord: // its versions are all that is asked for
+	case *store.ParametersRecord: // stored only in the versions table
 	default:
-		return fmt.Errorf("no table takes records of kind %d", kind)
+		return fmt.Errorf("no table stores records of kind %d", kind)
 	}
 	return nil
 }
 
-// load reads what the next block is joined to.
+// load reads the hash, time and validators of the last indexed block.
 func (s *state) load(ctx context.Context, height ledger.Height) error {
-	err := s.w.QueryRow(ctx, "SELECT hash, time_ms FROM blocks WHERE height = ?", int64(height)).Scan(store.Bytes(s.prevHash[:]), &s.prevTime)
+	var proposer []byte // empty for genesis
+	err := s.w.QueryRow(ctx, "SELECT hash, time_ms, proposer FROM blocks WHERE height = ?", int64(height)).
+		Scan(store.Bytes(s.prevHash[:]), &s.prevTime, &proposer)
 	if err != nil {
 		return fmt.Errorf("read block %d: %w", height, err)
 	}
+	copy(s.prevProposer[:], proposer)
 	err = s.w.QueryRow(ctx, "SELECT height, validators FROM validator_sets ORDER BY height DESC LIMIT 1").Scan(&s.set.height, &s.set.validators)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return fmt.Errorf("read the last validators: %w", err)
+		return fmt.Errorf("read the latest validator set: %w", err)
 	}
-	return nil
+	s.periods, err = store.ResumePeriods(ctx, s.w, height)
+	return err
 }

@@ -1,18 +1,17 @@
 // Package index follows a chain and writes the explorer's tables.
 //
-// It reads one block after another from a Source, takes the block's events apart,
-// and writes what they say and what they come to. While it is behind, many blocks
-// go into one transaction of the database; at the head, each block into its own.
-// The cursor moves in that same transaction, so each block is indexed exactly once,
-// wherever the process ends: it starts again from the cursor. How blocks are
-// gathered makes no difference to the rows.
+// It reads blocks in order from a Source, and writes their events and the resulting state. While it is catching
+// up, one database transaction covers many blocks; once caught up, it commits each block separately. The cursor
+// (the last indexed height) is updated in the same transaction, so each block is indexed exactly once even
+// after a crash. Batching does not affect the rows.
 //
-// An event that cannot have happened, or that this program does not know, stops the
-// index and is told of: it never guesses. From time to time it compares balances,
-// supplies and accounts with proofs of the node's state, and records what differs.
+// An impossible or unknown event stops the index with an error. The index also periodically
+// compares balances, supplies and accounts with proofs of the node's state, and records any
+// differences.
 package index
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,50 +23,50 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Limits of one transaction of the database while the index is behind.
+// Limits of one database transaction while the index is catching up.
 const (
 	batchBlocks = 1000
-	batchTxs    = 20_000 // the more, the more of their rows lie together in the tables
+	batchTxs    = 20_000 // larger batches improve row locality
 	batchBytes  = 16 << 20
 )
 
-// ErrOtherNetwork: the database has the blocks of another chain. Trying again does
-// not cure it.
-var ErrOtherNetwork = errors.New("the database is of another network")
+// ErrOtherNetwork means that the database contains another chain's blocks. Retrying does not help.
+var ErrOtherNetwork = errors.New("the database belongs to another network")
 
-// apart is the least time between two transactions of the database: a network that makes many
-// small blocks costs its disk no more than five a second.
-const apart = 200 * time.Millisecond
+// minCommitInterval limits the index to five database transactions per second on a network with
+// many small blocks.
+const minCommitInterval = 200 * time.Millisecond
 
-// Options are what the index may be given. The zero value works.
+// Options configure the index. The zero value is valid.
 type Options struct {
 	Logger   *slog.Logger          // nil: none
 	Registry prometheus.Registerer // nil: no metrics
-	// From is a height to go on from: what the database has above is taken back
-	// first and indexed again. nil: from where it stands. 0: everything, genesis too.
+	// From is the first height to reindex. That block and all later blocks are rolled back first. If From is
+	// nil, indexing resumes from the cursor. Height 0 reindexes everything, including the genesis.
 	From *ledger.Height
-	// AtOnce is how many blocks the source is asked for at once, at most, while the index
-	// is behind and they are small; 0: one. From a distance each takes a round trip.
+	// AtOnce is the maximum number of concurrent block requests while catching up; 0 means 1. Concurrency hides
+	// the latency of a remote source. Fewer requests are used if blocks are large.
 	AtOnce int
-	// Reconcile is the time between two comparisons with the node's state; 0 is a
-	// minute, less than 0 never.
+	// Reconcile is the interval between comparisons with the node's state. 0 means one minute, and
+	// a negative value disables the comparisons.
 	Reconcile time.Duration
-	// Retry is how long to wait after an error; 0 is a second. It grows to 30 times
-	// that.
+	// Retry is the initial delay after an error; 0 means one second. The delay grows to at most 30 times Retry.
 	Retry time.Duration
-	// CheckSpace says, before each transaction, why nothing may be written now, such as that
-	// a disk is nearly full which others need more; nil: it always may.
+	// CheckSpace, if not nil, is called before each database transaction. If it returns an error, for example
+	// because the disk is nearly full, nothing is written.
 	CheckSpace func() error
-	// Fatal ends Run with any error, and not only with what no retry cures.
+	// Fatal makes Run return on any error, not only on permanent ones.
 	Fatal bool
 }
 
-// Index follows a chain. Run is for one goroutine, the rest for many.
+// Index follows a chain. Only one goroutine may call Run; the other methods are safe for concurrent
+// use.
 type Index struct {
 	db      *store.Store
 	src     explorer.Source
@@ -75,36 +74,28 @@ type Index struct {
 	log     *slog.Logger
 	metrics *metrics
 
-	head atomic.Uint64 // of the source, as far as is known
+	head atomic.Uint64 // the source's last known height
 	from *ledger.Height
 
-	wrote bool // it has been the writer; of Run's goroutine
+	wrote bool // the index has held the write lock at least once; owned by Run's goroutine
 
 	mu      sync.Mutex
-	problem error // why it does not go on, while it does not; owned by mu
+	problem error // the error that is blocking progress, or nil; guarded by mu
 }
 
-// New makes the index of a chain in a database.
+// New returns an index that writes the blocks of src to db.
 func New(db *store.Store, src explorer.Source, o Options) *Index {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.Reconcile == 0 {
-		o.Reconcile = time.Minute
-	}
-	if o.AtOnce <= 0 {
-		o.AtOnce = 1
-	}
-	if o.Retry == 0 {
-		o.Retry = time.Second
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.Reconcile = cmp.Or(o.Reconcile, time.Minute)
+	o.AtOnce = max(o.AtOnce, 1)
+	o.Retry = cmp.Or(o.Retry, time.Second)
 	return &Index{db: db, src: src, o: o, log: o.Logger, metrics: newMetrics(o.Registry), from: o.From}
 }
 
 // Head is the highest block that the source is known to have.
 func (x *Index) Head() ledger.Height { return ledger.Height(x.head.Load()) }
 
-// Err is why the index does not go on, while it does not; else nil.
+// Err returns the error that is blocking progress, or nil.
 func (x *Index) Err() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -117,14 +108,13 @@ func (x *Index) setErr(err error) {
 	x.problem = err
 }
 
-// slowest is how many times Options.Retry the longest wait is.
-const slowest = 30
+// maxBackoff is the longest retry delay, as a multiple of Options.Retry.
+const maxBackoff = 30
 
-// Run follows the chain until ctx ends (nil), or an error that no retry cures:
-// store.ErrBusy, ErrOtherNetwork or explorer.ErrPruned. Once it has written itself it
-// waits for whoever else does: that may be its own connection, broken, which
-// PostgreSQL has not yet noticed. After any other error it
-// begins again from the cursor, a little later each time that it has got nowhere.
+// Run follows the chain. It returns nil when ctx ends, or a permanent error: store.ErrBusy, ErrOtherNetwork or
+// explorer.ErrPruned. However, if Run has held the write lock before, it retries after ErrBusy: PostgreSQL may
+// not yet have closed the broken connection that held the lock. After any other error, Run restarts from the
+// cursor, backing off while it makes no progress.
 func (x *Index) Run(ctx context.Context) error {
 	wait := x.o.Retry
 	for {
@@ -137,49 +127,34 @@ func (x *Index) Run(ctx context.Context) error {
 		if x.o.Fatal || fatal(err) && !(x.wrote && errors.Is(err, store.ErrBusy)) {
 			return err
 		}
-		x.log.Error("the explorer's index has stopped and tries again", "error", err, "in", wait)
+		x.log.Error("explorer indexing failed; retrying", "error", err, "in", wait)
 		x.metrics.errors.Inc()
 		if after, _ := x.db.Height(); after > before {
 			wait = x.o.Retry
 		}
-		if !rest(ctx, wait) {
+		if !awake.Sleep(ctx, wait) {
 			return nil
 		}
-		wait = min(2*wait, slowest*x.o.Retry)
+		wait = min(2*wait, maxBackoff*x.o.Retry)
 	}
 }
 
-// rest waits, and reports whether ctx let it.
-func rest(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
-// recovered makes an error of a panic. The index is part of a node's process where there is
-// one: a fault here, or a row of a damaged database, must never end that.
+// The `recovered` function converts a panic into an error. The index may run inside a node, which must survive
+// an explorer bug or a corrupt database row.
 func recovered(do func() error) (err error) {
 	defer func() {
 		if crash := recover(); crash != nil {
-			err = &problem{"a fault of the explorer", fmt.Errorf("a fault of the explorer, please report it: %v\n%s", crash, debug.Stack())}
+			err = &problem{"an internal error occurred", fmt.Errorf("internal error in the explorer, please report it: %v\n%s", crash, debug.Stack())}
 		}
 	}()
 	return do()
 }
 
 func fatal(err error) bool {
-	for _, one := range []error{store.ErrBusy, ErrOtherNetwork, explorer.ErrPruned} {
-		if errors.Is(err, one) {
-			return true
-		}
-	}
-	return false
+	return errors.Is(err, store.ErrBusy) || errors.Is(err, ErrOtherNetwork) || errors.Is(err, explorer.ErrPruned)
 }
 
-// follow indexes blocks until an error or ctx.
+// follow indexes blocks until an error occurs or ctx ends.
 func (x *Index) follow(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -194,16 +169,17 @@ func (x *Index) follow(ctx context.Context) (err error) {
 		return err
 	}
 	if x.Head() < next {
-		x.setErr(nil) // there is nothing to index by which it could be seen that all is well
+		x.setErr(nil) // normally a commit clears the error, but there is no block to commit
 	}
 	prefetch := x.newPrefetcher(ctx, next)
 	defer prefetch.wait()
 	defer cancel()
 	checks := make(chan *comparison)
 	if x.o.Reconcile > 0 {
-		done := make(chan struct{})
-		defer func() { cancel(); <-done }()
-		go func() { defer close(done); x.compareFrom(ctx, checks) }()
+		var comparing sync.WaitGroup
+		comparing.Go(func() { x.comparePeriodically(ctx, checks) })
+		defer comparing.Wait()
+		defer cancel()
 	}
 	last := time.Time{}
 	for {
@@ -218,7 +194,7 @@ func (x *Index) follow(ctx context.Context) (err error) {
 			if !ok {
 				return prefetch.err
 			}
-			if f.block.Height+batchBlocks > x.Head() && !rest(ctx, apart-time.Since(last)) {
+			if f.block.Height+batchBlocks > x.Head() && !awake.Sleep(ctx, minCommitInterval-time.Since(last)) {
 				return ctx.Err()
 			}
 			last = time.Now()
@@ -229,7 +205,7 @@ func (x *Index) follow(ctx context.Context) (err error) {
 	}
 }
 
-// begin reads, or makes, what the next block is joined to.
+// begin applies Options.From, and returns the indexed state and the next height to index.
 func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Height, error) {
 	height, ok, err := w.Cursor(ctx)
 	if err != nil {
@@ -252,9 +228,9 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 			}
 			height = *from - 1
 		}
-		x.from = nil // once
+		x.from = nil // apply it only once
 	}
-	if err := look(ctx, x.src, &x.head); err != nil {
+	if err := refreshHead(ctx, x.src, &x.head); err != nil {
 		return nil, 0, err
 	}
 	s := newState(w)
@@ -271,17 +247,17 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 	return s, height + 1, nil
 }
 
-// checkHead refuses a source that does not have the last block, or another.
+// checkHead rejects a source that has a different block at the last indexed height.
 func (x *Index) checkHead(ctx context.Context, s *state, height ledger.Height) error {
 	if x.Head() < height {
-		return nil // it may be catching up itself
+		return nil // the source may still be catching up
 	}
 	b, err := x.src.Block(ctx, height)
 	if err != nil {
-		return ofSource(fmt.Errorf("ask the node for block %d: %w", height, err))
+		return sourceError(fmt.Errorf("request block %d: %w", height, err))
 	}
 	if b != nil && b.Hash != s.prevHash {
-		return fmt.Errorf("%w: its block %d is %s and the node's is %s: use another database, or index again with --from 0", ErrOtherNetwork, height, s.prevHash, b.Hash)
+		return fmt.Errorf("%w: its block %d is %s, but the node's is %s: use another database, or reindex with --from 0", ErrOtherNetwork, height, s.prevHash, b.Hash)
 	}
 	return nil
 }
@@ -293,12 +269,13 @@ func checkNetwork(ctx context.Context, w *store.Writer, net *ledger.Network) err
 		return fmt.Errorf("read the network: %w", err)
 	}
 	if string(hash) != string(net.Hash[:]) {
-		return fmt.Errorf("%w: it has the blocks of %q and the node those of %q: use another database", ErrOtherNetwork, id, net.ID)
+		return fmt.Errorf("%w: it contains blocks of %q, but the node is on %q: use another database", ErrOtherNetwork, id, net.ID)
 	}
 	return nil
 }
 
-// batch indexes f and whatever follows without waiting, in one transaction.
+// batch indexes the fetched block f in one transaction, together with any later blocks that are already
+// fetched.
 func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fetched) error {
 	started := time.Now()
 	if x.o.CheckSpace != nil {
@@ -312,7 +289,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	blocks, txs, size := 0, 0, uint64(0)
 	var last ledger.Height
 	for f != nil {
-		group, events := prefetch.more(f)
+		group, events := prefetch.group(f)
 		if err := s.prefetch(ctx, events); err != nil {
 			return err
 		}
@@ -345,8 +322,10 @@ func (x *Index) write(ctx context.Context, s *state, b *explorer.Block) error {
 		net := x.src.Network()
 		s.w.Add(store.Progress, int64(1), net.ID, net.Hash[:], int64(net.ChainID), net.Settlement[:], int64(0))
 	}
+	previousMs := s.prevTime
 	if err := s.block(ctx, b); err != nil {
 		return fmt.Errorf("block %d: %w", b.Height, err)
 	}
+	s.trackPeriods(b, previousMs)
 	return nil
 }

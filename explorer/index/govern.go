@@ -8,8 +8,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// govern follows events of members, proposals, parameters and upgrades. Anything
-// else is an event that this program does not know.
+// govern applies events about members, proposals, parameters and upgrades. Any other event is an
+// error.
 func (h *blockIndexer) govern(e *ledger.Event) error {
 	switch e.Type {
 	case ledger.EventMemberAdmitted:
@@ -23,10 +23,10 @@ func (h *blockIndexer) govern(e *ledger.Event) error {
 		return h.proposal(e)
 	case ledger.EventParameterChanged, ledger.EventThresholdChanged, ledger.EventUpgradeScheduled, ledger.EventUpgradeCancelled, ledger.EventUpgradeApplied:
 		return h.parameters(e)
-	case ledger.EventResolution: // nothing follows from it
+	case ledger.EventResolution: // changes no record
 		return nil
 	}
-	return fmt.Errorf("event type %d is not known to the explorer: it needs a later version", e.Type)
+	return unknownEvent(e)
 }
 
 func (h *blockIndexer) newMember(e *ledger.Event) error {
@@ -37,8 +37,8 @@ func (h *blockIndexer) newMember(e *ledger.Event) error {
 	if h.height == 0 {
 		m.Power = e.Number // a founder has its power from the start
 	}
-	if !ok || !h.ownKey(m, e) {
-		return fmt.Errorf("%w: member %s", errAddUp, e.Other)
+	if !ok || !h.setKey(m, e) {
+		return fmt.Errorf("%w: member %s was admitted with invalid node IDs or an invalid consensus key", errInconsistent, e.Other)
 	}
 	h.counts["members"]++
 	for _, t := range store.Trigrams(e.Name) {
@@ -47,9 +47,8 @@ func (h *blockIndexer) newMember(e *ledger.Event) error {
 	return h.create(store.KindMember, e.Other[:], m)
 }
 
-// ownKey gives a member a consensus key that nobody had; the database refuses another
-// one's.
-func (h *blockIndexer) ownKey(m *store.MemberRecord, e *ledger.Event) (ok bool) {
+// setKey sets a member's consensus key. The database rejects a key that was used before.
+func (h *blockIndexer) setKey(m *store.MemberRecord, e *ledger.Event) (ok bool) {
 	if m.Key.UnmarshalText([]byte(e.Keys)) != nil {
 		return false
 	}
@@ -82,7 +81,7 @@ func (h *blockIndexer) member(e *ledger.Event) error {
 			m.Power, m.Target = 0, 0
 		case ledger.EventValidatorKeyChanged:
 			m.RotatedAt = h.time
-			return h.ownKey(m, e)
+			return h.setKey(m, e)
 		case ledger.EventNodesChanged:
 			m.Nodes, ok = ledger.ParseNodes(e.Nodes)
 			return ok
@@ -106,11 +105,11 @@ func (h *blockIndexer) newProposal(e *ledger.Event) error {
 	for _, word := range store.ProposalWords(actions) {
 		h.w.Add(store.ProposalWordRows, []byte(word), int64(e.Number))
 	}
-	return h.open(p, e, 1)
+	return h.countOpen(p, e, 1)
 }
 
-// open counts the proposer's open proposals.
-func (h *blockIndexer) open(p *store.ProposalRecord, e *ledger.Event, by int64) error {
+// countOpen adjusts the number of the proposer's open proposals.
+func (h *blockIndexer) countOpen(p *store.ProposalRecord, e *ledger.Event, by int64) error {
 	return change(h.ctx, h.state, store.KindMember, p.Proposer[:], e, func(m *store.MemberRecord) bool {
 		m.Open = uint64(int64(m.Open) + by)
 		return int64(m.Open) >= 0
@@ -138,10 +137,10 @@ func (h *blockIndexer) proposal(e *ledger.Event) error {
 	if err != nil || ended == nil {
 		return err
 	}
-	return h.open(ended, e, -1)
+	return h.countOpen(ended, e, -1)
 }
 
-// proposalEnd finds the status with which a proposal ended, by its name.
+// proposalEnd returns the final proposal status with the given name.
 func proposalEnd(name string) (ledger.ProposalStatus, bool) {
 	ends := []ledger.ProposalStatus{ledger.ProposalExecuted, ledger.ProposalFailed, ledger.ProposalRejected,
 		ledger.ProposalExpired, ledger.ProposalVetoed, ledger.ProposalWithdrawn}
@@ -152,7 +151,7 @@ func proposalEnd(name string) (ledger.ProposalStatus, bool) {
 	return ends[i], true
 }
 
-// parametersKey is the key of the one record of its kind.
+// parametersKey is the key of the single parameters record.
 var parametersKey = []byte{0}
 
 func (h *blockIndexer) parameters(e *ledger.Event) error {

@@ -12,7 +12,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// metrics are the index's figures for operators.
+// metrics are the index's Prometheus metrics.
 type metrics struct {
 	height, lag, differences prometheus.Gauge
 	blocks, txs, errors      prometheus.Counter
@@ -22,24 +22,24 @@ type metrics struct {
 
 func newMetrics(r prometheus.Registerer) *metrics {
 	const space = "tally_explorer"
-	made := promauto.With(r) // which registers them, unless r is nil
+	factory := promauto.With(r) // registers the metrics unless r is nil
 	gauge := func(name, help string) prometheus.Gauge {
-		return made.NewGauge(prometheus.GaugeOpts{Namespace: space, Name: name, Help: help})
+		return factory.NewGauge(prometheus.GaugeOpts{Namespace: space, Name: name, Help: help})
 	}
 	counter := func(name, help string) prometheus.Counter {
-		return made.NewCounter(prometheus.CounterOpts{Namespace: space, Name: name, Help: help})
+		return factory.NewCounter(prometheus.CounterOpts{Namespace: space, Name: name, Help: help})
 	}
 	return &metrics{
 		height:      gauge("height", "The last block in the explorer's index."),
-		lag:         gauge("lag_blocks", "By how many blocks the explorer's index is behind its node."),
-		differences: gauge("differences", "Where the index does not agree with the node's proven state now. Anything above 0 is an alarm."),
+		lag:         gauge("lag_blocks", "Number of blocks by which the explorer's index lags its node."),
+		differences: gauge("differences", "Number of records that currently differ from the node's proven state. Alert if above 0."),
 		blocks:      counter("blocks_total", "Blocks indexed."),
 		txs:         counter("transactions_total", "Transactions indexed."),
-		errors:      counter("errors_total", "How often the index has stopped and begun again."),
+		errors:      counter("errors_total", "Number of times indexing restarted after an error."),
 		compared:    counter("compared_total", "Records compared with proofs of the node's state."),
 		found:       counter("differences_total", "Differences found."),
-		commit: made.NewHistogram(prometheus.HistogramOpts{
-			Namespace: space, Name: "commit_seconds", Help: "How long one transaction of the database took.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
+		commit: factory.NewHistogram(prometheus.HistogramOpts{
+			Namespace: space, Name: "commit_seconds", Help: "Duration of one database transaction.", Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
 		}),
 	}
 }
@@ -52,45 +52,45 @@ func (m *metrics) committed(height, head ledger.Height, blocks, txs int, took ti
 	m.commit.Observe(took.Seconds())
 }
 
-// errAddUp: a block says something that cannot follow from what is there.
-var errAddUp = errors.New("the events do not add up")
+// errInconsistent means that a block's events contradict the indexed data.
+var errInconsistent = errors.New("the events do not add up")
 
-// problem is an error with what readers may know of it.
+// problem is an error with a summary that is safe to show publicly.
 type problem struct {
-	says string
+	summary string
 	error
 }
 
 func (p *problem) Unwrap() error { return p.error }
 
-// ofSource marks an error of the source that is nothing worse.
-func ofSource(err error) error {
+// sourceError marks an error as a failure to reach the source, unless it already has a summary.
+func sourceError(err error) error {
 	if _, ok := errors.AsType[*problem](err); ok {
 		return err
 	}
-	return &problem{"no node answers", err}
+	return &problem{"no node is responding", err}
 }
 
-// Problem is what readers may know of Err: what has failed, without the addresses, the
-// paths and the state of the program that errors tell. It is "" while nothing has.
+// Problem returns a public summary of Err, without addresses, paths or internal state. It returns
+// "" if there is no error.
 func (x *Index) Problem() string {
 	err := x.Err()
 	if err == nil {
 		return ""
 	}
-	for cause, says := range map[error]string{
-		ErrOtherNetwork:     "its database is of another network",
-		explorer.ErrPruned:  "its node does not have the next block any more, and it needs an archive that has it",
+	for cause, summary := range map[error]string{
+		ErrOtherNetwork:     "its database belongs to another network",
+		explorer.ErrPruned:  "its node has pruned the next block, so it needs an archive that contains the block",
 		explorer.ErrArchive: "the archive that has the next block cannot be read",
-		store.ErrBusy:       "another program writes its database",
-		errAddUp:            "what the next block says does not follow from those before it",
+		store.ErrBusy:       "another process is writing to its database",
+		errInconsistent:     "the next block is inconsistent with the previous blocks",
 	} {
 		if errors.Is(err, cause) {
-			return says
+			return summary
 		}
 	}
 	if p, ok := errors.AsType[*problem](err); ok {
-		return p.says
+		return p.summary
 	}
 	return "the next block could not be written"
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// What lies ready of blocks that were read ahead.
+// Limits on reading ahead.
 const (
 	prefetchBlocks = 64
-	prefetchBytes  = 8 << 20 // of blocks as they are stored; a larger one is taken alone
-	askedBytes     = 1 << 20 // of blocks asked for at once, if they are as large as the last
-	together       = 32      // blocks whose balances are read at once
-	togetherTxs    = 2_000   // and their transactions, beyond which no block is added
+	prefetchBytes  = 8 << 20 // total stored size of buffered blocks; a larger block is buffered alone
+	inFlightBytes  = 1 << 20 // estimated total size of concurrent requests
+	groupBlocks    = 32      // blocks whose balances are loaded together
+	groupTxs       = 2_000   // a group ends once it has this many transactions
 )
 
-// prefetcher reads blocks ahead of the index, in order.
+// prefetcher fetches blocks in order, before the index needs them.
 type prefetcher struct {
-	blocks chan *fetched // closed at the end
-	err    error         // why; read after blocks is closed
+	blocks chan *fetched // closed when the prefetcher stops
+	err    error         // why it stopped; read only after blocks is closed
 	memory *semaphore.Weighted
 }
 
@@ -41,29 +41,29 @@ func (x *Index) newPrefetcher(ctx context.Context, next ledger.Height) *prefetch
 	return f
 }
 
-// wait waits until nothing is read any more; its context must have ended.
+// wait blocks until the prefetcher has stopped. Its context must have ended.
 func (f *prefetcher) wait() {
 	for range f.blocks {
 	}
 }
 
-func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.Height, head *atomic.Uint64, most int) error {
-	asked, width := blockRequests{src: src, next: next}, newWindow(most)
-	defer func() { asked.forget(next) }()
+func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.Height, head *atomic.Uint64, limit int) error {
+	requests, width := blockRequests{src: src, next: next}, newWindow(limit)
+	defer func() { requests.reset(next) }()
 	for {
-		asked.more(ctx, ledger.Height(head.Load()), width.now)
-		b, alone, err := asked.first()
+		requests.fill(ctx, ledger.Height(head.Load()), width.now)
+		b, alone, err := requests.first()
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && alone:
-			return ofSource(fmt.Errorf("read block %d: %w", next, err))
-		case err != nil: // the source may have been asked for too much: it is asked for this alone
+			return sourceError(fmt.Errorf("read block %d: %w", next, err))
+		case err != nil: // the source may be overloaded: retry this block alone
 			width.failed()
-			asked.forget(next)
+			requests.reset(next)
 			continue
 		case b == nil:
-			asked.forget(next)
+			requests.reset(next)
 			if err := f.idle(ctx, src, next, head); err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 			head.Store(uint64(next))
 		}
 		got := &fetched{b, min(int64(b.SizeBytes)+1, prefetchBytes)}
-		width.came(got.weight)
+		width.received(got.weight)
 		if err := f.memory.Acquire(ctx, got.weight); err != nil {
 			return err
 		}
@@ -84,7 +84,7 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 		}
 		next++
 		if uint64(next)%256 == 0 {
-			if err := look(ctx, src, head); err != nil {
+			if err := refreshHead(ctx, src, head); err != nil {
 				return err
 			}
 		}
@@ -94,33 +94,33 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 // idle waits for the next block.
 func (f *prefetcher) idle(ctx context.Context, src explorer.Source, next ledger.Height, head *atomic.Uint64) error {
 	if err := src.WaitHeight(ctx, next); err != nil {
-		return ofSource(fmt.Errorf("wait for block %d: %w", next, err))
+		return sourceError(fmt.Errorf("wait for block %d: %w", next, err))
 	}
-	return look(ctx, src, head)
+	return refreshHead(ctx, src, head)
 }
 
-// look asks the source for its height.
-func look(ctx context.Context, src explorer.Source, head *atomic.Uint64) error {
+// refreshHead stores the source's height in head.
+func refreshHead(ctx context.Context, src explorer.Source, head *atomic.Uint64) error {
 	height, err := src.Height(ctx)
 	if err != nil {
-		return ofSource(fmt.Errorf("ask the node for its height: %w", err))
+		return sourceError(fmt.Errorf("request the node's height: %w", err))
 	}
 	head.Store(uint64(height))
 	return nil
 }
 
-// ready is the next block, if it is there already.
+// prefetcher.ready returns the next block if it has been fetched, or nil.
 func (f *prefetcher) ready() *fetched {
 	select {
-	case b := <-f.blocks: // nil at the end, too
+	case b := <-f.blocks: // nil if the channel is closed
 		return b
 	default:
 		return nil
 	}
 }
 
-// more is b with what lies ready behind it, and all their events.
-func (f *prefetcher) more(b *fetched) (group []*fetched, events [][]ledger.Event) {
+// group returns b and the fetched blocks that follow it, with all their events.
+func (f *prefetcher) group(b *fetched) (group []*fetched, events [][]ledger.Event) {
 	for txs := 0; b != nil; {
 		txs += len(b.block.Txs)
 		group = append(group, b)
@@ -128,7 +128,7 @@ func (f *prefetcher) more(b *fetched) (group []*fetched, events [][]ledger.Event
 		for i := range b.block.Results {
 			events = append(events, b.block.Results[i].Events)
 		}
-		if len(group) == together || txs >= togetherTxs {
+		if len(group) == groupBlocks || txs >= groupTxs {
 			break
 		}
 		b = f.ready()
@@ -138,32 +138,32 @@ func (f *prefetcher) more(b *fetched) (group []*fetched, events [][]ledger.Event
 
 func (f *prefetcher) release(b *fetched) { f.memory.Release(b.weight) }
 
-// blockRequests are questions for blocks that are on their way, in order: a distant node
-// answers several in the time of one.
+// blockRequests is the ordered queue of in-flight block requests. Pipelining hides the latency of a
+// remote node.
 type blockRequests struct {
-	src    explorer.Source
-	next   ledger.Height // to ask for
-	way    []*blockRequest
-	ctx    context.Context // of what is on its way
-	cancel context.CancelFunc
+	src      explorer.Source
+	next     ledger.Height // the next height to request
+	inFlight []*blockRequest
+	ctx      context.Context // shared by the in-flight requests
+	cancel   context.CancelFunc
 }
 
 type blockRequest struct {
-	beside bool // others were on their way when it was asked
-	ended  chan struct{}
-	block  *explorer.Block // once it has ended
-	err    error
+	overlapped bool // other requests were in flight when it started
+	ended      chan struct{}
+	block      *explorer.Block // valid after ended is closed
+	err        error
 }
 
-// more asks for blocks up to head, until width of them are on their way, and for one
-// in any case.
-func (a *blockRequests) more(ctx context.Context, head ledger.Height, width int) {
+// blockRequests.fill requests blocks up to height `head`, until `width` requests are in flight. If no request
+// is in flight, it starts one regardless of `head` and `width`.
+func (a *blockRequests) fill(ctx context.Context, head ledger.Height, width int) {
 	if a.cancel == nil {
 		a.ctx, a.cancel = context.WithCancel(ctx)
 	}
-	for len(a.way) == 0 || len(a.way) < width && a.next <= head {
+	for len(a.inFlight) == 0 || len(a.inFlight) < width && a.next <= head {
 		ctx, height := a.ctx, a.next
-		q := &blockRequest{beside: len(a.way) > 0, ended: make(chan struct{})}
+		q := &blockRequest{overlapped: len(a.inFlight) > 0, ended: make(chan struct{})}
 		go func() {
 			defer close(q.ended)
 			q.err = recovered(func() (err error) {
@@ -171,60 +171,58 @@ func (a *blockRequests) more(ctx context.Context, head ledger.Height, width int)
 				return err
 			})
 		}()
-		a.way = append(a.way, q)
+		a.inFlight = append(a.inFlight, q)
 		a.next++
 	}
 }
 
-// first waits for the answer to the first question. It was asked alone where no other
-// was on its way meanwhile.
+// blockRequests.first waits for the oldest request. `alone` is true if no other request ran at the same time.
 func (a *blockRequests) first() (b *explorer.Block, alone bool, err error) {
-	q := a.way[0]
-	alone = !q.beside && len(a.way) == 1
-	a.way = a.way[1:]
+	q := a.inFlight[0]
+	alone = !q.overlapped && len(a.inFlight) == 1
+	a.inFlight = a.inFlight[1:]
 	<-q.ended
 	return q.block, alone, q.err
 }
 
-// forget gives up all that is on its way, waits until it has ended, and goes on to ask
-// from next.
-func (a *blockRequests) forget(next ledger.Height) {
+// reset cancels all in-flight requests, waits for them, and restarts from height `next`.
+func (a *blockRequests) reset(next ledger.Height) {
 	if a.cancel != nil {
 		a.cancel()
 		a.cancel = nil
 	}
-	for len(a.way) > 0 {
+	for len(a.inFlight) > 0 {
 		_, _, _ = a.first()
 	}
 	a.next = next
 }
 
-// window is how many blocks are asked for at once. It opens by one after some that came
-// and were small, and closes at one that did not come or was large.
+// window is the number of concurrent block requests. The number grows by one after several consecutive small
+// blocks, and shrinks after a failure or a large block.
 type window struct {
-	now, most int
-	small     int // in a row, since it changed
-	each      int // of them open it by one: more, the more often one did not come
+	now, limit int
+	small      int // consecutive small blocks since the last change
+	growAfter  int // number of small blocks after which the window grows; doubles after each failure
 }
 
 const (
-	opensAfter = 4
-	opensLast  = 256
+	minGrowAfter = 4
+	maxGrowAfter = 256
 )
 
-func newWindow(most int) *window { return &window{now: 1, most: most, each: opensAfter} }
+func newWindow(limit int) *window { return &window{now: 1, limit: limit, growAfter: minGrowAfter} }
 
-// came takes the weight of a block that came. As many as are asked for are to weigh no
-// more than askedBytes together; where large ones follow small ones, they may once.
-func (w *window) came(weight int64) {
-	fit := int(max(1, min(askedBytes/weight, int64(w.most))))
+// window.received records the size of a received block. It adjusts the window to keep the total size of
+// in-flight blocks under inFlightBytes. The total can briefly be higher when large blocks follow small ones.
+func (w *window) received(weight int64) {
+	fit := int(max(1, min(inFlightBytes/weight, int64(w.limit))))
 	switch w.small++; {
 	case fit < w.now:
 		w.now, w.small = fit, 0
-	case w.small >= w.each && w.now < fit:
+	case w.small >= w.growAfter && w.now < fit:
 		w.now, w.small = w.now+1, 0
 	}
 }
 
-// failed is for a block that did not come.
-func (w *window) failed() { w.now, w.small, w.each = 1, 0, min(2*w.each, opensLast) }
+// window.failed records a failed request.
+func (w *window) failed() { w.now, w.small, w.growAfter = 1, 0, min(2*w.growAfter, maxGrowAfter) }

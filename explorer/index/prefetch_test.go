@@ -94,7 +94,7 @@ func TestAsksForLess(t *testing.T) {
 			same(t, dump(t, db), want)
 		}
 		x := New(explorertest.SQLite(t).Open(t), newDistant(chain.Source(), 0), Options{AtOnce: 8, Fatal: true, Reconcile: -1})
-		if err := x.Run(t.Context()); err == nil || x.Problem() != "no node answers" {
+		if err := x.Run(t.Context()); err == nil || x.Problem() != "no node is responding" {
 			t.Errorf("%v, and readers are told %q", err, x.Problem())
 		}
 	})
@@ -106,7 +106,7 @@ func TestWindow(t *testing.T) {
 	came := func(n int, weight int64, want int) {
 		t.Helper()
 		for range n {
-			w.came(weight)
+			w.received(weight)
 		}
 		if w.now != want {
 			t.Fatalf("after %d of %d bytes: %d, want %d", n, weight, w.now, want)
@@ -115,19 +115,19 @@ func TestWindow(t *testing.T) {
 	came(3, 700, 1)
 	came(1, 700, 2)
 	came(27*4, 700, 8)
-	came(1, askedBytes/3, 3)
-	came(100, askedBytes/3, 3)
+	came(1, inFlightBytes/3, 3)
+	came(100, inFlightBytes/3, 3)
 	came(1, prefetchBytes, 1)
 	came(100, prefetchBytes, 1)
-	came(4, askedBytes/8, 2)
-	came(4, askedBytes/8, 3)
+	came(4, inFlightBytes/8, 2)
+	came(4, inFlightBytes/8, 3)
 	w.failed()
 	came(7, 700, 1)
 	came(1, 700, 2)
 	for range 100 {
 		w.failed()
 	}
-	came(opensLast-1, 700, 1)
+	came(maxGrowAfter-1, 700, 1)
 	came(1, 700, 2)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	ics23 "github.com/cosmos/ics23/go"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
 	"github.com/tallystick/tallystick/explorer"
@@ -19,23 +20,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// How much one comparison looks at.
+// Sample sizes of one comparison.
 const (
-	recentSample = 16 // of what moved last
-	randomSample = 8  // of everything
-	openSample   = 64 // of what differed before
+	recentSample = 16 // recently changed records
+	randomSample = 8  // random records
+	openSample   = 64 // records with unresolved differences
 )
 
 // maxSampleTime bounds one comparison.
 const maxSampleTime = 30 * time.Second
 
-// comparison is what came of comparing records with proofs.
+// comparison is the result of comparing a sample of records with proofs.
 type comparison struct {
-	height   ledger.Height // of the newest state that was proven
+	height   ledger.Height // height of the newest proven state
 	time     time.Time
 	compared int
 	found    []difference
-	agreed   [][]byte // keys
+	agreed   [][]byte // state keys whose values matched
 }
 
 type difference struct {
@@ -44,24 +45,16 @@ type difference struct {
 	indexed, proven string
 }
 
-// subjectOf is what a key of the state is of, balance, asset or account, and whose: a
-// balance's account and asset, or the address of the other two.
+// subjectOf splits a state key into its type (balance, asset or account) and its ID. The ID of a balance is its
+// account and asset; any other ID is an address.
 func subjectOf(key []byte) (subject string, of []byte) {
 	before, of, _ := bytes.Cut(key, []byte("/"))
 	return string(before), of
 }
 
-// compareFrom compares now and then, until ctx ends. What it finds goes to the
-// writer's goroutine.
-func (x *Index) compareFrom(ctx context.Context, out chan<- *comparison) {
-	timer := time.NewTimer(x.o.Reconcile)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-		}
+// comparePeriodically sends comparisons to the writer's goroutine until ctx ends.
+func (x *Index) comparePeriodically(ctx context.Context, out chan<- *comparison) {
+	for awake.Sleep(ctx, x.o.Reconcile) {
 		var c *comparison
 		err := recovered(func() (err error) {
 			within, cancel := context.WithTimeout(ctx, maxSampleTime)
@@ -70,7 +63,7 @@ func (x *Index) compareFrom(ctx context.Context, out chan<- *comparison) {
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
-			x.log.Warn("the explorer's index was not compared with the node's state", "error", err)
+			x.log.Warn("could not compare the explorer's index with the node's state", "error", err)
 		}
 		if c != nil && c.compared > 0 {
 			select {
@@ -79,13 +72,11 @@ func (x *Index) compareFrom(ctx context.Context, out chan<- *comparison) {
 				return
 			}
 		}
-		timer.Reset(x.o.Reconcile)
 	}
 }
 
-// compare compares a sample. A record that cannot be compared now (the index is
-// behind the state that is proven, or the source can prove nothing) is left for
-// another time, and so is what ctx has no time for.
+// compare checks a sample of records. It stops early, without an error, if the source cannot supply a proof or
+// if ctx times out. A timeout can happen while compare waits for a lagging index.
 func (x *Index) compare(ctx context.Context) (*comparison, error) {
 	samples, err := x.samples(ctx)
 	if err != nil {
@@ -108,8 +99,7 @@ func (x *Index) compareOne(ctx context.Context, c *comparison, key []byte) error
 	if err != nil {
 		return fmt.Errorf("prove %q: %w", key, err)
 	}
-	// The root stands in the next header, which the index must have, and so all that
-	// came before it.
+	// The state root is in the next block's header, so wait until that block is indexed.
 	if err := x.db.Wait(ctx, proof.Height+1); err != nil {
 		return err
 	}
@@ -117,7 +107,7 @@ func (x *Index) compareOne(ctx context.Context, c *comparison, key []byte) error
 	var root crypto.Hash
 	err = x.db.View(ctx, func(r store.Read) (err error) {
 		if err := r.QueryRow(ctx, "SELECT app_hash FROM blocks WHERE height = ?", int64(proof.Height)+1).Scan(store.Bytes(root[:])); err != nil {
-			return fmt.Errorf("read the root of block %d: %w", proof.Height, err)
+			return fmt.Errorf("read the state root of block %d: %w", proof.Height, err)
 		}
 		indexed, err = indexedAt(ctx, r, key, proof.Height)
 		return err
@@ -126,7 +116,7 @@ func (x *Index) compareOne(ctx context.Context, c *comparison, key []byte) error
 		return err
 	}
 	c.height, c.compared = max(c.height, proof.Height), c.compared+1
-	proven, err := proved(proof, key, root)
+	proven, err := provenValue(proof, key, root)
 	if err != nil {
 		proven = "no proof: " + err.Error()
 	}
@@ -138,8 +128,8 @@ func (x *Index) compareOne(ctx context.Context, c *comparison, key []byte) error
 	return nil
 }
 
-// proved checks a proof and says what it proves, in the words of indexedAt.
-func proved(p *explorer.Proof, key []byte, root crypto.Hash) (string, error) {
+// provenValue verifies a proof and returns its value in the same format as indexedAt.
+func provenValue(p *explorer.Proof, key []byte, root crypto.Hash) (string, error) {
 	var proof ics23.CommitmentProof
 	if err := proof.Unmarshal(p.Proof); err != nil {
 		return "", fmt.Errorf("the proof is not well formed: %w", err)
@@ -155,31 +145,31 @@ func proved(p *explorer.Proof, key []byte, root crypto.Hash) (string, error) {
 	switch {
 	case subject == "balance":
 		b, err := ledger.DecodeBalance(value)
-		return words(balanceWords{b.Available, b.Held}), err
+		return jsonText(balanceFields{b.Available, b.Held}), err
 	case value == nil:
 		return "nothing", nil
 	case subject == "asset":
 		a, err := ledger.DecodeAsset(value)
-		return words(assetWords{a.Symbol, a.Issuer, a.Supply, a.Status, a.Holds}), err
+		return jsonText(assetFields{a.Symbol, a.Issuer, a.Supply, a.Status, a.Holds}), err
 	}
 	a, err := ledger.DecodeAccount(value)
-	return words(accountWords{a.Status, a.Member, a.Authority.Threshold, a.Authority.Keys}), err
+	return jsonText(accountFields{a.Status, a.Member, a.Authority.Threshold, a.Authority.Keys}), err
 }
 
-// What of each record is compared.
+// The compared fields of each record type.
 type (
-	balanceWords struct {
+	balanceFields struct {
 		Available ledger.Amount `json:"available"`
 		Held      ledger.Amount `json:"held"`
 	}
-	assetWords struct {
+	assetFields struct {
 		Symbol string             `json:"symbol"`
 		Issuer crypto.Address     `json:"issuer"`
 		Supply ledger.Amount      `json:"supply"`
 		Status ledger.AssetStatus `json:"status"`
 		Holds  uint64             `json:"holds"`
 	}
-	accountWords struct {
+	accountFields struct {
 		Status    ledger.AccountStatus `json:"status"`
 		Member    crypto.Address       `json:"member"`
 		Threshold uint64               `json:"threshold"`
@@ -187,15 +177,15 @@ type (
 	}
 )
 
-func words(v any) string {
+func jsonText(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
-		panic("index: what is compared does not marshal: " + err.Error())
+		panic("index: encode a compared record: " + err.Error())
 	}
 	return string(text)
 }
 
-// indexedAt is what the tables say of a record after a block.
+// indexedAt returns the indexed value of a record after the block at height.
 func indexedAt(ctx context.Context, r store.Read, key []byte, height ledger.Height) (string, error) {
 	subject, of := subjectOf(key)
 	if subject == "balance" {
@@ -203,7 +193,7 @@ func indexedAt(ctx context.Context, r store.Read, key []byte, height ledger.Heig
 		if err != nil {
 			return "", err
 		}
-		return words(balanceWords{b.Available, b.Held}), nil
+		return jsonText(balanceFields{b.Available, b.Held}), nil
 	}
 	var account store.AccountRecord
 	var asset store.AssetRecord
@@ -218,13 +208,12 @@ func indexedAt(ctx context.Context, r store.Read, key []byte, height ledger.Heig
 	case err != nil:
 		return "", fmt.Errorf("read a record: %w", err)
 	case subject == "asset":
-		return words(assetWords{asset.Symbol, asset.Issuer, asset.Supply, asset.Status, asset.Holds}), nil
+		return jsonText(assetFields{asset.Symbol, asset.Issuer, asset.Supply, asset.Status, asset.Holds}), nil
 	}
-	return words(accountWords{account.Status, account.Member, account.Threshold, account.Keys}), nil
+	return jsonText(accountFields{account.Status, account.Member, account.Threshold, account.Keys}), nil
 }
 
-// samples chooses the keys of the state to compare: what changed last, some of everything,
-// and whatever differed before.
+// Index.samples selects the state keys to compare: recent changes, random records and unresolved differences.
 func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 	from := make([]byte, crypto.AddressSize)
 	rand.Read(from)
@@ -237,7 +226,7 @@ func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 	}
 	err = x.db.View(ctx, func(r store.Read) error {
 		for _, q := range []struct {
-			query string // of accounts and assets, either of which may be NULL
+			query string // selects an account and an asset; either may be NULL
 			args  []any
 		}{
 			{"SELECT account, asset FROM balances WHERE account >= ? ORDER BY account, asset LIMIT ?", []any{from, randomSample}},
@@ -263,7 +252,7 @@ func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 				return err
 			}, q.query, q.args...)
 			if err != nil {
-				return fmt.Errorf("choose records: %w", err)
+				return fmt.Errorf("cannot select records to compare with the node's state: %w", err)
 			}
 		}
 		return store.Each(ctx, r, func(scan store.Scanner) error {
@@ -276,20 +265,19 @@ func (x *Index) samples(ctx context.Context) (list [][]byte, err error) {
 	return list, err
 }
 
-// record writes what a comparison came to: a difference once for as long as it is
-// there.
+// Index.record stores the result of a comparison. Each unresolved difference has one row.
 func (x *Index) record(ctx context.Context, w *store.Writer, c *comparison) error {
 	if err := w.Begin(ctx); err != nil {
 		return err
 	}
 	for _, key := range c.agreed {
 		if err := w.Exec(ctx, "UPDATE differences SET resolved = 1 WHERE resolved = 0 AND key = ?", key); err != nil {
-			return fmt.Errorf("resolve a difference: %w", err)
+			return fmt.Errorf("cannot mark a reconciliation difference as resolved: %w", err)
 		}
 	}
 	for _, d := range c.found {
 		subject, _ := subjectOf(d.key)
-		x.log.Error("the explorer's index differs from the node's proven state: index again with --from 0, and if it comes back, report it",
+		x.log.Error("the explorer's index differs from the node's proven state: reindex with --from 0, and report a bug if the difference returns",
 			"subject", subject, "key", fmt.Sprintf("%q", d.key), "height", d.height, "index", d.indexed, "proven", d.proven)
 		if err := recordDifference(ctx, w, c, subject, d); err != nil {
 			return err
@@ -317,13 +305,13 @@ func (x *Index) record(ctx context.Context, w *store.Writer, c *comparison) erro
 func recordDifference(ctx context.Context, w *store.Writer, c *comparison, subject string, d difference) error {
 	var known, last int64
 	if err := w.QueryRow(ctx, "SELECT count(*) FROM differences WHERE resolved = 0 AND key = ?", d.key).Scan(&known); err != nil {
-		return fmt.Errorf("look for a difference: %w", err)
+		return fmt.Errorf("look up a difference: %w", err)
 	}
 	if known > 0 {
 		return w.Exec(ctx, "UPDATE differences SET height = ?, indexed = ?, proven = ? WHERE resolved = 0 AND key = ?", int64(d.height), d.indexed, d.proven, d.key)
 	}
 	if err := w.QueryRow(ctx, "SELECT coalesce(max(id), 0) FROM differences").Scan(&last); err != nil {
-		return fmt.Errorf("number a difference: %w", err)
+		return fmt.Errorf("allocate a difference ID: %w", err)
 	}
 	return w.Exec(ctx, "INSERT INTO differences (id, time, height, subject, key, indexed, proven, resolved) VALUES (?, ?, ?, ?, ?, ?, ?, 0)",
 		last+1, c.time.Unix(), int64(d.height), subject, d.key, d.indexed, d.proven)

@@ -7,7 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// account follows what an event makes of an account.
+// account applies an event to an account record.
 func (h *blockIndexer) account(e *ledger.Event) error {
 	if e.Type == ledger.EventAccountCreated {
 		h.counts["accounts"]++
@@ -42,7 +42,7 @@ func (h *blockIndexer) account(e *ledger.Event) error {
 
 func (h *blockIndexer) newAsset(e *ledger.Event) error {
 	h.counts["assets"]++
-	h.assetMovements[e.Asset] = 0 // so that there is a row of it
+	h.assetMovements[e.Asset] = 0 // creates the row
 	for _, t := range slices.Concat(store.Trigrams(e.Symbol), store.Trigrams(e.Name)) {
 		h.w.Add(store.TrigramRows, []byte(t), int64(store.TrigramAsset), e.Asset[:])
 	}
@@ -52,7 +52,7 @@ func (h *blockIndexer) newAsset(e *ledger.Event) error {
 	})
 }
 
-// asset follows what an event makes of an asset.
+// asset applies an event to an asset record.
 func (h *blockIndexer) asset(e *ledger.Event) error {
 	return change(h.ctx, h.state, store.KindAsset, e.Asset[:], e, func(a *store.AssetRecord) (ok bool) {
 		switch e.Type {
@@ -68,7 +68,7 @@ func (h *blockIndexer) asset(e *ledger.Event) error {
 	})
 }
 
-// holder follows what an issuer says of an account.
+// holder applies an issuer's control to a holder record.
 func (h *blockIndexer) holder(e *ledger.Event) error {
 	key := append(append(make([]byte, 0, 40), e.Asset[:]...), e.Account[:]...)
 	r, err := h.find(h.ctx, store.KindHolder, key)
@@ -91,15 +91,15 @@ func (h *blockIndexer) holder(e *ledger.Event) error {
 	return nil
 }
 
-// hold follows a hold from its making to its end.
+// hold creates, reduces or ends a hold record.
 func (h *blockIndexer) hold(e *ledger.Event) error {
 	if e.Type == ledger.EventHoldCreated {
 		h.counts["holds"]++
-		made := &store.HoldRecord{
+		created := &store.HoldRecord{
 			Created: h.position, From: e.From, To: e.To, Arbiter: e.Account, Asset: e.Asset, Amount: e.Amount, Left: e.Amount,
 			Expiry: e.Until, Reference: e.Reference, Status: store.HoldOpen,
 		}
-		if err := h.create(store.KindHold, e.Other[:], made); err != nil {
+		if err := h.create(store.KindHold, e.Other[:], created); err != nil {
 			return err
 		}
 		return h.countHold(e, 1)
@@ -139,7 +139,7 @@ func (h *blockIndexer) hold(e *ledger.Event) error {
 	return h.countHold(e, -1)
 }
 
-// countHold counts the asset's open holds.
+// countHold adjusts the number of the asset's open holds.
 func (h *blockIndexer) countHold(e *ledger.Event, by int64) error {
 	return change(h.ctx, h.state, store.KindAsset, e.Asset[:], e, func(a *store.AssetRecord) bool {
 		a.Holds = uint64(int64(a.Holds) + by)

@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// RollBack takes back all blocks of a database above height, unless it has none. Nobody may be
-// writing it.
+// RollBack removes all blocks above height from a database, if there are any. No other writer may
+// be active.
 func RollBack(ctx context.Context, db *store.Store, height ledger.Height) error {
 	w, err := db.Writer(ctx)
 	if err != nil {
@@ -27,9 +27,8 @@ func RollBack(ctx context.Context, db *store.Store, height ledger.Height) error 
 	return errors.Join(err, w.Close())
 }
 
-// rollBack takes back all blocks above height, in one transaction: what happened is
-// deleted, and what it came to is read from what is left. Cost: some tables are read
-// whole.
+// rollBack removes all blocks above height in one transaction. It deletes their history rows and
+// recomputes the current state from the remaining rows. It scans some tables in full.
 func rollBack(ctx context.Context, w *store.Writer, height ledger.Height) error {
 	if err := w.Begin(ctx); err != nil {
 		return err
@@ -43,7 +42,7 @@ func rollBack(ctx context.Context, w *store.Writer, height ledger.Height) error 
 	return w.Commit(ctx, height)
 }
 
-// empty deletes all that was made from blocks.
+// The `empty` function deletes all data derived from blocks.
 func empty(ctx context.Context, w *store.Writer) error {
 	if err := w.Begin(ctx); err != nil {
 		return err
@@ -59,14 +58,14 @@ func empty(ctx context.Context, w *store.Writer) error {
 type rollback struct {
 	w      *store.Writer
 	ctx    context.Context
-	height int64          // the last block that stays
-	first  store.Position // that goes
+	height int64          // the last block to keep
+	first  store.Position // the first position to delete
 
 	moved   []balanceID
 	records []recordID
-	since   int64 // time of the first block that goes, in seconds; -1 where none does
+	since   int64 // time of the first deleted block, in seconds; -1 if none
 
-	err error // the first, behind which nothing is changed
+	err error // the first error; later statements are skipped
 }
 
 func (r *rollback) exec(query string, args ...any) {
@@ -83,7 +82,7 @@ func (r *rollback) each(visit func(scan store.Scanner) error, query string, args
 	}
 }
 
-// findChanged finds what must be restored.
+// findChanged lists the balances and records that must be restored.
 func (r *rollback) findChanged() {
 	r.each(func(scan store.Scanner) error {
 		var id balanceID
@@ -110,11 +109,12 @@ func (r *rollback) deleteRows() {
 	r.exec(r.w.DeleteMemos(), int64(r.first))
 	r.exec("DELETE FROM blocks WHERE height > ?", r.height)
 	r.exec("DELETE FROM versions WHERE height > ?", r.height)
-	r.exec("DELETE FROM validator_sets WHERE height >= ?", r.height) // one is written with the block after it
+	r.exec("DELETE FROM validator_sets WHERE height >= ?", r.height)      // a set is written with the following block
+	r.exec("DELETE FROM validator_periods WHERE detected >= ?", r.height) // votes are also in the following block
+	r.exec("UPDATE validator_periods SET end_height = NULL, end_ms = NULL, end_clock = NULL, key_left = 0 WHERE end_height >= ?", r.height)
 }
 
-// restoreRecords puts the newest version that is left in the place of those that
-// are gone.
+// restoreRecords resets each changed record to its latest remaining version.
 func (r *rollback) restoreRecords() {
 	for _, id := range r.records {
 		value, err := newest(r.ctx, r.w, id)
@@ -153,7 +153,7 @@ func (r *rollback) deleteRecord(id recordID) {
 	}
 }
 
-// restoreBalances reads each balance that moved from the last entry that is left.
+// restoreBalances resets each changed balance to its last remaining entry.
 func (r *rollback) restoreBalances() {
 	for _, id := range r.moved {
 		b, ok, err := lastEntry(r.ctx, r.w, id, r.first)
@@ -183,7 +183,7 @@ func (r *rollback) restoreCounts() {
 	}
 }
 
-// restoreStatistics counts the period anew in which the first block that goes was.
+// restoreStatistics recomputes the periods that contained the first deleted block.
 func (r *rollback) restoreStatistics() {
 	if r.since < 0 {
 		return

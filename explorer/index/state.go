@@ -12,31 +12,34 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// How much of the tables is kept in memory; what is beyond is read again.
+// Cache sizes. Evicted rows are read from the database again.
 const (
 	cachedBalances = 100_000
 	cachedRecords  = 20_000
 )
 
-// state is what the tables say now, the open transaction included. It is read as
-// it is needed. After an error it is thrown away.
+// state is a lazily loaded cache of the tables, including the open transaction's changes. It must
+// be discarded after an error.
 type state struct {
 	w *store.Writer
 
 	balances map[balanceID]*balance
 	records  map[recordID]*record
 
-	prevHash crypto.Hash // of the last block
-	prevTime int64       // in milliseconds
+	prevHash crypto.Hash // hash of the last block
+	prevTime int64       // time of the last block, in milliseconds
 	set      validatorSet
+
+	prevProposer ledger.ConsensusAddress // proposer of the last block
+	periods      *store.PeriodTracker
 
 	changed map[*record]bool  // since the last block
 	touched map[*record]bool  // in the open transaction
 	moved   map[*balance]bool // in the open transaction
 
-	// What the open transaction adds to counts.
+	// The open transaction's additions to counters.
 	counts                       map[string]int64
-	assetHolders, assetMovements map[crypto.Address]int64 // every holder came by a movement
+	assetHolders, assetMovements map[crypto.Address]int64 // every key of assetHolders is also in assetMovements
 	buckets                      map[bucketID]bucket
 }
 
@@ -46,7 +49,7 @@ type balanceID struct{ account, asset crypto.Address }
 type balance struct {
 	balanceID
 	ledger.Balance
-	position store.Position // of the last change
+	position store.Position // position of the last change
 }
 
 type recordID struct {
@@ -54,22 +57,22 @@ type recordID struct {
 	key  string
 }
 
-// record is an account, an asset, or whatever has versions.
+// record is a versioned object, such as an account or an asset.
 type record struct {
 	recordID
-	value any  // a pointer to one of the store's records; nil where there is none
-	fresh bool // made in the open transaction, not read first
+	value any  // pointer to a store record; nil if it does not exist
+	fresh bool // created in the open transaction
 }
 
 func newState(w *store.Writer) *state {
 	return &state{
-		w: w, balances: map[balanceID]*balance{}, records: map[recordID]*record{},
+		w: w, periods: new(store.PeriodTracker), balances: map[balanceID]*balance{}, records: map[recordID]*record{},
 		changed: map[*record]bool{}, touched: map[*record]bool{}, moved: map[*balance]bool{},
 		counts: map[string]int64{}, assetHolders: map[crypto.Address]int64{}, assetMovements: map[crypto.Address]int64{}, buckets: map[bucketID]bucket{},
 	}
 }
 
-// emptyRecord makes the record of a kind.
+// emptyRecord returns an empty record of the given kind.
 func emptyRecord(kind store.RecordKind) any {
 	switch kind {
 	case store.KindAccount:
@@ -87,10 +90,10 @@ func emptyRecord(kind store.RecordKind) any {
 	case store.KindParameters:
 		return new(store.ParametersRecord)
 	}
-	panic(fmt.Sprintf("index: records of kind %d", kind))
+	panic(fmt.Sprintf("index: unknown record kind %d", kind))
 }
 
-// find reads a record; its value is nil where there is none.
+// find returns a record. The record's value is nil if the object does not exist.
 func (s *state) find(ctx context.Context, kind store.RecordKind, key []byte) (*record, error) {
 	id := recordID{kind, string(key)}
 	if r := s.records[id]; r != nil {
@@ -105,7 +108,7 @@ func (s *state) find(ctx context.Context, kind store.RecordKind, key []byte) (*r
 	return r, nil
 }
 
-// newest reads the last version of a record; nil where there is none.
+// The `newest` function returns the latest version of a record, or nil if there is none.
 func newest(ctx context.Context, w *store.Writer, id recordID) (any, error) {
 	value := emptyRecord(id.kind)
 	err := w.QueryRow(ctx, "SELECT record FROM versions WHERE kind = ? AND key = ? ORDER BY height DESC LIMIT 1", int64(id.kind), []byte(id.key)).Scan(store.Record(value))
@@ -118,12 +121,11 @@ func newest(ctx context.Context, w *store.Writer, id recordID) (any, error) {
 	return value, nil
 }
 
-// create enters a record that is not there, without reading whether it is: the
-// database refuses it if it is.
+// create adds a new record without checking whether it exists. The database rejects a duplicate on commit.
 func (s *state) create(kind store.RecordKind, key []byte, value any) error {
 	id := recordID{kind, string(key)}
 	if r := s.records[id]; r != nil && r.value != nil {
-		return fmt.Errorf("%w: a record of kind %d, key %x, is made twice", errAddUp, kind, key)
+		return fmt.Errorf("%w: a record of kind %d, key %x, is created twice", errInconsistent, kind, key)
 	}
 	r := &record{recordID: id, value: value, fresh: true}
 	s.records[id] = r
@@ -131,11 +133,11 @@ func (s *state) create(kind store.RecordKind, key []byte, value any) error {
 	return nil
 }
 
-// touch notes that a record has changed.
+// touch marks a record as changed.
 func (s *state) touch(r *record) { s.changed[r], s.touched[r] = true, true }
 
-// change finds a record that must be there, changes it and notes that. change
-// answers false for what cannot have happened.
+// The `change` function calls `do` on an existing record and marks the record as changed. `do` returns false if
+// the event is impossible for that record.
 func change[T any](ctx context.Context, s *state, kind store.RecordKind, key []byte, e *ledger.Event, do func(*T) bool) error {
 	r, err := s.find(ctx, kind, key)
 	if err != nil {
@@ -143,13 +145,13 @@ func change[T any](ctx context.Context, s *state, kind store.RecordKind, key []b
 	}
 	value, ok := r.value.(*T)
 	if !ok || !do(value) {
-		return fmt.Errorf("%w: %s of the record of kind %d, key %x", errAddUp, e.Type.Name(), kind, key)
+		return fmt.Errorf("%w: event %s cannot be applied to the record of kind %d, key %x", errInconsistent, e.Type.Name(), kind, key)
 	}
 	s.touch(r)
 	return nil
 }
 
-// balance finds a balance; one that never was is nothing.
+// balance returns a balance, which is zero if it has no row.
 func (s *state) balance(ctx context.Context, id balanceID) (*balance, error) {
 	if b := s.balances[id]; b != nil {
 		return b, nil
@@ -160,15 +162,15 @@ func (s *state) balance(ctx context.Context, id balanceID) (*balance, error) {
 	return s.balances[id], nil
 }
 
-// fetchMost is how many balances one query asks for.
-const fetchMost = 256
+// fetchSize is the maximum number of balances read by one query.
+const fetchSize = 256
 
-// fetchBalances reads balances of one asset, of accounts that are not known yet.
+// fetchBalances loads the balances of one asset for accounts that are not cached.
 func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, accounts []crypto.Address) error {
-	for part := range slices.Chunk(accounts, fetchMost) {
-		size := 1 // two forms of the query, so that both stay prepared
+	for part := range slices.Chunk(accounts, fetchSize) {
+		size := 1 // only two query sizes, so that both stay prepared
 		if len(part) > 1 {
-			size = fetchMost
+			size = fetchSize
 		}
 		args := make([]any, 0, size+1)
 		for i := range size {
@@ -177,8 +179,8 @@ func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, account
 		for _, a := range part {
 			s.balances[balanceID{a, asset}] = &balance{balanceID: balanceID{a, asset}}
 		}
-		// Written so that PostgreSQL, which may know nothing of the table yet, does not
-		// read all holders of the asset to find these.
+		// The IS NULL clause stops PostgreSQL, which may have no statistics for the table yet, from
+		// scanning all holders of the asset.
 		query := "SELECT account, available, held, position FROM balances WHERE account IN (" + store.Marks(size) + ") AND (asset = ? OR asset IS NULL)"
 		err := store.Each(ctx, s.w, func(scan store.Scanner) error {
 			b := balance{balanceID: balanceID{asset: asset}}
@@ -195,7 +197,8 @@ func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, account
 	return nil
 }
 
-// lastEntry is what the entries before a position say of a balance; ok is false where there is none.
+// lastEntry returns the balance recorded by the last entry before a chain position. ok is false if there is no
+// such entry.
 func lastEntry(ctx context.Context, r store.Read, id balanceID, before store.Position) (b *balance, ok bool, err error) {
 	b = &balance{balanceID: id}
 	err = r.QueryRow(ctx, "SELECT available, held, position FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
@@ -209,19 +212,19 @@ func lastEntry(ctx context.Context, r store.Read, id balanceID, before store.Pos
 	return b, true, nil
 }
 
-// prefetch reads at once the balances that blocks will move.
+// prefetch loads the balances that the events will change, in batches.
 func (s *state) prefetch(ctx context.Context, events [][]ledger.Event) error {
 	wanted := map[crypto.Address][]crypto.Address{}
 	want := func(account, asset crypto.Address) {
 		id := balanceID{account, asset}
 		if !account.IsZero() && s.balances[id] == nil {
-			s.balances[id] = &balance{balanceID: id} // so that it is wanted once
+			s.balances[id] = &balance{balanceID: id} // prevents duplicates
 			wanted[asset] = append(wanted[asset], account)
 		}
 	}
 	for _, list := range events {
 		for i := range list {
-			if e := &list[i]; slices.Contains(store.MovementTypes, e.Type) {
+			if e := &list[i]; !e.Type.Movement().IsZero() {
 				want(e.From, e.Asset)
 				want(e.To, e.Asset)
 			}
@@ -235,9 +238,8 @@ func (s *state) prefetch(ctx context.Context, events [][]ledger.Event) error {
 	return nil
 }
 
-// settle ends a transaction: nothing is new any more, and what is too much to keep
-// is forgotten.
-func (s *state) settle() {
+// resetPending clears the pending changes after a commit, and evicts any cache that is too large.
+func (s *state) resetPending() {
 	for r := range s.touched {
 		r.fresh = false
 	}

@@ -1,5 +1,5 @@
-// Package limit bounds how many of something there are at the same time, in all and of
-// each address: requests, exports, live streams or connections.
+// Package limit bounds concurrent requests, exports, streams or connections, in total and per
+// client address.
 package limit
 
 import (
@@ -7,29 +7,28 @@ import (
 	"sync"
 )
 
-// Limit holds something only of addresses that have any. Its methods may be called from
-// many goroutines.
+// Limit is safe for concurrent use. It keeps state only for active addresses.
 type Limit struct {
-	all  chan struct{} // has something for each that there is
-	most int           // of one address
+	all        chan struct{} // one element per slot in use
+	perAddress int           // the limit per address
 
-	mu        sync.Mutex // guards what follows
+	mu        sync.Mutex // guards the fields below
 	addresses map[string]*slots
 }
 
-// slots are those of one address.
+// slots tracks one address.
 type slots struct {
 	taken chan struct{}
-	users int // that have a slot or wait for one; owned by the limit's mu
+	users int // holders and waiters; guarded by Limit.mu
 }
 
-// New allows so many in all, and so many of one address.
+// New returns a Limit. `all` is the total number of slots, and `address` is the number per client address.
 func New(all, address int) *Limit {
-	return &Limit{all: make(chan struct{}, all), most: address, addresses: map[string]*slots{}}
+	return &Limit{all: make(chan struct{}, all), perAddress: address, addresses: map[string]*slots{}}
 }
 
-// Acquire waits for a slot of the address, and then for one of all, or for ctx. Where ok,
-// release must be called.
+// Acquire waits for a per-address slot and then a global slot, or until ctx ends. If ok is true,
+// the caller must call release.
 func (l *Limit) Acquire(ctx context.Context, address string) (release func(), ok bool) {
 	s := l.join(address)
 	if !take(ctx, s.taken) {
@@ -51,7 +50,7 @@ func (l *Limit) TryAcquire(address string) (release func(), ok bool) {
 	return l.Acquire(ended, address)
 }
 
-// take takes a slot, if one is free or comes free before ctx ends.
+// take acquires a slot. A free slot is acquired even if ctx has already ended.
 func take(ctx context.Context, slots chan struct{}) bool {
 	select {
 	case slots <- struct{}{}:
@@ -71,7 +70,7 @@ func (l *Limit) join(address string) *slots {
 	defer l.mu.Unlock()
 	s := l.addresses[address]
 	if s == nil {
-		s = &slots{taken: make(chan struct{}, l.most)}
+		s = &slots{taken: make(chan struct{}, l.perAddress)}
 		l.addresses[address] = s
 	}
 	s.users++

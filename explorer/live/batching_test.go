@@ -15,8 +15,8 @@ import (
 func TestBlocksTogether(t *testing.T) {
 	world := newLedger(20)
 	h := New(Options{Queries: world, MaxStreams: 10, MaxPerAddress: 10})
-	h.add(nil, 20)
-	h.viewed.Add(1)
+	h.add(nil, boundPart{}, 20)
+	h.viewers.Add(1)
 	before := h.join()
 	world.Grow(8)
 	if !h.advance(t.Context(), 28) {
@@ -35,14 +35,14 @@ func TestBlocksTogether(t *testing.T) {
 		most += e.Block.Transactions
 	}
 	newest := events[len(events)-1]
-	if len(events) != 8 || shownInAll != int(min(most, shown)) || len(newest.Transactions) != int(min(newest.Block.Transactions, shown)) {
+	if len(events) != 8 || shownInAll != int(min(most, maxTransactions)) || len(newest.Transactions) != int(min(newest.Block.Transactions, maxTransactions)) {
 		t.Errorf("%d events show %d of %d transactions, the newest %d", len(events), shownInAll, most, len(newest.Transactions))
 	}
 
 	// One that has seen some of them gets the others, and one that has seen all nothing.
 	for seen, want := range map[uint64]int{20: 8, 24: 4, 27: 1, 28: 0} {
 		w := httptest.NewRecorder()
-		if !h.pass(t.Context(), stream{w, http.NewResponseController(w)}, before.next, seen) {
+		if !h.pass(t.Context(), stream{t.Context(), w, http.NewResponseController(w)}, before.next, seen) {
 			t.Fatalf("after block %d: the stream broke", seen)
 		}
 		got := parse(t, w.Body.String())
@@ -69,8 +69,8 @@ func parse(t *testing.T, text string) (events []Event) {
 // The hub's rest grows with the viewers, to an end; one viewer alone waits for nothing.
 func TestRest(t *testing.T) {
 	h := New(Options{})
-	for viewers, want := range map[int64]time.Duration{0: unseen, 1: each, 1000: time.Second, 4096: longest} {
-		h.viewed.Store(viewers)
+	for viewers, want := range map[int64]time.Duration{0: idlePause, 1: pausePerViewer, 1000: time.Second, 4096: maxPause} {
+		h.viewers.Store(viewers)
 		if h.pause() != want {
 			t.Errorf("for %d viewers it rests %s, want %s", viewers, h.pause(), want)
 		}

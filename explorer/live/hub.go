@@ -1,14 +1,14 @@
-// Package live sends what is new in the index to everybody who looks, as
-// server-sent events.
+// Package live streams new blocks to clients as server-sent events.
 //
-// One goroutine (Hub.Run) reads each new block once, whoever looks, and nothing while
-// nobody does. What it reads becomes one message, the next of a list that all
-// viewers walk at their own pace, so that a thousand viewers cost a thousand writes
-// and no further reads, and hold nothing of their own. A viewer that does not keep up
-// is cut off, and comes back with Last-Event-ID for what it missed.
+// One goroutine (Hub.Run) reads each new block once, and reads no blocks while there are no
+// clients. It appends each message to a linked list that all clients follow at their own pace, so
+// an extra client needs no database reads and no buffer. A client that falls behind is
+// disconnected, and can resume with Last-Event-ID. A client whose API key is bound to accounts
+// receives only heights and its own payments (bound.go).
 package live
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,120 +20,122 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
-	"golang.org/x/sync/semaphore"
 )
 
 const (
-	// shown is how many transactions an event has at most, and all events together of
-	// blocks that go out at once: the newest ones.
-	shown = 10
-	// maxReplay is how many blocks a stream that resumes is given; past that, a
-	// reset says that blocks were left out.
+	// maxTransactions limits the transactions in one broadcast. The newest blocks have priority.
+	maxTransactions = 10
+	// maxReplay is how many blocks a resuming client can receive. A client that missed more gets a reset event.
 	maxReplay = 1000
-	// maxJump is how far the hub may be behind the index before it leaves blocks
-	// out: while an index catches up nobody wants to see each.
+	// maxJump is how many blocks the hub may lag behind the index. If the lag is greater, as it can be while the
+	// index catches up with the node, the hub skips blocks.
 	maxJump = 100
-	// waitWithin bounds one wait for a block, after which the status is looked at.
-	waitWithin = 3 * time.Second
-	// each is how long the hub rests after it has sent something, for each viewer, and
-	// longest the most. What came meanwhile goes out at once, in one message for all: so
-	// the blocks of a busy network cost a thousand viewers' machine a few writes a second
-	// and not tens of thousands, which would slow consensus beside them. Ten viewers do
-	// not notice.
-	each    = time.Millisecond
-	longest = 2 * time.Second
-	// unseen is how long it rests after each block that nobody looks at.
-	unseen = 200 * time.Millisecond
-	// replaying is how many blocks are read at the same time for viewers that come
-	// back: pages and API keep the other connections to the database.
-	replaying = 2
-	// again is the pause after the index did not answer.
-	again = time.Second
+	// statusInterval is how long the hub waits for a block before it checks the status again.
+	statusInterval = 3 * time.Second
+	// After each broadcast, the hub pauses for pausePerViewer per client, up to maxPause. Blocks that arrive
+	// meanwhile are sent in one message. Without the pause, a thousand clients would need tens of thousands of
+	// writes per second, which would slow down consensus on the same machine. With ten clients, the pause is
+	// negligible.
+	pausePerViewer = time.Millisecond
+	maxPause       = 2 * time.Second
+	// idlePause is the pause after each block while there are no clients.
+	idlePause = 200 * time.Millisecond
+	// maxReplayReads limits concurrent reads for resuming clients, so that database connections remain
+	// available for the pages and the API.
+	maxReplayReads = 2
+	// retryDelay is the pause after a failed query.
+	retryDelay = time.Second
 )
 
-// Queries are what a hub asks; *query.Reader answers them.
+// Queries is the part of *query.Reader that a hub uses.
 type Queries interface {
 	Status(context.Context) (*query.Status, error)
 	WaitHeight(context.Context, ledger.Height) error
 	Block(context.Context, ledger.Height) (*query.Block, error)
 	Transactions(context.Context, query.TransactionFilter, query.Page) (*query.List[query.Transaction], error)
+	Parties(context.Context, query.BlockRange) (map[crypto.Address]bool, error)
+	Payments(context.Context, query.PaymentFilter, query.Page) (*query.PaymentList, error)
 }
 
-// Options are what a hub needs.
+// Options configure a hub.
 type Options struct {
 	Queries Queries
-	// MaxStreams bounds the viewers at the same time; MaxPerAddress those of one
-	// address, as Address tells it.
+	// MaxStreams limits concurrent clients in total. MaxPerAddress limits the clients that share an address, as
+	// determined by the Address function.
 	MaxStreams, MaxPerAddress int
 	Address                   func(*http.Request) string
-	// Refuse answers who cannot be served.
+	// Refuse writes an error response.
 	Refuse func(w http.ResponseWriter, status int, detail string)
 	Log    *slog.Logger
 }
 
-// Hub sends what is new. It is an http.Handler.
+// Hub is an http.Handler that streams new blocks.
 type Hub struct {
-	o      Options
-	ended  chan struct{}       // closed when Run has ended
-	viewed atomic.Int64        // how many viewers there are
-	reads  *semaphore.Weighted // of blocks for replays
+	o            Options
+	ended        chan struct{}       // closed when Run has ended
+	viewers      atomic.Int64        // number of connected clients
+	boundViewers atomic.Int64        // number of those clients whose key is bound to accounts
+	reads        *semaphore.Weighted // limits block reads for replays
 
 	streams *limit.Limit
 
 	mu   sync.Mutex
-	tail *broadcast // owned by mu
+	tail *broadcast // guarded by mu
 }
 
-// broadcast is a message, made once for all viewers, and what comes after it.
+// broadcast is a node in the list of messages that all clients share.
 type broadcast struct {
-	text  []byte // as it goes out, an event or several; nil in the first
-	block uint64 // the last block that was sent when this was
-	after uint64 // it has the blocks after this one
-	moves bool   // it is about the blocks up to block, and not about none
-	made  time.Time
-	next  *broadcast    // set before ready is closed
-	ready chan struct{} // closed when there is a next
+	text      []byte // one or more encoded events; nil if there were no clients
+	block     uint64 // the last block sent, including this message
+	after     uint64 // the last block sent before this message
+	hasBlocks bool   // the message covers blocks, as opposed to a status change
+	bound     boundPart
+	created   time.Time
+	next      *broadcast    // set before ready is closed
+	ready     chan struct{} // closed when next is set
 }
 
-// New makes a hub, which sends nothing before Run.
+// New returns a hub, which sends nothing until Run is called.
 func New(o Options) *Hub {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	return &Hub{o: o, ended: make(chan struct{}), tail: &broadcast{ready: make(chan struct{})}, streams: limit.New(o.MaxStreams, o.MaxPerAddress), reads: semaphore.NewWeighted(replaying)}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	return &Hub{o: o, ended: make(chan struct{}), tail: &broadcast{ready: make(chan struct{})}, streams: limit.New(o.MaxStreams, o.MaxPerAddress), reads: semaphore.NewWeighted(maxReplayReads)}
 }
 
-// Event is the data of an event `block`.
+// Event is the data of a `block` event.
 type Event struct {
 	Block        *query.Block        `json:"block"`
-	Transactions []query.Transaction `json:"transactions"` // the first ten, or fewer where several blocks come at once
-	More         uint64              `json:"more"`         // how many others it has
+	Transactions []query.Transaction `json:"transactions"` // the first ten, or fewer if several blocks are sent together
+	More         uint64              `json:"more"`         // number of omitted transactions
 }
 
-// Reset is the data of an event `reset`: the blocks between were left out.
+// Reset is the data of a `reset` event: the blocks between After and Next were skipped.
 type Reset struct {
-	After uint64 `json:"after"` // the last that was sent
-	Next  uint64 `json:"next"`  // the next that is
+	After uint64 `json:"after"` // the last block sent
+	Next  uint64 `json:"next"`  // the next block to be sent
 }
 
-// Run follows the index until ctx ends. It must run once.
+// Run follows the index until ctx ends. Call it only once.
 func (h *Hub) Run(ctx context.Context) {
 	defer close(h.ended)
-	var told string
+	var lastStatus string
 	for ctx.Err() == nil {
-		h.step(ctx, &told)
+		h.step(ctx, &lastStatus)
 	}
 }
 
-// step sends what is new, and waits for more. A panic is an error: the hub is part of
-// a node's process where there is one, and must never end that.
-func (h *Hub) step(ctx context.Context, told *string) {
+// step broadcasts new blocks and status changes, then waits for the next block. It recovers from
+// panics, because an embedded explorer must never crash its node.
+func (h *Hub) step(ctx context.Context, lastStatus *string) {
 	defer func() {
 		if crash := recover(); crash != nil {
-			h.failed(ctx, "a fault of the explorer, please report it", fmt.Errorf("%v\n%s", crash, debug.Stack()))
+			h.failed(ctx, "internal error, please report it", fmt.Errorf("%v\n%s", crash, debug.Stack()))
 		}
 	}()
 	status, err := h.o.Queries.Status(ctx)
@@ -141,61 +143,52 @@ func (h *Hub) step(ctx context.Context, told *string) {
 		h.failed(ctx, "status", err)
 		return
 	}
-	if now := statusText(status); now != *told {
-		if *told != "" {
-			h.add(encode("status", 0, status), 0)
+	if now := statusText(status); now != *lastStatus {
+		if *lastStatus != "" {
+			h.add(encode("status", 0, status), boundPart{status: encode("status", 0, status.ForBoundKey())}, 0)
 		}
-		*told = now
+		*lastStatus = now
 	}
-	if h.advance(ctx, status.Height) || h.viewed.Load() == 0 {
-		sleep(ctx, h.pause()) // the processors are left to others, where there are many viewers
+	if h.advance(ctx, status.Height) || h.viewers.Load() == 0 {
+		awake.Sleep(ctx, h.pause()) // leave CPU time for other work
 	}
-	wait, cancel := context.WithTimeout(ctx, waitWithin)
+	wait, cancel := context.WithTimeout(ctx, statusInterval)
 	defer cancel()
 	if err := h.o.Queries.WaitHeight(wait, ledger.Height(h.join().block+1)); err != nil && wait.Err() == nil {
 		h.failed(ctx, "wait", err)
 	}
 }
 
-// statusText is what of a status readers are told when it changes.
+// statusText joins selected status fields into a string. When the string changes, clients are notified.
 func statusText(s *query.Status) string {
 	return fmt.Sprint(s.Behind, s.Differences, s.Error != "")
 }
 
-// failed waits a moment after the index did not answer.
+// Hub.failed logs a failed query and pauses before the retry.
 func (h *Hub) failed(ctx context.Context, what string, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	h.o.Log.Warn("explorer: live updates wait for the index", "what", what, "err", err)
-	sleep(ctx, again)
+	h.o.Log.Warn("explorer: live updates failed; retrying", "what", what, "err", err)
+	awake.Sleep(ctx, retryDelay)
 }
 
-// sleep waits, or for ctx.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
-// pause is how long a rest is, for the viewers that there are.
+// pause returns the pause between broadcasts for the current number of clients.
 func (h *Hub) pause() time.Duration {
-	if n := h.viewed.Load(); n > 0 {
-		return min(time.Duration(n)*each, longest)
+	if n := h.viewers.Load(); n > 0 {
+		return min(time.Duration(n)*pausePerViewer, maxPause)
 	}
-	return unseen
+	return idlePause
 }
 
-// advance sends the blocks up to height, all of them at once. It is false where there
-// was nothing to send, or nobody to send it to.
+// advance sends the blocks up to height in one broadcast. It reports whether it sent anything.
 func (h *Hub) advance(ctx context.Context, height uint64) bool {
 	from := h.join().block
 	if height <= from {
 		return false
 	}
-	if h.viewed.Load() == 0 {
-		h.add(nil, height)
+	if h.viewers.Load() == 0 {
+		h.add(nil, boundPart{}, height)
 		return false
 	}
 	var text []byte
@@ -203,56 +196,61 @@ func (h *Hub) advance(ctx context.Context, height uint64) bool {
 	if height-from > maxJump {
 		text, after = encode("reset", 0, Reset{from, height}), height-1
 	}
-	texts, left := make([][]byte, height-after), shown
+	texts, left := make([][]byte, height-after), maxTransactions
 	for i := range slices.Backward(texts) {
-		one, has, err := h.message(ctx, after+1+uint64(i), left)
+		one, included, err := h.message(ctx, after+1+uint64(i), left)
 		if err != nil {
 			h.failed(ctx, "block", err)
 			return false
 		}
-		texts[i], left = one, left-has
+		texts[i], left = one, left-included
 	}
-	h.add(slices.Concat(append([][]byte{text}, texts...)...), height)
+	bound, err := h.summarize(ctx, from, height)
+	if err != nil {
+		h.failed(ctx, "parties", err)
+		return false
+	}
+	h.add(slices.Concat(append([][]byte{text}, texts...)...), bound, height)
 	return true
 }
 
-// message is the event of a block, with its first transactions, so many at most.
-func (h *Hub) message(ctx context.Context, height uint64, most int) (text []byte, has int, err error) {
+// message returns a block's event with up to maxTxs transactions, and how many transactions it includes.
+func (h *Hub) message(ctx context.Context, height uint64, maxTxs int) (text []byte, included int, err error) {
 	b, err := h.o.Queries.Block(ctx, ledger.Height(height))
 	if err != nil {
 		return nil, 0, err
 	}
 	e := Event{Block: b, Transactions: []query.Transaction{}}
-	if b.Transactions > 0 && most > 0 {
-		at := ledger.Height(height)
-		list, err := h.o.Queries.Transactions(ctx, query.TransactionFilter{Height: &at}, query.Page{Limit: most, Ascending: true})
+	if b.Transactions > 0 && maxTxs > 0 {
+		list, err := h.o.Queries.Transactions(ctx, query.TransactionFilter{Height: new(ledger.Height(height))}, query.Page{Limit: maxTxs, Ascending: true})
 		if err != nil {
 			return nil, 0, err
 		}
 		e.Transactions = append(e.Transactions, list.Items...)
 	}
-	has = len(e.Transactions)
-	e.More = b.Transactions - min(b.Transactions, uint64(has))
-	return encode("block", height, e), has, nil
+	included = len(e.Transactions)
+	e.More = b.Transactions - min(b.Transactions, uint64(included))
+	return encode("block", height, e), included, nil
 }
 
-// add makes a message the next broadcast. Without a text it only moves the position, and
-// block 0 leaves that where it is.
-func (h *Hub) add(text []byte, block uint64) {
+// Hub.add appends a broadcast. `block` is the height of the broadcast's last block, or 0 for a status change.
+// If `text` is nil, the height advances but clients receive nothing.
+func (h *Hub) add(text []byte, bound boundPart, block uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	next := &broadcast{text: text, block: max(block, h.tail.block), after: h.tail.block, moves: block > 0, made: time.Now(), ready: make(chan struct{})}
+	next := &broadcast{text: text, bound: bound, block: max(block, h.tail.block), after: h.tail.block, hasBlocks: block > 0,
+		created: time.Now(), ready: make(chan struct{})}
 	h.tail.next = next
 	close(h.tail.ready)
 	h.tail = next
 }
 
-// encode writes a message. The id of a block's is its height; others have none, and
-// leave the browser's last one as it is.
+// encode formats an event. A block event has its height as its ID. Other events have no ID, so they do not
+// change the browser's last event ID.
 func encode(event string, id uint64, data any) []byte {
 	b, err := json.Marshal(data)
 	if err != nil {
-		panic("live: an event does not marshal: " + err.Error())
+		panic("live: marshal event: " + err.Error())
 	}
 	if id == 0 {
 		return fmt.Appendf(nil, "event: %s\ndata: %s\n\n", event, b)

@@ -10,6 +10,8 @@ import (
 
 // growing is a ledger that has blocks as a test adds them; block n has n % 4 transactions.
 type growing struct {
+	Queries // nil; only streams of bound keys call its other methods
+
 	mu     sync.Mutex // guards what follows
 	status query.Status
 	grown  chan struct{} // closed at the next change

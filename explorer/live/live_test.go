@@ -179,7 +179,7 @@ func TestSilence(t *testing.T) {
 				t.Fatalf("%q %v", v.lines.Text(), v.lines.Err())
 			}
 		}
-		if silent := time.Since(began); silent != 100*beat {
+		if silent := time.Since(began); silent != 100*keepAliveInterval {
 			t.Errorf("a hundred signs of life took %s", silent)
 		}
 		world.Grow(1)
@@ -200,9 +200,9 @@ func TestDeafViewer(t *testing.T) {
 		if waited := time.Since(began); waited > time.Second {
 			t.Errorf("another waited %s", waited)
 		}
-		time.Sleep(writeWithin + time.Second)
+		time.Sleep(writeTimeout + time.Second)
 		synctest.Wait()
-		if viewers := h.viewed.Load(); viewers != 1 {
+		if viewers := h.viewers.Load(); viewers != 1 {
 			t.Errorf("%d viewers are there", viewers)
 		}
 	})
@@ -267,7 +267,7 @@ func TestHead(t *testing.T) {
 			t.Errorf("%d %s", response.StatusCode, response.Header.Get("Content-Type"))
 		}
 		synctest.Wait()
-		if hub.viewed.Load() > 0 {
+		if hub.viewers.Load() > 0 {
 			t.Error("a stream is held for the head")
 		}
 	})

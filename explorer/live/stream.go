@@ -1,57 +1,64 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"time"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 const (
-	// beat is the pause after which a silent stream says that it is alive.
-	beat = 15 * time.Second
-	// writeWithin bounds how long a client may take for a message.
-	writeWithin = 10 * time.Second
-	// notice is a pause that is worth a wait.
-	notice = 20 * time.Millisecond
-	// maxBehind is how old the next message of a viewer may be: one that is further
-	// behind is cut off, and comes back.
+	// keepAliveInterval is how often a stream sends a keep-alive comment.
+	keepAliveInterval = 15 * time.Second
+	// writeTimeout is how long a client may take to read a message.
+	writeTimeout = 10 * time.Second
+	// Writes to clients are staggered only if the pause between broadcasts is at least minStagger.
+	minStagger = 20 * time.Millisecond
+	// A client is disconnected if the next message to send to it is older than maxBehind.
 	maxBehind = 30 * time.Second
 )
 
-// stream is one viewer's connection.
+// stream is one client's connection.
 type stream struct {
+	ctx     context.Context // the request's context, which ends when its key is revoked or expires
 	w       http.ResponseWriter
 	control *http.ResponseController
 }
 
-// ServeHTTP sends events until either side ends.
+// ServeHTTP sends events until the client disconnects or the hub stops.
 func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	after, resumes, ok := lastSeen(r)
 	if !ok {
-		h.o.Refuse(w, http.StatusUnprocessableEntity, "Last-Event-ID (or after) is not a height: send the id of the last event, or nothing")
+		h.o.Refuse(w, http.StatusUnprocessableEntity, "the Last-Event-ID header or the `after` parameter must be a height: send the ID of the last event, or omit it")
 		return
 	}
 	leave, ok := h.streams.TryAcquire(h.o.Address(r))
 	if !ok {
 		w.Header().Set("Retry-After", "30")
-		h.o.Refuse(w, http.StatusTooManyRequests, "there are too many live streams, of this address or in all: close some, or come again later")
+		h.o.Refuse(w, http.StatusTooManyRequests, "too many live streams are open, from this address or in total: close some, or try again later")
 		return
 	}
 	defer leave()
-	h.viewed.Add(1)
-	defer h.viewed.Add(-1)
+	h.viewers.Add(1)
+	defer h.viewers.Add(-1)
+	if apikey.BindingOf(r.Context()) != nil {
+		h.boundViewers.Add(1)
+		defer h.boundViewers.Add(-1)
+	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
-	// The end of the connection is the end of the stream. In chunks, each message would
-	// be three writes to the system, and three wakings of its reader, in place of one.
+	w.Header().Set("X-Accel-Buffering", "no") // stops nginx from buffering events
+	// Mark the end of the stream by closing the connection, instead of using chunked encoding. With chunks,
+	// each message would take three system calls and wake its reader three times.
 	w.Header().Set("Transfer-Encoding", "identity")
 	if r.Method == http.MethodHead {
 		return
 	}
-	s := stream{w, http.NewResponseController(w)}
+	s := stream{r.Context(), w, http.NewResponseController(w)}
 	at := h.join()
 	if !resumes {
 		after = at.block
@@ -61,13 +68,9 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// lastSeen is the last block that the viewer has seen, by the browser's header, or
-// by a parameter for those who cannot set it.
+// lastSeen returns the client's last block, from Last-Event-ID or the `after` parameter.
 func lastSeen(r *http.Request) (height uint64, resumes, ok bool) {
-	text := r.Header.Get("Last-Event-ID")
-	if text == "" {
-		text = r.URL.Query().Get("after")
-	}
+	text := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after"))
 	if text == "" {
 		return 0, false, true
 	}
@@ -76,16 +79,15 @@ func lastSeen(r *http.Request) (height uint64, resumes, ok bool) {
 	return height, true, err == nil
 }
 
-// join is the broadcast from which a new viewer goes on.
+// join returns the newest broadcast, from which a new client continues.
 func (h *Hub) join() *broadcast {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.tail
 }
 
-// replay sends the blocks after one, up to another, or says that there are too many.
-// A viewer that takes longer than maxBehind is cut off, as one that does not keep up:
-// until it is over, it keeps all later messages in memory.
+// replay sends the blocks with heights above `after` up to and including `to`, or a reset event if there are
+// too many. It gives up after maxBehind, because a replaying client keeps all later broadcasts in memory.
 func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
 	if to > after && to-after > maxReplay {
 		if !s.write(encode("reset", 0, Reset{after, to})) {
@@ -95,33 +97,35 @@ func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxBehind)
 	defer cancel()
+	if apikey.BindingOf(ctx) != nil {
+		return after >= to || h.replayBound(ctx, s, after, to)
+	}
 	for next := after + 1; next <= to; next++ {
-		text, err := h.old(ctx, next)
-		if err != nil {
-			return false // the viewer comes back
-		}
-		if !s.write(text) {
-			return false
+		text, err := limited(ctx, h, func() ([]byte, error) {
+			text, _, err := h.message(ctx, next, maxTransactions)
+			return text, err
+		})
+		if err != nil || !s.write(text) {
+			return false // the client will reconnect
 		}
 	}
 	return true
 }
 
-// old is the event of a block of a replay. Viewers take turns: as many may come back
-// at once as there are streams, each for a thousand blocks.
-func (h *Hub) old(ctx context.Context, height uint64) ([]byte, error) {
+// The `limited` function reads the database for one client. It limits concurrent reads, because all clients could
+// resume at once, and each client could request a thousand blocks.
+func limited[T any](ctx context.Context, h *Hub, read func() (T, error)) (result T, err error) {
 	if err := h.reads.Acquire(ctx, 1); err != nil {
-		return nil, err
+		return result, err
 	}
 	defer h.reads.Release(1)
-	text, _, err := h.message(ctx, height, shown)
-	return text, err
+	return read()
 }
 
-// follow sends what comes after a broadcast to a viewer that has seen the blocks up to
-// seen.
+// follow sends every broadcast that follows `at`. `seen` is the height of the last block that the client has
+// received.
 func (h *Hub) follow(ctx context.Context, s stream, at *broadcast, seen uint64) {
-	alive := time.NewTicker(beat)
+	alive := time.NewTicker(keepAliveInterval)
 	defer alive.Stop()
 	for {
 		select {
@@ -130,7 +134,7 @@ func (h *Hub) follow(ctx context.Context, s stream, at *broadcast, seen uint64) 
 				return
 			}
 			at = at.next
-			if time.Since(at.made) > maxBehind || !h.pass(ctx, s, at, seen) {
+			if time.Since(at.created) > maxBehind || !h.pass(ctx, s, at, seen) {
 				return
 			}
 			seen = max(seen, at.block)
@@ -146,18 +150,15 @@ func (h *Hub) follow(ctx context.Context, s stream, at *broadcast, seen uint64) 
 	}
 }
 
-// stagger waits for the viewer's turn, somewhere within the hub's rest: where all of many
-// were told at the same moment, the processors would do nothing else for that long. It
-// is false at the end.
+// stagger waits for a random part of the hub's pause, so that writes to many clients do not
+// saturate the CPU at the same moment. It returns false if the stream has ended.
 func (h *Hub) stagger(ctx context.Context) bool {
 	wait := h.pause()
-	if wait < notice {
+	if wait < minStagger {
 		return true
 	}
-	timer := time.NewTimer(rand.N(wait))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(rand.N(wait)):
 		return true
 	case <-ctx.Done():
 	case <-h.ended:
@@ -165,22 +166,27 @@ func (h *Hub) stagger(ctx context.Context) bool {
 	return false
 }
 
-// pass sends a broadcast to a viewer, if there is anything in it that is new.
+// Hub.pass sends the part of a broadcast that the client has not received.
 func (h *Hub) pass(ctx context.Context, s stream, at *broadcast, seen uint64) bool {
 	switch {
-	case at.text == nil: // the hub thought that nobody was looking
+	case apikey.BindingOf(ctx) != nil:
+		return h.passBound(ctx, s, at, seen)
+	case at.text == nil: // the hub had no clients when it added this broadcast
 		return h.replay(ctx, s, seen, at.block)
-	case at.moves && at.block <= seen:
+	case at.hasBlocks && at.block <= seen:
 		return true
-	case at.moves && at.after < seen: // it has seen the first of them
+	case at.hasBlocks && at.after < seen: // the client already has some of these blocks
 		return h.replay(ctx, s, seen, at.block)
 	}
 	return s.write(at.text)
 }
 
-// write sends bytes at once. It is false when the viewer is gone or too slow.
+// write sends text and flushes it. It returns false if the client is gone or too slow, or the request has ended.
 func (s stream) write(text []byte) bool {
-	s.control.SetWriteDeadline(time.Now().Add(writeWithin)) // not every writer has one
+	if s.ctx.Err() != nil {
+		return false
+	}
+	s.control.SetWriteDeadline(time.Now().Add(writeTimeout)) // not every writer supports deadlines
 	if _, err := s.w.Write(text); err != nil {
 		return false
 	}

@@ -1,6 +1,5 @@
-// Package loadtest measures the explorer at the size that it must work at: it builds
-// the index of a chain of many transfers in one process, serves it through the real
-// door in another, asks every operation of the API and every page from many readers
-// at once, and reports how long each took and how much memory each process held.
-// scripts/explorer-load runs it.
+// Package loadtest measures the explorer at production scale. One process indexes a chain with many
+// transfers, and another serves the index over HTTP while concurrent clients request every API
+// operation and page. The test reports latencies and each process's memory use. Run it with
+// scripts/explorer-load.
 package loadtest

@@ -22,7 +22,7 @@ import (
 // readers, TALLY_EXPLORER_LOAD_PAUSE how long each reads what it has got before it
 // asks again, TALLY_EXPLORER_LOAD_FOR how long, and TALLY_EXPLORER_LOAD_KEEP a
 // file of SQLite, or the URL of a PostgreSQL schema, that is used again.
-func variable[T any](t *testing.T, name string, otherwise T, parse func(string) (T, error)) T {
+func variable[T any](t testing.TB, name string, otherwise T, parse func(string) (T, error)) T {
 	text := os.Getenv("TALLY_EXPLORER_LOAD" + name)
 	if text == "" {
 		return otherwise
@@ -110,7 +110,8 @@ func everyOperation(t *testing.T, base string) {
 	for path := range document.Paths {
 		name := strings.TrimPrefix(path, apiPrefix)
 		notTimed := name == "/events" || // a stream
-			name == "/transactions/{hash}/proof" // made by a node, of which there is none here
+			name == "/assets/{asset}/holders.csv" || // streams every holder
+			strings.HasSuffix(name, "proof") // made by a node, of which there is none here
 		if operations[name] == nil && !notTimed {
 			t.Errorf("nobody asks for %s", path)
 		}
@@ -219,7 +220,7 @@ func report(t *testing.T, list []route, results []taken, readers int, pause, las
 				t.Errorf("%s answered %v", list[i].name, r.failed)
 			}
 		}
-		if !strings.HasPrefix(list[i].name, apiPrefix) && r.largest > promisedPage {
+		if !strings.HasPrefix(list[i].name, "/api") && r.largest > promisedPage { // the API reference does not grow with the chain
 			t.Errorf("a page of %s has %d bytes; at most %d are promised", list[i].name, r.largest, promisedPage)
 		}
 	}

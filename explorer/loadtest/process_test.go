@@ -30,7 +30,7 @@ const (
 func build(t *testing.T, where string, txs int) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	explorer.KeepMemory()
+	explorer.LimitMemory()
 	db, err := store.Open(ctx, where)
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func build(t *testing.T, where string, txs int) {
 func serve(t *testing.T, where string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	explorer.KeepMemory()
+	explorer.LimitMemory()
 	db, err := store.Open(ctx, where)
 	if err != nil {
 		t.Fatal(err)

@@ -54,6 +54,13 @@ func (a *asker) text() string {
 		fmt.Sprintf("INV-%d", a.IntN(a.txs)), "rent", "inv", word, word+" "+memoWords[a.IntN(len(memoWords))], word+" "+fmt.Sprint(a.IntN(a.txs)), "z", "nothing like it", "1"))
 }
 
+// payments returns a filter of the payments list that has few matches. BenchmarkPayments measures all others.
+func (a *asker) payments() string {
+	return a.one("payee="+a.who[10+a.IntN(accounts-10)].String(), fmt.Sprintf("reference=INV-%d", 1000+a.IntN(9000)))
+}
+
+func (a *asker) payment() string { return fmt.Sprintf("P%d-2-0", opening+1+a.IntN(a.txs/each)) }
+
 func (a *asker) orders() string { return a.one("", "order=asc", "limit=100") }
 func (a *asker) lists() string  { return a.one(a.orders(), a.period()) }
 
@@ -85,7 +92,10 @@ var operations = map[string]func(*asker) string{
 	"/validators/{validator}/votes": func(a *asker) string {
 		return "/validators/" + a.validator() + "/votes?" + a.one("blocks=1000", "blocks=100", "")
 	},
-	"/validators/{validator}/power": func(a *asker) string { return "/validators/" + a.validator() + "/power" },
+	"/validators/{validator}/power":   func(a *asker) string { return "/validators/" + a.validator() + "/power" },
+	"/validators/{validator}/uptime":  func(a *asker) string { return "/validators/" + a.validator() + "/uptime" },
+	"/validators/{validator}/outages": func(a *asker) string { return "/validators/" + a.validator() + "/outages" },
+	"/outages":                        func(*asker) string { return "/outages" },
 	"/proposals": func(a *asker) string {
 		return "/proposals?" + a.one("", "status=open", "status=executed", "proposer="+a.member())
 	},
@@ -106,7 +116,10 @@ var operations = map[string]func(*asker) string{
 	"/holds": func(a *asker) string {
 		return "/holds?" + a.one("", "order=asc", "account="+a.account(), "asset="+a.asset(), "status=open", "status=released", "account="+a.account()+"&status=open", "asset="+a.asset()+"&status=expired")
 	},
-	"/holds/{hold}": func(a *asker) string { return "/holds/" + a.hold() },
+	"/holds/{hold}":  func(a *asker) string { return "/holds/" + a.hold() },
+	"/payments":      func(a *asker) string { return "/payments?" + a.payments() },
+	"/payments.csv":  func(a *asker) string { return "/payments.csv?" + a.payments() },
+	"/payments/{id}": func(a *asker) string { return "/payments/" + a.payment() },
 	"/movements": func(a *asker) string {
 		return "/movements?" + a.one(a.lists(), "account="+a.account(), "account="+a.account()+"&asset="+a.asset(), "asset="+a.asset(), fmt.Sprintf("reference=INV-%d", a.IntN(a.txs)), "reference=rent",
 			"type=issue", "type=clawback", "account="+a.account()+"&type=issue", "account="+a.account()+"&reference=rent", "account="+a.account()+"&"+a.period(), "asset="+a.asset()+"&reference=rent")
@@ -129,6 +142,10 @@ var operations = map[string]func(*asker) string{
 	"/accounts/{account}/statement.csv": func(a *asker) string {
 		from := a.moment()
 		return fmt.Sprintf("/accounts/%s/statement.csv?asset=%s&from=%d&to=%d", a.account(), a.asset(), from, from+3*apart)
+	},
+	"/accounts/{account}/statement.xml": func(a *asker) string {
+		from := a.moment()
+		return fmt.Sprintf("/accounts/%s/statement.xml?asset=GOLD&currency=XAU&from=%d&to=%d", a.account(), from, from+3*apart)
 	},
 	"/accounts/{account}/series": func(a *asker) string {
 		return "/accounts/" + a.account() + "/series?asset=" + a.asset() + "&" + a.one("", "points=30", "points=400", a.period())
@@ -161,6 +178,8 @@ var pages = map[string]func(*asker) string{
 	"/accounts/{}": func(a *asker) string {
 		return "/accounts/" + a.account() + a.one("", "", "?asset="+a.assets[0].String())
 	},
+	"/payments":      func(a *asker) string { return "/payments?" + a.payments() },
+	"/payments/{}":   func(a *asker) string { return "/payments/" + a.payment() },
 	"/assets":        func(*asker) string { return "/assets" },
 	"/assets/{}":     func(a *asker) string { return "/assets/" + a.asset() },
 	"/holds":         func(a *asker) string { return "/holds?" + a.one("", "status=open", "status=expired") },

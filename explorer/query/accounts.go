@@ -9,29 +9,30 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// AccountFilter chooses accounts. Each is served by an index, the first that is
-// there; with both, pages may be short.
+// AccountFilter selects accounts. A filter on one field uses a database index. If both fields are set, a page
+// can have fewer items than its limit.
 type AccountFilter struct {
-	Member *crypto.Address // that answers for them
+	Member *crypto.Address // the sponsoring member
 	Status string          // active, frozen, frozenByNetwork, frozenByBoth or closed
 }
 
-// Account is an account. What is at a past moment is as it was then.
+// Account is an account's current or past state.
 type Account struct {
 	Stamp
 	Address    crypto.Address  `json:"address"`
 	Status     string          `json:"status"`
-	Member     *crypto.Address `json:"member"`     // null for none
-	MemberName string          `json:"memberName"` // now; empty for none
+	Member     *crypto.Address `json:"member"`     // null if no member sponsors the account
+	MemberName string          `json:"memberName"` // the member's current name; empty if there is no member
 	Threshold  uint64          `json:"threshold"`
-	Keys       []ledger.Key    `json:"keys"`     // never empty
-	Created    Place           `json:"created"`  // where it began
-	Assets     uint64          `json:"assets"`   // how many balances it has now
-	Holds      uint64          `json:"holds"`    // open now, that it pays or is paid by
-	IsMember   bool            `json:"isMember"` // it is a member's admin account
-	Issues     uint64          `json:"issues"`   // assets of which it is the issuer now
+	Keys       []ledger.Key    `json:"keys"` // never empty
+	Created    Place           `json:"created"`
+	Assets     uint64          `json:"assets"`   // current number of non-zero balances
+	Holds      uint64          `json:"holds"`    // currently open holds, as payer or payee
+	IsMember   bool            `json:"isMember"` // the account is a member's admin account
+	Issues     uint64          `json:"issues"`   // number of assets that the account currently issues
 }
 
 // AccountChange is an account's record after a block that changed it.
@@ -44,7 +45,7 @@ type AccountChange struct {
 	Keys      []ledger.Key    `json:"keys"`
 }
 
-// Balance is what an account has of one asset.
+// Balance is an account's balance of one asset.
 type Balance struct {
 	AssetRef
 	Available ledger.Amount `json:"available"`
@@ -61,21 +62,20 @@ type BalancePoint struct {
 	Total     ledger.Amount `json:"total"`
 }
 
-// accountStatuses are the statuses by their names.
 var accountStatuses = []ledger.AccountStatus{ledger.StatusActive, ledger.StatusFrozen, ledger.StatusFrozenByNetwork, ledger.StatusFrozenByBoth, ledger.StatusClosed}
 
-// status finds a status by its name.
+// The `status` function returns the status with the given name.
 func status[S fmt.Stringer](q *reading, name string, all []S) (found S) {
 	i := slices.IndexFunc(all, func(s S) bool { return s.String() == name })
 	if i < 0 {
-		q.fail(&InvalidError{"status", fmt.Sprintf("it is one of %v", all)})
+		q.fail(&InvalidError{"status", fmt.Sprintf("must be one of %v", all)})
 		return found
 	}
 	return all[i]
 }
 
-// accountColumns are of d, a row of accounts, with what is beside it now. Counts go
-// up to 1,000. Its parameter is an amount of nothing.
+// accountColumns selects from the accounts table (alias d) and adds current counts, each capped at 1,000. Pass
+// zeroAmount for its one placeholder.
 const accountColumns = "d.account, d.record, b.time_ms, (SELECT name FROM members WHERE member = d.member)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM balances x WHERE x.account = d.account AND x.total > ? LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payer = d.account AND x.status = 1 LIMIT 1000) y)," +
@@ -85,7 +85,7 @@ const accountColumns = "d.account, d.record, b.time_ms, (SELECT name FROM member
 
 const accountJoins = "JOIN blocks b ON b.height = (d.created >> 20)"
 
-var nothing = store.AmountBytes(ledger.Amount{})
+var zeroAmount = store.AmountBytes(ledger.Amount{})
 
 func scanAccount(scan store.Scanner) (Account, error) {
 	var a Account
@@ -105,7 +105,7 @@ func scanAccount(scan store.Scanner) (Account, error) {
 	return a, nil
 }
 
-// set shows a record.
+// set copies the fields of a record.
 func (a *Account) set(r *store.AccountRecord) {
 	a.Status, a.Member = r.Status.String(), notZero(r.Member)
 	a.Keys, a.Threshold = ownKey(a.Address, r.Keys, r.Threshold)
@@ -115,7 +115,7 @@ func (a *Account) set(r *store.AccountRecord) {
 func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[Account], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Account] {
-		l := &list{letter: 'A', what: "accounts", from: "accounts", where: "1 = 1", texts: []string{"account"}, columns: accountColumns, before: []any{nothing}, joins: accountJoins}
+		l := &list{letter: 'A', what: "accounts", from: "accounts", where: "1 = 1", texts: []string{"account"}, columns: accountColumns, before: []any{zeroAmount}, joins: accountJoins}
 		if f.Member != nil {
 			l.where, l.args = "member = ?", []any{f.Member[:]}
 		}
@@ -131,30 +131,31 @@ func (r *Reader) Accounts(ctx context.Context, f AccountFilter, p Page) (*List[A
 	})
 }
 
-// Account is an account now or, with a moment, as it was then.
+// Account returns an account's state at a moment.
 func (r *Reader) Account(ctx context.Context, account crypto.Address, at Moment) (*Account, error) {
 	return view(ctx, r, func(q *reading) *Account {
+		q.requireOwn(account)
 		end := q.before(at)
-		was, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], end)
-		a := one(q, "an account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", nothing, account[:])
-		a.set(was)
+		past, _ := versionBefore[store.AccountRecord](q, store.KindAccount, account[:], end)
+		a := one(q, "account", scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", zeroAmount, account[:])
+		a.set(past)
 		a.Stamp, a.MemberName = q.stamp(end), ""
 		if a.Member != nil {
-			q.find("a member", "SELECT name FROM members WHERE member = ?", []any{a.Member[:]}, &a.MemberName)
+			q.find("member", "SELECT name FROM members WHERE member = ?", []any{a.Member[:]}, &a.MemberName)
 		}
 		return a
 	})
 }
 
-// versionBefore is the newest version of a record before a position, and its height.
-func versionBefore[T any](q *reading, kind store.RecordKind, key []byte, end int64) (was *T, height uint64) {
-	was = new(T)
-	q.row("a record", "SELECT record, height FROM versions WHERE kind = ? AND key = ? AND height <= ? ORDER BY height DESC LIMIT 1",
-		[]any{int64(kind), key, int64(store.Position(end - 1).Height())}, store.Record(was), &height)
-	return was, height
+// versionBefore returns the newest version of a record before a position, and its height.
+func versionBefore[T any](q *reading, kind store.RecordKind, key []byte, end int64) (past *T, height uint64) {
+	past = new(T)
+	q.row("record", "SELECT record, height FROM versions WHERE kind = ? AND key = ? AND height <= ? ORDER BY height DESC LIMIT 1",
+		[]any{int64(kind), key, int64(store.Position(end - 1).Height())}, store.Record(past), &height)
+	return past, height
 }
 
-// ownKey shows the authority that has no keys: the account's own.
+// ownKey replaces an empty key list with the account's own key.
 func ownKey(account crypto.Address, keys []ledger.Key, threshold uint64) ([]ledger.Key, uint64) {
 	if len(keys) == 0 {
 		return []ledger.Key{{Address: account, Weight: 1}}, 1
@@ -169,34 +170,38 @@ func notZero(a crypto.Address) *crypto.Address {
 	return &a
 }
 
-// history is what a record was, the newest first; show makes an item of a version, the
-// height and the time of its block.
-func history[R, T any](ctx context.Context, r *Reader, kind store.RecordKind, key []byte, p Page, show func(was *R, height, time uint64) T) (*List[T], error) {
+// history lists a record's versions, newest first. The `show` function builds a list item from a version and
+// from its block's height and time.
+func history[R, T any](ctx context.Context, r *Reader, kind store.RecordKind, key []byte, p Page, show func(past *R, height, time uint64) T) (*List[T], error) {
 	p.Ascending = false
 	l := &list{letter: 'v', what: "versions", from: "versions", where: "kind = ? AND key = ?", args: []any{int64(kind), key}, numbers: []string{"height"}, span: everything,
 		columns: "d.record, d.height, b.time_ms", joins: "JOIN blocks b ON b.height = d.height"}
 	return view(ctx, r, func(q *reading) *List[T] {
 		return page(q, l, p, func(scan store.Scanner) (T, error) {
-			was := new(R)
+			past := new(R)
 			var height, ms uint64
-			err := scan(store.Record(was), &height, &ms)
-			return show(was, height, ms/1000), err
+			err := scan(store.Record(past), &height, &ms)
+			return show(past, height, ms/1000), err
 		})
 	})
 }
 
-// AccountHistory is what an account's record was, the newest first.
+// AccountHistory lists an account's changes, newest first.
 func (r *Reader) AccountHistory(ctx context.Context, account crypto.Address, p Page) (*List[AccountChange], error) {
+	if !apikey.BindingOf(ctx).Allows(account) {
+		return nil, ErrForbidden
+	}
 	return history(ctx, r, store.KindAccount, account[:], p, func(a *store.AccountRecord, height, time uint64) AccountChange {
 		keys, threshold := ownKey(account, a.Keys, a.Threshold)
 		return AccountChange{Height: height, Time: time, Status: a.Status.String(), Member: notZero(a.Member), Threshold: threshold, Keys: keys}
 	})
 }
 
-// Balances are an account's balances, ascending by asset, now or at a past moment.
+// Balances lists an account's balances at a moment, ascending by asset.
 func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment, p Page) (*List[Balance], error) {
 	p.Ascending = true
 	return view(ctx, r, func(q *reading) *List[Balance] {
+		q.requireOwn(account)
 		p := q.pin(p)
 		if tip := q.newest(); tip.Time == 0 { // even genesis can have balances
 			q.fail(&NotIndexedError{tip})
@@ -205,7 +210,7 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 		l := &list{letter: 'B', what: "balances", from: "balances", where: "account = ?", args: []any{account[:]}, texts: []string{"asset"},
 			columns: "d.asset, d.available, d.held, d.total, d.position"}
 		if end == math.MaxInt64 {
-			l.only("d.total > ?", nothing)
+			l.only("d.total > ?", zeroAmount)
 		}
 		out := page(q, l, p, func(scan store.Scanner) (b Balance, err error) {
 			var position store.Position
@@ -213,12 +218,12 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 			b.Since = uint64(position.Height())
 			return b, err
 		})
-		if end != math.MaxInt64 { // what was takes the place of what is, if there was any
+		if end != math.MaxInt64 { // replace current balances with past ones, and drop those that were zero
 			now := out.Items
 			out.Items = now[:0]
 			for _, b := range now {
-				if was, position := q.entryBefore(account, b.Asset, end); !was.Total.IsZero() {
-					out.Items = append(out.Items, Balance{b.AssetRef, was.Available, was.Held, was.Total, uint64(position.Height())})
+				if past, position := q.entryBefore(account, b.Asset, end); !past.Total.IsZero() {
+					out.Items = append(out.Items, Balance{b.AssetRef, past.Available, past.Held, past.Total, uint64(position.Height())})
 				}
 			}
 		}
@@ -228,9 +233,9 @@ func (r *Reader) Balances(ctx context.Context, account crypto.Address, at Moment
 	})
 }
 
-// entryBefore is what an account had of an asset before a position.
+// entryBefore returns an account's balance of an asset before a position.
 func (q *reading) entryBefore(account, asset crypto.Address, end int64) (b BalancePoint, position store.Position) {
-	q.find("a balance", "SELECT available, held, position FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
+	q.find("balance", "SELECT available, held, position FROM entries WHERE account = ? AND asset = ? AND position < ? ORDER BY position DESC, n DESC, side DESC LIMIT 1",
 		[]any{account[:], asset[:], end}, store.Amount(&b.Available), store.Amount(&b.Held), &position)
 	b.Total, _ = b.Available.Add(b.Held)
 	return b, position

@@ -10,28 +10,29 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// AssetFilter chooses assets. Lists go by symbol.
+// AssetFilter selects assets.
 type AssetFilter struct {
-	Issuer *crypto.Address // no index serves it together with the order: pages may be short
-	Status string          // likewise
+	Issuer *crypto.Address
+	Status string // not indexed, so pages can be short
 }
 
-// Asset is an asset now.
+// Asset is an asset's current state.
 type Asset struct {
 	Stamp
 	AssetRef
 	Name         string         `json:"name"`
 	Issuer       crypto.Address `json:"issuer"`
-	Cap          ledger.Amount  `json:"cap"` // "0": none but 2^128 - 1
+	Cap          ledger.Amount  `json:"cap"` // "0" means no cap, other than the maximum of 2^128 - 1
 	Supply       ledger.Amount  `json:"supply"`
-	Flags        []string       `json:"flags"` // of freezable, clawback, restricted
+	Flags        []string       `json:"flags"` // any of freezable, clawback and restricted
 	Status       string         `json:"status"`
 	URI          string         `json:"uri"`
 	DocumentHash *crypto.Hash   `json:"documentHash"`
-	Holders      uint64         `json:"holders"` // accounts that have any of it
+	Holders      uint64         `json:"holders"` // accounts with a non-zero balance
 	Movements    uint64         `json:"movements"`
 	Created      Place          `json:"created"`
-	Settlement   bool           `json:"settlement"` // plain Ethereum value moves it
+	Settlement   bool           `json:"settlement"` // plain Ethereum value transfers move this asset
+	Partial      bool           `json:"partial,omitempty" doc:"True if the API key is bound to accounts; 'holders' and 'movements' are then 0"`
 }
 
 // SupplyPoint is an asset's supply at a time.
@@ -40,7 +41,7 @@ type SupplyPoint struct {
 	Supply ledger.Amount `json:"supply"`
 }
 
-// assetColumns are of d, a row of assets, with what is beside it.
+// assetColumns selects from the assets table (alias d) and from the tables in assetJoins.
 const (
 	assetColumns = "d.asset, d.record, b.time_ms, c.holders, c.movements, p.settlement"
 	assetJoins   = "JOIN blocks b ON b.height = (d.created >> 20) JOIN asset_counts c ON c.asset = d.asset JOIN progress p ON p.id = 1"
@@ -49,7 +50,7 @@ const (
 var assetStatuses = []ledger.AssetStatus{ledger.AssetActive, ledger.AssetPaused, ledger.AssetPausedByNetwork, ledger.AssetPausedByBoth,
 	ledger.AssetRetired, ledger.AssetRetiredAndPaused}
 
-func scanAsset(scan store.Scanner) (a Asset, err error) {
+func (q *reading) scanAsset(scan store.Scanner) (a Asset, err error) {
 	var r store.AssetRecord
 	var ms int64
 	var settlement crypto.Address
@@ -62,6 +63,7 @@ func scanAsset(scan store.Scanner) (a Asset, err error) {
 	if r.Hash != (crypto.Hash{}) {
 		a.DocumentHash = &r.Hash
 	}
+	q.hideActivity(&a)
 	return a, nil
 }
 
@@ -76,21 +78,21 @@ func (r *Reader) Assets(ctx context.Context, f AssetFilter, p Page) (*List[Asset
 		if f.Status != "" {
 			l.only("d.status = ?", int64(status(q, f.Status, assetStatuses)))
 		}
-		return page(q, l, p, scanAsset)
+		return page(q, l, p, q.scanAsset)
 	})
 }
 
-// Asset is an asset by its address.
+// Asset returns an asset by address.
 func (r *Reader) Asset(ctx context.Context, asset crypto.Address) (*Asset, error) {
 	return r.oneAsset(ctx, "d.asset = ?", asset[:])
 }
 
-// AssetRef is an asset's symbol and decimals, which are remembered.
+// AssetRef returns an asset's symbol and decimals, which are cached.
 func (r *Reader) AssetRef(ctx context.Context, asset crypto.Address) (AssetRef, error) {
-	return glance(ctx, r, func(q *reading) AssetRef { return q.known(asset) })
+	return peek(ctx, r, func(q *reading) AssetRef { return q.known(asset) })
 }
 
-// AssetBySymbol is an asset by its symbol.
+// AssetBySymbol returns an asset by its case-insensitive symbol.
 func (r *Reader) AssetBySymbol(ctx context.Context, symbol string) (*Asset, error) {
 	if len(symbol) > ledger.MaxSymbolBytes {
 		return nil, ErrNotFound
@@ -99,7 +101,7 @@ func (r *Reader) AssetBySymbol(ctx context.Context, symbol string) (*Asset, erro
 }
 
 func (r *Reader) oneAsset(ctx context.Context, where string, arg any) (*Asset, error) {
-	return glance(ctx, r, func(q *reading) *Asset {
-		return one(q, "an asset", scanAsset, "SELECT "+assetColumns+" FROM assets d "+assetJoins+" WHERE "+where, arg)
+	return peek(ctx, r, func(q *reading) *Asset {
+		return one(q, "asset", q.scanAsset, "SELECT "+assetColumns+" FROM assets d "+assetJoins+" WHERE "+where, arg)
 	})
 }

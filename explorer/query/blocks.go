@@ -6,58 +6,59 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Status is how far the index is and how sure.
+// Status reports the index's progress and whether it agrees with the node.
 type Status struct {
 	NetworkID string          `json:"networkId"`
 	ChainID   uint64          `json:"chainId"`
 	Height    uint64          `json:"height"`    // the last block in the index
-	BlockTime uint64          `json:"blockTime"` // its time
-	Source    uint64          `json:"source"`    // the last block that the node has, as far as is known
+	BlockTime uint64          `json:"blockTime"` // the time of that block
+	Source    uint64          `json:"source"`    // the node's last known height
 	Lag       uint64          `json:"lag"`       // Source - Height, in blocks
 	LagSecs   uint64          `json:"lagSeconds"`
-	Behind    bool            `json:"behind"`          // the lag is one that readers should be told of
-	Error     string          `json:"error,omitempty"` // why the index does not go on, while it does not
-	Checked   *Reconciliation `json:"reconciliation"`  // null before the first
-	// Differences are where the index does not agree with the node's proven state
-	// now; above 0 nothing here can be relied upon.
+	Behind    bool            `json:"behind"`          // the lag is large enough to warn users
+	Error     string          `json:"error,omitempty"` // the reason, while indexing is stalled
+	Checked   *Reconciliation `json:"reconciliation"`  // null before the first reconciliation, and for a bound key
+	// Differences counts the unresolved differences from the node's proven state. If it is above 0,
+	// the index is unreliable.
 	Differences uint64 `json:"differences"`
 }
 
-// Reconciliation is a comparison of the index with the node's state, by proof.
+// Reconciliation is a comparison of the index with proofs of the node's state.
 type Reconciliation struct {
-	Height      uint64 `json:"height"` // of the state
-	Time        uint64 `json:"time"`   // when, on this machine's clock
+	Height      uint64 `json:"height"` // the height of the compared state
+	Time        uint64 `json:"time"`   // by the local clock
 	Compared    uint64 `json:"compared"`
 	Differences uint64 `json:"differences"`
 	TotalRuns   uint64 `json:"totalRuns"`
 }
 
-// BlockFilter chooses blocks.
+// BlockFilter selects blocks.
 type BlockFilter struct {
-	From, To *ledger.UnixTime         // times, both included
-	Proposer *ledger.ConsensusAddress // no index serves it: pages may be short
-	NonEmpty bool                     // with transactions only; pages may be short
+	From, To *ledger.UnixTime         // inclusive block times
+	Proposer *ledger.ConsensusAddress // not indexed, so pages can be short
+	NonEmpty bool                     // only blocks with transactions; pages can be short
 }
 
-// Block is a block.
+// Block is a committed block.
 type Block struct {
 	Height       uint64      `json:"height"`
 	Hash         crypto.Hash `json:"hash"`
 	ParentHash   crypto.Hash `json:"parentHash"`
 	Time         uint64      `json:"time"`
-	Millis       uint16      `json:"millis"`      // the part of the second that time leaves out
-	IntervalMs   uint64      `json:"intervalMs"`  // since the block before
+	Millis       uint16      `json:"millis"`      // the fraction of a second after Time
+	IntervalMs   uint64      `json:"intervalMs"`  // time since the previous block
 	Proposer     wire.Bytes  `json:"proposer"`    // consensus address; 0x for genesis
-	AppHash      crypto.Hash `json:"appHash"`     // the state's root after the block before
-	ResultsHash  crypto.Hash `json:"resultsHash"` // of the block before
+	AppHash      crypto.Hash `json:"appHash"`     // the state root after the previous block
+	ResultsHash  crypto.Hash `json:"resultsHash"` // the hash of the previous block's results
 	SizeBytes    uint64      `json:"sizeBytes"`
 	Transactions uint64      `json:"transactions"`
-	Refused      uint64      `json:"refused"`   // of them
+	Refused      uint64      `json:"refused"`   // number of refused transactions
 	Transfers    uint64      `json:"transfers"` // movements of an asset from one account to another
-	Events       uint64      `json:"events"`    // of the block itself
+	Events       uint64      `json:"events"`    // number of block-level events
 }
 
 const blockColumns = "height, hash, parent_hash, app_hash, results_hash, time_ms, interval_ms, proposer, size_bytes, transactions, refused, transfers, events"
@@ -70,7 +71,7 @@ func scanBlock(scan store.Scanner) (b Block, err error) {
 	return b, err
 }
 
-// Status is how far the index is and how sure.
+// Status returns the status of the index.
 func (r *Reader) Status(ctx context.Context) (*Status, error) {
 	s, err := view(ctx, r, func(q *reading) *Status {
 		s, checked := &Status{}, &Reconciliation{}
@@ -85,14 +86,18 @@ func (r *Reader) Status(ctx context.Context) (*Status, error) {
 		q.row("differences", "SELECT count(*) FROM differences WHERE resolved = 0", nil, &s.Differences)
 		return s
 	})
-	if err == nil {
-		r.lag(s)
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	r.lag(s)
+	if apikey.BindingOf(ctx) != nil {
+		return s.ForBoundKey(), nil
+	}
+	return s, nil
 }
 
-// Lags that readers are told of: so many blocks, if the last one indexed is also so
-// old.
+// The index counts as behind if it lags by at least behindBlocks and its newest block is at least
+// behindSeconds old.
 const (
 	behindBlocks  = 5
 	behindSeconds = 10
@@ -111,8 +116,7 @@ func (r *Reader) lag(s *Status) {
 	s.Behind = s.Error != "" || s.Lag >= behindBlocks && s.LagSecs >= behindSeconds
 }
 
-// WaitHeight waits until the index has height, or for ctx. Cost: none while it
-// waits.
+// WaitHeight waits until height is indexed or ctx ends. It does not poll the database.
 func (r *Reader) WaitHeight(ctx context.Context, height ledger.Height) error {
 	return r.db.Wait(ctx, height)
 }
@@ -132,7 +136,7 @@ func (r *Reader) Blocks(ctx context.Context, f BlockFilter, p Page) (*List[Block
 	})
 }
 
-// Block is the block of a height.
+// Block returns a block by height.
 func (r *Reader) Block(ctx context.Context, height ledger.Height) (*Block, error) {
 	if uint64(height) > ledger.MaxJSONInteger {
 		return nil, ErrNotFound
@@ -140,13 +144,13 @@ func (r *Reader) Block(ctx context.Context, height ledger.Height) (*Block, error
 	return r.oneBlock(ctx, "WHERE height = ?", int64(height))
 }
 
-// BlockByHash is a block by its hash.
+// BlockByHash returns a block by hash.
 func (r *Reader) BlockByHash(ctx context.Context, hash crypto.Hash) (*Block, error) {
 	return r.oneBlock(ctx, "WHERE hash = ? LIMIT 1", hash[:])
 }
 
 func (r *Reader) oneBlock(ctx context.Context, where string, args ...any) (*Block, error) {
-	return glance(ctx, r, func(q *reading) *Block {
-		return one(q, "a block", scanBlock, "SELECT "+blockColumns+" FROM blocks "+where, args...)
+	return peek(ctx, r, func(q *reading) *Block {
+		return one(q, "block", scanBlock, "SELECT "+blockColumns+" FROM blocks "+where, args...)
 	})
 }

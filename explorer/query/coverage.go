@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// NotIndexedError reports that the answer depends on blocks that the index does not have
+// NotIndexedError reports that the result depends on blocks that the index does not have
 // yet. The same query can succeed later.
 type NotIndexedError struct {
 	Tip AsOf // the newest indexed block
@@ -18,7 +18,7 @@ func (e *NotIndexedError) Error() string {
 	return "the index has not reached the requested time: " + e.Tip.Coverage()
 }
 
-// Coverage tells a person how far an index reaches whose newest block is a.
+// Coverage describes the index's progress for users. The receiver must be the newest indexed block.
 func (a AsOf) Coverage() string {
 	if a.Time == 0 {
 		return "no block is indexed yet"
@@ -26,11 +26,11 @@ func (a AsOf) Coverage() string {
 	return fmt.Sprintf("the last indexed block is %d, dated %s", a.Height, describe.UTC(a.Time))
 }
 
-// requireThrough checks that the index can answer for all seconds up to and including t.
+// requireThrough checks that the index covers all seconds up to and including t.
 //
-// The answer is final once a later block is indexed. Until then it is provisional, which
-// is acceptable only if t is in the future ("today so far") or the index is up to date
-// (an idle chain between heartbeats). A pinned list was checked on its first page.
+// A query's result is final once a block later than t is indexed. Before that, the check passes only if t is in
+// the future ("today so far") or the index is up to date (an idle chain between heartbeats). Later pages of a
+// pinned list skip the check, because the first page passed it.
 func (q *reading) requireThrough(t ledger.UnixTime) {
 	tip := q.newest()
 	if uint64(t) < tip.Time {
@@ -42,7 +42,7 @@ func (q *reading) requireThrough(t ledger.UnixTime) {
 	}
 }
 
-// requireBefore is requireThrough for the seconds before t, which may be nil.
+// requireBefore is like requireThrough, but excludes the second t itself. t may be nil.
 func (q *reading) requireBefore(t *ledger.UnixTime) {
 	if t != nil && *t > 0 {
 		q.requireThrough(*t - 1)
@@ -57,24 +57,26 @@ func (q *reading) requirePeriod(from, to *ledger.UnixTime) {
 	}
 }
 
-// A block is dated by the votes for its predecessor, so the newest block of an idle chain
-// is up to two heartbeats old. If it is older than staleHeartbeats, the node itself may
-// be lagging or disconnected.
+// A block's time comes from the votes for the previous block, so the newest block of an idle chain is up to two
+// heartbeats old. If that block is more than staleHeartbeats heartbeats old, the node itself may be lagging or
+// disconnected.
 const (
 	defaultHeartbeat = 10 * time.Second
 	staleHeartbeats  = 3
 )
 
-// upToDate reports whether the index has every block of a node that appears current.
+// upToDate reports whether the index has all of the node's blocks, and the node itself does not seem to lag.
 func (q *reading) upToDate(tip AsOf) bool {
 	if q.follower == nil {
 		return true
 	}
-	// Head is below the tip if the node lags, or has not answered since the explorer started.
+	// The node's height (Head) is below the indexed height if the node lags, or has not responded since the
+	// explorer started.
 	if q.follower.Problem() != "" || tip.Height < uint64(q.head) || uint64(q.follower.Head()) < tip.Height {
 		return false
 	}
-	// The median detects a longer heartbeat, and ignores a single outage.
+	// Use the median of the last five block intervals: it reflects a heartbeat that is configured to be longer
+	// than the default, and a single outage does not affect it.
 	var medianMs int64
 	q.find("block intervals", "SELECT interval_ms FROM blocks WHERE height > ? ORDER BY interval_ms DESC LIMIT 1 OFFSET 2", []any{int64(tip.Height) - 5}, &medianMs)
 	heartbeat := max(defaultHeartbeat, time.Duration(medianMs)*time.Millisecond)

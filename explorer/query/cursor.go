@@ -9,13 +9,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// A cursor is base64url of the list's letter and of what the page before ended
-// with: numbers in 8 bytes, and bytes behind their length in one. A pinned cursor
-// prefixes that with pinnedLetter and a height.
+// A cursor is the base64url encoding of a letter that identifies the list, followed by the sort keys of the
+// previous page's last row. Numbers take 8 bytes, and byte strings have a one-byte length prefix. A pinned
+// cursor also starts with pinnedLetter and a height.
 
 const pinnedLetter = '@'
 
-// maxCursor bounds cursors, which come from strangers.
+// maxCursor limits the length of cursors, which are untrusted input.
 const maxCursor = 400
 
 type cursor struct{ bytes []byte }
@@ -34,7 +34,7 @@ func (c *cursor) text(b []byte) *cursor {
 
 func (c *cursor) String() string { return base64.RawURLEncoding.EncodeToString(c.bytes) }
 
-// pinnedTo returns the cursor with a height.
+// pinnedTo returns a copy of the cursor that is pinned to the block at height.
 func (c *cursor) pinnedTo(height uint64) *cursor {
 	return &cursor{append(newCursor(pinnedLetter).number(int64(height)).bytes, c.bytes...)}
 }
@@ -46,14 +46,14 @@ func splitPinned(text string) (height ledger.Height, plain string, ok bool) {
 	return height, (&cursor{c.rest}).String(), !c.bad && len(c.rest) > 0
 }
 
-// cursorReader reads a cursor; the first fault sticks.
+// cursorReader parses a cursor. After the first error, it returns zero values.
 type cursorReader struct {
 	rest []byte
 	bad  bool
 }
 
 func parseCursor(list byte, text string) *cursorReader {
-	if len(text) > maxCursor || strings.ContainsAny(text, "\r\n") { // the decoder passes over newlines
+	if len(text) > maxCursor || strings.ContainsAny(text, "\r\n") { // the decoder would ignore newlines
 		return &cursorReader{bad: true}
 	}
 	raw, err := base64.RawURLEncoding.Strict().DecodeString(text)
@@ -87,26 +87,26 @@ func (p *cursorReader) text() []byte {
 	return b
 }
 
-// end reports what is wrong with the cursor.
+// cursorReader.end returns an error if the cursor was malformed or has trailing bytes.
 func (p *cursorReader) end() error {
 	if p.bad || len(p.rest) > 0 {
-		return &InvalidError{"cursor", "it is not one of this list: leave it out, and then use the next of the page before"}
+		return &InvalidError{"cursor", "does not belong to this list; request the first page again, and continue with its next cursor"}
 	}
 	return nil
 }
 
-// limit is how many items a page may have.
+// limit validates and returns the page size.
 func (q *reading) limit(p Page) int {
 	switch {
 	case p.Limit == 0:
 		return DefaultLimit
 	case p.Limit < 0 || p.Limit > MaxLimit:
-		q.fail(&InvalidError{"limit", "it is from 1 to 1000"})
+		q.fail(&InvalidError{"limit", "must be from 1 to 1000"})
 	}
 	return p.Limit
 }
 
-// order is the direction of a list that goes by time.
+// order returns the SQL sort direction.
 func (p Page) order() string {
 	if p.Ascending {
 		return " ASC"

@@ -10,16 +10,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Event is one effect, as JSON of the native RPC: {"type": …} and its fields.
+// Event is a ledger event and its location in the chain. The event has the same format as in JSON-RPC.
 type Event struct {
 	Place
-	Order uint32       `json:"order"` // among the events of its transaction or block, from 0
-	Hash  *crypto.Hash `json:"hash"`  // of its transaction; null for the block's own
+	Order uint32       `json:"order"` // zero-based index within its transaction or block
+	Hash  *crypto.Hash `json:"hash"`  // the transaction's hash; null for a block-level event
 	Event wire.Event   `json:"event"`
 }
 
-// eventsAt are the events of one place, in order: those that movements tell whole,
-// and those that are kept, each read along its key.
+// eventsAt lists the events at one position, in order. It merges the stored events with those that
+// are reconstructed from movements.
 func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	l := &list{letter: 'e', numbers: []string{"n"}}
 	limit, after, from := q.limit(p), q.after(l, p), int64(0)
@@ -30,25 +30,16 @@ func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	var hash *crypto.Hash
 	if place.Index != nil {
 		hash = new(crypto.Hash)
-		q.row("a transaction", "SELECT hash FROM transactions WHERE position = ?", []any{int64(position)}, store.Bytes(hash[:]))
+		q.row("transaction", "SELECT hash FROM transactions WHERE position = ?", []any{int64(position)}, store.Bytes(hash[:]))
 	}
-	kept := all(q, "events", func(scan store.Scanner) (e Event, err error) {
+	stored := all(q, "events", func(scan store.Scanner) (e Event, err error) {
 		err = scan(&e.Order, store.Record(&e.Event))
 		return e, err
 	}, "SELECT n, body FROM events WHERE position = ? AND n >= ? ORDER BY n LIMIT ?", int64(position), from, limit+1)
-	told := all(q, "movements", func(scan store.Scanner) (e Event, err error) {
-		var m movementRow
-		if err := scan(m.into()...); err != nil {
-			return e, err
-		}
-		if told := m.movement(place, hash); told != nil {
-			e.Order, e.Event.Event = told.Order, told.event(ledger.EventType(*m.kind))
-			return e, nil
-		}
-		return e, errDamaged
-	}, "SELECT "+firstColumns+" FROM movements m WHERE m.position = ? AND m.n >= ? AND m.type IN (1, 2, 3, 23) ORDER BY m.n LIMIT ?", int64(position), from, limit+1)
-	out := &List[Event]{Stamp: q.stamp(q.end()), Items: append(kept, told...)}
-	slices.SortFunc(out.Items, func(a, b Event) int { return int(a.Order) - int(b.Order) })
+	derived := all(q, "movements", scanDerivedEvent, "SELECT "+firstColumns+" FROM movements m WHERE m.position = ? AND m.n >= ? AND "+
+		derivedEvents+" ORDER BY m.n LIMIT ?", int64(position), from, limit+1)
+	out := &List[Event]{Stamp: q.stamp(q.end()), Items: append(stored, derived...)}
+	slices.SortFunc(out.Items, byOrder)
 	if len(out.Items) > limit && q.err == nil {
 		out.Items = out.Items[:limit]
 		out.Next = q.next(l, []any{int64(out.Items[limit-1].Order)})
@@ -59,7 +50,26 @@ func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	return out
 }
 
-// event is the event that a movement tells whole.
+func byOrder(a, b Event) int { return int(a.Order) - int(b.Order) }
+
+// derivedEvents selects the movements whose events are not stored in the events table.
+const derivedEvents = "m.type IN (1, 2, 3, 23)"
+
+// scanDerivedEvent scans firstColumns. The caller sets the event's place and hash.
+func scanDerivedEvent(scan store.Scanner) (e Event, err error) {
+	var row movementRow
+	if err := scan(row.into()...); err != nil {
+		return e, err
+	}
+	m := row.movement(Place{}, nil)
+	if m == nil {
+		return e, errCorrupt
+	}
+	e.Order, e.Event.Event = m.Order, m.event(ledger.EventType(*row.kind))
+	return e, nil
+}
+
+// event reconstructs an event that is stored only as a movement.
 func (m *Movement) event(kind ledger.EventType) ledger.Event {
 	e := ledger.Event{Type: kind, Asset: m.Asset, Amount: m.Amount, Reference: m.Reference}
 	for at, a := range map[*crypto.Address]*crypto.Address{&e.From: m.From, &e.To: m.To, &e.Other: m.Hold} {
@@ -70,11 +80,11 @@ func (m *Movement) event(kind ledger.EventType) ledger.Event {
 	return e
 }
 
-// AssetEvents is what happened to an asset beside movements: pauses, another
-// issuer, metadata, approvals and freezes of holders.
+// AssetEvents lists an asset's events other than movements: pauses, changes of issuer and metadata,
+// and holder approvals and freezes.
 func (r *Reader) AssetEvents(ctx context.Context, asset crypto.Address, p Page) (*List[Event], error) {
 	l := &list{letter: 'E', what: "events", from: "events", args: []any{asset[:]}, numbers: []string{"position", "n"}, span: everything,
-		where:   "asset = ? AND type <> 21 AND type <> 22 AND type <> 24", // no movements, which are asked for as such
+		where:   "asset = ? AND type <> 21 AND type <> 22 AND type <> 24", // excludes movements, which have their own list
 		columns: "d.position, d.n, b.time_ms, t.hash, d.body",
 		joins:   "JOIN blocks b ON b.height = (d.position >> 20) LEFT JOIN transactions t ON t.position = d.position"}
 	return view(ctx, r, func(q *reading) *List[Event] {

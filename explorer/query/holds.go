@@ -10,10 +10,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// HoldFilter chooses holds. Account and Asset are each served by an index, alone and
-// with Status; with both, pages may be short.
+// HoldFilter selects holds. A filter on Account or on Asset uses a database index, with or without Status. If
+// both Account and Asset are set, a page can have fewer items than its limit.
 type HoldFilter struct {
-	Account *crypto.Address // pays it or is paid by it
+	Account *crypto.Address // the payer or payee
 	Asset   *crypto.Address
 	Status  string // open, captured, released or expired
 }
@@ -26,14 +26,14 @@ type Hold struct {
 	To      crypto.Address  `json:"to"`
 	Arbiter *crypto.Address `json:"arbiter"`
 	AssetRef
-	Amount    ledger.Amount `json:"amount"` // at first
+	Amount    ledger.Amount `json:"amount"` // the original amount
 	Left      ledger.Amount `json:"left"`
 	Captured  ledger.Amount `json:"captured"`
 	Expiry    uint64        `json:"expiry"`
 	Reference string        `json:"reference"`
 	Status    string        `json:"status"`
 	Created   Place         `json:"created"`
-	Ended     *Place        `json:"ended"` // null while it is open
+	Ended     *Place        `json:"ended"` // null while the hold is open
 }
 
 var holdStatuses = []store.HoldStatus{store.HoldOpen, store.HoldCaptured, store.HoldReleased, store.HoldExpired}
@@ -42,24 +42,24 @@ var holdStatuses = []store.HoldStatus{store.HoldOpen, store.HoldCaptured, store.
 func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], error) {
 	return view(ctx, r, func(q *reading) *List[Hold] {
 		p := q.pin(p)
-		made := page(q, q.holdList(f), p, scanHold)
+		rows := page(q, q.holdList(f), p, scanHold)
 		if q.outdated() {
-			for i, record := range pinnedRecords[store.HoldRecord](q, store.KindHold, made.Items, func(h held) []byte { return h.hold[:] }) {
-				made.Items[i].HoldRecord = record
+			for i, record := range pinnedRecords[store.HoldRecord](q, store.KindHold, rows.Items, func(h holdRow) []byte { return h.hold[:] }) {
+				rows.Items[i].HoldRecord = record
 			}
-			made.Items = slices.DeleteFunc(made.Items, func(h held) bool { return f.Status != "" && h.Status.String() != f.Status })
+			rows.Items = slices.DeleteFunc(rows.Items, func(h holdRow) bool { return f.Status != "" && h.Status.String() != f.Status })
 		}
-		return &List[Hold]{made.Stamp, q.showHolds(made.Items), made.Next}
+		return &List[Hold]{rows.Stamp, q.showHolds(rows.Items), rows.Next}
 	})
 }
 
-// holdList chooses the index for a filter. If the pinned block is outdated, the list can
-// also contain holds that had another status in that block.
+// holdList builds the list query for a filter. If blocks were indexed after the pinned block, the list can also
+// contain holds whose status at the pinned block does not match the filter.
 func (q *reading) holdList(f HoldFilter) *list {
 	l := &list{letter: 'h', what: "holds", from: "holds", where: "1 = 1", numbers: []string{"created"}, texts: []string{"hold"}, span: span{0, q.end() - 1}, columns: "d.hold, d.record"}
-	switch {
-	case f.Account != nil:
-		l.where, l.or, l.args = "payer = ?", "payee = ?", []any{f.Account[:]}
+	switch l.accounts = q.scope(f.Account); {
+	case l.accounts != nil:
+		l.where, l.or = "payer = ?", "payee = ?"
 		if f.Asset != nil {
 			l.only("d.asset = ?", f.Asset[:])
 		}
@@ -71,33 +71,45 @@ func (q *reading) holdList(f HoldFilter) *list {
 	}
 	wanted := status(q, f.Status, holdStatuses)
 	if wanted == store.HoldOpen && q.outdated() {
-		if q.countUpTo(q.rewindLimit, "versions WHERE height > ?", int64(q.pinned.Height)) == q.rewindLimit {
+		// The changes are mostly other customers', so a bound key does not inspect them.
+		if q.binding() != nil || q.countUpTo(q.rewindLimit, "versions WHERE height > ?", int64(q.pinned.Height)) == q.rewindLimit {
 			return l // too many changes to inspect: page through holds of every status
 		}
-		// Add the holds that have ended since. "+ 0" and LIMIT make the planner start from the recent versions.
+		// Add the holds that were closed after the pinned block. "+ 0" and LIMIT make the query planner read the
+		// recent rows of the versions table first.
 		l.also = fmt.Sprintf("(SELECT * FROM holds WHERE status <> %d AND hold IN (SELECT key FROM versions WHERE height > %d AND kind + 0 = %d) LIMIT %d) h",
 			store.HoldOpen, q.pinned.Height, store.KindHold, q.rewindLimit)
 	}
-	l.from = fmt.Sprintf("(SELECT * FROM holds WHERE status = %d) h", wanted)
+	through := func(index string) string {
+		return fmt.Sprintf("(SELECT * FROM holds%s WHERE status = %d) h", q.db.IndexedBy(index), wanted)
+	}
+	switch {
+	case l.accounts != nil:
+		l.from, l.orFrom = through("holds_payer_status"), through("holds_payee_status")
+	case f.Asset != nil:
+		l.from = through("holds_asset_status")
+	default:
+		l.from = through("holds_status")
+	}
 	return l
 }
 
-// held is a hold as the tables have it.
-type held struct {
+// holdRow is a row of the holds table.
+type holdRow struct {
 	hold crypto.Address
 	store.HoldRecord
 }
 
-func scanHold(scan store.Scanner) (h held, err error) {
+func scanHold(scan store.Scanner) (h holdRow, err error) {
 	err = scan(store.Bytes(h.hold[:]), store.Record(&h.HoldRecord))
 	return h, err
 }
 
-// showHolds adds what is beside their records.
-func (q *reading) showHolds(list []held) []Hold {
+// showHolds converts rows to holds, adding block times and asset symbols.
+func (q *reading) showHolds(list []holdRow) []Hold {
 	out, positions := make([]Hold, len(list)), []store.Position{}
 	for _, h := range list {
-		positions = append(positions, h.Created, h.Ended) // 0 while it is open: the genesis has it
+		positions = append(positions, h.Created, h.Ended) // Ended is 0 for an open hold, which resolves to genesis
 	}
 	at := q.places(positions...)
 	for i, h := range list {
@@ -106,18 +118,18 @@ func (q *reading) showHolds(list []held) []Hold {
 			Expiry: uint64(h.Expiry), Reference: h.Reference, Status: h.Status.String(), Created: at[h.Created],
 		}
 		if h.Ended > 0 {
-			ended := at[h.Ended]
-			out[i].Ended = &ended
+			out[i].Ended = new(at[h.Ended])
 		}
 	}
 	nameAssets(q, out, func(h *Hold) *AssetRef { return &h.AssetRef })
 	return out
 }
 
-// Hold is a hold, open or ended.
+// Hold returns an open or ended hold.
 func (r *Reader) Hold(ctx context.Context, hold crypto.Address) (*Hold, error) {
 	return view(ctx, r, func(q *reading) *Hold {
-		h := one(q, "a hold", scanHold, "SELECT hold, record FROM holds WHERE hold = ?", hold[:])
-		return &q.showHolds([]held{*h})[0]
+		h := one(q, "hold", scanHold, "SELECT hold, record FROM holds WHERE hold = ?", hold[:])
+		q.hideStrangersHold(h)
+		return &q.showHolds([]holdRow{*h})[0]
 	})
 }

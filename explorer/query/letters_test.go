@@ -66,8 +66,10 @@ func TestFoundByLetters(t *testing.T) {
 		r, db := indexed(t, d, chain)
 		foundByLetters(t, r)
 		asWritten(t, db)
-		if list, err := r.Movements(t.Context(), MovementFilter{Reference: composed}, Page{}); err != nil || len(list.Items) != 1 {
-			t.Fatalf("format 1 finds %d movements, %v; want 1", len(list.Items), err)
+		var found int
+		err := db.QueryRow(t.Context(), "SELECT count(*) FROM movements WHERE reference_key = ?", store.ReferenceKey(composed)).Scan(&found)
+		if err != nil || found != 1 {
+			t.Fatalf("format 1 finds %d movements, %v; want 1", found, err)
 		}
 		foundByLetters(t, New(d.Open(t), nil))
 	})
@@ -114,7 +116,7 @@ func asWritten(t *testing.T, db *store.Store) {
 			}
 		}
 	}
-	exec("DELETE FROM goose_db_version WHERE version_id > 1")
+	explorertest.Downgrade(t, w, 1)
 	if err := w.CommitAside(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -1,50 +1,57 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// list is a list that goes along an index. A page of it looks at so many rows of one
-// table, in the order of that index, and shows what is joined to them.
+// list describes a paginated query over a database index. Each page scans a bounded number of rows
+// of one table in index order, and joins other tables to them.
 type list struct {
-	letter byte   // of its cursors
-	what   string // for errors
+	letter byte   // identifies the list's cursors
+	what   string // the list's name in errors
 
 	from    string // the table
 	also    string // a second source of rows, disjoint from the first; empty for none
-	where   string // a condition that begins an index of it
-	or      string // another one, with the same parameters; empty for none
+	where   string // a condition on the leading columns of an index
+	or      string // an alternative condition with the same parameters; empty for none
+	orFrom  string // replaces from for the alternative condition, if it needs another index
 	args    []any
-	numbers []string // the columns by which these indexes go on: whole numbers,
-	texts   []string // and behind them bytes; one or two in all
-	span    span     // of the first number
+	numbers []string // the index's next columns, which are the sort keys: first integers,
+	texts   []string // then byte strings; one or two keys in total
+	span    span     // bounds the first integer key
 
-	columns string // what is shown, of a row d and of joins
-	before  []any  // parameters of columns
+	// If accounts is set, the list is the union of the rows that have one of the accounts as their only argument.
+	accounts []crypto.Address
+	selects  string // the scanned columns, by which the union removes duplicates; empty for all columns
+
+	columns string // the selected columns, from the scanned table (alias d) and the joins
+	before  []any  // arguments for the placeholders in columns
 	joins   string
-	filter  string // what no index serves: see only
+	filter  string // conditions that no index supports; added by list.only
 	filters []any
-	sparse  bool // not every row is shown, filter or not
+	sparse  bool // the joins can drop rows, even without a filter
 }
 
-// only leaves out rows that do not meet a condition, which no index serves.
+// list.only adds a filter condition that no database index supports.
 func (l *list) only(condition string, args ...any) {
 	l.filter += " AND " + condition
 	l.filters = append(l.filters, args...)
 }
 
-// page reads a page of a list; show reads the columns of one row.
+// The `page` function reads one page of a list. Its `show` argument converts each row to an item.
 func page[T any](q *reading, l *list, p Page, show func(store.Scanner) (T, error)) *List[T] {
 	limit, after := q.limit(p), q.after(l, p)
-	look := limit + 1
+	scanLimit := limit + 1
 	if l.filter != "" || l.sparse {
-		look = scanned
+		scanLimit = scanned
 	}
 	keys, order := l.keys("d."), l.order("d.", p)
-	rows, args := l.rows(after, p, look)
+	rows, args := l.rows(after, p, scanLimit)
 	last, into := make([]any, len(keys)), make([]any, len(keys))
 	for i := range last {
 		into[i] = &last[i]
@@ -59,14 +66,14 @@ func page[T any](q *reading, l *list, p Page, show func(store.Scanner) (T, error
 		return err
 	}, "SELECT "+strings.Join(keys, ", ")+", "+l.columns+" FROM ("+rows+") d "+l.joins+" WHERE 1 = 1"+l.filter+order+" LIMIT ?",
 		slices.Concat(l.before, args, l.filters, []any{limit + 1})...)
-	// Where the page is not full, the next begins behind the last row that this one may look at.
-	if found > limit || look == scanned && q.find(l.what, "SELECT "+strings.Join(keys, ", ")+" FROM ("+rows+") d"+order+" LIMIT 1 OFFSET ?", append(args, look-1), into...) {
+	// If the page is not full, the next page starts after the last row that this page scanned.
+	if found > limit || scanLimit == scanned && q.find(l.what, "SELECT "+strings.Join(keys, ", ")+" FROM ("+rows+") d"+order+" LIMIT 1 OFFSET ?", append(args, scanLimit-1), into...) {
 		out.Next = q.next(l, last)
 	}
 	return out
 }
 
-// keys are the columns that tell one row from the next.
+// keys returns the sort columns, which uniquely identify a row.
 func (l *list) keys(table string) (keys []string) {
 	for _, column := range slices.Concat(l.numbers, l.texts) {
 		keys = append(keys, table+column)
@@ -78,14 +85,14 @@ func (l *list) order(table string, p Page) string {
 	return " ORDER BY " + strings.Join(l.keys(table), p.order()+", ") + p.order()
 }
 
-// rows is the query of the rows that a page looks at.
-func (l *list) rows(after []any, p Page, look int) (string, []any) {
+// rows builds the query for the rows that a page scans.
+func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
 	keys, op, span := l.keys(""), "<", l.span
 	if p.Ascending {
 		op = ">"
 	}
-	beyond, args := "", slices.Clone(l.args)
-	switch { // a bound of the first key, by which the index is entered
+	beyond, args := "", []any{}
+	switch { // bound the first key, so that the database can seek in the index
 	case len(l.numbers) > 0:
 		if after != nil && p.Ascending {
 			span.low = max(span.low, after[0].(int64))
@@ -99,26 +106,44 @@ func (l *list) rows(after []any, p Page, look int) (string, []any) {
 	if after != nil {
 		beyond += " AND (" + strings.Join(keys, " "+op+" ? OR ") + " " + op + " ?)"
 	}
-	args = append(append(args, after...), look)
+	args = append(append(args, after...), scanLimit)
 	tail := l.order("", p) + " LIMIT ?"
-	var parts []string
-	for _, from := range []string{l.from, l.also} {
-		for _, where := range []string{l.where, l.or} {
-			if from != "" && where != "" {
-				parts = append(parts, "SELECT * FROM "+from+" WHERE "+where+beyond+tail)
-			}
-		}
+	parts := l.ranges()
+	for i := range parts {
+		parts[i] = parts[i].inside("", beyond+tail, args...)
 	}
 	if len(parts) == 1 {
-		return parts[0], args
+		return parts[0].text, parts[0].args
 	}
-	// The union is complete only up to look rows, because each part stops there.
-	return "SELECT * FROM (SELECT * FROM (" + strings.Join(parts, ") x UNION ALL SELECT * FROM (") + ") x) u" + tail,
-		append(slices.Repeat(args, len(parts)), look)
+	union := "UNION ALL"
+	if len(l.accounts) > 1 { // a row can concern several of the accounts
+		union = "UNION"
+	}
+	// Each subquery stops after scanLimit rows, so only the first scanLimit rows of the union have no gaps.
+	query := joinSQL(parts, ") x "+union+" SELECT * FROM (").inside("SELECT * FROM (SELECT * FROM (", ") x) u"+tail, scanLimit)
+	return query.text, query.args
 }
 
-// after reads the cursor of a page: the keys that the page before ended with, or nil to
-// begin.
+// ranges returns an unbounded query for each index range that the list reads.
+func (l *list) ranges() (parts []fragment) {
+	type source struct{ from, where string }
+	for _, r := range []source{{l.from, l.where}, {cmp.Or(l.orFrom, l.from), l.or}, {l.also, l.where}, {l.also, l.or}} {
+		if r.from == "" || r.where == "" {
+			continue
+		}
+		text := "SELECT " + cmp.Or(l.selects, "*") + " FROM " + r.from + " WHERE " + r.where
+		if l.accounts == nil {
+			parts = append(parts, sqlOf(text, l.args...))
+		}
+		for _, account := range l.accounts {
+			parts = append(parts, sqlOf(text, account[:]))
+		}
+	}
+	return parts
+}
+
+// reading.after parses a page's cursor into the sort keys of the previous page's last row. It returns nil for
+// the first page.
 func (q *reading) after(l *list, p Page) (keys []any) {
 	if p.Cursor == "" {
 		return nil
@@ -136,7 +161,7 @@ func (q *reading) after(l *list, p Page) (keys []any) {
 	return keys
 }
 
-// next is the cursor behind a row.
+// reading.next returns the cursor for the page that starts after a given row.
 func (q *reading) next(l *list, keys []any) *string {
 	c := newCursor(l.letter)
 	for _, key := range keys {
@@ -150,6 +175,5 @@ func (q *reading) next(l *list, keys []any) *string {
 	if q.pinNext {
 		c = c.pinnedTo(q.newest().Height)
 	}
-	text := c.String()
-	return &text
+	return new(c.String())
 }

@@ -283,7 +283,7 @@ func TestAssetEvents(t *testing.T) {
 		want := map[crypto.Address][]string{somebody: {}}
 		enter := func(h ledger.Height, index int, events []ledger.Event) {
 			for n, e := range events {
-				if !e.Asset.IsZero() && !slices.Contains(store.MovementTypes, e.Type) {
+				if !e.Asset.IsZero() && !slices.Contains(ledger.MovementTypes(), e.Type) {
 					want[e.Asset] = append(want[e.Asset], fmt.Sprintf("%d/%d/%d %+v", h, index, n, e))
 				}
 			}

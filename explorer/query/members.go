@@ -9,21 +9,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Member is an organisation of the network.
+// Member is an organisation that takes part in the network.
 type Member struct {
 	Stamp
 	Member           crypto.Address `json:"member"` // address of its admin account
 	Name             string         `json:"name"`
 	Status           string         `json:"status"` // active, suspended or removed
 	Roles            []string       `json:"roles"`
-	ConsensusKey     wire.Bytes     `json:"consensusKey"`     // 0x for none
-	ConsensusAddress wire.Bytes     `json:"consensusAddress"` // 0x for none
+	ConsensusKey     wire.Bytes     `json:"consensusKey"`     // 0x if there is none
+	ConsensusAddress wire.Bytes     `json:"consensusAddress"` // 0x if there is none
 	Power            uint64         `json:"power"`
 	Target           uint64         `json:"target"`
 	NodeIDs          ledger.NodeIDs `json:"nodeIds"`
 	RotatedAt        uint64         `json:"rotatedAt"`
-	Accounts         uint64         `json:"accounts"`      // for which it answers, up to 1,000
-	OpenProposals    uint64         `json:"openProposals"` // its own
+	Accounts         uint64         `json:"accounts"`      // number of sponsored accounts, capped at 1,000
+	OpenProposals    uint64         `json:"openProposals"` // open proposals that this member submitted
 	Admitted         Place          `json:"admitted"`
 }
 
@@ -41,7 +41,7 @@ type MemberChange struct {
 
 const memberQuery = "SELECT d.member, d.record, (SELECT count(*) FROM (SELECT 1 FROM accounts a WHERE a.member = d.member LIMIT 1000) x) FROM members d"
 
-// members reads members, and when they were admitted.
+// members reads members and their admission times.
 func (q *reading) members(where string, args ...any) []Member {
 	var admitted []store.Position
 	out := all(q, "members", func(scan store.Scanner) (m Member, err error) {
@@ -67,7 +67,7 @@ func (m *Member) show(r *store.MemberRecord) {
 	}
 }
 
-// consensus is a key and its address, of no bytes for none.
+// consensus returns a key and its address. Both are empty for the zero key.
 func consensus(k ledger.ConsensusKey) (key, address wire.Bytes) {
 	if k.IsZero() {
 		return wire.Bytes{}, wire.Bytes{}
@@ -76,12 +76,12 @@ func consensus(k ledger.ConsensusKey) (key, address wire.Bytes) {
 	return append(key, k[:]...), append(address, a[:]...)
 }
 
-// Members are all that were ever admitted (at most ledger.MaxMembers), by name.
+// Members lists all current and former members (at most ledger.MaxMembers) by name.
 func (r *Reader) Members(ctx context.Context) ([]Member, error) {
 	return view(ctx, r, func(q *reading) []Member { return q.members(" ORDER BY d.name, d.member") })
 }
 
-// Member is a member by its admin account.
+// Member returns a member by the address of its admin account.
 func (r *Reader) Member(ctx context.Context, member crypto.Address) (*Member, error) {
 	return view(ctx, r, func(q *reading) *Member {
 		for _, m := range q.members(" WHERE d.member = ?", member[:]) {
@@ -92,7 +92,7 @@ func (r *Reader) Member(ctx context.Context, member crypto.Address) (*Member, er
 	})
 }
 
-// MemberHistory is what a member's record was, the newest first.
+// MemberHistory lists a member's changes, newest first.
 func (r *Reader) MemberHistory(ctx context.Context, member crypto.Address, p Page) (*List[MemberChange], error) {
 	return history(ctx, r, store.KindMember, member[:], p, func(m *store.MemberRecord, height, time uint64) MemberChange {
 		key, _ := consensus(m.Key)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/explorertest"
-	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
@@ -32,6 +31,8 @@ type moved struct {
 	index  int // of the transaction; -1 for the block
 	n      int
 	hash   *crypto.Hash
+
+	holdReference string // set for a capture
 }
 
 type purse struct{ account, asset crypto.Address }
@@ -61,7 +62,7 @@ func newBook(t *testing.T, chain *explorertest.Chain) *book {
 func (b *book) enter(t *testing.T, at moved, events []ledger.Event) {
 	t.Helper()
 	for n, e := range events {
-		at.Event, at.n = e, n
+		at.Event, at.n, at.holdReference = e, n, ""
 		switch e.Type {
 		case ledger.EventTransfer, ledger.EventClawback:
 			b.line(t, at, e.From, "out", e.To)
@@ -76,6 +77,7 @@ func (b *book) enter(t *testing.T, at moved, events []ledger.Event) {
 		case ledger.EventHoldReleased:
 			b.line(t, at, e.From, "unhold", e.To)
 		case ledger.EventHoldCaptured:
+			at.holdReference = b.moved[slices.IndexFunc(b.moved, func(m moved) bool { return m.Other == e.Other })].Reference
 			b.line(t, at, e.From, "heldOut", e.To)
 			b.line(t, at, e.To, "in", e.From)
 		default:
@@ -223,7 +225,7 @@ func (b *book) showsEnough(t *testing.T) {
 		greatest, genesis = greatest || m.Amount == ledger.MaxAmount, genesis || m.height == 0
 		most[purse{m.From, m.Asset}]++
 	}
-	for _, kind := range store.MovementTypes {
+	for _, kind := range ledger.MovementTypes() {
 		if seen[kind.Name()] == 0 {
 			t.Fatalf("the chain has no %s", kind.Name())
 		}
@@ -232,7 +234,7 @@ func (b *book) showsEnough(t *testing.T) {
 	for _, n := range most {
 		places = max(places, n)
 	}
-	if places <= 2*placesAPage || !greatest || !genesis {
+	if places <= 2*placesPerPage || !greatest || !genesis {
 		t.Fatalf("the chain shows too little: %d movements of one account, the greatest amount %t, of genesis %t", places, greatest, genesis)
 	}
 }
@@ -254,12 +256,12 @@ func (m *moved) String() string {
 	if m.hash != nil {
 		hash = m.hash.String()
 	}
-	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s", m.height, m.index, m.n, hash, m.time, m.Type.Name()+" "+m.Amount.String(), m.Asset, m.From, m.To, m.SenderReference(), m.Other)
+	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q", m.height, m.index, m.n, hash, m.time, m.Type.Name()+" "+m.Amount.String(), m.Asset, m.From, m.To, m.SenderReference(), m.Other, m.holdReference)
 }
 
 func textOf(m *Movement) string {
-	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s", m.Height, indexOf(m.Place), m.Order, hashText(m.Hash), m.Time, m.Type+" "+m.Amount.String(), m.Asset,
-		orZero(m.From), orZero(m.To), m.Reference, orZero(m.Hold))
+	return fmt.Sprintf("%d/%d/%d %s at %d: %s of %s from %s to %s %q hold %s %q", m.Height, indexOf(m.Place), m.Order, hashText(m.Hash), m.Time, m.Type+" "+m.Amount.String(), m.Asset,
+		orZero(m.From), orZero(m.To), m.Reference, orZero(m.Hold), m.HoldReference)
 }
 
 func indexOf(p Place) int {

@@ -1,34 +1,37 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// MovementFilter chooses movements. Account with Asset, Account, Asset and Reference
-// choose which index is read, the first of them in this order; with others beside it,
-// and with Account alone, pages may be short.
+// MovementFilter selects movements. The query uses the first index that applies: Account with
+// Asset, Account, Asset, or Reference. If other fields are also set, or if only Account is set, a page can have
+// fewer items than its limit.
 type MovementFilter struct {
-	Account   *crypto.Address // paid or was paid, or set aside or got back; a hold moves nothing of its payee's until it is captured
+	Account   *crypto.Address // the account whose balance changed; a hold affects its payee only when captured
 	Asset     *crypto.Address
-	Reference string           // by its letters, in either case
+	Reference string           // normalized and case-insensitive; also matches the reference of a capture's hold
 	Type      string           // as in Movement.Type
-	Kind      string           // of their transactions: what blocks moved by themselves is left out
-	From, To  *ledger.UnixTime // block times, both included
+	Kind      string           // the transaction's kind; excludes block-level movements
+	From, To  *ledger.UnixTime // inclusive block times
 }
 
-// Movement is an amount of an asset that changed its place.
+// Movement is a transfer or another change of balances.
 type Movement struct {
+	ID string `json:"id"` // the payment ID, which is unique within the network and never changes
 	Place
-	Order uint32       `json:"order"` // among the events there
-	Hash  *crypto.Hash `json:"hash"`  // of its transaction; null where the block or genesis did it
-	// Type is the event's: transfer, issue, redeem, clawback, holdCreated,
-	// holdCaptured or holdReleased.
+	Order uint32       `json:"order"` // index among the events at this position
+	Hash  *crypto.Hash `json:"hash"`  // the transaction's hash; null for a block-level movement
+	// Type is the event type: transfer, issue, redeem, clawback, holdCreated, holdCaptured or
+	// holdReleased.
 	Type string `json:"type"`
 	AssetRef
 	From      *crypto.Address `json:"from"` // null for an issue
@@ -36,7 +39,12 @@ type Movement struct {
 	Amount    ledger.Amount   `json:"amount"`
 	Reference string          `json:"reference"`
 	Hold      *crypto.Address `json:"hold"`
+	// HoldReference is the reference of the hold that a capture draws on. It is empty for other movements.
+	HoldReference string `json:"holdReference"`
 }
+
+// ShownReference returns the reference for a place that shows only one: the movement's own, or else its hold's.
+func (m Movement) ShownReference() string { return cmp.Or(m.Reference, m.HoldReference) }
 
 const (
 	movementColumns = "m.position, b.time_ms, t.hash, " + firstColumns
@@ -50,39 +58,45 @@ func scanMovement(scan store.Scanner) (m Movement, err error) {
 	if err := scan(append([]any{&at, &ms, hash{&tx}}, raw.into()...)...); err != nil {
 		return m, err
 	}
-	if told := raw.movement(placeOf(at, ms), tx); told != nil {
-		return *told, nil
+	if movement := raw.movement(placeOf(at, ms), tx); movement != nil {
+		return *movement, nil
 	}
-	return m, errDamaged
+	return m, errCorrupt
 }
 
 func (q *reading) movementType(name string) int64 {
-	for _, t := range store.MovementTypes {
+	var names []string
+	for _, t := range ledger.MovementTypes() {
 		if t.Name() == name {
 			return int64(t)
 		}
+		names = append(names, t.Name())
 	}
-	q.fail(&InvalidError{"type", "it is transfer, issue, redeem, clawback, holdCreated, holdCaptured or holdReleased"})
+	q.fail(&InvalidError{"type", "must be one of " + strings.Join(names, ", ")})
 	return 0
 }
 
-// Movements lists what moved.
+// Movements lists movements in chain order. A bound key must name one of its accounts.
 func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List[Movement], error) {
 	return view(ctx, r, func(q *reading) *List[Movement] {
+		if b := q.binding(); b != nil && (f.Account == nil || !b.Allows(*f.Account)) {
+			q.fail(ErrForbidden)
+		}
 		p := q.pin(p)
 		l := &list{letter: 'm', what: "movements", from: "movements", where: "1 = 1", numbers: []string{"position", "n"}, span: q.during(f.From, f.To), columns: movementColumns,
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		reference := store.ReferenceKey(f.Reference)
 		switch {
-		case f.Account != nil && f.Asset != nil: // an account that pays itself has two entries
-			l.from, l.where, l.args = "entries", "account = ? AND asset = ?"+ownOnce, []any{f.Account[:], f.Asset[:]}
+		case f.Account != nil && f.Asset != nil:
+			l.from, l.where, l.args = "entries", "account = ? AND asset = ?"+selfPaymentOnce, []any{f.Account[:], f.Asset[:]}
 		case f.Asset != nil:
 			l.where, l.args = "asset = ?", []any{f.Asset[:]}
 		case f.Account == nil && reference != nil:
 			l.where, l.args, reference = "reference_key = ?", []any{reference}, nil
+			l.or = "hold_reference_key = ? AND (reference_key IS NULL OR reference_key <> hold_reference_key)"
 		}
 		if reference != nil {
-			l.only("m.reference_key = ?", reference)
+			l.only("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference)
 		}
 		if f.Type != "" {
 			l.only("m.type = ?", q.movementType(f.Type))
@@ -101,27 +115,39 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 	})
 }
 
-// ownOnce takes of the two entries that a payment to oneself has the first.
-const ownOnce = " AND (side <> 1 OR NOT EXISTS (SELECT 1 FROM entries o WHERE o.account = entries.account AND o.asset = entries.asset" +
+// selfPaymentOnce keeps only the first of the two entries of a payment to oneself.
+const selfPaymentOnce = " AND (side <> 1 OR NOT EXISTS (SELECT 1 FROM entries o WHERE o.account = entries.account AND o.asset = entries.asset" +
 	" AND o.position = entries.position AND o.n = entries.n AND o.side = 0))"
 
-// How many places of an account one page of its movements looks at, and one query.
-// There may be hundreds of movements at each.
+// These constants limit how many chain positions (see store.Position) are scanned for an account, per page of
+// results and per SQL query. Each position can have hundreds of movements.
 const (
-	placesAPage  = 200
-	placesAtOnce = 25
+	placesPerPage  = 200
+	placesPerQuery = 25
 )
 
-// ofAccount is what moves an account's balance: a hold that is made or released
-// leaves its payee with what it had.
+// ofAccount matches movements that change an account's balance. Creating or releasing a hold does
+// not change the payee's balance.
 const ofAccount = "(m.payer = ? OR m.payee = ? AND m.type NOT IN (22, 24))"
 
-// accountMovements goes from one place of an account to the next, and takes the
-// account's movements there that l's filter leaves.
+// movementsAt returns the tables and the WHERE clause that select an account's movements at some positions. A bound
+// key finds them through the account's entries, because one position can have a movement for every customer, as
+// the genesis block does.
+func (q *reading) movementsAt(account crypto.Address, positions []any) fragment {
+	at, twice := "position IN ("+store.Marks(len(positions))+")", []any{account[:], account[:]}
+	if q.binding() == nil {
+		return sqlOf("movements m "+movementJoins+" WHERE m."+at+" AND "+ofAccount, slices.Concat(positions, twice)...)
+	}
+	return sqlOf("(SELECT DISTINCT position, n FROM entries WHERE account = ? AND asset IN (SELECT asset FROM balances WHERE account = ?) AND "+
+		at+") d "+q.db.JoinMovement()+" "+movementJoins+" WHERE 1 = 1", slices.Concat(twice, positions)...)
+}
+
+// accountMovements scans the chain positions that involve an account, and collects the movements that match l's
+// filter.
 func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *List[Movement] {
 	l.letter = 'a'
 	limit, after := q.limit(p), q.after(l, p)
-	op, behind, beyond := "<", int64(0), "" // behind is a number behind which a place has nothing
+	op, behind, beyond := "<", int64(0), "" // behind is the last possible event index in the scan direction
 	if p.Ascending {
 		op, behind = ">", math.MaxInt64
 	}
@@ -133,22 +159,23 @@ func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *Lis
 			l.span.high = min(l.span.high, at)
 		}
 	}
-	places := all(q, "an account's places", scanNumber, "SELECT position FROM subjects WHERE subject = ? AND position >= ? AND position <= ? ORDER BY position"+p.order()+" LIMIT ?",
-		account[:], l.span.low, l.span.high, placesAPage)
+	places := all(q, "an account's positions", scanNumber, "SELECT position FROM subjects WHERE subject = ? AND position >= ? AND position <= ? ORDER BY position"+p.order()+" LIMIT ?",
+		account[:], l.span.low, l.span.high, placesPerPage)
 	out := &List[Movement]{Stamp: q.stamp(q.end()), Items: []Movement{}}
-	for part := range slices.Chunk(places, placesAtOnce) {
-		there := all(q, "movements", scanMovement, "SELECT "+movementColumns+" FROM movements m "+movementJoins+" WHERE m.position IN ("+store.Marks(len(part))+")"+beyond+
-			" AND "+ofAccount+l.filter+" ORDER BY m.position"+p.order()+", m.n"+p.order()+" LIMIT ?",
-			slices.Concat(part, after, []any{account[:], account[:]}, l.filters, []any{limit + 1 - len(out.Items)})...)
-		if out.Items = append(out.Items, there...); len(out.Items) > limit {
+	for part := range slices.Chunk(places, placesPerQuery) {
+		from := q.movementsAt(account, part)
+		batch := all(q, "movements", scanMovement, "SELECT "+movementColumns+" FROM "+from.text+beyond+
+			l.filter+" ORDER BY m.position"+p.order()+", m.n"+p.order()+" LIMIT ?",
+			slices.Concat(from.args, after, l.filters, []any{limit + 1 - len(out.Items)})...)
+		if out.Items = append(out.Items, batch...); len(out.Items) > limit {
 			out.Items = out.Items[:limit]
 			last := &out.Items[limit-1]
 			out.Next = q.next(l, []any{last.position(), int64(last.Order)})
 			return out
 		}
 	}
-	if len(places) == placesAPage {
-		out.Next = q.next(l, []any{places[placesAPage-1], behind})
+	if len(places) == placesPerPage {
+		out.Next = q.next(l, []any{places[placesPerPage-1], behind})
 	}
 	return out
 }

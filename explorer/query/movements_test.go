@@ -21,7 +21,8 @@ func (m *moved) concerns(a crypto.Address) bool {
 
 func (f *MovementFilter) takes(m *moved) bool {
 	return (f.Account == nil || m.concerns(*f.Account)) && (f.Asset == nil || m.Asset == *f.Asset) && (f.Type == "" || m.Type.Name() == f.Type) &&
-		(f.Reference == "" || strings.EqualFold(f.Reference, m.SenderReference())) && (f.From == nil || m.time >= *f.From) && (f.To == nil || m.time <= *f.To)
+		(f.Reference == "" || strings.EqualFold(f.Reference, m.SenderReference()) || strings.EqualFold(f.Reference, m.holdReference)) &&
+		(f.From == nil || m.time >= *f.From) && (f.To == nil || m.time <= *f.To)
 }
 
 // Every filter of movements, alone and together, gives what the blocks say, each

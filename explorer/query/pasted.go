@@ -8,24 +8,23 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// hexWord is what may be a hash or an address, whole or with its middle left out, as pages
-// and wallets write it: 0x1a5b…5bdc, 0x1a5b...5bdc, or a beginning alone.
+// hexWord matches a possible hash or address: complete, a prefix, or shortened as pages and wallets
+// display it (0x1a5b…5bdc or 0x1a5b...5bdc).
 var hexWord = regexp.MustCompile(`(?i)\b(0x)?([0-9a-f]+)(?:(?:…|\.{2,3})([0-9a-f]*))?`)
 
-// partialHex is a hash or an address as a text has it: the first of its hex digits and the last,
-// in lower case. ends is empty where begins has all that is known.
+// partialHex holds the leading and trailing hex digits of a hash or address, in lower case. The `ends` field is
+// empty for a prefix or a complete value.
 type partialHex struct{ begins, ends string }
 
-// whole reports whether all digits are there that it can have.
+// partialHex.whole reports whether n is a complete hash or address.
 func (n partialHex) whole() bool {
 	return n.ends == "" && (len(n.begins) == 2*crypto.HashSize || len(n.begins) == 2*crypto.AddressSize)
 }
 
-// hexIn finds the hashes and addresses in a text, at most mostNamed: those that are whole or
-// begin with 0x wherever they stand, as in a link or a list that was pasted, and others
-// where the text has nothing else.
+// hexIn finds up to maxMatches hashes and addresses in pasted text, such as a link or a list. A
+// partial value without 0x counts only if it is the entire text.
 func hexIn(text string) (list []partialHex) {
-	const mostNamed = 20
+	const maxMatches = 20
 	text = strings.TrimFunc(text, func(r rune) bool { return r != '…' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	seen := map[partialHex]bool{}
 	for _, at := range hexWord.FindAllStringSubmatchIndex(text, -1) {
@@ -35,10 +34,10 @@ func hexIn(text string) (list []partialHex) {
 		}
 		alone := at[0] == 0 && at[1] == len(text)
 		switch rest := text[at[1]:]; {
-		case rest != "" && strings.IndexFunc(rest, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) == 0: // a word that only begins so
+		case rest != "" && strings.IndexFunc(rest, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) == 0: // an ordinary word that starts with hex digits
 		case len(n.begins)+len(n.ends) < minPrefix || len(n.begins) > 2*crypto.HashSize || len(n.ends) > 2*crypto.HashSize:
 		case at[2] < 0 && !alone && !n.whole():
-		case !seen[n] && len(list) < mostNamed:
+		case !seen[n] && len(list) < maxMatches:
 			seen[n] = true
 			list = append(list, n)
 		}

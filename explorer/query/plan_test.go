@@ -3,6 +3,7 @@ package query
 import (
 	"context"
 	"database/sql"
+	"math/big"
 	"regexp"
 	"strings"
 	"sync"
@@ -74,6 +75,7 @@ func askEverything(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		"status": func() error { _, err := r.Status(ctx); return err }, "account": func() error { _, err := r.Account(ctx, alice, Moment{Time: &from}); return err },
 		"balances": func() error { _, err := r.Balances(ctx, alice, Moment{Height: &height}, Page{}); return err },
 		"now":      func() error { _, err := r.Balances(ctx, alice, Moment{}, Page{}); return err },
+		"holders":  func() error { _, err := r.HoldersAt(ctx, asset, Moment{Height: &height}, Page{}); return err },
 		"series":   func() error { _, err := r.BalanceSeries(ctx, alice, asset, Span{}); return err },
 		"supply":   func() error { _, err := r.SupplySeries(ctx, asset, Span{}); return err },
 		"validators": func() error {
@@ -110,6 +112,12 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 		for _, f := range []MovementFilter{{}, {Account: &alice}, {Account: &alice, Asset: &asset}, {Asset: &asset}, {Reference: "inv-1"}, {Asset: &asset, Type: "issue"}} {
 			pages(t, 9, ascending, func(p Page) (*List[Movement], error) { return r.Movements(ctx, f, p) })
 		}
+		for _, f := range []PaymentFilter{{}, {Asset: &asset}, {Payer: &alice}, {Payee: &alice, Asset: &asset}, {Reference: "inv"},
+			{Min: big.NewRat(1, 1), Max: big.NewRat(9, 1)}, {Asset: &asset, Min: big.NewRat(1, 1), Max: big.NewRat(1, 1)}} {
+			if _, err := r.Payments(ctx, f, Page{Ascending: ascending}); err != nil {
+				t.Fatal(err)
+			}
+		}
 		for _, f := range []HoldFilter{{}, {Account: &alice}, {Asset: &asset}, {Account: &alice, Status: "open"}} {
 			pages(t, 1, ascending, func(p Page) (*List[Hold], error) { return r.Holds(ctx, f, p) })
 		}
@@ -120,7 +128,7 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 		pages(t, 1, ascending, func(p Page) (*List[Proposal], error) { return r.Proposals(ctx, ProposalFilter{Status: "open"}, p) })
 		next := ""
 		for {
-			s, err := r.Statement(ctx, StatementFilter{Account: alice, Asset: asset, From: &from}, Page{Limit: 3, Ascending: ascending, Cursor: next})
+			s, err := r.Statement(ctx, StatementFilter{Account: alice, Asset: asset, From: &from, SumUpTo: 999}, Page{Limit: 3, Ascending: ascending, Cursor: next})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -139,6 +147,9 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 	pages(t, 1, true, func(p Page) (*List[Holder], error) { return r.Holders(ctx, asset, p) })
 	pages(t, 1, true, func(p Page) (*List[AccountChange], error) { return r.AccountHistory(ctx, alice, p) })
 	pages(t, 1, true, func(p Page) (*List[PowerPoint], error) { return r.PowerHistory(ctx, key, p) })
+	for _, validator := range []*ledger.ConsensusAddress{nil, &key} {
+		pages(t, 1, false, func(p Page) (*List[Outage], error) { return r.Outages(ctx, validator, p) })
+	}
 }
 
 // askOutdated requests pages that must undo many later blocks, or one.
@@ -156,21 +167,67 @@ func askOutdated(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	}
 }
 
-// big are the tables that grow with the chain.
-const big = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|memos|trigrams|statistics|validator_sets"
+// askBound requests a bound key's lists, with few accounts and with many.
+func askBound(t *testing.T, r *Reader, coin crypto.Address) {
+	t.Helper()
+	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
+	for _, names := range [][]string{{"bob"}, {"bob", "carol"}, hundredAccounts("bob")} {
+		ctx := boundTo(t, names...)
+		check := func(_ any, err error) {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, f := range []PaymentFilter{{}, {Asset: &coin}, {Payer: &alice}, {Reference: "inv", Min: big.NewRat(1, 1)}} {
+			check(r.Payments(ctx, f, Page{}))
+		}
+		for _, f := range []TransactionFilter{{}, {Sender: &alice, Kind: "transfer", Refused: new(true)}} {
+			check(r.Transactions(ctx, f, Page{}))
+		}
+		check(r.Holds(ctx, HoldFilter{Asset: &coin}, Page{}))
+		check(r.Holds(ctx, HoldFilter{Status: "open"}, Page{}))
+		check(r.Statement(ctx, StatementFilter{Account: bob, Asset: coin}, Page{}))
+		check(r.Movements(ctx, MovementFilter{Account: &bob}, Page{}))
+		check(r.Movements(ctx, MovementFilter{Account: &bob, Reference: "inv-1"}, Page{}))
+		check(r.Movements(ctx, MovementFilter{Account: &bob, Asset: &coin, Reference: "inv-1"}, Page{}))
+	}
+}
+
+// sharedRange matches a step of an SQLite plan that reads a range in which the rows of all customers are mixed.
+var sharedRange = regexp.MustCompile(`(?m)^SCAN (` + growing + `)\b|\((rowid|position|created|height)[<>]|` +
+	`\((asset|amount|kind|code|status|\w*reference_key)(=\?\)|[<>]|=\? AND (status|created|position[<>]))`)
+
+// allAtPosition matches a step of an SQLite plan that reads every movement at a position.
+var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
+
+// bounded matches the queries for the newest block and for assets, which read no customer's rows.
+var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
+
+// growing are the tables that grow with the chain.
+const growing = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
 	// A table of SQLite read from end to end that has first to be sorted, or is not
 	// read in the order of an index at all.
-	scanned1 = regexp.MustCompile(`(?m)^SCAN (` + big + `)$`)
+	scanned1 = regexp.MustCompile(`(?m)^SCAN (` + growing + `)$`)
 	sorted   = regexp.MustCompile(`USE TEMP B-TREE FOR (ORDER BY|GROUP BY|DISTINCT)`)
 	// PostgreSQL reads a table whole although it was told to do anything else first.
-	sequential = regexp.MustCompile(`Seq Scan on (` + big + `)\b`)
+	sequential = regexp.MustCompile(`Seq Scan on (` + growing + `)\b`)
 )
 
 func readsWhole(t *testing.T, db *store.Store, query string, args ...any) (plan string, whole bool) {
 	t.Helper()
-	plan, err := db.Plan(t.Context(), query, args...)
+	var id, parent, unused any
+	var line string
+	explain, columns := "EXPLAIN QUERY PLAN ", []any{&id, &parent, &unused, &line}
+	if db.Kind() == "postgres" {
+		explain, columns = "EXPLAIN ", []any{&line}
+	}
+	err := store.Each(t.Context(), db, func(scan store.Scanner) error {
+		err := scan(columns...)
+		plan += line + "\n"
+		return err
+	}, explain+query, args...)
 	if err != nil {
 		t.Fatalf("%s: %v", query, err)
 	}
@@ -188,7 +245,7 @@ func TestPlans(t *testing.T) {
 		}
 		r, db := indexed(t, d, chain)
 		spy := asked{db, new(sync.Mutex), map[string][]any{}}
-		r.db = spy
+		r.db, r.scanLimit = spy, 5 // so that the payments list tries every index
 		askEverything(t, r, chain)
 		askOutdated(t, r, chain)
 		if len(spy.queries) < 60 {
@@ -197,6 +254,18 @@ func TestPlans(t *testing.T) {
 		for query, args := range spy.queries {
 			if plan, whole := readsWhole(t, db, query, args...); whole {
 				t.Errorf("a table is read whole:\n%s\n%s", query, plan)
+			}
+		}
+		clear(spy.queries)
+		askBound(t, r, chain.Network().Settlement)
+		for query, args := range spy.queries {
+			plan, whole := readsWhole(t, db, query, args...)
+			// PostgreSQL chooses among indexes by cost, which is equal on so few rows. BenchmarkBoundLists covers it.
+			strangers := d.Kind == "sqlite" && sharedRange.MatchString(plan) && !bounded.MatchString(query)
+			// One position can have a movement for every customer, as the genesis block does.
+			wholePositions := strings.Contains(query, "ORDER BY m.position") && allAtPosition.MatchString(plan)
+			if whole || strangers || wholePositions {
+				t.Errorf("a bound key's query reads other customers' rows:\n%s\n%s", query, plan)
 			}
 		}
 		for _, bad := range []string{"SELECT hash FROM transactions ORDER BY memo LIMIT 1", "SELECT count(*) FROM entries WHERE amount = held", "SELECT account FROM balances WHERE held = available"} {

@@ -10,13 +10,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// ProposalFilter chooses proposals.
+// ProposalFilter selects proposals. Its fields are not indexed, so a page can have fewer items than its limit.
 type ProposalFilter struct {
-	Status   string          // no index serves it: pages may be short
-	Proposer *crypto.Address // likewise
+	Status   string
+	Proposer *crypto.Address
 }
 
-// Proposal is a proposal.
+// Proposal is a governance proposal with its votes.
 type Proposal struct {
 	Stamp
 	Proposal     uint64                 `json:"proposal"`
@@ -25,10 +25,10 @@ type Proposal struct {
 	Status       string                 `json:"status"`
 	Actions      ledger.ActionList      `json:"actions"`
 	Created      Place                  `json:"created"`
-	Due          uint64                 `json:"due"` // open: when it expires; waiting: when it takes effect; else when it ended
+	Due          uint64                 `json:"due"` // expiry time if open; execution time if waiting; otherwise the time it ended
 	Delay        uint64                 `json:"delay"`
 	Votes        []Vote                 `json:"votes"`
-	Tally        wire.Tally             `json:"tally"` // of the members that are active now
+	Tally        wire.Tally             `json:"tally"` // counts currently active members only
 	Threshold    wire.ProposalThreshold `json:"threshold"`
 	Code         uint32                 `json:"code"`
 	Message      string                 `json:"message"`
@@ -43,7 +43,7 @@ type Vote struct {
 	Cast   Place          `json:"cast"`
 }
 
-// Parameters are what the members can change by vote.
+// Parameters are the settings that members can change by vote.
 type Parameters struct {
 	Stamp
 	Protocol   uint64                    `json:"protocol"`
@@ -56,7 +56,7 @@ type Parameters struct {
 var proposalStatuses = []ledger.ProposalStatus{ledger.ProposalOpen, ledger.ProposalWaiting, ledger.ProposalExecuted, ledger.ProposalFailed,
 	ledger.ProposalRejected, ledger.ProposalExpired, ledger.ProposalVetoed, ledger.ProposalWithdrawn}
 
-// Proposals go by number, the newest first.
+// Proposals lists proposals by number.
 func (r *Reader) Proposals(ctx context.Context, f ProposalFilter, p Page) (*List[Proposal], error) {
 	return view(ctx, r, func(q *reading) *List[Proposal] {
 		l := &list{letter: 'p', what: "proposals", from: "proposals", where: "1 = 1", numbers: []string{"proposal"}, span: everything, columns: "d.proposal, d.record"}
@@ -66,23 +66,23 @@ func (r *Reader) Proposals(ctx context.Context, f ProposalFilter, p Page) (*List
 		if f.Proposer != nil {
 			l.only("d.proposer = ?", f.Proposer[:])
 		}
-		made := page(q, l, p, scanProposal)
-		return &List[Proposal]{made.Stamp, q.showProposals(made.Items), made.Next}
+		rows := page(q, l, p, scanProposal)
+		return &List[Proposal]{rows.Stamp, q.showProposals(rows.Items), rows.Next}
 	})
 }
 
-// Proposal is a proposal by its number.
+// Proposal returns a proposal by number.
 func (r *Reader) Proposal(ctx context.Context, id ledger.ProposalID) (*Proposal, error) {
 	if uint64(id) > ledger.MaxJSONInteger {
 		return nil, ErrNotFound
 	}
 	return view(ctx, r, func(q *reading) *Proposal {
-		p := one(q, "a proposal", scanProposal, "SELECT proposal, record FROM proposals WHERE proposal = ?", int64(id))
+		p := one(q, "proposal", scanProposal, "SELECT proposal, record FROM proposals WHERE proposal = ?", int64(id))
 		return &q.showProposals([]proposal{*p})[0]
 	})
 }
 
-// proposal is a proposal as the tables have it.
+// proposal is a row of the proposals table.
 type proposal struct {
 	number uint64
 	store.ProposalRecord
@@ -93,7 +93,7 @@ func scanProposal(scan store.Scanner) (p proposal, err error) {
 	return p, err
 }
 
-// showProposals shows proposals, with the votes as they count now.
+// showProposals converts rows to proposals, and tallies their votes under the current rules.
 func (q *reading) showProposals(list []proposal) []Proposal {
 	out := make([]Proposal, len(list))
 	if len(list) == 0 {
@@ -121,7 +121,7 @@ func (q *reading) showProposals(list []proposal) []Proposal {
 	}
 	at := q.places(positions...)
 	if q.err != nil {
-		return out // without parameters there is nothing to count by
+		return out // tallying needs the parameters
 	}
 	for i := range list {
 		out[i].Proposal = list[i].number
@@ -154,7 +154,7 @@ func choiceName(c ledger.Choice) string {
 	return [...]string{"unknown", "yes", "no", "veto"}[c%4]
 }
 
-// count counts the votes of those who are active members now.
+// Proposal.count tallies the votes of currently active members.
 func (p *Proposal) count(r *store.ProposalRecord, members map[crypto.Address]*store.MemberRecord, active uint64, params *ledger.Params) {
 	p.Tally.Active = active
 	for _, vote := range r.Votes {
@@ -175,23 +175,23 @@ func (p *Proposal) count(r *store.ProposalRecord, members map[crypto.Address]*st
 	p.Tally.Needed = need.Numerator*active/need.Denominator + 1
 }
 
-// parametersKey is the key of the one record of its kind.
+// parametersKey is the key of the single parameters record.
 var parametersKey = []byte{0}
 
-// Parameters are what members change by vote, now or at a past moment.
+// Parameters returns the governance parameters at a moment.
 func (r *Reader) Parameters(ctx context.Context, at Moment) (*Parameters, error) {
 	return view(ctx, r, func(q *reading) *Parameters {
 		end := q.before(at)
-		was, height := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, end)
-		out := &Parameters{Stamp: q.stamp(end), Protocol: was.Protocol, Changed: height}
-		for _, n := range was.Params.List() {
+		record, height := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, end)
+		out := &Parameters{Stamp: q.stamp(end), Protocol: record.Protocol, Changed: height}
+		for _, n := range record.Params.List() {
 			out.Parameters = append(out.Parameters, wire.Parameter(n))
 		}
 		for _, kind := range ledger.ActionKinds() {
-			t := was.Params.Thresholds[kind-1]
+			t := record.Params.Thresholds[kind-1]
 			out.Thresholds = append(out.Thresholds, wire.ParameterThreshold{Action: kind.String(), Numerator: t.Numerator, Denominator: t.Denominator})
 		}
-		if u := was.Upgrade; u != nil {
+		if u := record.Upgrade; u != nil {
 			out.Upgrade = &wire.Upgrade{Version: u.Version, Height: u.Height, Name: u.Name}
 		}
 		return out

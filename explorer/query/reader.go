@@ -1,18 +1,21 @@
-// Package query answers what the REST API and the pages ask of the explorer's
-// index. Reader reads SQLite and PostgreSQL alike.
+// Package query reads the explorer's index for the REST API and the web pages. It works with both
+// SQLite and PostgreSQL.
 //
-// Every list goes in pages by a cursor, which says where the page before ended and
-// not how many there were, so that page one thousand costs what page one does, and
-// what is added meanwhile moves nothing. Every answer is bounded, and read along an
-// index: a test asks both databases for their plans.
+// Lists use keyset pagination: a cursor holds the last key of the previous page, so every page has
+// the same cost and new rows do not shift later pages. Every result is bounded and read through a
+// database index, which a test verifies in the query plans of both databases.
 //
 // Lists of balances and payments are pinned: their cursors carry the height of the first
 // page, and later pages reflect that block (snapshot.go). A query for a past time fails
 // if the index has not reached that time (coverage.go).
 //
-// In JSON times are Unix seconds, addresses EIP-55, hashes 0x hex, and amounts
-// decimal strings in the asset's smallest unit with the asset's decimals beside
-// them. What is null or empty means that there is none.
+// If a context carries an API key that is bound to accounts, the methods that customers need return only that key's
+// data (bound.go, partial.go). The other methods, such as Search and Blocks, do not filter, so their routes must be
+// denied to such a key.
+//
+// In JSON, times are Unix seconds, addresses use EIP-55, and hashes are 0x-prefixed hex. Amounts
+// are decimal strings in the asset's smallest unit, accompanied by its decimals. A null or empty
+// field means that the value is absent.
 package query
 
 import (
@@ -28,59 +31,61 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Follower says how the index gets on; *index.Index does.
+// Follower reports indexing progress. *index.Index implements it.
 type Follower interface {
 	// Head is the highest block that the node is known to have.
 	Head() ledger.Height
-	// Problem is what readers may know of why the index does not go on, while it does
-	// not; else "".
+	// Problem returns the reason why indexing is stalled, safe to show to users, or "" if it is not.
 	Problem() string
 }
 
-// database is what is read of *store.Store.
+// database is the part of *store.Store that a Reader uses.
 type database interface {
 	store.Read
 	View(ctx context.Context, read func(store.Read) error) error
 	Wait(ctx context.Context, height ledger.Height) error
+	IndexedBy(index string) string
+	JoinMovement() string
+	Merge(queries []string, orderBy string, limit int) string
 	Memos() string
 	Words(words []string) string
 }
 
-// Reader answers from a database. All methods may be called from many goroutines, and ask
-// the database once or a few times each.
+// Reader queries the index. It is safe for concurrent use, and each method runs only a few SQL
+// queries.
 //
-// Single objects: ErrNotFound where the index has none. Lists and filters: an
-// *InvalidError says what is wrong with a cursor, a limit or a filter. A *NotIndexedError
-// means that the index is behind. Any other error is the database's.
+// Methods return ErrNotFound for a missing object, an *InvalidError for an invalid cursor, limit or
+// filter, a *NotIndexedError if the index is behind, and ErrForbidden or ErrPartial if the request's key does
+// not permit the query. Any other error comes from the database.
 type Reader struct {
 	db       database
-	follower Follower // or nil
+	follower Follower // may be nil
 
 	now         func() time.Time
 	rewindLimit int // maxRewind, except in tests
+	scanLimit   int // MaxPaymentScan, except in tests
 
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
 
-	mu         sync.Mutex
-	validators *Validators     // the last answer; owned by mu
-	of         ledger.Height   // of validators; owned by mu
-	net        *ledger.Network // nil until it was asked for; owned by mu
+	mu           sync.Mutex
+	validators   *Validators     // the cached result; guarded by mu
+	cachedHeight ledger.Height   // the height of the cached result; guarded by mu
+	net          *ledger.Network // nil until first used; guarded by mu
 }
 
-// cachedAssets is how many assets' symbols are kept.
+// cachedAssets is the size of the asset cache.
 const cachedAssets = 10_000
 
-// New reads from db. follower may be nil: then the index is taken to be where the
-// node is.
+// New returns a reader of db. If follower is nil, the index is assumed to be up to date.
 func New(db *store.Store, follower Follower) *Reader {
 	assets, err := lru.New[crypto.Address, AssetRef](cachedAssets)
 	if err != nil {
 		panic("query: " + err.Error())
 	}
-	return &Reader{db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, assets: assets}
+	return &Reader{db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan, assets: assets}
 }
 
-// network is the identity of the ledger, as transactions are decoded by it.
+// network returns the network's identity, which is needed to decode transactions.
 func (q *reading) network() *ledger.Network {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -94,5 +99,5 @@ func (q *reading) network() *ledger.Network {
 	return q.net
 }
 
-// errDamaged: a row that no index of ours has written.
-var errDamaged = errors.New("a row of the index is damaged: index again with --from 0")
+// errCorrupt reports a row that the indexer cannot have written.
+var errCorrupt = errors.New("the index contains a corrupt row: reindex with --from 0")

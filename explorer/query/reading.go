@@ -13,37 +13,38 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// reading is one answer in the making. The first error sticks: behind it nothing more is
-// asked, methods return what is empty, and view returns the error in place of the
-// answer. So an answer is put together as if nothing could fail.
+// A `reading` holds the state of one call to a query method. After the first error, its methods run no more SQL
+// and return zero values, and the `view` function returns that error. Callers therefore need not check for
+// errors after each step.
 type reading struct {
 	*Reader
 	*snapshot
 	ctx context.Context
-	err error // the first
+	err error // the first error
 
-	pinned  *AsOf // the block that the cursor names; nil if it names none
-	pinNext bool  // the next cursor names the answer's block
+	pinned  *AsOf // the block that the request's cursor is pinned to; nil if none
+	pinNext bool  // pin the next page's cursor to the block that the result reflects
 }
 
-// view makes an answer from one commit.
-func view[T any](ctx context.Context, r *Reader, answer func(*reading) T) (out T, err error) {
+// The `view` function builds a result from one database snapshot.
+func view[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T, err error) {
 	err = r.Together(ctx, func(ctx context.Context) (err error) {
-		out, err = glance(ctx, r, answer)
+		out, err = peek(ctx, r, build)
 		return err
 	})
 	return out, err
 }
 
-// glance makes an answer from one query, or from several that need not see the same commit.
-func glance[T any](ctx context.Context, r *Reader, answer func(*reading) T) (out T, err error) {
+// peek is like view, but does not start a read transaction. Use it for a single query, or for queries that need
+// not see the same snapshot.
+func peek[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T, err error) {
 	s, ok := ctx.Value(snapshotKey{}).(*snapshot)
 	if !ok {
 		s = &snapshot{v: r.db}
 	}
 	q := &reading{Reader: r, snapshot: s, ctx: ctx}
-	if made := answer(q); q.err == nil {
-		out = made
+	if result := build(q); q.err == nil {
+		out = result
 	}
 	return out, q.err
 }
@@ -54,7 +55,7 @@ func (q *reading) fail(err error) {
 	}
 }
 
-// each runs a query and visits its rows.
+// reading.each runs a query and calls `visit` for each row.
 func (q *reading) each(what string, visit func(scan store.Scanner) error, query string, args ...any) {
 	if q.err != nil {
 		return
@@ -64,7 +65,7 @@ func (q *reading) each(what string, visit func(scan store.Scanner) error, query 
 	}
 }
 
-// find reads the first row of a query; false where there is none.
+// find scans the first row of a query, and reports whether a row exists.
 func (q *reading) find(what, query string, args []any, into ...any) bool {
 	if q.err != nil {
 		return false
@@ -76,14 +77,14 @@ func (q *reading) find(what, query string, args []any, into ...any) bool {
 	return err == nil
 }
 
-// row is find for what must be there, or else the answer is ErrNotFound.
+// reading.row is like reading.find, but fails with ErrNotFound if there is no row.
 func (q *reading) row(what, query string, args []any, into ...any) {
 	if !q.find(what, query, args, into...) {
 		q.fail(ErrNotFound)
 	}
 }
 
-// all reads the rows of a query; show reads the columns of one.
+// The `all` function runs a query and returns one item per row. Its `show` argument converts a row to an item.
 func all[T any](q *reading, what string, show func(store.Scanner) (T, error), query string, args ...any) []T {
 	out := []T{}
 	q.each(what, func(scan store.Scanner) error {
@@ -94,7 +95,7 @@ func all[T any](q *reading, what string, show func(store.Scanner) (T, error), qu
 	return out
 }
 
-// one reads what must be there, or else the answer is ErrNotFound.
+// The `one` function returns the first row of a query, or fails with ErrNotFound.
 func one[T any](q *reading, what string, show func(store.Scanner) (T, error), query string, args ...any) *T {
 	list := all(q, what, show, query, args...)
 	if len(list) == 0 {
@@ -104,13 +105,13 @@ func one[T any](q *reading, what string, show func(store.Scanner) (T, error), qu
 	return &list[0]
 }
 
-// scanNumber reads a row of one number, to be asked for again.
+// scanNumber scans a single number, for use as an argument of another query.
 func scanNumber(scan store.Scanner) (n any, err error) {
 	err = scan(&n)
 	return n, err
 }
 
-// address reads an address that may be NULL.
+// The address type scans an address column that may be NULL.
 type address struct{ at **crypto.Address }
 
 // Scan implements sql.Scanner.
@@ -122,7 +123,7 @@ func (a address) Scan(value any) error {
 	return nil
 }
 
-// hash reads a hash that may be NULL.
+// The hash type scans a hash column that may be NULL.
 type hash struct{ at **crypto.Hash }
 
 // Scan implements sql.Scanner.
@@ -134,7 +135,7 @@ func (h hash) Scan(value any) error {
 	return nil
 }
 
-// placeOf is the place of a position; ms is its block's time.
+// placeOf builds a Place from a chain position and the block's time in milliseconds.
 func placeOf(position int64, ms int64) Place {
 	p := store.Position(position)
 	place := Place{Height: uint64(p.Height()), Time: uint64(ms / 1000)}
@@ -152,18 +153,18 @@ func (p Place) position() int64 {
 	return int64(store.TxAt(ledger.Height(p.Height), int(*p.Index)))
 }
 
-// places are those of positions, whose blocks must be there.
+// reading.places converts chain positions to Place values. It fails with ErrNotFound if a block is not indexed.
 func (q *reading) places(positions ...store.Position) map[store.Position]Place {
 	const unknown = -1
 	times := map[ledger.Height]int64{}
 	var heights []any
 	for _, p := range positions {
-		if _, asked := times[p.Height()]; !asked {
+		if _, seen := times[p.Height()]; !seen {
 			times[p.Height()] = unknown
 			heights = append(heights, int64(p.Height()))
 		}
 	}
-	for part := range slices.Chunk(heights, atOnce) {
+	for part := range slices.Chunk(heights, batchSize) {
 		q.each("blocks' times", func(scan store.Scanner) error {
 			var height ledger.Height
 			var ms int64
@@ -182,12 +183,12 @@ func (q *reading) places(positions ...store.Position) map[store.Position]Place {
 	return out
 }
 
-// span is a range of positions, both included.
+// span is an inclusive range of positions.
 type span struct{ low, high int64 }
 
 var everything = span{0, math.MaxInt64}
 
-// during is the positions of blocks whose times lie in a period, both ends included.
+// reading.during returns the chain positions of the blocks in an inclusive period.
 func (q *reading) during(from, to *ledger.UnixTime) span {
 	q.requirePeriod(from, to)
 	s := span{0, q.end() - 1}
@@ -200,12 +201,10 @@ func (q *reading) during(from, to *ledger.UnixTime) span {
 	return s
 }
 
-// firstAt is the first position that is not before a time; the highest number where
-// there is none.
+// firstAt returns the first position at or after t, or math.MaxInt64 if none exists.
 func (q *reading) firstAt(t ledger.UnixTime) int64 { return q.firstsAt([]ledger.UnixTime{t})[0] }
 
-// firstAfter is the first position that is later than a time; the highest number
-// where there is none.
+// firstAfter returns the first position after t, or math.MaxInt64 if none exists.
 func (q *reading) firstAfter(t ledger.UnixTime) int64 {
 	if uint64(t) >= ledger.MaxJSONInteger {
 		return math.MaxInt64
@@ -213,14 +212,14 @@ func (q *reading) firstAfter(t ledger.UnixTime) int64 {
 	return q.firstAt(t + 1)
 }
 
-// before is the first position that a moment does not see. A height must be indexed: it may
-// come to be another than what is now.
+// reading.before returns the exclusive upper bound of the chain positions that a moment includes. It fails if
+// the moment is a height that is not indexed yet, because the state at that height is unknown.
 func (q *reading) before(m Moment) int64 {
 	switch {
 	case m.Height != nil && uint64(*m.Height) > ledger.MaxJSONInteger:
-		q.fail(&InvalidError{"height", "it is at most 2^53 - 1"})
+		q.fail(&InvalidError{"height", "must be at most 2^53 - 1"})
 	case m.Height != nil && m.Time != nil:
-		q.fail(&InvalidError{"at", "give a height or a time, and not both"})
+		q.fail(&InvalidError{"at", "must be either a height or a time"})
 	case m.Height != nil:
 		q.indexedBlock(*m.Height)
 		return int64(store.OwnAt(*m.Height + 1))
@@ -231,19 +230,19 @@ func (q *reading) before(m Moment) int64 {
 	return math.MaxInt64
 }
 
-// refs are the assets' symbols and decimals.
+// refs returns the symbols and decimals of assets.
 func (q *reading) refs(assets ...crypto.Address) map[crypto.Address]AssetRef {
 	out := map[crypto.Address]AssetRef{}
 	var missing []any
 	for _, a := range assets {
 		if ref, ok := q.assets.Get(a); ok {
 			out[a] = ref
-		} else if _, asked := out[a]; !asked {
+		} else if _, seen := out[a]; !seen {
 			out[a] = AssetRef{Asset: a}
 			missing = append(missing, append([]byte(nil), a[:]...))
 		}
 	}
-	for part := range slices.Chunk(missing, atOnce) {
+	for part := range slices.Chunk(missing, batchSize) {
 		q.each("assets", func(scan store.Scanner) error {
 			var ref AssetRef
 			var a store.AssetRecord
@@ -259,8 +258,8 @@ func (q *reading) refs(assets ...crypto.Address) map[crypto.Address]AssetRef {
 	return out
 }
 
-// nameAssets fills in the symbols and decimals of the assets that items are of; assetOf is
-// nil for an item of none.
+// nameAssets fills in the asset symbols and decimals of items. The assetOf callback must return nil for an item
+// without an asset.
 func nameAssets[T any](q *reading, items []T, assetOf func(*T) *AssetRef) {
 	var refs []*AssetRef
 	var assets []crypto.Address
@@ -275,7 +274,7 @@ func nameAssets[T any](q *reading, items []T, assetOf func(*T) *AssetRef) {
 	}
 }
 
-// known is an asset that the index must have.
+// reading.known returns an asset's symbol and decimals, or fails with ErrNotFound.
 func (q *reading) known(asset crypto.Address) AssetRef {
 	ref := q.refs(asset)[asset]
 	if ref.Symbol == "" {

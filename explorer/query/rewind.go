@@ -6,25 +6,28 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// maxRewind bounds the rows that a page inspects to undo the changes made after its
-// pinned block.
+// maxRewind limits how many rows a query reads to reconstruct the state at the block that a list is pinned to.
 const maxRewind = 100_000
 
 // countUpTo counts the rows of "table WHERE condition", and stops at limit.
 func (q *reading) countUpTo(limit int, rows string, args ...any) (n int) {
-	q.row("a count", "SELECT count(*) FROM (SELECT 1 FROM "+rows+" LIMIT ?) c", append(args, limit), &n)
+	q.row("count", "SELECT count(*) FROM (SELECT 1 FROM "+rows+" LIMIT ?) c", append(args, limit), &n)
 	return n
 }
 
-// pinnedRecords returns each item's record as of the pinned block; the zero record if it
-// had none.
+// pinnedRecords returns each item's record as of the pinned block, or the zero record if none existed then.
 func pinnedRecords[R, T any](q *reading, kind store.RecordKind, items []T, keyOf func(T) []byte) []R {
+	return recordsAt[R](q, q.pinned.Height, kind, items, keyOf)
+}
+
+// recordsAt is like pinnedRecords, for the block at any height.
+func recordsAt[R, T any](q *reading, height uint64, kind store.RecordKind, items []T, keyOf func(T) []byte) []R {
 	records, keys, index := make([]R, len(items)), make([]any, len(items)), map[string]int{}
 	for i, item := range items {
 		key := keyOf(item)
 		keys[i], index[string(key)] = key, i
 	}
-	for part := range slices.Chunk(keys, atOnce) {
+	for part := range slices.Chunk(keys, batchSize) {
 		q.each("past records", func(scan store.Scanner) error {
 			var key []byte
 			var record R
@@ -32,7 +35,7 @@ func pinnedRecords[R, T any](q *reading, kind store.RecordKind, items []T, keyOf
 			records[index[string(key)]] = record
 			return err
 		}, "SELECT v.key, v.record FROM (SELECT kind, key, max(height) AS height FROM versions WHERE kind = ? AND height <= ? AND key IN ("+store.Marks(len(part))+") GROUP BY kind, key) p"+
-			" JOIN versions v ON v.kind = p.kind AND v.key = p.key AND v.height = p.height", append([]any{int64(kind), int64(q.pinned.Height)}, part...)...)
+			" JOIN versions v ON v.kind = p.kind AND v.key = p.key AND v.height = p.height", append([]any{int64(kind), int64(height)}, part...)...)
 	}
 	return records
 }

@@ -16,61 +16,62 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Hits are what a text may mean, the likeliest first.
+// Hits are search results, best match first.
 type Hits struct {
 	Items []Hit
-	More  bool // there are others
+	More  bool // there are more results
 }
 
-// Hit is something that a text may mean.
+// Hit is one search result.
 type Hit struct {
-	// Kind is block, transaction, account, asset, member, validator, hold,
+	// Kind is payment, block, transaction, account, asset, member, validator, hold,
 	// proposal, reference, memo, amount or day.
 	Kind string `json:"kind"`
-	// ID is what the object is asked for by: a height, hash, address or number; of
-	// a reference, a memo and an amount, the transaction's hash.
+	// ID identifies the object by payment ID, height, hash, address or number. For a reference, memo or amount, it
+	// is the transaction's hash.
 	ID    string  `json:"id"`
-	Label string  `json:"label"` // for a person: what was found
-	Note  string  `json:"note"`  // and what it is
-	Score float64 `json:"score"` // 0..1, the likeliest first
+	Label string  `json:"label"` // the match, for display
+	Note  string  `json:"note"`  // a short description of the match
+	Score float64 `json:"score"` // 0..1; higher is a better match
+	// Payment is the payment ID of a movement in the transaction that has the reference or amount.
+	Payment string `json:"payment,omitempty"`
 }
 
-// Bounds of a search.
+// Search limits.
 const (
-	maxSearchBytes = 200     // of the text: what is behind is not looked at
-	minPrefix      = 6       // hex digits of a hash or address
-	perSource      = MaxHits // hits that one question to the database gives
-	shownText      = 80      // characters of a resolution
+	maxSearchBytes = 200     // longer queries are truncated
+	minPrefix      = 6       // fewest hex digits of a hash or address to search for
+	perSource      = MaxHits // results per SQL query
+	shownText      = 80      // characters of a resolution to display
 )
 
-// How likely a hit is meant, by how it was found.
+// Scores by type of match.
 const (
-	scoreExact     = 1.0
-	scoreNumber    = 0.95 // a proposal's, beside the block of that height; one address of several
-	scoreSymbol    = 0.98
-	scoreReference = 0.9
-	scorePrefix    = 0.85
-	scoreBegins    = 0.7 // a symbol or a reference begins so
-	scoreNameBase  = 0.3 // and up to 0.5 more, by how alike the names are
-	scoreProposal  = 0.55
-	scoreMemo      = 0.5
-	scoreDay       = 0.94
-	scoreAmount    = 0.6
+	scoreExact      = 1.0
+	scoreNumber     = 0.95 // a proposal number that is also a height, or one of several addresses
+	scoreSymbol     = 0.98
+	scoreReference  = 0.9
+	scorePrefix     = 0.85
+	scoreTextPrefix = 0.7 // a prefix of a symbol or reference
+	scoreNameBase   = 0.3 // plus up to 0.5 for the similarity of the names
+	scoreProposal   = 0.55
+	scoreMemo       = 0.5
+	scoreDay        = 0.94
+	scoreAmount     = 0.6
 )
 
-// Search finds what a person may mean by a text, the likeliest first. No text
-// is an error; one that means nothing finds nothing.
+// Search returns the matches for text, best first. It accepts any text.
 func (r *Reader) Search(ctx context.Context, text string, limit int) (*Hits, error) {
 	if limit <= 0 || limit > MaxHits {
 		limit = MaxHits
 	}
-	text = searched(text)
+	text = trimQuery(text)
 	if text == "" {
 		return &Hits{Items: []Hit{}}, nil
 	}
 	return view(ctx, r, func(q *reading) *Hits {
 		s := &search{reading: q, known: map[string]int{}}
-		for _, look := range []func(string){s.number, s.digits, s.day, s.amounts, s.symbols, s.names, s.references, s.texts, s.resolutions} {
+		for _, look := range []func(string){s.payment, s.number, s.digits, s.day, s.amounts, s.symbols, s.names, s.references, s.memos, s.resolutions} {
 			look(text)
 		}
 		slices.SortStableFunc(s.hits, func(a, b Hit) int {
@@ -80,42 +81,42 @@ func (r *Reader) Search(ctx context.Context, text string, limit int) (*Hits, err
 	})
 }
 
-// searched is what is looked for of a text: without what surrounds it, what no
-// database takes, and what is too long.
-func searched(text string) string {
-	if len(text) > 4*maxSearchBytes {
-		text = text[:4*maxSearchBytes]
-	}
+// trimQuery removes surrounding space and bytes that the databases reject, and truncates the text.
+func trimQuery(text string) string {
+	text = text[:min(len(text), 4*maxSearchBytes)]
 	text = strings.TrimSpace(strings.ReplaceAll(strings.ToValidUTF8(text, ""), "\x00", ""))
 	if len(text) <= maxSearchBytes {
 		return text
 	}
-	end := maxSearchBytes
-	for !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return text[:end]
+	return strings.ToValidUTF8(text[:maxSearchBytes], "") // drops a split character
 }
 
 type search struct {
 	*reading
-	more  bool // some source has more than it was asked for
+	more  bool // at least one SQL query had more than perSource rows
 	hits  []Hit
-	known map[string]int // kind and ID to its place in hits
+	known map[string]int // maps each result's key to its index in hits
 }
 
-// add adds a hit, once, with its best score.
 func (s *search) add(score float64, kind, id, label, note string) {
-	key := kind + " " + id
+	s.addHit(Hit{Kind: kind, ID: id, Label: label, Note: note, Score: score})
+}
+
+// addHit records a search result. If the result was already found, addHit keeps the higher score.
+func (s *search) addHit(h Hit) {
+	key := h.Kind + " " + h.ID
+	if h.Kind == "reference" { // a batch has a result for each of its references
+		key += " " + string(store.ReferenceKey(h.Label))
+	}
 	if i, ok := s.known[key]; ok {
-		s.hits[i].Score = max(s.hits[i].Score, score)
+		s.hits[i].Score = max(s.hits[i].Score, h.Score)
 		return
 	}
 	s.known[key] = len(s.hits)
-	s.hits = append(s.hits, Hit{Kind: kind, ID: id, Label: label, Note: note, Score: score})
+	s.hits = append(s.hits, h)
 }
 
-// some visits the rows of a query, which ends with LIMIT ?: at most perSource.
+// search.some appends a LIMIT clause to a query, and visits up to perSource of its rows.
 func (s *search) some(what string, visit func(scan store.Scanner) error, query string, args ...any) {
 	found := 0
 	s.each(what, func(scan store.Scanner) error {
@@ -127,9 +128,9 @@ func (s *search) some(what string, visit func(scan store.Scanner) error, query s
 	}, query+" LIMIT ?", append(args, perSource+1)...)
 }
 
-// numbered is the number in a text such as 7, #7, proposal 7 or Block 1,234, and
-// whether a block and a proposal may be meant by it.
-func numbered(text string) (n uint64, block, proposal, ok bool) {
+// parseNumber parses text such as "7", "#7", "proposal 7" or "Block 1,234", and reports whether the number can
+// be a block height and whether it can be a proposal number.
+func parseNumber(text string) (n uint64, block, proposal, ok bool) {
 	digits, block, proposal := strings.ToLower(text), true, true
 	for _, name := range []string{"block", "proposal"} {
 		if rest, named := strings.CutPrefix(digits, name); named {
@@ -144,10 +145,10 @@ func numbered(text string) (n uint64, block, proposal, ok bool) {
 	return n, block, proposal, err == nil
 }
 
-// number looks for a block's height and a proposal's number.
+// search.number searches block heights and proposal numbers.
 func (s *search) number(text string) {
-	n, block, proposal, ok := numbered(text)
-	score := scoreExact // it alone is meant
+	n, block, proposal, ok := parseNumber(text)
+	score := scoreExact // unless the number can also be a height
 	if ok && block {
 		s.blocks("height = ?", scoreExact, int64(n))
 		score = scoreNumber
@@ -157,7 +158,8 @@ func (s *search) number(text string) {
 	}
 }
 
-// proposals adds those of a query of number and record, the newest first.
+// search.proposals runs a query and adds its rows to the search results. The query must select proposal numbers
+// and records, newest first.
 func (s *search) proposals(score float64, query string, args ...any) {
 	s.some("proposals", func(scan store.Scanner) error {
 		p, err := scanProposal(scan)
@@ -167,27 +169,26 @@ func (s *search) proposals(score float64, query string, args ...any) {
 	}, query, args...)
 }
 
-// proposalNote says how a proposal stands and what it is about: what it does, and the
-// text of its first resolution.
+// proposalNote summarizes a proposal: its status, its actions and the text of its first resolution.
 func proposalNote(p *store.ProposalRecord) string {
-	parts, said := []string{p.Status.String()}, false
+	parts, quoted := []string{p.Status.String()}, false
 	for _, a := range p.Actions {
 		part := describe.Spaced(a.ActionKind().String())
-		if r, ok := a.(*ledger.ResolutionAction); ok && !said {
-			part, said = part+" “"+beginningOf(r.Text, shownText)+"”", true
+		if r, ok := a.(*ledger.ResolutionAction); ok && !quoted {
+			part, quoted = part+" “"+excerpt(r.Text, shownText)+"”", true
 		}
 		parts = append(parts, part)
 	}
 	return strings.Join(parts, ", ")
 }
 
-// beginningOf is a text in one line, cut where it has more characters than most.
-func beginningOf(text string, most int) string {
+// excerpt returns text on one line, truncated to limit characters.
+func excerpt(text string, limit int) string {
 	runes := []rune(strings.Join(strings.Fields(text), " "))
-	if len(runes) <= most {
+	if len(runes) <= limit {
 		return string(runes)
 	}
-	return strings.TrimRight(string(runes[:most-1]), " ") + "…"
+	return strings.TrimRight(string(runes[:limit-1]), " ") + "…"
 }
 
 func (s *search) blocks(where string, score float64, args ...any) {
@@ -206,10 +207,10 @@ func plural(n int64, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// hexRange is the range of bytes whose hex has these digits at its ends.
+// hexRange matches the byte strings that have a given hex prefix and suffix.
 type hexRange struct {
 	low, high []byte
-	ends      []any // what the last bytes may be, each []byte; none for whatever they are
+	ends      []any // the possible suffixes, each a []byte; empty to match any suffix
 }
 
 func (n partialHex) bytes() (h hexRange) {
@@ -224,7 +225,7 @@ func (n partialHex) bytes() (h hexRange) {
 			ends = append(ends, string(digit)+n.ends)
 		}
 	}
-	h.low, _ = hex.DecodeString(low) // hexIn finds nothing but digits
+	h.low, _ = hex.DecodeString(low) // hexIn returns only valid hex digits
 	h.high, _ = hex.DecodeString(high)
 	for _, digits := range ends {
 		end, _ := hex.DecodeString(digits)
@@ -236,7 +237,7 @@ func (n partialHex) bytes() (h hexRange) {
 	return h
 }
 
-// where is the condition on a column of size bytes, with its parameters.
+// hexRange.where returns the SQL condition and its arguments for a column whose values are `size` bytes long.
 func (h hexRange) where(column string, size int) (string, []any) {
 	where, args := column+" >= ? AND "+column+" <= ?", []any{h.low, h.high}
 	if len(h.ends) == 0 {
@@ -246,18 +247,18 @@ func (h hexRange) where(column string, size int) (string, []any) {
 	return where + " AND substr(" + column + ", " + strconv.Itoa(behind+1) + ") IN (" + store.Marks(len(h.ends)) + ")", append(args, h.ends...)
 }
 
-// digits looks for the hashes and addresses that a text has, whole or by their ends.
+// search.digits searches for the complete and partial hashes and addresses in text.
 func (s *search) digits(text string) {
 	list := hexIn(text)
-	most := scoreExact
+	maxScore := scoreExact
 	if len(list) > 1 {
-		most = scoreNumber // any of them may be meant, one that is not here as well
+		maxScore = scoreNumber // the text has several values, so no single match is certain
 	}
 	for _, n := range list {
 		h := n.bytes()
-		s.hashes(h, min(most, scoreOf(n, crypto.HashSize)))
+		s.hashes(h, min(maxScore, scoreOf(n, crypto.HashSize)))
 		if len(n.begins) <= 2*crypto.AddressSize {
-			s.addresses(h, min(most, scoreOf(n, crypto.AddressSize)))
+			s.addresses(h, min(maxScore, scoreOf(n, crypto.AddressSize)))
 		}
 	}
 }
@@ -276,8 +277,8 @@ func (s *search) hashes(h hexRange, score float64) {
 	s.transactions("transaction", score, "SELECT t.hash, t.kind, t.code, t.memo FROM transactions t WHERE "+where+" ORDER BY t.hash", args...)
 }
 
-// transactions adds those of a query of hash, kind, code, and the text that was
-// found.
+// search.transactions runs a query and adds its rows to the search results. The query must select the hash,
+// kind, code and matched text.
 func (s *search) transactions(kind string, score float64, query string, args ...any) {
 	s.some("transactions", func(scan store.Scanner) error {
 		var h crypto.Hash
@@ -295,12 +296,12 @@ func (s *search) transactions(kind string, score float64, query string, args ...
 			label = h.String()
 		}
 		s.add(score, kind, h.String(), label, ledger.Kind(op).String()+", "+status)
-		score -= 0.001 // the newest first
+		score -= 0.001 // ranks newer transactions first
 		return nil
 	}, query, args...)
 }
 
-// addresses looks for whatever has an address.
+// search.addresses searches every kind of object that has an address.
 func (s *search) addresses(h hexRange, score float64) {
 	for _, q := range []struct {
 		kind, query, column string
@@ -323,16 +324,13 @@ func (s *search) addresses(h hexRange, score float64) {
 			if q.kind == "validator" {
 				id = "0x" + hex.EncodeToString(a[:])
 			}
-			if label == "" {
-				label = id
-			}
-			s.add(score-0.002+q.ahead, q.kind, id, label, q.kind)
+			s.add(score-0.002+q.ahead, q.kind, id, cmp.Or(label, id), q.kind)
 			return nil
 		}, q.query+" WHERE "+where+" ORDER BY "+q.column, args...)
 	}
 }
 
-// symbols looks for assets whose symbol is the text, or begins with it.
+// search.symbols searches for assets whose symbol starts with text.
 func (s *search) symbols(text string) {
 	symbol := []byte(strings.ToUpper(text))
 	if len(symbol) > ledger.MaxSymbolBytes {
@@ -342,7 +340,7 @@ func (s *search) symbols(text string) {
 		if record.Symbol == string(symbol) {
 			return scoreSymbol
 		}
-		return scoreBegins
+		return scoreTextPrefix
 	}, "SELECT asset, record FROM assets WHERE symbol >= ? AND symbol <= ? ORDER BY symbol", symbol, append(slices.Clone(symbol), 0xff))
 }
 
@@ -356,10 +354,10 @@ func (s *search) assets(score func(*store.AssetRecord) float64, query string, ar
 	}, query, args...)
 }
 
-// leastAlike is how much of the text's trigrams a name must have.
-const leastAlike = 0.4
+// minSimilarity is the fraction of the query's trigrams that a name must contain.
+const minSimilarity = 0.4
 
-// names looks for assets and members whose names are like the text.
+// search.names searches for assets and members whose names are similar to text.
 func (s *search) names(text string) {
 	var trigrams []any
 	for _, t := range store.Trigrams(text) {
@@ -372,15 +370,15 @@ func (s *search) names(text string) {
 		kind, common int64
 		key          []byte
 	}
-	const most = 20
+	const maxNames = 20
 	for _, m := range all(s.reading, "names", func(scan store.Scanner) (m match, err error) {
 		err = scan(&m.kind, &m.key, &m.common)
 		return m, err
-	}, "SELECT kind, key, count(*) FROM trigrams WHERE trigram IN ("+store.Marks(len(trigrams))+") GROUP BY kind, key ORDER BY count(*) DESC, key LIMIT ?", append(trigrams, most)...) {
-		alike := float64(m.common) / float64(len(trigrams))
-		score := scoreNameBase + 0.5*alike
+	}, "SELECT kind, key, count(*) FROM trigrams WHERE trigram IN ("+store.Marks(len(trigrams))+") GROUP BY kind, key ORDER BY count(*) DESC, key LIMIT ?", append(trigrams, maxNames)...) {
+		similarity := float64(m.common) / float64(len(trigrams))
+		score := scoreNameBase + 0.5*similarity
 		switch {
-		case alike < leastAlike:
+		case similarity < minSimilarity:
 		case m.kind == store.TrigramAsset:
 			s.assets(func(*store.AssetRecord) float64 { return score }, "SELECT asset, record FROM assets WHERE asset = ?", m.key)
 		default:
@@ -398,22 +396,8 @@ func (s *search) member(score float64, key []byte) {
 	}, "SELECT record FROM members WHERE member = ?", key)
 }
 
-// references looks for transactions with a reference that is the text, or begins
-// with it.
-func (s *search) references(text string) {
-	key := store.ReferenceKey(text)
-	if len(key) > 2*ledger.MaxReferenceBytes {
-		return
-	}
-	const query = "SELECT t.hash, t.kind, t.code, m.reference FROM movements m JOIN transactions t ON t.position = m.position WHERE "
-	s.transactions("reference", scoreReference, query+"m.reference_key = ? ORDER BY m.position DESC, m.n DESC", key)
-	s.transactions("reference", scoreBegins, query+"m.reference_key > ? AND m.reference_key <= ? ORDER BY m.reference_key, m.position, m.n",
-		key, append(slices.Clone(key), 0xff))
-}
-
-// texts looks for memos with all the words of the text, the last of which may be
-// a beginning.
-func (s *search) texts(text string) {
+// search.memos searches for memos that contain every word of text. The last word can be a prefix.
+func (s *search) memos(text string) {
 	wanted := store.Tokens(text)
 	if len(wanted) == 0 {
 		return
@@ -424,8 +408,7 @@ func (s *search) texts(text string) {
 	}
 }
 
-// resolutions looks for proposals with all the words of the text, the last of which may
-// be a beginning.
+// search.resolutions searches for proposals that contain every word of text. The last word can be a prefix.
 func (s *search) resolutions(text string) {
 	wanted := store.Tokens(text)
 	if len(wanted) == 0 {
@@ -439,7 +422,7 @@ func (s *search) resolutions(text string) {
 		query.WriteString(with + " INTERSECT ")
 		args = append(args, []byte(w))
 	}
-	if begins := []byte(wanted[last]); utf8.RuneCount(begins) < store.MinBeginning {
+	if begins := []byte(wanted[last]); utf8.RuneCount(begins) < store.MinPrefix {
 		query.WriteString(with)
 		args = append(args, begins)
 	} else {
@@ -449,7 +432,7 @@ func (s *search) resolutions(text string) {
 	s.proposals(scoreProposal, "SELECT proposal, record FROM proposals WHERE proposal IN ("+query.String()+") ORDER BY proposal DESC", args...)
 }
 
-// keyText shows a key of the state: its name, and the rest in hex.
+// keyText formats a state key as its prefix followed by hex.
 func keyText(key []byte) string {
 	name, rest, ok := strings.Cut(string(key), "/")
 	if !ok {

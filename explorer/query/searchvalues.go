@@ -12,10 +12,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// dayForms are the ways in which people write a day; of 3/4 both readings are tried.
+// dayForms are the accepted date formats. A date such as 3/4/2026 is tried in both orders.
 var dayForms = []string{time.DateOnly, "2.1.2006", "2. 1. 2006", "2/1/2006", "1/2/2006", "2 January 2006", "2. January 2006", "2 Jan 2006", "January 2, 2006", "January 2 2006", "Jan 2, 2006", "Jan 2 2006"}
 
-// day looks for the day that a text is, in UTC, if it has a block.
+// search.day parses text as a UTC date, and adds that day to the search results if it has blocks.
 func (s *search) day(text string) {
 	for _, form := range dayForms {
 		day, err := time.Parse(form, text)
@@ -30,14 +30,14 @@ func (s *search) day(text string) {
 	}
 }
 
-// sum is a number as people write one, perhaps beside an asset's symbol.
-var sum = regexp.MustCompile(`^(?:([A-Za-z][A-Za-z0-9]{0,11})\s+)?(\d[\d.,'’\s]*)(?:\s*([A-Za-z][A-Za-z0-9]{0,11}))?$`)
+// amountPattern matches a formatted number with an optional asset symbol before or after it.
+var amountPattern = regexp.MustCompile(`^(?:([A-Za-z][A-Za-z0-9]{0,11})\s+)?(\d[\d.,'’\s]*)(?:\s*([A-Za-z][A-Za-z0-9]{0,11}))?$`)
 
-// figure is a number without signs between its digits.
+// figure is a decimal number without separators.
 type figure struct{ whole, fraction string }
 
-// readings are what a number may mean: 1,234.50 and 1.234,50 are one, and 1,234 may be more
-// than a thousand or a little more than one.
+// The `readings` function returns the possible values of a formatted number. 1,234.50 and 1.234,50 are equal,
+// but the comma in 1,234 can be a thousands separator or a decimal point.
 func readings(number string) []figure {
 	digits := strings.NewReplacer("'", "", "’", "", " ", "", "\u00a0", "", "\u202f", "").Replace(strings.TrimSpace(number))
 	last := strings.LastIndexAny(digits, ".,")
@@ -56,7 +56,7 @@ func readings(number string) []figure {
 	return []figure{point}
 }
 
-// units is a reading in the smallest unit of an asset.
+// figure.units converts the number to an asset's smallest unit.
 func (r figure) units(decimals int) (a ledger.Amount, ok bool) {
 	fraction := strings.TrimRight(r.fraction, "0")
 	if len(fraction) > decimals {
@@ -67,16 +67,15 @@ func (r figure) units(decimals int) (a ledger.Amount, ok bool) {
 	return a, err == nil && !a.IsZero()
 }
 
-// amounts looks for movements of the amount that a text is, such as 1,234.50 or 1234 EUR,
-// the newest first.
+// search.amounts searches for movements of an amount such as 1,234.50 or 1234 EUR, newest first.
 func (s *search) amounts(text string) {
-	parts := sum.FindStringSubmatch(text)
+	parts := amountPattern.FindStringSubmatch(text)
 	if parts == nil || parts[1] != "" && parts[3] != "" {
 		return
 	}
 	symbol := strings.ToUpper(parts[1] + parts[3])
 	if symbol == "" && !strings.ContainsAny(parts[2], ".,") {
-		return // a height or a number
+		return // a plain integer is a height or a proposal number
 	}
 	for _, r := range readings(parts[2]) {
 		for decimals := range ledger.MaxDecimals + 1 {
@@ -87,30 +86,33 @@ func (s *search) amounts(text string) {
 	}
 }
 
-// mostMoved is how many movements of one number are looked at: those of assets with other
-// decimals are among them.
-const mostMoved = 500
+// maxAmountMatches limits how many movements a search for one amount scans. The count includes movements that
+// are then discarded because their asset has the wrong number of decimals.
+const maxAmountMatches = 500
 
-// moved adds movements of an amount in assets with these decimals and, unless it is empty,
-// this symbol.
+// search.moved adds movements whose amount equals `a` to the search results. A movement's asset must have the
+// given decimals. If symbol is not empty, the asset must also have that symbol.
 func (s *search) moved(a ledger.Amount, decimals uint8, symbol string) {
 	type movement struct {
 		hash     crypto.Hash
 		asset    AssetRef
 		kind, ms int64
+		position int64
+		n        uint32
 	}
 	list := all(s.reading, "movements of an amount", func(scan store.Scanner) (m movement, err error) {
-		err = scan(store.Bytes(m.hash[:]), store.Bytes(m.asset.Asset[:]), &m.kind, &m.ms)
+		err = scan(store.Bytes(m.hash[:]), store.Bytes(m.asset.Asset[:]), &m.kind, &m.ms, &m.position, &m.n)
 		return m, err
-	}, "SELECT t.hash, m.asset, m.type, b.time_ms FROM movements m JOIN transactions t ON t.position = m.position JOIN blocks b ON b.height = (m.position >> 20)"+
-		" WHERE m.amount = ? ORDER BY m.position DESC, m.n DESC LIMIT ?", store.AmountBytes(a), mostMoved)
-	s.more = s.more || len(list) == mostMoved
+	}, "SELECT t.hash, m.asset, m.type, b.time_ms, m.position, m.n FROM movements m JOIN transactions t ON t.position = m.position JOIN blocks b ON b.height = (m.position >> 20)"+
+		" WHERE m.amount = ? ORDER BY m.position DESC, m.n DESC LIMIT ?", store.AmountBytes(a), maxAmountMatches)
+	s.more = s.more || len(list) == maxAmountMatches
 	nameAssets(s.reading, list, func(m *movement) *AssetRef { return &m.asset })
 	for i, m := range list {
 		if m.asset.Decimals != decimals || symbol != "" && m.asset.Symbol != symbol {
 			continue
 		}
-		s.add(scoreAmount-float64(i)/1e6, "amount", m.hash.String(), describe.Decimal(a, decimals)+" "+m.asset.Symbol,
-			fmt.Sprintf("%s, %s", describe.Spaced(ledger.EventType(m.kind).Name()), describe.UTC(uint64(m.ms/1000))))
+		s.addHit(Hit{Kind: "amount", ID: m.hash.String(), Payment: paymentID(placeOf(m.position, m.ms), m.n),
+			Label: describe.Decimal(a, decimals) + " " + m.asset.Symbol, Score: scoreAmount - float64(i)/1e6,
+			Note: fmt.Sprintf("%s, %s", describe.Spaced(ledger.EventType(m.kind).Name()), describe.UTC(uint64(m.ms/1000)))})
 	}
 }

@@ -11,13 +11,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// atOnce is how many moments one query looks at.
-const atOnce = 100
+// batchSize is how many values one query looks up.
+const batchSize = 100
 
-// lookUpEach asks the same of many numbers, ascending, in few queries. Columns are
-// subqueries of one value, in which v.column1 stands for the number; args are theirs.
-// A number that stands twice is asked for once. Visit gets each number with its
-// values, of which one that is not there is nil.
+// lookUpEach evaluates subqueries once for each distinct number in an ascending list, in batches. Each column
+// is a scalar subquery in which v.column1 is the number, and args are the subqueries' arguments. visit receives
+// each number and its values, with nil for a missing value.
 func (q *reading) lookUpEach(what string, numbers []int64, columns []string, args []any, visit func(number int64, values []any) error) {
 	values, into := make([]any, len(columns)), make([]any, 1+len(columns))
 	var number int64
@@ -25,7 +24,7 @@ func (q *reading) lookUpEach(what string, numbers []int64, columns []string, arg
 	for i := range values {
 		into[1+i] = &values[i]
 	}
-	for part := range slices.Chunk(slices.Compact(slices.Clone(numbers)), atOnce) {
+	for part := range slices.Chunk(slices.Compact(slices.Clone(numbers)), batchSize) {
 		all := slices.Clone(args)
 		for _, n := range part {
 			all = append(all, n)
@@ -40,7 +39,7 @@ func (q *reading) lookUpEach(what string, numbers []int64, columns []string, arg
 	}
 }
 
-// firstsAt is firstAt for times that ascend.
+// firstsAt is firstAt for several ascending times.
 func (q *reading) firstsAt(times []ledger.UnixTime) []int64 {
 	asked := make([]int64, len(times))
 	for i, t := range times {
@@ -58,19 +57,18 @@ func (q *reading) firstsAt(times []ledger.UnixTime) []int64 {
 	for i, ms := range asked {
 		var ok bool
 		if out[i], ok = first[ms]; !ok {
-			out[i] = math.MaxInt64 // none is that late
+			out[i] = math.MaxInt64 // no block is that late
 		}
 	}
 	return out
 }
 
-// lastOf is a subquery of a column of the last row before a position, in the order
-// that is given.
+// lastOf builds a subquery that selects a column of the last row before the position v.column1.
 func lastOf(column, table, where, order string) string {
 	return "SELECT " + column + " FROM " + table + " WHERE " + where + " AND position < v.column1 ORDER BY " + order + " LIMIT 1"
 }
 
-// balancesBefore are what an account had of an asset before positions that ascend.
+// balancesBefore returns an account's balance of an asset before each of the ascending positions.
 func (q *reading) balancesBefore(account, asset crypto.Address, ends []int64) map[int64]BalancePoint {
 	out := map[int64]BalancePoint{}
 	const where, order = "account = ? AND asset = ?", "position DESC, n DESC, side DESC"
@@ -78,7 +76,7 @@ func (q *reading) balancesBefore(account, asset crypto.Address, ends []int64) ma
 	q.lookUpEach("balances", ends, columns, []any{account[:], asset[:], account[:], asset[:]}, func(end int64, values []any) error {
 		var b BalancePoint
 		if values[0] == nil {
-			return nil // nothing yet
+			return nil // the account had no balance yet
 		}
 		err := errors.Join(store.Amount(&b.Available).Scan(values[0]), store.Amount(&b.Held).Scan(values[1]))
 		b.Total, _ = b.Available.Add(b.Held)
@@ -88,7 +86,7 @@ func (q *reading) balancesBefore(account, asset crypto.Address, ends []int64) ma
 	return out
 }
 
-// suppliesBefore are an asset's supplies before positions that ascend.
+// suppliesBefore returns an asset's supply before each of the ascending positions.
 func (q *reading) suppliesBefore(asset crypto.Address, ends []int64) map[int64]ledger.Amount {
 	out := map[int64]ledger.Amount{}
 	columns := []string{lastOf("supply", "supplies", "asset = ?", "position DESC, n DESC")}

@@ -10,20 +10,20 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// AsOf identifies the last block that an answer reflects.
+// AsOf identifies the last block that a result reflects.
 type AsOf struct {
-	Height      uint64 `json:"height" doc:"The last block that the answer reflects"`
+	Height      uint64 `json:"height" doc:"The last block that the response reflects"`
 	Time        uint64 `json:"time" doc:"The time of that block; 0 if the index is empty"`
-	Provisional bool   `json:"provisional,omitempty" doc:"True if no indexed block is later than a requested time, so that later blocks can change the answer"`
+	Provisional bool   `json:"provisional,omitempty" doc:"True if the index has no block after the requested time yet, so the response can still change"`
 }
 
-// Stamp is embedded in answers that can change from block to block. Reader sets it on
-// lists, statements and answers for a Moment. It is zero on the items of a list.
+// Stamp is embedded in results that can change from block to block. Reader sets it on
+// lists, statements and results for a Moment. It is zero on the items of a list.
 type Stamp struct {
 	AsOf AsOf `json:"asOf,omitzero"`
 }
 
-// Stamped gives access to the Stamp of any answer that embeds one.
+// Stamped gives access to the Stamp of any result that embeds one.
 func (s *Stamp) Stamped() *AsOf { return &s.AsOf }
 
 // snapshot is one read transaction. It belongs to one goroutine.
@@ -31,7 +31,7 @@ type snapshot struct {
 	v           store.Read
 	head        ledger.Height // the node's height when the request arrived
 	tip         *AsOf         // the newest indexed block; nil until it is read
-	provisional bool          // a query named a time that no block has passed
+	provisional bool          // a query asked for a time at or after the newest indexed block
 }
 
 // snapshotKey is the context key of a *snapshot.
@@ -40,20 +40,19 @@ type snapshotKey struct{}
 // catchUpTimeout bounds how long a request waits for blocks that are being indexed.
 const catchUpTimeout = 2 * time.Second
 
-// Together answers all queries that use ask's context from one commit. The queries must
-// be sequential. On a busy chain the index always trails the node slightly, so if ask
-// fails with a *NotIndexedError, Together waits briefly for the node's blocks and calls
-// ask once more.
-func (r *Reader) Together(ctx context.Context, ask func(context.Context) error) error {
+// Reader.Together serves all queries that use f's context from one database snapshot. The queries must be
+// sequential. On a busy chain the index always trails the node slightly, so if f fails with a *NotIndexedError,
+// Together waits briefly for the node's blocks and calls f once more.
+func (r *Reader) Together(ctx context.Context, f func(context.Context) error) error {
 	if ctx.Value(snapshotKey{}) != nil {
-		return ask(ctx)
+		return f(ctx)
 	}
 	var head ledger.Height
 	if r.follower != nil {
 		head = r.follower.Head()
 	}
 	read := func(v store.Read) error {
-		return ask(context.WithValue(ctx, snapshotKey{}, &snapshot{v: v, head: head}))
+		return f(context.WithValue(ctx, snapshotKey{}, &snapshot{v: v, head: head}))
 	}
 	err := r.db.View(ctx, read)
 	if behind, ok := errors.AsType[*NotIndexedError](err); !ok || behind.Tip.Height >= uint64(head) || r.follower.Problem() != "" {
@@ -67,14 +66,14 @@ func (r *Reader) Together(ctx context.Context, ask func(context.Context) error) 
 	return r.db.View(ctx, read)
 }
 
-// AsOf returns the newest indexed block. Within Together, it describes the answers given
-// so far that have no Stamp.
+// AsOf returns the newest indexed block. Queries in the same Together call also reflect this block, unless the
+// Stamp of a query's result gives a different height.
 func (r *Reader) AsOf(ctx context.Context) (AsOf, error) {
-	return glance(ctx, r, func(q *reading) AsOf { return q.stamp(math.MaxInt64).AsOf })
+	return peek(ctx, r, func(q *reading) AsOf { return q.stamp(math.MaxInt64).AsOf })
 }
 
-// newest returns the last block that the answer may reflect: the block that its cursor
-// is pinned to, or else the newest indexed block.
+// newest returns the last block that the query's result may reflect. If the page cursor is pinned to a block,
+// newest returns that block. Otherwise it returns the newest indexed block.
 func (q *reading) newest() AsOf {
 	if q.pinned != nil {
 		return *q.pinned
@@ -89,11 +88,11 @@ func (q *reading) newest() AsOf {
 // indexedBlock fails with ErrNotFound if the height is not indexed.
 func (q *reading) indexedBlock(height ledger.Height) AsOf {
 	at := AsOf{Height: uint64(height)}
-	q.row("a block", "SELECT time_ms / 1000 FROM blocks WHERE height = ?", []any{int64(height)}, &at.Time)
+	q.row("block", "SELECT time_ms / 1000 FROM blocks WHERE height = ?", []any{int64(height)}, &at.Time)
 	return at
 }
 
-// stamp describes an answer that reflects the positions before end.
+// stamp returns the Stamp of a result that reflects all chain positions before `end`.
 func (q *reading) stamp(end int64) Stamp {
 	at := q.newest()
 	if height := store.Position(max(end-1, 0)).Height(); uint64(height) < at.Height {
@@ -103,12 +102,12 @@ func (q *reading) stamp(end int64) Stamp {
 	return Stamp{at}
 }
 
-// pin makes every page of a list reflect the same block as its first page. It must be
-// the first call of a reading, and returns p with the list's plain cursor. The caller
-// must ignore everything from q.end() on.
+// pin makes every page of a list reflect the same block as its first page. Call it before any other method of
+// q. It returns p with the height removed from its cursor. The caller must ignore all positions at or after
+// q.end().
 //
-// A cursor from release 0.2.0 or earlier has no height. It keeps its behaviour: it and
-// its successors read the newest block.
+// A cursor from release 0.2.0 or earlier has no height. With such a cursor, each remaining page of the list
+// reflects the newest block.
 func (q *reading) pin(p Page) Page {
 	height, plain, ok := splitPinned(p.Cursor)
 	q.pinNext = ok || p.Cursor == ""
@@ -116,17 +115,18 @@ func (q *reading) pin(p Page) Page {
 		return p
 	}
 	if uint64(height) > q.newest().Height {
-		q.fail(&InvalidError{"cursor", "it names a block that this explorer has not indexed; retry later, or request the first page again"})
+		q.fail(&InvalidError{"cursor", "refers to a block that this explorer has not indexed; retry later, or request the first page again"})
 	}
 	at := q.indexedBlock(height)
 	q.pinned, p.Cursor = &at, plain
 	return p
 }
 
-// outdated reports whether blocks were indexed after the pinned block.
+// reading.outdated reports whether blocks were indexed after the pinned block.
 func (q *reading) outdated() bool { return q.pinned != nil && q.pinned.Height < q.tip.Height }
 
-// end returns the first position that the answer must ignore; math.MaxInt64 if none.
+// reading.end returns the first chain position that the result must ignore, or math.MaxInt64 if there is no
+// limit.
 func (q *reading) end() int64 {
 	if !q.outdated() {
 		return math.MaxInt64

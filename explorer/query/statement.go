@@ -1,59 +1,79 @@
 package query
 
 import (
+	"cmp"
 	"context"
+	"iter"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// StatementFilter chooses a statement. Times are block times: From included, To not;
-// To nil is now, From nil the beginning.
+// StatementFilter selects a statement. From is an inclusive block time and defaults to genesis. To
+// is exclusive and defaults to now.
 type StatementFilter struct {
 	Account, Asset crypto.Address
 	From, To       *ledger.UnixTime
+	// SumUpTo is the largest number of lines for which the statement has totals, at most MaxSummedLines.
+	SumUpTo int
 }
 
-// Statement is what moved a balance in a period. Opening and closing are those of
-// the whole period, on every page; lines go from the oldest, or the newest.
+// Statement lists the changes to a balance in a period. Every page has the opening and closing
+// balances and the totals of the whole period.
 type Statement struct {
 	Stamp
 	Account crypto.Address `json:"account"`
 	AssetRef
-	From    uint64          `json:"from"`   // of the period, block times
-	To      uint64          `json:"to"`     // its end, not included; 0 for none
-	Newest  uint64          `json:"newest"` // the time of the newest block, which the closing balance reaches where the period is not over
-	Opening BalancePoint    `json:"opening"`
-	Closing BalancePoint    `json:"closing"`
-	Items   []StatementLine `json:"items"`
-	Next    *string         `json:"next"`
+	From    uint64           `json:"from"`   // the start of the period, inclusive
+	To      uint64           `json:"to"`     // the end of the period, exclusive; 0 if open-ended
+	Newest  uint64           `json:"newest"` // the newest block's time; if the period has not ended, Closing is the balance at this time
+	Opening BalancePoint     `json:"opening"`
+	Closing BalancePoint     `json:"closing"`
+	Totals  *StatementTotals `json:"totals" doc:"The totals of the whole period; null if it has more than 100,000 lines"`
+	Items   []StatementLine  `json:"items"`
+	Next    *string          `json:"next"`
 }
 
-// Over tells whether the period has ended, so that its closing balance is final.
+// Statement.Over reports whether the period has ended, so that its closing balance is final.
 func (s *Statement) Over() bool { return s.To > 0 && s.To <= s.Newest }
 
-// StatementLine is one movement as the account sees it.
+// StatementLine is one movement from the account's point of view.
 type StatementLine struct {
+	ID      string `json:"id" doc:"The payment ID. A payment to oneself has two lines with the same payment ID"`
+	EntryID string `json:"entryId" doc:"The payment ID and the side, which is unique among the lines of all statements"`
 	Place
-	Order        uint32          `json:"order"`
-	Hash         *crypto.Hash    `json:"hash"`
-	Type         string          `json:"type"`
-	Side         string          `json:"side"`         // in, out, hold (available to held), unhold (held to available) or heldOut (from held, to another)
-	Counterparty *crypto.Address `json:"counterparty"` // null for an issue or redemption
-	Amount       ledger.Amount   `json:"amount"`
-	Reference    string          `json:"reference"`
-	Memo         string          `json:"memo"`      // of its transaction
-	Available    ledger.Amount   `json:"available"` // after it
-	Held         ledger.Amount   `json:"held"`
+	Order         uint32          `json:"order"`
+	Hash          *crypto.Hash    `json:"hash"`
+	Type          string          `json:"type"`
+	Side          string          `json:"side"`         // in, out, hold (available to held), unhold (held to available) or heldOut (held to another account)
+	Counterparty  *crypto.Address `json:"counterparty"` // null for an issue or redemption
+	Amount        ledger.Amount   `json:"amount"`
+	Reference     string          `json:"reference"`
+	HoldReference string          `json:"holdReference"` // as in Movement
+	Memo          string          `json:"memo"`          // the transaction's memo
+	Available     ledger.Amount   `json:"available"`     // the balance after the movement
+	Held          ledger.Amount   `json:"held"`
+	Partial       bool            `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'memo' is then empty"`
 }
 
-// sideNames are the sides of entries, by their numbers.
+// StatementLine.ShownReference returns the line's own reference, or else its hold's.
+func (l StatementLine) ShownReference() string { return cmp.Or(l.Reference, l.HoldReference) }
+
+// Credit reports whether the line increases the total balance.
+func (l StatementLine) Credit() bool { return l.Side == "in" }
+
+// Debit reports whether the line decreases the total balance. Placing or releasing a hold is neither a credit nor
+// a debit.
+func (l StatementLine) Debit() bool { return l.Side == "out" || l.Side == "heldOut" }
+
+// sideNames maps entries.side to its JSON name.
 var sideNames = [...]string{"out", "in", "hold", "unhold", "heldOut"}
 
-// Statement is what moved an account's balance of one asset in a period.
+// Statement returns a page of an account's statement for one asset.
 func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Statement, error) {
 	return view(ctx, r, func(q *reading) *Statement {
+		q.requireOwn(f.Account)
 		p := q.pin(p)
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
@@ -61,11 +81,39 @@ func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Sta
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		shown := page(q, l, p, scanLine)
 		s.Stamp, s.Items, s.Next = shown.Stamp, shown.Items, shown.Next
+		q.hideMemos(s.Items)
+		if f.SumUpTo > 0 {
+			s.Totals = q.statementTotals(f, l.span)
+		}
 		return s
 	})
 }
 
-// period finds the positions of a period, and what was at its ends.
+// StatementLines yields the lines of `first` and of all later pages, and stops after an error. `first` must be an
+// ascending page of the statement f. Each later page is read in a separate transaction, pinned to the same block,
+// so that a slow consumer holds no database connection. Do not iterate inside Together.
+func (r *Reader) StatementLines(ctx context.Context, f StatementFilter, first *Statement) iter.Seq2[*StatementLine, error] {
+	ctx, f.SumUpTo = context.WithValue(ctx, snapshotKey{}, nil), 0
+	return func(yield func(*StatementLine, error) bool) {
+		for part := first; ; {
+			for i := range part.Items {
+				if !yield(&part.Items[i], nil) {
+					return
+				}
+			}
+			if part.Next == nil {
+				return
+			}
+			var err error
+			if part, err = r.Statement(ctx, f, Page{Limit: MaxLimit, Ascending: true, Cursor: *part.Next}); err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+	}
+}
+
+// period sets the statement's bounds and balances, and returns the period's positions.
 func (s *Statement) period(q *reading, f StatementFilter) span {
 	start, end := int64(0), q.end()
 	if f.From != nil {
@@ -86,13 +134,13 @@ func (s *Statement) period(q *reading, f StatementFilter) span {
 	return span{start, end - 1}
 }
 
-// lines are the entries, each with a number that tells it from others of its place: of the
-// two that a payment to oneself has, each is a line.
+// The `lines` subquery gives each entry a number within its chain position, so that the two entries of a
+// payment to oneself become separate statement lines.
 const lines = "(SELECT *, n * 8 + side AS line FROM entries) e"
 
 func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	var side uint64
-	var memo *string // NULL where no transaction did it
+	var memo *string // NULL for a block-level movement
 	m, err := scanMovement(func(into ...any) error {
 		return scan(append([]any{&side, store.Amount(&line.Available), store.Amount(&line.Held), &memo}, into...)...)
 	})
@@ -100,55 +148,56 @@ func scanLine(scan store.Scanner) (line StatementLine, err error) {
 		return line, err
 	}
 	if side >= uint64(len(sideNames)) {
-		return line, errDamaged
+		return line, errCorrupt
 	}
 	line.Place, line.Order, line.Hash, line.Type, line.Amount, line.Reference = m.Place, m.Order, m.Hash, m.Type, m.Amount, m.Reference
 	if memo != nil {
 		line.Memo = *memo
 	}
 	line.Side, line.Counterparty = sideNames[side], m.To
-	if sideNames[side] == "in" {
+	line.ID, line.EntryID, line.HoldReference = m.ID, m.ID+"-"+line.Side, m.HoldReference
+	if line.Credit() {
 		line.Counterparty = m.From
 	}
 	return line, nil
 }
 
-// BalanceSeries is a balance over time, at most points samples, evenly spread,
-// each what held at its time.
+// BalanceSeries samples a balance at up to s.Points evenly spaced times.
 func (r *Reader) BalanceSeries(ctx context.Context, account, asset crypto.Address, s Span) ([]BalancePoint, error) {
 	return view(ctx, r, func(q *reading) []BalancePoint {
+		q.requireOwn(account)
 		q.known(asset)
 		times, ends := q.samples(s)
-		had := q.balancesBefore(account, asset, ends)
+		balances := q.balancesBefore(account, asset, ends)
 		points := make([]BalancePoint, len(times))
 		for i, end := range ends {
-			points[i] = had[end]
+			points[i] = balances[end]
 			points[i].Time = times[i]
 		}
 		return points
 	})
 }
 
-// samples are the times of a series, ascending, and the first position after each.
+// reading.samples returns the sample times in ascending order, and the first chain position after each time.
 func (q *reading) samples(s Span) (times []uint64, ends []int64) {
 	points := s.Points
 	switch {
 	case points == 0:
 		points = 100
 	case points < 1 || points > MaxPoints:
-		q.fail(&InvalidError{"points", "it is from 1 to 400"})
+		q.fail(&InvalidError{"points", "must be from 1 to 400"})
 	}
 	q.requireBefore(&s.From)
 	if s.To > 0 {
 		q.requireThrough(s.To)
 	}
 	var begin, now ledger.UnixTime
-	there := q.find("the chain's times", "SELECT (SELECT time_ms FROM blocks ORDER BY height LIMIT 1) / 1000, (SELECT time_ms FROM blocks ORDER BY height DESC LIMIT 1) / 1000 FROM progress WHERE id = 1", nil, &begin, &now)
+	found := q.find("the chain's times", "SELECT (SELECT time_ms FROM blocks ORDER BY height LIMIT 1) / 1000, (SELECT time_ms FROM blocks ORDER BY height DESC LIMIT 1) / 1000 FROM progress WHERE id = 1", nil, &begin, &now)
 	from, to := max(s.From, begin), s.To
 	if to == 0 || to > now {
 		to = now
 	}
-	if !there || from > to {
+	if !found || from > to {
 		return nil, nil
 	}
 	points = int(min(uint64(points), uint64(to-from)+1))
@@ -163,15 +212,15 @@ func (q *reading) samples(s Span) (times []uint64, ends []int64) {
 	return times, q.firstsAt(after)
 }
 
-// SupplySeries is the supply of an asset over time, as BalanceSeries is a balance.
+// SupplySeries samples an asset's supply at up to s.Points evenly spaced times.
 func (r *Reader) SupplySeries(ctx context.Context, asset crypto.Address, s Span) ([]SupplyPoint, error) {
 	return view(ctx, r, func(q *reading) []SupplyPoint {
 		q.known(asset)
 		times, ends := q.samples(s)
-		was := q.suppliesBefore(asset, ends)
+		supplies := q.suppliesBefore(asset, ends)
 		points := make([]SupplyPoint, len(times))
 		for i, end := range ends {
-			points[i] = SupplyPoint{times[i], was[end]}
+			points[i] = SupplyPoint{times[i], supplies[end]}
 		}
 		return points
 	})

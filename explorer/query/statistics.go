@@ -9,16 +9,16 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Difference is something that the index and the node's proven state told otherwise.
+// Difference is a mismatch between the index and the node's proven state.
 type Difference struct {
 	ID       int64  `json:"id"`
-	Time     uint64 `json:"time"`     // when it was found, on this machine's clock
-	Height   uint64 `json:"height"`   // of the state
+	Time     uint64 `json:"time"`     // when it was found, by the local clock
+	Height   uint64 `json:"height"`   // the height of the compared state
 	Subject  string `json:"subject"`  // balance, asset or account
-	Key      string `json:"key"`      // the state's key, as text or 0x hex
-	Index    string `json:"index"`    // what the index says
-	Proven   string `json:"proven"`   // what the proof says
-	Resolved bool   `json:"resolved"` // a later comparison found none
+	Key      string `json:"key"`      // the state key, as text or 0x hex
+	Index    string `json:"index"`    // the indexed value
+	Proven   string `json:"proven"`   // the proven value
+	Resolved bool   `json:"resolved"` // the values matched in a later comparison
 }
 
 // The periods of statistics.
@@ -28,30 +28,30 @@ const (
 	Day    = "day"
 )
 
-// StatisticsFilter chooses periods. To nil is now.
+// StatisticsFilter selects periods. To defaults to now.
 type StatisticsFilter struct {
 	Period   string           // minute, hour or day
-	From, To *ledger.UnixTime // the period's start, both included; the newest are kept where there are more than MaxBuckets
-	Newest   int              // at most so many, the newest; 0 is MaxBuckets
+	From, To *ledger.UnixTime // inclusive bounds on the period's start
+	Newest   int              // how many of the newest periods to return; MaxBuckets is the default and the maximum
 }
 
-// Statistic is what happened in a period.
+// Statistic summarizes the blocks of one period.
 type Statistic struct {
-	Start         uint64  `json:"start"` // of the period
+	Start         uint64  `json:"start"`
 	Seconds       uint64  `json:"seconds"`
 	Blocks        uint64  `json:"blocks"`
 	Transactions  uint64  `json:"transactions"`
-	Refused       uint64  `json:"refused"` // of them
+	Refused       uint64  `json:"refused"` // number of refused transactions
 	Transfers     uint64  `json:"transfers"`
-	SizeBytes     uint64  `json:"sizeBytes"` // of all blocks
+	SizeBytes     uint64  `json:"sizeBytes"` // total size of the blocks
 	MaxSizeBytes  uint64  `json:"maxSizeBytes"`
 	MeanSizeBytes float64 `json:"meanSizeBytes"`
-	IntervalMs    float64 `json:"intervalMs"` // mean time between blocks; the first has none before it
+	IntervalMs    float64 `json:"intervalMs"` // mean time between blocks, excluding block 1
 	MaxIntervalMs uint64  `json:"maxIntervalMs"`
 	TxsPerSecond  float64 `json:"transactionsPerSecond"` // over the whole period
 }
 
-// Totals are counts of everything.
+// Totals are counts for the whole network.
 type Totals struct {
 	Stamp
 	Blocks       uint64 `json:"blocks"`
@@ -62,7 +62,7 @@ type Totals struct {
 	Assets       uint64 `json:"assets"`
 	Members      uint64 `json:"members"`
 	Proposals    uint64 `json:"proposals"`
-	Holds        uint64 `json:"holds"` // open
+	Holds        uint64 `json:"holds"` // open holds only
 	SizeBytes    uint64 `json:"sizeBytes"`
 }
 
@@ -70,12 +70,12 @@ var periods = map[string]int64{Minute: 60, Hour: 3600, Day: 86400}
 
 const statisticColumns = "start, seconds, blocks, transactions, refused, transfers, size_bytes, max_size_bytes, interval_ms, max_interval_ms"
 
-// Statistics are the network's figures, one for each period that has a block,
-// ascending, at most MaxBuckets.
+// Statistics returns one entry for each period that contains a block, oldest first, up to
+// MaxBuckets entries.
 func (r *Reader) Statistics(ctx context.Context, f StatisticsFilter) ([]Statistic, error) {
 	seconds, ok := periods[f.Period]
 	if !ok {
-		return nil, &InvalidError{"period", "it is minute, hour or day"}
+		return nil, &InvalidError{"period", "must be minute, hour or day"}
 	}
 	from, to := int64(0), int64(math.MaxInt64)
 	if f.From != nil {
@@ -84,16 +84,16 @@ func (r *Reader) Statistics(ctx context.Context, f StatisticsFilter) ([]Statisti
 	if f.To != nil {
 		to = int64(min(uint64(*f.To), math.MaxInt64))
 	}
-	most := MaxBuckets
+	limit := MaxBuckets
 	if f.Newest > 0 {
-		most = min(most, f.Newest)
+		limit = min(limit, f.Newest)
 	}
 	return view(ctx, r, func(q *reading) []Statistic {
 		q.requirePeriod(f.From, f.To)
-		var first uint64 // the period of block 1, which no interval lies before
+		var first uint64 // the period of block 1, which has no preceding interval
 		q.find("the first statistics", "SELECT start FROM statistics WHERE seconds = ? ORDER BY start LIMIT 1", []any{seconds}, &first)
 		out := all(q, "statistics", func(scan store.Scanner) (Statistic, error) { return scanStatistic(scan, first) },
-			"SELECT "+statisticColumns+" FROM statistics WHERE seconds = ? AND start >= ? AND start <= ? ORDER BY start DESC LIMIT ?", seconds, from, to, most)
+			"SELECT "+statisticColumns+" FROM statistics WHERE seconds = ? AND start >= ? AND start <= ? ORDER BY start DESC LIMIT ?", seconds, from, to, limit)
 		slices.Reverse(out)
 		return out
 	})
@@ -112,8 +112,7 @@ func scanStatistic(scan store.Scanner, first uint64) (s Statistic, err error) {
 	return s, err
 }
 
-// Totals are the numbers of what there is.
-// Cost: a row for each day of the chain.
+// Totals returns the network's totals. It reads one row for each day of the chain.
 func (r *Reader) Totals(ctx context.Context) (*Totals, error) {
 	return view(ctx, r, func(q *reading) *Totals {
 		t := &Totals{}
@@ -133,8 +132,7 @@ func (r *Reader) Totals(ctx context.Context) (*Totals, error) {
 	})
 }
 
-// Differences are where the index and the node's proven state did not agree,
-// the newest first.
+// Differences lists the mismatches between the index and the node's proven state, newest first.
 func (r *Reader) Differences(ctx context.Context, p Page) (*List[Difference], error) {
 	p.Ascending = false
 	l := &list{letter: 'd', what: "differences", from: "differences", where: "1 = 1", numbers: []string{"id"}, span: everything,

@@ -12,17 +12,17 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TransactionFilter chooses transactions. What is left nil does not matter. Height,
-// Account, Sender, Kind and Refused (or a Code above 0) choose which index is read,
-// the first of them in this order; with Account, Sender or several, pages may be short.
+// TransactionFilter selects transactions; unset fields match everything. The query uses the first
+// index that applies: Height, Account, Sender, Kind, or Refused (or a non-zero Code). If Account, Sender or
+// several fields are set, a page can have fewer items than its limit.
 type TransactionFilter struct {
 	Height   *ledger.Height
-	Account  *crypto.Address // who sent it or is in its events: an account, member or hold
+	Account  *crypto.Address // the sender, or an account, member or hold that its events mention
 	Sender   *crypto.Address
 	Kind     string           // as in Transaction.Kind
-	Refused  *bool            // refused ones only, or applied ones only
-	Code     *ledger.Code     // with this result
-	From, To *ledger.UnixTime // block times, both included
+	Refused  *bool            // true selects refused transactions, false applied ones
+	Code     *ledger.Code     // the result code
+	From, To *ledger.UnixTime // inclusive block times
 }
 
 // Transaction is a committed transaction.
@@ -39,13 +39,14 @@ type Transaction struct {
 	Message   string         `json:"message"`  // the code's meaning; empty when applied
 	Memo      string         `json:"memo"`
 	SizeBytes uint64         `json:"sizeBytes"`
-	Events    uint64         `json:"events"`    // how many it has
-	Movements uint64         `json:"movements"` // of which move an asset
-	// First is its first movement, for lists that say who moved what to whom.
-	First *Movement `json:"first"`
+	Events    uint64         `json:"events"`    // number of events
+	Movements uint64         `json:"movements"` // number of events that move an asset
+	// First is the transaction's first movement. Transaction lists show it as a summary.
+	First   *Movement `json:"first"`
+	Partial bool      `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction. The events, their counts and 'first' then cover only the key's accounts, and the memo, size, raw bytes, body, body hash, signers and validUntil are empty or 0"`
 }
 
-// TransactionDetail is all of a transaction.
+// TransactionDetail is a transaction with its signers, raw bytes and events.
 type TransactionDetail struct {
 	Transaction
 	BodyHash   crypto.Hash      `json:"bodyHash"`
@@ -53,31 +54,32 @@ type TransactionDetail struct {
 	ValidUntil uint64           `json:"validUntil"`
 	Signers    []crypto.Address `json:"signers"`
 	Raw        wire.Bytes       `json:"raw"`
-	Body       *ledger.Body     `json:"body"` // decoded; null where the bytes were at fault
+	Body       *ledger.Body     `json:"body"` // null if the bytes cannot be decoded
 	EventList  []Event          `json:"eventList"`
 }
 
-// transactionColumns are of t, its block b and its first movement m.
+// transactionColumns selects from a transaction t, its block b and its first movement m.
 const (
 	transactionColumns = "t.position, b.time_ms, t.hash, t.sender, t.nonce, t.kind, t.envelope, t.code, t.size_bytes, t.events, t.movements, t.memo, " + firstColumns
-	firstColumns       = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference"
+	firstColumns       = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference, coalesce(m.hold_reference, '')"
 	transactionJoins   = "JOIN blocks b ON b.height = (t.position >> 20) LEFT JOIN movements m ON m.position = t.position AND m.n = t.first_movement"
 )
 
-// movementRow is a movement as it is read, perhaps not there.
+// movementRow is a scanned movement. Its fields are nil if an outer join found none.
 type movementRow struct {
 	n, kind            *int64
 	asset              *crypto.Address
 	payer, payee, hold *crypto.Address
 	amount             []byte
 	reference          *string
+	holdReference      string
 }
 
 func (m *movementRow) into() []any {
-	return []any{&m.n, &m.kind, address{&m.asset}, address{&m.payer}, address{&m.payee}, &m.amount, address{&m.hold}, &m.reference}
+	return []any{&m.n, &m.kind, address{&m.asset}, address{&m.payer}, address{&m.payee}, &m.amount, address{&m.hold}, &m.reference, &m.holdReference}
 }
 
-// movement is nil where there is none. The asset's symbol is filled in by name.
+// movement converts the row, or returns nil if it is empty. nameAssets adds the asset's symbol.
 func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 	if m.n == nil || m.kind == nil || m.asset == nil || m.reference == nil {
 		return nil
@@ -87,8 +89,8 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 		return nil
 	}
 	return &Movement{
-		Place: place, Order: uint32(*m.n), Hash: hash, Type: ledger.EventType(*m.kind).Name(), AssetRef: AssetRef{Asset: *m.asset},
-		From: m.payer, To: m.payee, Amount: value, Reference: *m.reference, Hold: m.hold,
+		ID: paymentID(place, uint32(*m.n)), Place: place, Order: uint32(*m.n), Hash: hash, Type: ledger.EventType(*m.kind).Name(), AssetRef: AssetRef{Asset: *m.asset},
+		From: m.payer, To: m.payee, Amount: value, Reference: *m.reference, Hold: m.hold, HoldReference: m.holdReference,
 	}
 }
 
@@ -99,7 +101,7 @@ func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 	if err := scan(append(into, first.into()...)...); err != nil {
 		return t, err
 	}
-	t.Nonce = uint64(nonce) // above 2^63 in what is at fault
+	t.Nonce = uint64(nonce) // can exceed 2^63 in an invalid transaction
 	t.Place, t.Kind, t.Envelope = placeOf(position, ms), ledger.Kind(kind).String(), ledger.Envelope(envelope).String()
 	t.Status = "applied"
 	info := ledger.Code(t.Code).Info()
@@ -116,12 +118,13 @@ func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) 
 	return view(ctx, r, func(q *reading) *List[Transaction] {
 		p := q.pin(p)
 		out := page(q, q.transactionList(f), p, scanTransaction)
+		q.restrictTransactions(out.Items)
 		nameAssets(q, out.Items, (*Transaction).asset)
 		return out
 	})
 }
 
-// asset is what its first movement is of; nil where it has none.
+// asset returns the asset of the first movement, or nil if there is no movement.
 func (t *Transaction) asset() *AssetRef {
 	if t.First == nil {
 		return nil
@@ -135,37 +138,39 @@ func (q *reading) transactionList(f TransactionFilter) *list {
 		joins: "JOIN transactions t ON t.position = d.position " + transactionJoins}
 	if f.Height != nil {
 		if uint64(*f.Height) > ledger.MaxJSONInteger>>20 {
-			q.fail(&InvalidError{"height", "no block has it"})
+			q.fail(&InvalidError{"height", "is too large for a block height"})
 		}
-		q.indexedBlock(*f.Height) // an empty list would claim that the block has no transactions
+		q.indexedBlock(*f.Height) // fail if it is not indexed: an empty list would imply an empty block
 		l.span.low = max(l.span.low, int64(store.OwnAt(*f.Height)))
 		l.span.high = min(l.span.high, int64(store.OwnAt(*f.Height+1))-1)
 	}
-	// Of several conditions the first has an index; the others choose among what it gives.
-	along := f.Height != nil
+	// The first condition uses an index, and the others filter its rows. "+ 0" stops the query planner from
+	// starting with their indexes instead.
+	hasIndex := f.Height != nil
 	choose := func(indexed, condition string, args ...any) {
-		if along {
+		if hasIndex {
 			l.only(condition, args...)
 			return
 		}
-		l.where, l.args, along = indexed, args, true
+		l.where, l.args, hasIndex = indexed, args, true
 	}
-	if f.Account != nil {
-		l.from, l.where, l.args, l.sparse, along = "subjects", "subject = ?", []any{f.Account[:]}, true, true
-	}
+	l.accounts = q.scope(f.Account)
 	if f.Sender != nil {
-		if f.Account == nil {
-			l.from, l.where, l.args, along = "subjects", "subject = ?", []any{f.Sender[:]}, true
+		if f.Account == nil && q.binding().Allows(*f.Sender) {
+			l.accounts = []crypto.Address{*f.Sender}
 		}
 		l.only("t.sender = ?", f.Sender[:])
 	}
+	if l.accounts != nil {
+		l.from, l.selects, l.where, l.sparse, hasIndex = "subjects", "position", "subject = ?", true, true
+	}
 	if f.Kind != "" {
-		choose("kind = ?", "t.kind = ?", q.kind(f.Kind))
+		choose("kind = ?", "t.kind + 0 = ?", q.kind(f.Kind))
 	}
 	if f.Code != nil && *f.Code != ledger.Applied {
-		choose("code <> 0 AND code = ?", "t.code = ?", int64(*f.Code))
+		choose("code <> 0 AND code = ?", "t.code + 0 = ?", int64(*f.Code))
 	} else if f.Refused != nil && *f.Refused {
-		choose("code <> 0", "t.code <> 0")
+		choose("code <> 0", "t.code + 0 <> 0")
 	}
 	if f.Refused != nil && !*f.Refused || f.Code != nil && *f.Code == ledger.Applied {
 		l.only("t.code = 0")
@@ -173,42 +178,46 @@ func (q *reading) transactionList(f TransactionFilter) *list {
 	return l
 }
 
-// kind finds a kind by its name.
+// reading.kind returns the number of the transaction kind with the given name.
 func (q *reading) kind(name string) int64 {
 	i := slices.Index(ledger.KindNames(), name)
 	switch {
 	case name == "unknown":
 		return 0
 	case i < 0:
-		q.fail(&InvalidError{"kind", "there is no kind of transaction of this name"})
+		q.fail(&InvalidError{"kind", "is not a known transaction kind"})
 		return 0
 	}
 	return int64(ledger.Kinds()[i])
 }
 
-// Transaction is one transaction with its raw bytes, body and the first
-// MaxEvents of its events. One that spent no nonce may stand in the chain
-// again; then it is where its nonce was spent, or else the first.
+// Transaction returns a transaction with its raw bytes, body and first MaxEvents events. See
+// findTransaction for a transaction that was included more than once.
 func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*TransactionDetail, error) {
 	return view(ctx, r, func(q *reading) *TransactionDetail {
 		position := q.findTransaction(hash)
-		d := one(q, "a transaction", scanDetail,
+		d := one(q, "transaction", scanDetail,
 			"SELECT t.body_hash, b.hash, t.valid_until, t.signers, t.raw, "+transactionColumns+" FROM transactions t "+transactionJoins+" WHERE t.position = ?", int64(position))
 		nameAssets(q, []Transaction{d.Transaction}, (*Transaction).asset)
-		d.Body = q.body(d)
-		d.EventList = q.eventsAt(position, Page{Limit: MaxEvents, Ascending: true}).Items
+		if net := q.network(); q.err == nil {
+			d.Body = decodeBody(net, d.Sender, d.Raw)
+		}
+		if q.restrictDetail(d); !d.Partial {
+			d.EventList = q.eventsAt(position, Page{Limit: MaxEvents, Ascending: true}).Items
+		}
 		return d
 	})
 }
 
-// findTransaction finds the place of a transaction: where its nonce was spent, or
-// else the first.
+// findTransaction returns a transaction's position. A transaction that did not spend its nonce can be included
+// again, so one hash can have several positions. findTransaction returns the position at which the nonce was
+// spent, or the first position if the nonce was never spent.
 func (q *reading) findTransaction(hash crypto.Hash) (found store.Position) {
-	q.row("a transaction", "SELECT position FROM transactions WHERE hash = ? ORDER BY code IN ("+unspent+"), position LIMIT 1", []any{hash[:]}, &found)
+	q.row("transaction", "SELECT position FROM transactions WHERE hash = ? ORDER BY code IN ("+unspent+"), position LIMIT 1", []any{hash[:]}, &found)
 	return found
 }
 
-// unspent are the codes with which a transaction does not spend its nonce.
+// unspent is an SQL list of the result codes that do not spend the nonce.
 var unspent = func() string {
 	var codes []string
 	for _, c := range ledger.Codes() {
@@ -221,7 +230,7 @@ var unspent = func() string {
 
 func scanDetail(scan store.Scanner) (d TransactionDetail, err error) {
 	var signers []byte
-	var until int64 // above 2^63 in what is at fault
+	var until int64 // can exceed 2^63 in an invalid transaction
 	d.Transaction, err = scanTransaction(func(into ...any) error {
 		return scan(append([]any{store.Bytes(d.BodyHash[:]), store.Bytes(d.BlockHash[:]), &until, &signers, (*[]byte)(&d.Raw)}, into...)...)
 	})
@@ -232,33 +241,32 @@ func scanDetail(scan store.Scanner) (d TransactionDetail, err error) {
 	return d, err
 }
 
-// body decodes the raw bytes; the sender of an Ethereum transaction, whom its signature
-// shows, is known already. It is nil where the bytes are at fault.
-func (q *reading) body(d *TransactionDetail) *ledger.Body {
-	net := q.network()
-	if q.err != nil {
-		return nil
-	}
-	tx, _ := ledger.Decode(net, d.Raw)
+// decodeBody decodes the raw bytes, or returns nil if they are malformed. It uses the indexed sender
+// instead of recovering it from an Ethereum transaction's signature.
+func decodeBody(net *ledger.Network, sender crypto.Address, raw []byte) *ledger.Body {
+	tx, _ := ledger.Decode(net, raw)
 	if tx.Op == nil {
 		return nil
 	}
 	body := tx.Body
-	body.Sender = d.Sender
+	body.Sender = sender
 	return &body
 }
 
-// TransactionEvents are all the events of a transaction.
+// TransactionEvents lists a transaction's events. It does not filter them for a bound key.
 func (r *Reader) TransactionEvents(ctx context.Context, hash crypto.Hash, p Page) (*List[Event], error) {
 	return view(ctx, r, func(q *reading) *List[Event] { return q.eventsAt(q.findTransaction(hash), p) })
 }
 
-// AllEvents returns every event of a transaction. The transaction's size bounds their number.
+// AllEvents returns every event of a transaction that the request's key can see. The transaction's size limits the event count.
 func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, error) {
 	if uint64(len(t.EventList)) == t.Events {
 		return t.EventList, nil
 	}
 	return view(ctx, r, func(q *reading) (events []Event) {
+		if t.Partial {
+			return t.placed(q.ownEvents([]any{t.position()})[t.position()])
+		}
 		for p := (Page{Limit: MaxLimit}); ; {
 			part := q.eventsAt(store.Position(t.position()), p)
 			if events = append(events, part.Items...); part.Next == nil {
@@ -269,7 +277,7 @@ func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, 
 	})
 }
 
-// BlockEvents are the events of a block itself; of height 0 the genesis'.
+// BlockEvents lists the block-level events, which belong to no transaction. Height 0 has the genesis events.
 func (r *Reader) BlockEvents(ctx context.Context, height ledger.Height, p Page) (*List[Event], error) {
 	if uint64(height) > ledger.MaxJSONInteger>>20 {
 		return nil, ErrNotFound

@@ -13,59 +13,59 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Validators are those of one block.
+// Validators is the validator set of one block.
 type Validators struct {
 	Stamp
 	Height     uint64      `json:"height"` // the newest block whose votes are known
 	TotalPower uint64      `json:"totalPower"`
-	Window     uint64      `json:"window"` // how many blocks Signed and Missed are counted over
+	Window     uint64      `json:"window"` // number of blocks that Signed and Missed cover
 	Items      []Validator `json:"items"`
 }
 
-// Validator is a key that votes, and what it signed. With a short commit timeout a
-// healthy validator's vote may come too late for many commits.
+// Validator is a consensus key and its voting record. With a short commit timeout, a healthy
+// validator's vote can arrive too late for many commits, so Missed does not determine the uptime.
 type Validator struct {
 	ConsensusAddress wire.Bytes      `json:"consensusAddress"`
 	Member           *crypto.Address `json:"member"` // null on a network without members
 	Name             string          `json:"name"`
 	Power            uint64          `json:"power"`
 	Signed           uint64          `json:"signed"`
-	Missed           uint64          `json:"missed"`   // of the blocks of the window for which it was a validator
-	Proposed         uint64          `json:"proposed"` // blocks of the window
+	Missed           uint64          `json:"missed"`   // counts only blocks for which the key was in the validator set
+	Proposed         uint64          `json:"proposed"` // blocks proposed within the window
 	LastSigned       *uint64         `json:"lastSigned"`
-	Uptime           float64         `json:"uptime"` // Signed of Signed + Missed, 0..1; 1 where there was nothing to sign
+	Availability
 }
 
-// HeatMap is how a validator voted on each of the last blocks.
+// HeatMap records a validator's vote on each recent block.
 type HeatMap struct {
 	Stamp
 	ConsensusAddress wire.Bytes      `json:"consensusAddress"`
 	Member           *crypto.Address `json:"member"`
 	Name             string          `json:"name"`
-	From             uint64          `json:"from"` // height of the first
-	// Votes has a letter for each block from From on: s signed, m missing, n voted
-	// for no block, p signed what it had proposed itself, - was no validator.
+	From             uint64          `json:"from"` // the height of the first vote
+	// Votes has one letter per block, starting at From: s for signed, p for proposed and signed, m for
+	// missed, n for a nil vote, and - if the key was not a validator.
 	Votes string `json:"votes"`
 }
 
-// PowerPoint is a validator's power from a height on.
+// PowerPoint is a validator's power starting at a height.
 type PowerPoint struct {
 	Height uint64 `json:"height"`
 	Time   uint64 `json:"time"`
-	Power  uint64 `json:"power"` // 0: no validator
-	Total  uint64 `json:"total"` // of all
+	Power  uint64 `json:"power"` // 0 if the key was not in the validator set
+	Total  uint64 `json:"total"` // the total power of all validators
 }
 
-// voted is a block with the votes on it.
-type voted struct {
-	height   int64 // of the block that the votes are on
+// blockVotes holds the votes on one block.
+type blockVotes struct {
+	height   int64
 	proposer []byte
-	set      []byte // its validators
-	votes    []byte // one for each of them
+	set      []byte // the encoded validator set
+	votes    []byte // one flag per validator
 }
 
-// vote is how a validator voted; ok is false where it was none.
-func (b *voted) vote(a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok bool) {
+// vote returns a validator's vote. ok is false if it was not in the validator set.
+func (b *blockVotes) vote(a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok bool) {
 	for i, v := range b.votes {
 		if at := i * store.ValidatorBytes; string(b.set[at:at+20]) == string(a[:]) {
 			return explorer.VoteFlag(v), true
@@ -74,12 +74,12 @@ func (b *voted) vote(a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok bool
 	return 0, false
 }
 
-// lastVotes are the votes on the last blocks, the newest first: they stand in the
-// blocks after them.
-func (q *reading) lastVotes(blocks int) []voted {
+// lastVotes returns the votes on recent blocks, newest first. The votes on a block are stored with
+// the next block.
+func (q *reading) lastVotes(blocks int) []blockVotes {
 	var sets []int64
 	wanted := map[int64][]byte{}
-	out := all(q, "votes", func(scan store.Scanner) (b voted, err error) {
+	out := all(q, "votes", func(scan store.Scanner) (b blockVotes, err error) {
 		var set int64
 		err = scan(&b.height, &b.proposer, &set, &b.votes)
 		wanted[set], sets = nil, append(sets, set)
@@ -92,33 +92,32 @@ func (q *reading) lastVotes(blocks int) []voted {
 	}
 	for i := range out {
 		if out[i].set = wanted[sets[i]]; len(out[i].set) != len(out[i].votes)*store.ValidatorBytes {
-			q.fail(errDamaged)
+			q.fail(errCorrupt)
 			return nil
 		}
 	}
 	return out
 }
 
-// Validators are those of the newest block of which the votes are known, by
-// power, with what they signed of the last UptimeWindow.
-// The answer of a height is kept.
+// Validators returns the newest validator set whose votes are known, sorted by power. Each validator includes
+// its votes over the last UptimeWindow blocks, and its availability. The result is cached until the next block.
 func (r *Reader) Validators(ctx context.Context) (*Validators, error) {
 	return view(ctx, r, func(q *reading) *Validators {
 		var height ledger.Height
 		q.find("the cursor", "SELECT height FROM progress WHERE id = 1", nil, &height)
 		q.mu.Lock()
-		kept, of := q.validators, q.of
+		cached, cachedHeight := q.validators, q.cachedHeight
 		q.mu.Unlock()
-		if kept != nil && of == height {
-			return kept
+		if cached != nil && cachedHeight == height {
+			return cached
 		}
-		made := q.countVotes()
+		result := q.countVotes()
 		if q.err == nil {
 			q.mu.Lock()
 			defer q.mu.Unlock()
-			q.validators, q.of = made, height
+			q.validators, q.cachedHeight = result, height
 		}
-		return made
+		return result
 	})
 }
 
@@ -147,12 +146,9 @@ func (q *reading) countVotes() *Validators {
 			out.Items[at].Proposed++
 		}
 	}
+	period := q.uptimePeriod()
 	for i := range out.Items {
-		val := &out.Items[i]
-		val.Uptime = 1
-		if all := val.Signed + val.Missed; all > 0 {
-			val.Uptime = float64(val.Signed) / float64(all)
-		}
+		out.Items[i].Availability = q.availability(out.Items[i].ConsensusAddress, period)
 	}
 	slices.SortStableFunc(out.Items, func(a, b Validator) int { return cmp.Compare(b.Power, a.Power) })
 	return out
@@ -169,17 +165,16 @@ func (val *Validator) count(flag explorer.VoteFlag, height uint64) {
 	}
 }
 
-// memberOf is the member that ever had a consensus key.
+// memberOf returns the member that uses or once used a consensus address.
 func (q *reading) memberOf(consensus []byte) (member *crypto.Address, name string) {
-	q.find("a validator", "SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?", []any{consensus}, address{&member}, &name)
+	q.find("validator", "SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?", []any{consensus}, address{&member}, &name)
 	return member, name
 }
 
-// HeatMap is how a validator voted on each of the last blocks, at most
-// UptimeWindow.
+// HeatMap returns a validator's votes on up to UptimeWindow recent blocks.
 func (r *Reader) HeatMap(ctx context.Context, validator ledger.ConsensusAddress, blocks int) (*HeatMap, error) {
 	if blocks < 1 || blocks > UptimeWindow {
-		return nil, &InvalidError{"blocks", "it is from 1 to 1000"}
+		return nil, &InvalidError{"blocks", "must be from 1 to 1000"}
 	}
 	return view(ctx, r, func(q *reading) *HeatMap {
 		list := q.lastVotes(blocks)
@@ -207,16 +202,15 @@ func (r *Reader) HeatMap(ctx context.Context, validator ledger.ConsensusAddress,
 	})
 }
 
-// setsAPage is how many changes of the validators one page looks at.
-const setsAPage = 200
+// setsPerPage limits the validator set changes on one page.
+const setsPerPage = 200
 
-// PowerHistory is the validator's power at each height where the set of
-// validators changed, the newest first.
+// PowerHistory lists a validator's power at each change of the validator set, newest first.
 func (r *Reader) PowerHistory(ctx context.Context, validator ledger.ConsensusAddress, p Page) (*List[PowerPoint], error) {
 	l := &list{letter: 'P', what: "validators", from: "validator_sets", where: "1 = 1", numbers: []string{"height"}, span: everything,
 		columns: "d.height, b.time_ms, d.power, d.validators", joins: "JOIN blocks b ON b.height = d.height"}
 	return view(ctx, r, func(q *reading) *List[PowerPoint] {
-		p.Limit, p.Ascending = min(q.limit(p), setsAPage), false
+		p.Limit, p.Ascending = min(q.limit(p), setsPerPage), false
 		return page(q, l, p, func(scan store.Scanner) (point PowerPoint, err error) {
 			var ms uint64
 			var set []byte

@@ -65,8 +65,8 @@ func eachVotes(t *testing.T, test func(*testing.T, *Reader, *explorertest.Chain)
 	}
 }
 
-// Powers, what was signed, missed and proposed of the last thousand blocks, and the
-// uptime, are what the commits say.
+// Powers, what was signed, missed and proposed of the last thousand blocks, are what
+// the commits say. Votes that are missing now and then do not reduce the uptime.
 func TestValidators(t *testing.T) {
 	eachVotes(t, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		got, err := r.Validators(t.Context())
@@ -115,8 +115,8 @@ func TestValidators(t *testing.T) {
 			if (v.LastSigned == nil) != (w.last == nil) || w.last != nil && *v.LastSigned != *w.last {
 				t.Fatalf("validator %x signed last %v, want %v", v.ConsensusAddress, v.LastSigned, w.last)
 			}
-			if uptime := float64(w.signed) / float64(max(w.signed+w.missed, 1)); w.signed+w.missed > 0 && math.Abs(v.Uptime-uptime) > 1e-9 {
-				t.Fatalf("uptime %f, want %f", v.Uptime, uptime)
+			if v.Uptime != 1 || v.Outages != 0 {
+				t.Fatalf("validator %x missed only single votes, but has %+v", v.ConsensusAddress, v.Availability)
 			}
 			if v.Name == "" || v.Member == nil {
 				t.Fatalf("validator %+v is nobody's", v)

@@ -1,6 +1,5 @@
-// Package remote is the chain as nodes elsewhere tell it over JSON-RPC, for an explorer that
-// runs apart from them. New blocks are announced by a subscription; everything is read by
-// calls, from the next node where one fails.
+// Package remote implements explorer.Source over JSON-RPC, for a standalone explorer. Subscriptions
+// announce new blocks. All data is fetched with ordinary calls, which fail over to the next node.
 package remote
 
 import (
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/index"
@@ -19,31 +19,43 @@ import (
 )
 
 const (
-	// lookEvery is how often a node is asked for its height where no news comes:
-	// so it is noticed when it is away.
-	lookEvery = time.Second
-	// listenAgain is the pause before a node that refused to tell news is asked for it
-	// again.
-	listenAgain = 5 * time.Second
+	// pollInterval is how often the node's height is polled if no notifications arrive. Polling also detects an
+	// unreachable node.
+	pollInterval = time.Second
+	// resubscribeDelay is the pause before a failed subscription is retried.
+	resubscribeDelay = 5 * time.Second
 )
+
+// ErrBoundKey means that a node denies whole blocks to the explorer's API key.
+var ErrBoundKey = errors.New("the explorer needs the whole ledger, but its API key is bound to accounts")
 
 // Source implements explorer.Source.
 type Source struct {
 	nodes *client.Client
 
-	mu   sync.Mutex
-	head ledger.Height // the highest that any node was heard to have; owned by mu
-	news chan struct{} // closed when head grows; owned by mu
+	mu       sync.Mutex
+	head     ledger.Height // the highest height that any node has reported; guarded by mu
+	advanced chan struct{} // closed when head increases; guarded by mu
 }
 
-// New asks nodes, which it does not close.
-func New(nodes *client.Client) *Source { return &Source{nodes: nodes, news: make(chan struct{})} }
+// New returns a source that reads from nodes. The caller must close nodes.
+func New(nodes *client.Client) *Source { return &Source{nodes: nodes, advanced: make(chan struct{})} }
 
 // Network implements explorer.Source.
 func (s *Source) Network() *ledger.Network { return s.nodes.Network() }
 
-// Listen hears of new blocks until ctx ends. It listens to every node: one that stands still
-// says nothing of what the others have.
+// CheckKey returns ErrBoundKey if the node denies blocks to the API key. It ignores other errors, which the
+// indexer reports and retries.
+func (s *Source) CheckKey(ctx context.Context) error {
+	const unreached = 1 << 40 // the node checks the key first, so it need not read a block
+	if _, err := s.nodes.Contents(ctx, unreached); client.IsNotPermitted(err) {
+		return ErrBoundKey
+	}
+	return nil
+}
+
+// Listen receives new-block notifications until ctx ends. It subscribes to every node, because any
+// one of them could be stalled.
 func (s *Source) Listen(ctx context.Context) {
 	var nodes sync.WaitGroup
 	for i := range s.nodes.URLs() {
@@ -56,37 +68,36 @@ func (s *Source) listenTo(ctx context.Context, node *client.Client) {
 	for ctx.Err() == nil {
 		for notice, err := range node.Follow(ctx, client.NewBlocks, wire.SubscribeOptions{}) {
 			if err != nil {
-				break // it tells no news: the height is asked for all the same
+				break // polling continues without the subscription
 			}
 			if notice.Block != nil {
-				s.heard(ledger.Height(notice.Block.Height))
+				s.observe(ledger.Height(notice.Block.Height))
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(listenAgain):
-		}
+		awake.Sleep(ctx, resubscribeDelay)
 	}
 }
 
-func (s *Source) heard(height ledger.Height) {
+func (s *Source) observe(height ledger.Height) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if height > s.head {
 		s.head = height
-		close(s.news)
-		s.news = make(chan struct{})
+		close(s.advanced)
+		s.advanced = make(chan struct{})
 	}
 }
 
-// Heard is the highest block heard of, and what is closed when there is a higher one.
+// Source.Heard returns the highest height that a node has reported, and a channel that is closed when that
+// height rises.
 func (s *Source) Heard() (ledger.Height, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.head, s.news
+	return s.head, s.advanced
 }
 
-// Height implements explorer.Source. Error: index.ErrOtherNetwork.
+// Height implements explorer.Source. It returns index.ErrOtherNetwork if the node belongs to
+// another network.
 func (s *Source) Height(ctx context.Context) (ledger.Height, error) {
 	status, err := s.nodes.Status(ctx)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NameNetwork {
@@ -95,26 +106,25 @@ func (s *Source) Height(ctx context.Context) (ledger.Height, error) {
 	if err != nil {
 		return 0, err
 	}
-	s.heard(ledger.Height(status.Height))
+	s.observe(ledger.Height(status.Height))
 	return ledger.Height(status.Height), nil
 }
 
-// WaitHeight implements explorer.Source. It returns early where no news comes, so
-// that the height is asked for.
+// WaitHeight implements explorer.Source. It returns after pollInterval at the latest, so that the
+// caller polls the height.
 func (s *Source) WaitHeight(ctx context.Context, height ledger.Height) error {
-	silent := time.NewTimer(lookEvery)
-	defer silent.Stop()
+	poll := time.After(pollInterval)
 	for {
-		head, news := s.Heard()
+		head, advanced := s.Heard()
 		if head >= height {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-silent.C:
+		case <-poll:
 			return nil
-		case <-news:
+		case <-advanced:
 		}
 	}
 }
@@ -129,17 +139,17 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
 	}
+	if client.IsNotPermitted(err) {
+		return nil, fmt.Errorf("%w: %w", ErrBoundKey, err)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if contents != nil {
 		return explorer.FromContents(s.Network(), contents)
 	}
-	if head >= height { // a node that had it does not answer now
-		select {
-		case <-ctx.Done():
-		case <-time.After(lookEvery):
-		}
+	if head >= height { // the node that reported the block is not responding
+		awake.Sleep(ctx, pollInterval)
 	}
 	return nil, nil
 }
@@ -156,14 +166,14 @@ func (s *Source) Proof(ctx context.Context, key []byte) (*explorer.Proof, error)
 	return &explorer.Proof{Height: ledger.Height(p.Height), Value: p.Value, Proof: p.Proof}, nil
 }
 
-// ReceiptProof implements explorer.Source. It tells the two reasons for which there is no
-// proof, ErrNoProof and ErrPruned, from a node that fails.
+// ReceiptProof implements explorer.Source. It distinguishes ErrNoProof and ErrPruned from node
+// failures.
 func (s *Source) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
 	p, err := s.nodes.ReceiptProof(ctx, hash)
 	return p, proofError(err)
 }
 
-// FullReceiptProof implements explorer.Source, with the same errors.
+// FullReceiptProof implements explorer.Source, with the same errors as ReceiptProof.
 func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
 	p, err := s.nodes.FullReceiptProof(ctx, hash)
 	return p, proofError(err)

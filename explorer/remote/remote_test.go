@@ -117,9 +117,9 @@ func TestExplorerAsksEveryNode(t *testing.T) {
 		{"the first is away", []string{away, fakeNode(t, 10, 1)}, 5, true, "", false},
 		{"none has come so far", []string{fakeNode(t, 4, 1), fakeNode(t, 3, 1)}, 5, false, "", false},
 		{"one lags and one is away", []string{away, fakeNode(t, 4, 1)}, 5, false, "", false},
-		{"none keeps it", []string{fakeNode(t, 10, 8), fakeNode(t, 10, 9)}, 5, false, "none of the nodes keeps block 5", true},
-		{"one lags and one keeps less", []string{fakeNode(t, 4, 1), fakeNode(t, 10, 8)}, 5, false, "no node that answers has block 5", false},
-		{"one is away and one keeps less", []string{away, fakeNode(t, 10, 8)}, 5, false, "no node that answers has block 5", false},
+		{"none keeps it", []string{fakeNode(t, 10, 8), fakeNode(t, 10, 9)}, 5, false, "all nodes have pruned block 5", true},
+		{"one lags and one keeps less", []string{fakeNode(t, 4, 1), fakeNode(t, 10, 8)}, 5, false, "no reachable node has block 5", false},
+		{"one is away and one keeps less", []string{away, fakeNode(t, 10, 8)}, 5, false, "no reachable node has block 5", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -6,11 +6,12 @@ import (
 	"sync"
 
 	"github.com/tallystick/tallystick/explorer/limit"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// limitedListener closes at once the connections that an address has beyond its limit.
-// Without it one client that opens connections and says nothing keeps everybody out.
-// Trusted proxies, behind which there are many, have no limit.
+// limitedListener immediately closes a new connection if the client's address has reached its connection limit.
+// Otherwise, one client could lock out all others with idle connections. Trusted proxies are exempt, because
+// they serve many clients.
 type limitedListener struct {
 	net.Listener
 	limit   *limit.Limit
@@ -24,8 +25,8 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		address, counted := l.addressOf(c)
-		if !counted {
+		address, isProxy := ratelimit.PeerOf(c, l.proxies())
+		if isProxy {
 			return c, nil
 		}
 		if release, ok := l.limit.TryAcquire(address.String()); ok {
@@ -35,26 +36,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *limitedListener) addressOf(c net.Conn) (a netip.Addr, counted bool) {
-	peer, err := netip.ParseAddrPort(c.RemoteAddr().String())
-	if err != nil {
-		return a, true // all that cannot be told apart
-	}
-	a = peer.Addr().Unmap().WithZone("")
-	for _, p := range l.proxies() {
-		if p.Contains(a) {
-			return a, false
-		}
-	}
-	if a.Is6() {
-		if whole, err := a.Prefix(64); err == nil { // one client has all of it, as in rpc/ratelimit
-			a = whole.Addr()
-		}
-	}
-	return a, true
-}
-
-// connection is a connection that counts until it is closed.
+// connection holds a slot until it is closed.
 type connection struct {
 	net.Conn
 	once    sync.Once

@@ -13,7 +13,7 @@ import (
 
 // dialled is a connection from an address, which stays open, and whether the server answers
 // on it.
-func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, answers bool) {
+func dialled(t *testing.T, network *pipenet.Listener, from string) (c net.Conn, requests bool) {
 	t.Helper()
 	c, err := network.Dial(t.Context(), from)
 	if err != nil {

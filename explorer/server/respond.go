@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
@@ -10,18 +9,18 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/klauspost/compress/gzhttp"
 )
 
 const (
-	// worthwhile is the least size that is compressed.
-	worthwhile = 1 << 10
-	// level is a compression that costs little.
-	level = 4
-	// kept is the largest buffer that is used again.
-	kept = 1 << 20
+	// gzipLevel favours speed over size.
+	gzipLevel = 4
+	// maxPooledBuffer is the capacity of the largest buffer that is reused.
+	maxPooledBuffer = 1 << 20
 )
 
-// buffered takes an answer, which is short, before any of it is sent.
+// buffered collects a whole response before any of it is sent.
 type buffered struct {
 	header http.Header
 	body   *bytes.Buffer
@@ -41,37 +40,29 @@ func (b *buffered) Write(p []byte) (int, error) {
 	return b.body.Write(p)
 }
 
-var (
-	buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-	zippers = sync.Pool{New: func() any {
-		w, err := gzip.NewWriterLevel(nil, level)
-		if err != nil {
-			panic("server: " + err.Error()) // only for a level that there is not
-		}
-		return w
-	}}
-)
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-func borrow() (*bytes.Buffer, func()) {
-	b := buffers.Get().(*bytes.Buffer)
-	b.Reset()
-	return b, func() {
-		if b.Cap() <= kept {
-			buffers.Put(b)
-		}
+// compress gzips responses of at least 1 KiB. zstd is disabled because its encoders need more memory.
+var compress = func() func(http.Handler) http.HandlerFunc {
+	wrap, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(gzipLevel), gzhttp.EnableZstd(false))
+	if err != nil {
+		panic("server: " + err.Error())
 	}
-}
+	return wrap
+}()
 
-// respond answers by a handler: with nothing where the client has the answer
-// already, and compressed where that helps. The client may take sendWithin for it.
+// respond buffers the `next` handler's response and adds an ETag. If the client's cached copy is current,
+// respond sends 304. Otherwise it sends the response, which the client must read within sendTimeout.
 func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
-	body, done := borrow()
-	defer done()
+	body := buffers.Get().(*bytes.Buffer)
+	defer func() {
+		if body.Reset(); body.Cap() <= maxPooledBuffer {
+			buffers.Put(body)
+		}
+	}()
 	b := &buffered{header: w.Header(), body: body}
 	next.ServeHTTP(b, r)
-	if b.status == 0 {
-		b.status = http.StatusOK
-	}
+	b.WriteHeader(http.StatusOK) // unless next has set a status
 	head := w.Header()
 	if b.status == http.StatusOK && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 		sum := sha256.Sum256(body.Bytes())
@@ -83,44 +74,23 @@ func respond(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			return
 		}
 	}
-	head.Add("Vary", "Accept-Encoding")
-	if body.Len() >= worthwhile && acceptsGzip(r) && head.Get("Content-Encoding") == "" {
-		zipped, done := borrow()
-		defer done()
-		z := zippers.Get().(*gzip.Writer)
-		defer zippers.Put(z)
-		z.Reset(zipped)
-		z.Write(body.Bytes()) // a buffer takes everything
-		z.Close()
-		head.Set("Content-Encoding", "gzip")
-		body = zipped
-	}
-	http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sendWithin)) // not every writer has one
+	http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sendTimeout)) // not every writer supports deadlines
 	head.Set("Content-Length", strconv.Itoa(body.Len()))
-	w.WriteHeader(b.status)
-	w.Write(body.Bytes())
+	// Apply compress only to the final write. If compress wrapped the next handler, that handler could overwrite
+	// the Vary header that compress sets.
+	compress(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(b.status)
+		w.Write(body.Bytes())
+	}))(w, r)
 }
 
-// matches reports whether a list of ETags has one, by weak comparison (RFC 9110).
+// The `matches` function reports whether a list of ETags contains the given ETag, using weak comparison (RFC
+// 9110).
 func matches(list, tag string) bool {
 	for t := range strings.SplitSeq(list, ",") {
 		if t = strings.TrimSpace(t); t == "*" || strings.TrimPrefix(t, "W/") == strings.TrimPrefix(tag, "W/") {
 			return true
 		}
-	}
-	return false
-}
-
-// acceptsGzip reads Accept-Encoding: gzip, not refused by q=0.
-func acceptsGzip(r *http.Request) bool {
-	for part := range strings.SplitSeq(strings.Join(r.Header.Values("Accept-Encoding"), ","), ",") {
-		name, parameters, _ := strings.Cut(part, ";")
-		if name = strings.TrimSpace(name); !strings.EqualFold(name, "gzip") && name != "*" {
-			continue
-		}
-		quality, given := strings.CutPrefix(strings.ReplaceAll(parameters, " ", ""), "q=")
-		v, err := strconv.ParseFloat(quality, 64)
-		return !given || err == nil && v > 0
 	}
 	return false
 }

@@ -1,10 +1,13 @@
-// Package server serves the explorer over HTTP: its pages, its REST API and its live
-// updates, with what all of them need in front: a limit for each address, headers
-// for security, compression, and ETags, so that what has not changed is not sent
-// again.
+// Package server serves the explorer's pages, REST API and live updates over HTTP. It adds
+// per-address limits, security headers, compression and ETags.
+//
+// If the server has a key file, every request needs a key, either as a bearer token or through a session that
+// the sign-in form has started. The server only authenticates: it puts the key into the request's context, and
+// packages api, web and query decide what the key can see.
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +18,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -28,88 +32,96 @@ import (
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// Options are what a server needs.
+// Options configure a server.
 type Options struct {
 	Queries *query.Reader
-	// Proofs proves receipts; without it none is provable.
+	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
 	Limits Limits
-	// TrustedProxies tells the networks whose X-Forwarded-For says who asks; nil is
-	// none. It may tell others later, and is called from many goroutines.
+	// TrustedProxies returns the networks whose X-Forwarded-For header is trusted; nil trusts none. It
+	// is called concurrently, and its result can change over time.
 	TrustedProxies func() []netip.Prefix
-	// Version is the program's.
+	// BasePath is the path under which a reverse proxy publishes the explorer, such as /ledger. It is empty by default.
+	BasePath string
+	// KeysFile is the path of an optional API key file. If it is set, every request needs a key with the read scope.
+	// While the file is missing or invalid, the server logs the error and rejects every request.
+	KeysFile string
+	// AddressBook is the path of an optional address book. The pages show its names only to clients in the networks
+	// AddressBookViewers or, if that list is empty, to unbound keys. Bound keys never see the names. If the file is
+	// missing or invalid, the server logs the error and shows no names.
+	AddressBook        string
+	AddressBookViewers []netip.Prefix
+	// Version is the release number.
 	Version string
 	Log     *slog.Logger
 }
 
-// Limits bound what clients can make the server do. Zero stands for the default.
+// Limits bound the load that clients can cause. A zero field uses the default.
 type Limits struct {
-	// Rate is how many requests a second one address may make, and Burst how many at
-	// once after a pause; -1 for Rate is no limit.
+	// Rate is the requests per second allowed from one address, or -1 for no limit. Burst is how many
+	// requests the address can make at once.
 	Rate, Burst int
-	// Connections bounds open connections, live streams among them, and
-	// AddressConnections those of one address that is no trusted proxy. All of them
-	// are never more than a quarter of the files that the process may open: in a
-	// validator's, consensus needs the others.
+	// Connections limits open connections, including live streams. It is capped at a quarter of the open-file
+	// limit, because a validator needs the other file descriptors for consensus. AddressConnections is the
+	// limit per address, except for trusted proxies.
 	Connections, AddressConnections int
-	// Streams bounds live streams, and AddressStreams those of one address.
+	// Streams and AddressStreams limit live streams, in total and per address.
 	Streams, AddressStreams int
-	// Concurrent bounds the requests that are answered at the same time, and
-	// AddressConcurrent those of one address; more wait.
+	// Concurrent and AddressConcurrent limit requests in progress, in total and per address. Further
+	// requests wait.
 	Concurrent, AddressConcurrent int
-	// Exports bounds exports at the same time, and AddressExports those of one
-	// address; more are refused.
+	// Exports and AddressExports limit exports in progress, in total and per address. Further exports
+	// are rejected.
 	Exports, AddressExports int
 }
 
-// withDefaults fills in what is zero.
+// withDefaults replaces zero fields with their defaults.
 func (l Limits) withDefaults() Limits {
-	for _, d := range []struct {
-		at    *int
-		value int
-	}{{&l.Rate, 50}, {&l.Burst, 200}, {&l.Connections, 8192}, {&l.AddressConnections, 256}, {&l.Streams, 4096}, {&l.AddressStreams, 64}, {&l.Concurrent, 64}, {&l.AddressConcurrent, 16},
-		{&l.Exports, 16}, {&l.AddressExports, 2}} {
-		if *d.at == 0 {
-			*d.at = d.value
-		}
-	}
-	l.Connections = ratelimit.Connections(l.Connections)
+	l.Rate, l.Burst = cmp.Or(l.Rate, 50), cmp.Or(l.Burst, 200)
+	l.Connections, l.AddressConnections = ratelimit.Connections(cmp.Or(l.Connections, 8192)), cmp.Or(l.AddressConnections, 256)
+	l.Streams, l.AddressStreams = cmp.Or(l.Streams, 4096), cmp.Or(l.AddressStreams, 64)
+	l.Concurrent, l.AddressConcurrent = cmp.Or(l.Concurrent, 64), cmp.Or(l.AddressConcurrent, 16)
+	l.Exports, l.AddressExports = cmp.Or(l.Exports, 16), cmp.Or(l.AddressExports, 2)
 	return l
 }
 
 // Timeouts of the server.
 const (
-	headerWithin  = 10 * time.Second
-	readWithin    = 30 * time.Second
-	answerWithin  = 30 * time.Second // of everything but streams and exports
-	sendWithin    = 20 * time.Second // how long a client may take for an answer that is made
-	writeWithin   = 90 * time.Second // from the request on; what takes longer says so itself
-	idleWithin    = 2 * time.Minute
-	stopWithin    = 5 * time.Second
-	maxHeaderSize = 32 << 10
+	headerTimeout   = 10 * time.Second
+	readTimeout     = 30 * time.Second
+	requestTimeout  = 30 * time.Second // does not apply to streams and exports
+	sendTimeout     = 20 * time.Second // for the client to read a buffered response
+	writeTimeout    = 90 * time.Second // from the start of the request; streams and exports extend it
+	idleTimeout     = 2 * time.Minute
+	shutdownTimeout = 5 * time.Second
+	maxHeaderSize   = 32 << 10
 )
 
-// Server is the explorer's HTTP side.
+// Server is the explorer's HTTP server.
 type Server struct {
 	o      Options
 	pages  http.Handler
 	api    *api.API
 	hub    *live.Hub
-	limits *ratelimit.Limits // nil: none
+	book   *bookFile         // nil if there is no address book
+	limits *ratelimit.Limits // nil if there is no rate limit
 
-	answers, exports *limit.Limit
+	// These fields are nil if the server requires no keys.
+	keys     *keyFile
+	sessions *sessions
+	signIn   *web.SignIn
+
+	requests, exports *limit.Limit
 }
 
-// New makes a server, which answers once it is served.
+// New returns a server. Call Serve to start it.
 func New(o Options) *Server {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.TrustedProxies == nil {
 		o.TrustedProxies = func() []netip.Prefix { return nil }
 	}
 	o.Limits = o.Limits.withDefaults()
-	s := &Server{o: o, answers: limit.New(o.Limits.Concurrent, o.Limits.AddressConcurrent), exports: limit.New(o.Limits.Exports, o.Limits.AddressExports)}
+	s := &Server{o: o, requests: limit.New(o.Limits.Concurrent, o.Limits.AddressConcurrent), exports: limit.New(o.Limits.Exports, o.Limits.AddressExports)}
 	if o.Limits.Rate > 0 {
 		s.limits = ratelimit.NewLimits(o.Limits.Rate, o.Limits.Burst)
 	}
@@ -117,23 +129,35 @@ func New(o Options) *Server {
 		Queries: o.Queries, MaxStreams: o.Limits.Streams, MaxPerAddress: o.Limits.AddressStreams,
 		Address: s.addressOf, Refuse: api.Problem, Log: o.Log,
 	})
-	s.api = api.New(api.Options{Queries: o.Queries, Proofs: o.Proofs, Events: s.hub, Version: o.Version, Log: o.Log})
-	s.pages = web.New(web.Options{Queries: o.Queries, Proofs: o.Proofs, OpenAPI: s.api.OpenAPI(), Log: o.Log})
+	s.api = api.New(api.Options{Queries: o.Queries, Proofs: o.Proofs, Events: s.hub, Version: o.Version, BasePath: o.BasePath, Log: o.Log})
+	pages := web.Options{Queries: o.Queries, Proofs: o.Proofs, OpenAPI: s.api.OpenAPI(), BasePath: o.BasePath, Log: o.Log}
+	if o.AddressBook != "" {
+		s.book = &bookFile{path: o.AddressBook, log: o.Log}
+		s.book.reload()
+		pages.AddressBook, pages.MaySeeNames = s.book, s.maySeeNames
+	}
+	s.pages = web.New(pages)
+	if o.KeysFile != "" {
+		s.requireKeys()
+	}
 	return s
 }
 
-// Serve answers on a listener, which it closes, until ctx ends. It returns nil then,
-// and otherwise why it cannot go on.
+// Serve accepts connections until ctx ends, and then returns nil. It returns an error if the
+// listener fails. It always closes the listener.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	followed := make(chan struct{})
-	go func() {
-		defer close(followed)
-		s.hub.Run(ctx)
-	}()
+	var background sync.WaitGroup
+	background.Go(func() { s.hub.Run(ctx) })
+	if s.book != nil {
+		background.Go(func() { s.book.watch(ctx) })
+	}
+	if s.keys != nil {
+		background.Go(func() { s.keys.watch(ctx) })
+	}
 	server := &http.Server{
-		Handler: s, ReadHeaderTimeout: headerWithin, ReadTimeout: readWithin, WriteTimeout: writeWithin, IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaderSize,
+		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
 		ErrorLog:    slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}
@@ -144,29 +168,23 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	select {
 	case err := <-ended:
 		cancel()
-		<-followed
+		background.Wait()
 		return fmt.Errorf("explorer on %s: %w", listener.Addr(), err)
 	case <-ctx.Done():
 	}
-	<-followed // and with it every stream
-	stop, done := context.WithTimeout(context.Background(), stopWithin)
+	background.Wait() // stopping the hub ends every stream
+	stop, done := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer done()
-	if err := server.Shutdown(stop); err != nil {
-		return errors.Join(ignoreLate(err), server.Close())
-	}
-	return nil
-}
-
-// ignoreLate is nil for a client that did not go away in time.
-func ignoreLate(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return nil
+	err := server.Shutdown(stop)
+	if errors.Is(err, context.DeadlineExceeded) { // disconnect the remaining clients
+		return server.Close()
 	}
 	return err
 }
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = withoutBasePath(r, s.o.BasePath)
 	head := w.Header()
 	head.Set("Content-Security-Policy", web.Policy)
 	head.Set("X-Content-Type-Options", "nosniff")
@@ -176,30 +194,36 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if isAPI && s.crossOrigin(w, r) {
 		return
 	}
-	if wait := s.charge(r); wait > 0 {
-		s.refuse(w, isAPI, wait)
-		return
-	}
-	switch {
-	case r.URL.Path == eventsPath:
-		s.api.ServeHTTP(w, r)
-	case isAPI && strings.HasSuffix(r.URL.Path, ".csv"):
-		s.export(w, r)
-	default:
-		s.answer(w, r, isAPI)
+	if s.keys != nil {
+		s.serveProtected(w, r, isAPI)
+	} else if !s.overLimit(w, r, isAPI) {
+		s.route(w, r, isAPI)
 	}
 }
 
-// answer answers with what is made before any of it is sent. A client that does not
-// take it keeps its slot until sendWithin is over, so that no more answers are in
-// memory than there are slots; and of one address there are never so many that the
-// others have none.
-func (s *Server) answer(w http.ResponseWriter, r *http.Request, isAPI bool) {
-	ctx, cancel := context.WithTimeout(r.Context(), answerWithin)
+// route serves a request that has passed authentication and the rate limit.
+func (s *Server) route(w http.ResponseWriter, r *http.Request, isAPI bool) {
+	switch {
+	case r.URL.Path == eventsPath:
+		s.api.ServeHTTP(w, r)
+	case isAPI && (strings.HasSuffix(r.URL.Path, ".csv") || strings.HasSuffix(r.URL.Path, ".xml")):
+		s.export(w, r, s.api)
+	case web.IsStreamed(r.URL.Path):
+		s.export(w, r, compress(s.pages))
+	default:
+		s.serveBuffered(w, r, isAPI)
+	}
+}
+
+// serveBuffered serves a page or an ordinary API request. The request holds its slot until the client has read
+// the response or sendTimeout expires. This limits how many responses are buffered in memory. The per-address
+// limit keeps one client from taking every slot.
+func (s *Server) serveBuffered(w http.ResponseWriter, r *http.Request, isAPI bool) {
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	release, ok := s.answers.Acquire(ctx, s.addressOf(r))
+	release, ok := s.requests.Acquire(ctx, s.addressOf(r))
 	if !ok {
-		api.Problem(w, http.StatusServiceUnavailable, "there are too many requests at the same time: come again later")
+		api.Problem(w, http.StatusServiceUnavailable, "too many concurrent requests; try again later")
 		return
 	}
 	defer release()
@@ -210,41 +234,42 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	respond(w, r.WithContext(ctx), s.guarded(next))
 }
 
-// guarded answers a panic and logs it.
+// Server.guarded wraps a handler. If the handler panics, the wrapper logs the panic and responds with 500.
 func (s *Server) guarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if crash := recover(); crash != nil {
-				s.o.Log.Error("explorer: a fault, please report it", "path", r.URL.Path, "err", crash, "stack", string(debug.Stack()))
-				api.Problem(w, http.StatusInternalServerError, "this is a fault of the explorer, and has been logged")
+				s.o.Log.Error("explorer: internal error, please report it", "path", r.URL.Path, "err", crash, "stack", string(debug.Stack()))
+				api.Problem(w, http.StatusInternalServerError, "internal error; the explorer's log has the cause")
 			}
 		}()
 		next.ServeHTTP(w, r)
 	})
 }
 
-// export answers with a part of the index after another, for as long as it takes.
-func (s *Server) export(w http.ResponseWriter, r *http.Request) {
+// export streams a download or a printable statement, without an overall timeout.
+func (s *Server) export(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	release, ok := s.exports.TryAcquire(s.addressOf(r))
 	if !ok {
 		w.Header().Set("Retry-After", "10")
-		api.Problem(w, http.StatusTooManyRequests, "there are too many exports at the same time, of this address or in all: wait for one to end")
+		api.Problem(w, http.StatusTooManyRequests, "too many exports are in progress, from this address or in total; wait for one to finish")
 		return
 	}
 	defer release()
-	s.api.ServeHTTP(w, r)
+	next.ServeHTTP(w, r)
 }
 
-// addressOf is the address that a request counts for.
+// addressOf returns the client's address, which is the key for the per-address limits.
 func (s *Server) addressOf(r *http.Request) string {
 	return ratelimit.AddressOf(r, s.o.TrustedProxies()).String()
 }
 
-// eventsPath is where the live updates are.
+// eventsPath is the path of the live updates.
 const eventsPath = api.Prefix + "/events"
 
-// crossOrigin lets scripts of any web page read the API, which has no secrets and
-// takes no credentials. It is true where that was all that was asked.
+// crossOrigin sets CORS headers that allow any origin. They never allow credentials, so another site can use a key
+// that it has, but not the user's session. crossOrigin reports whether the request was a preflight, which needs
+// no further handling.
 func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 	head := w.Header()
 	head.Set("Access-Control-Allow-Origin", "*")
@@ -253,29 +278,32 @@ func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	head.Set("Access-Control-Allow-Methods", "GET, HEAD")
-	head.Set("Access-Control-Allow-Headers", "Last-Event-ID, If-None-Match")
+	head.Set("Access-Control-Allow-Headers", "Authorization, Last-Event-ID, If-None-Match")
 	head.Set("Access-Control-Max-Age", "86400")
 	w.WriteHeader(http.StatusNoContent)
 	return true
 }
 
-// charge counts a request for its address; above 0 it is how long until there is
-// room for one.
-func (s *Server) charge(r *http.Request) time.Duration {
+// overLimit applies the rate limit of the client's address. If the limit is exceeded, overLimit responds and
+// returns true.
+func (s *Server) overLimit(w http.ResponseWriter, r *http.Request, isAPI bool) bool {
 	if s.limits == nil {
-		return 0
+		return false
 	}
-	return ratelimit.Take(s.limits.Of(ratelimit.AddressOf(r, s.o.TrustedProxies())), time.Now())
+	wait := ratelimit.Take(s.limits.Of(ratelimit.AddressOf(r, s.o.TrustedProxies())), time.Now())
+	if wait > 0 {
+		refuse(w, isAPI, wait, "too many requests from this address; try again shortly")
+	}
+	return wait > 0
 }
 
-// refuse answers a request that came too soon.
-func (s *Server) refuse(w http.ResponseWriter, isAPI bool, wait time.Duration) {
+// refuse responds with 429 and Retry-After.
+func refuse(w http.ResponseWriter, isAPI bool, wait time.Duration, message string) {
 	w.Header().Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
-	const says = "there were too many requests from this address: wait a moment"
 	if isAPI {
-		api.Problem(w, http.StatusTooManyRequests, says)
+		api.Problem(w, http.StatusTooManyRequests, message)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, says, http.StatusTooManyRequests)
+	http.Error(w, message, http.StatusTooManyRequests)
 }

@@ -92,7 +92,7 @@ func TestCompression(t *testing.T) {
 		plain := ask(d, http.MethodGet, "/blocks").Body.String()
 		w := ask(d, http.MethodGet, "/blocks", "Accept-Encoding", "br;q=1, gzip")
 		z, err := gzip.NewReader(w.Body)
-		if err != nil || w.Header().Get("Content-Encoding") != "gzip" || !strings.Contains(strings.Join(w.Header().Values("Vary"), ","), "Accept-Encoding") {
+		if err != nil || w.Header().Get("Content-Encoding") != "gzip" || !strings.Contains(strings.Join(w.Header().Values("Vary"), ","), "Cookie,Accept-Encoding") {
 			t.Fatal(err, w.Header())
 		}
 		unzipped, err := io.ReadAll(z)

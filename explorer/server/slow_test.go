@@ -83,7 +83,7 @@ func TestDeafClients(t *testing.T) {
 			deaf("198.51.100.1")
 		}
 		synctest.Wait()
-		if waited := longest("198.51.100.2", 4*sendWithin); waited > 0 {
+		if waited := longest("198.51.100.2", 4*sendTimeout); waited > 0 {
 			t.Errorf("one address keeps others waiting for %s", waited)
 		}
 		for range 6 { // of two addresses: they have all turns
@@ -91,7 +91,7 @@ func TestDeafClients(t *testing.T) {
 			deaf("203.0.113.2")
 		}
 		synctest.Wait()
-		if waited := longest("198.51.100.3", 4*sendWithin); waited == 0 || waited > sendWithin {
+		if waited := longest("198.51.100.3", 4*sendTimeout); waited == 0 || waited > sendTimeout {
 			t.Errorf("with every turn taken, others wait for %s", waited)
 		}
 	})

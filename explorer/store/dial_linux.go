@@ -6,7 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitSilence ends a connection when what was sent is not received for so long.
-func limitSilence(fd int, d time.Duration) error {
+// setUserTimeout makes the kernel close a connection whose data is unacknowledged for d.
+func setUserTimeout(fd int, d time.Duration) error {
 	return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(d.Milliseconds()))
 }

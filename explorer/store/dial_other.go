@@ -4,5 +4,5 @@ package store
 
 import "time"
 
-// limitSilence is not known how to do here.
-func limitSilence(int, time.Duration) error { return nil }
+// setUserTimeout does nothing, because TCP_USER_TIMEOUT is specific to Linux.
+func setUserTimeout(int, time.Duration) error { return nil }

@@ -6,44 +6,39 @@ import (
 	"strings"
 )
 
-// dialect is where the two databases differ. Everything else is SQL that both
-// understand alike.
+// dialect holds the differences between SQLite and PostgreSQL. All other SQL is portable.
 type dialect struct {
 	name string
-	// schema fills the braces of the schema's text.
+	// schema replaces the {placeholders} in the schema files.
 	schema *strings.Replacer
-	// dollar: parameters are $1, $2… and not ?.
+	// dollar is true if parameters are written $1, $2, … instead of ?.
 	dollar bool
-	// copies: many rows go in by COPY.
+	// copies is true if bulk inserts use COPY.
 	copies bool
-	// match finds positions of memos with words, newest first; parameters are the
-	// words' query, an upper bound and a limit.
+	// The `match` query selects the positions of matching memos, newest first. Its parameters are the full-text
+	// query, an upper bound on the position, and a limit.
 	match string
-	// begin begins a transaction that writes.
+	// The `begin` statement starts a write transaction.
 	begin string
-	// snapshot is the isolation in which all queries of a transaction see one commit.
+	// snapshot is the isolation level at which all queries of a transaction see the same snapshot.
 	snapshot sql.IsolationLevel
-	// plan stands before a query that is to be explained.
-	plan string
 }
 
 var sqlite = dialect{
 	name: "sqlite",
 	schema: strings.NewReplacer(
 		"{clustered}", "WITHOUT ROWID",
-		"{whole}", "INTEGER", // the word by which SQLite keeps the table in this order
+		"{whole}", "INTEGER", // makes the primary key an alias of the rowid
 		"{memos}", "CREATE VIRTUAL TABLE memos USING fts5 (words, tokenize = \"unicode61 remove_diacritics 0 categories 'L* N* M* Co'\")",
 	),
 	match:    "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
 	begin:    "BEGIN IMMEDIATE",
 	snapshot: sql.LevelDefault,
-	plan:     "EXPLAIN QUERY PLAN ",
 }
 
-// matchPostgres looks through the newest memos one by one, where common words are
-// found at once, and only then, where those are too few, along the index of words,
-// which is slow for what is common. The planner, left to itself, looks through all
-// of them for what is rare.
+// matchPostgres first scans the newest memos, which finds common words quickly. If that scan finds too few
+// rows, it uses the full-text index, which is slow for common words. Without this split, the planner would scan
+// every memo for a rare word.
 const matchPostgres = `WITH newest AS MATERIALIZED (
   SELECT position FROM (SELECT position, vector FROM memos WHERE position < $2 ORDER BY position DESC LIMIT 5000) m
   WHERE vector @@ CAST($1 AS tsquery) ORDER BY position DESC LIMIT $3)
@@ -71,7 +66,6 @@ CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	match:    matchPostgres,
 	begin:    "BEGIN",
 	snapshot: sql.LevelRepeatableRead,
-	plan:     "EXPLAIN ",
 }
 
 // memoColumn is the column of memos that holds the position.
@@ -82,7 +76,7 @@ func (d *dialect) memoColumn() string {
 	return "rowid"
 }
 
-// bind writes a query's parameters as the database has them.
+// bind converts ? placeholders to the database's syntax.
 func (d *dialect) bind(query string) string {
 	if !d.dollar {
 		return query

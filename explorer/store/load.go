@@ -11,15 +11,15 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// ordered are the tables whose rows come in no order, with how many of their first
-// columns, bytes and whole numbers, they are kept by. Many rows go in faster in that
-// order: a page of the index is found, and written, once for all of its rows.
+// The `ordered` map lists the tables whose rows arrive unsorted. Each value is the number of leading columns
+// that form the table's primary key. Sorted rows are inserted faster, because each index page is located and
+// written only once.
 var ordered = map[*Table]int{
 	Subjects: 2, Entries: 5, Balances: 2, Versions: 3, Supplies: 3, TrigramRows: 3, ProposalWordRows: 2, NewAccounts: 1, Accounts: 1, Holders: 2, NewHolds: 1, Holds: 1,
 }
 
-// arrange puts rows in the order that their table is kept in.
-func arrange(t *Table, rows [][]any) {
+// sortRows sorts rows by their table's primary key.
+func sortRows(t *Table, rows [][]any) {
 	columns := ordered[t]
 	if columns == 0 || len(rows) < 2 {
 		return
@@ -41,16 +41,16 @@ func compare(a, b any) int {
 	case []byte:
 		return bytes.Compare(a, b.([]byte))
 	}
-	panic(fmt.Sprintf("store: a key of type %T", a))
+	panic(fmt.Sprintf("store: unsupported key type %T", a))
 }
 
-// From how many rows on COPY is worth its messages.
+// COPY needs extra round trips, so it is used only for at least this many rows.
 const (
-	copied = 5
-	merged = 100
+	minCopyRows  = 5
+	minMergeRows = 100
 )
 
-// copy writes rows that are all new by COPY.
+// copy inserts new rows with COPY.
 func (w *Writer) copy(ctx context.Context, t *Table, rows [][]any) error {
 	return w.copyInto(ctx, pgx.Identifier{t.name}, t, rows)
 }
@@ -62,18 +62,17 @@ func (w *Writer) copyInto(ctx context.Context, into pgx.Identifier, t *Table, ro
 	})
 }
 
-// merge writes rows that may replace others: by COPY into a table of this
-// connection, which is never logged and is empty after each transaction, and from
-// there in one statement.
+// merge upserts rows. It copies them into an unlogged temporary table that is emptied at each
+// commit, and then inserts them with one statement.
 func (w *Writer) merge(ctx context.Context, t *Table, rows [][]any) error {
 	incoming := "incoming_" + t.name
-	filled, there := w.incoming[t]
+	filled, existing := w.incoming[t]
 	switch {
-	case !there:
+	case !existing:
 		if err := w.Exec(ctx, "CREATE TEMPORARY TABLE IF NOT EXISTS "+incoming+" (LIKE "+t.name+") ON COMMIT DELETE ROWS"); err != nil {
 			return err
 		}
-	case filled: // in this transaction
+	case filled: // used earlier in this transaction
 		if err := w.Exec(ctx, "DELETE FROM pg_temp."+incoming); err != nil {
 			return err
 		}

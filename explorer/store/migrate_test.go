@@ -16,9 +16,7 @@ func TestTablesInUseStayAsTheyAre(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Exec(t.Context(), "DELETE FROM goose_db_version WHERE version_id > 1"); err != nil {
-			t.Fatal(err)
-		}
+		explorertest.Downgrade(t, w, 1)
 		if s, err := store.Open(t.Context(), d.Where); !errors.Is(err, store.ErrBusy) {
 			t.Errorf("they were opened: %v", err)
 			if err == nil {

@@ -17,12 +17,12 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// connectWithin limits a connection attempt, unless the URL has connect_timeout.
-const connectWithin = 10 * time.Second
+// connectTimeout limits a connection attempt, unless the URL has connect_timeout.
+const connectTimeout = 10 * time.Second
 
-// Each end drops a connection after the other end's host has been silent for this long.
-// The operating system's defaults are two hours for an idle connection, and a quarter of an
-// hour for unacknowledged data.
+// The explorer and PostgreSQL each drop a connection if the other host has been silent for this long. The
+// operating system's defaults are two hours for an idle connection, and a quarter of an hour for unacknowledged
+// data.
 const (
 	silence           = 30 * time.Second
 	keepAliveIdle     = silence / 2
@@ -30,9 +30,9 @@ const (
 	keepAliveCount    = 3
 )
 
-// ErrSharedSession means that a connection pooler shares server sessions between clients.
-// The writer's lock, temporary tables and settings all belong to its session.
-var ErrSharedSession = errors.New("a connection pooler shares database sessions between clients, so it cannot keep a second indexer out")
+// ErrSharedSession means that a connection pooler shares server sessions between clients. The writer needs a
+// dedicated session for its lock, temporary tables and settings.
+var ErrSharedSession = errors.New("a connection pooler shares database sessions between clients, so the write lock cannot keep a second indexer out")
 
 // settings are PostgreSQL parameters by name. They are set after connecting, because
 // PgBouncer rejects them as startup parameters.
@@ -47,16 +47,16 @@ var (
 		"tcp_keepalives_count":    strconv.Itoa(keepAliveCount),
 	}
 	writerSettings = settings{
-		// The cursor is committed with its blocks, so blocks lost in a crash are indexed again.
+		// It is safe to lose commits in a crash: the cursor is lost with its blocks, so they are indexed again.
 		"synchronous_commit": "off",
 		// Without statistics, the planner would scan whole tables.
 		"enable_seqscan": "off",
-		// Keepalives are not sent while a reply is unacknowledged.
+		// This timeout is also needed, because keepalives are not sent while a reply is unacknowledged.
 		"tcp_user_timeout": strconv.Itoa(int(silence.Milliseconds())),
 	}
 	readerSettings = settings{
 		"statement_timeout": "10000",
-		// Common and rare values in an index need different plans.
+		// Plan each execution separately, because common and rare parameter values need different plans.
 		"plan_cache_mode": "force_custom_plan",
 	}
 )
@@ -68,7 +68,7 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 		return err // pgx redacts the password
 	}
 	if config.ConnectTimeout == 0 {
-		config.ConnectTimeout = connectWithin
+		config.ConnectTimeout = connectTimeout
 	}
 	config.DialFunc = dialer.DialContext
 	s.name = fmt.Sprintf("%s on %s", config.Database, config.Host)
@@ -82,8 +82,8 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 	return nil
 }
 
-// takeSettings removes the settings that the explorer applies after connecting from the
-// URL's startup parameters, and returns them.
+// takeSettings finds the URL's startup parameters that the explorer must set after connecting. It removes them
+// from the startup parameters and returns them.
 func takeSettings(config *pgx.ConnConfig) settings {
 	taken := settings{}
 	for name, value := range config.RuntimeParams {
@@ -95,8 +95,8 @@ func takeSettings(config *pgx.ConnConfig) settings {
 	return taken
 }
 
-// openPool returns a pool that applies the settings to each new connection. Later layers
-// override earlier ones.
+// openPool returns a pool that applies the settings to each new connection. If a parameter appears in more than
+// one of the `layers` arguments, the last value is used.
 func openPool(config *pgx.ConnConfig, size int, layers ...settings) *sql.DB {
 	merged := settings{}
 	for _, layer := range layers {
@@ -122,12 +122,12 @@ func (s settings) apply(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// checkSessions returns ErrSharedSession unless two connections keep separate sessions. It
-// must run before any setting is applied, which would otherwise leak to other clients.
+// checkSessions returns ErrSharedSession unless two connections keep separate sessions. It must run before any
+// setting is applied, because settings on a shared session would leak to other clients.
 //
-// PgBouncer does not tell ordinary clients its pool mode, so each connection marks its session
-// and reads the mark back. A pooler that reuses the latest session fails on the other
-// connection's mark, and one that rotates sessions fails on the connection's own.
+// PgBouncer does not tell ordinary clients its pool mode, so each connection marks its session and reads the
+// mark back. If the pooler reuses the latest session, a connection reads the other connection's mark. If the
+// pooler rotates sessions, a connection does not find the mark that it just set.
 func checkSessions(ctx context.Context, config *pgx.ConnConfig) error {
 	const rounds = 3 // other clients of a busy pooler can hide the sharing by chance
 	var conns [2]*pgx.Conn
@@ -179,7 +179,7 @@ var dialer = net.Dialer{
 			return nil
 		}
 		var failed error
-		if err := c.Control(func(fd uintptr) { failed = limitSilence(int(fd), silence) }); err != nil {
+		if err := c.Control(func(fd uintptr) { failed = setUserTimeout(int(fd), silence) }); err != nil {
 			return err
 		}
 		return failed

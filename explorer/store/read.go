@@ -12,8 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Read is what both a Snapshot and the Writer answer to. Parameters are ? in the
-// order of args, in both databases.
+// Read is the query interface of a Store, a View and a Writer. Parameters are written as ? for both
+// databases.
 type Read interface {
 	Query(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRow(ctx context.Context, query string, args ...any) *sql.Row
@@ -24,16 +24,16 @@ func (s *Store) Query(ctx context.Context, query string, args ...any) (*sql.Rows
 	return s.read.QueryContext(ctx, s.d.bind(query), args...)
 }
 
-// QueryRow reads one row of the last commit.
+// QueryRow runs a single-row query against committed data.
 func (s *Store) QueryRow(ctx context.Context, query string, args ...any) *sql.Row {
 	return s.read.QueryRowContext(ctx, s.d.bind(query), args...)
 }
 
-// View runs read on one commit, however many queries it makes.
+// View calls the `read` function in a read-only transaction, so that all of its queries see the same snapshot.
 func (s *Store) View(ctx context.Context, read func(Read) error) error {
 	tx, err := s.read.BeginTx(ctx, &sql.TxOptions{Isolation: s.d.snapshot, ReadOnly: true})
 	if err != nil {
-		return fmt.Errorf("begin to read: %w", err)
+		return fmt.Errorf("begin read transaction: %w", err)
 	}
 	defer tx.Rollback()
 	return read(view{s.d, tx})
@@ -52,77 +52,42 @@ func (v view) QueryRow(ctx context.Context, query string, args ...any) *sql.Row 
 	return v.tx.QueryRowContext(ctx, v.d.bind(query), args...)
 }
 
-// Memos is the query that finds positions of memos with words, newest first. Its
-// parameters are Words, an upper bound of the position, and a limit.
+// Memos returns the query that selects the positions of matching memos, newest first. Its
+// parameters are the result of Words, an upper bound on the position, and a limit.
 func (s *Store) Memos() string { return s.d.match }
 
-// MinBeginning is the least length of a word, in characters, that may be the beginning of
-// a longer one: with fewer, too much begins so.
-const MinBeginning = 3
+// MinPrefix is the minimum length, in characters, of a word that is matched as a prefix. Shorter
+// prefixes match too many words.
+const MinPrefix = 3
 
-// Words is what Memos looks for: all of words, the last as a beginning if it is not
-// too short for that. Each must come from Tokens, and there must be one.
+// Words builds the full-text query for Memos. It requires every word, and matches the last word as a prefix if
+// that word is long enough. The `words` argument must be a non-empty result of Tokens.
 func (s *Store) Words(words []string) string {
-	quoted := make([]string, len(words))
-	for i, w := range words {
-		if s.d.dollar {
-			quoted[i] = "'" + w + "'"
-		} else {
-			quoted[i] = `"` + w + `"`
-		}
-	}
-	and, begins := " ", "*"
+	quote, and, prefix := `"`, " ", "*"
 	if s.d.dollar {
-		and, begins = " & ", ":*"
+		quote, and, prefix = "'", " & ", ":*"
 	}
-	if utf8.RuneCountInString(words[len(words)-1]) < MinBeginning {
-		begins = ""
+	if utf8.RuneCountInString(words[len(words)-1]) < MinPrefix {
+		prefix = ""
 	}
-	return strings.Join(quoted, and) + begins
+	return quote + strings.Join(words, quote+and+quote) + quote + prefix
 }
 
-// Plan is how the database would answer a query.
-func (s *Store) Plan(ctx context.Context, query string, args ...any) (string, error) {
-	rows, err := s.Query(ctx, s.d.plan+query, args...)
-	if err != nil {
-		return "", err
-	}
-	defer rows.Close()
-	columns, err := rows.Columns()
-	if err != nil {
-		return "", err
-	}
-	var lines []string
-	for rows.Next() {
-		values := make([]any, len(columns))
-		var last string
-		for i := range values {
-			values[i] = new(any)
-		}
-		values[len(values)-1] = &last
-		if err := rows.Scan(values...); err != nil {
-			return "", err
-		}
-		lines = append(lines, last)
-	}
-	return strings.Join(lines, "\n"), rows.Err()
-}
-
-// Height is the last block that is indexed, as far as this process knows; ok is
-// false before genesis is.
+// Height returns the last indexed height known to this process. ok is false until genesis is
+// indexed.
 func (s *Store) Height() (h ledger.Height, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.height, !s.empty
 }
 
-// Wait waits until block height is indexed by this process, or for ctx.
+// Wait waits until this process has indexed height, or until ctx ends.
 func (s *Store) Wait(ctx context.Context, height ledger.Height) error {
 	for {
 		s.mu.Lock()
-		there, advanced := !s.empty && s.height >= height, s.advanced
+		reached, advanced := !s.empty && s.height >= height, s.advanced
 		s.mu.Unlock()
-		if there {
+		if reached {
 			return nil
 		}
 		select {
@@ -162,15 +127,15 @@ func (s *Store) publish(height ledger.Height, ok bool) {
 	s.advanced = make(chan struct{})
 }
 
-// Network is whose blocks the database has; nil where it has none.
+// Network returns the network whose blocks the database contains, or nil if it is empty.
 func (s *Store) Network(ctx context.Context) (*ledger.Network, error) { return Network(ctx, s) }
 
-// Network is whose blocks a database has; nil where it has none.
+// Network is like Store.Network, but reads from r.
 func Network(ctx context.Context, r Read) (*ledger.Network, error) {
 	var id string
 	var chain int64
 	var settlement crypto.Address
-	var asset AssetRecord // nothing where the network has no settlement asset
+	var asset AssetRecord // stays zero if the network has no settlement asset
 	err := r.QueryRow(ctx, "SELECT network_id, chain_id, settlement, record FROM progress LEFT JOIN assets ON asset = settlement WHERE id = 1").
 		Scan(&id, &chain, Bytes(settlement[:]), Record(&asset))
 	if errors.Is(err, sql.ErrNoRows) {

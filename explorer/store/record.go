@@ -9,10 +9,10 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// RecordKind says of what a version is. The numbers stand in the database.
+// RecordKind is the type of record in a row of the versions table. The values are stored in the database.
 type RecordKind int
 
-// The kinds.
+// The record kinds and their keys.
 const (
 	KindAccount    RecordKind = 1 // key: the account's address
 	KindAsset      RecordKind = 2 // key: the asset's address
@@ -23,16 +23,16 @@ const (
 	KindParameters RecordKind = 7 // key: a zero byte
 )
 
-// AccountRecord is all of an account but its balances and nonces.
+// AccountRecord is an account's state, except its balances and nonces.
 type AccountRecord struct {
 	Created   Position             `json:"created"`
 	Status    ledger.AccountStatus `json:"status"`
 	Member    crypto.Address       `json:"member,omitzero"`
-	Threshold uint64               `json:"threshold,omitempty"` // 0: the account's own key alone
+	Threshold uint64               `json:"threshold,omitempty"` // 0 if only the account's own key can sign
 	Keys      []ledger.Key         `json:"keys,omitempty"`
 }
 
-// AssetRecord is all of an asset.
+// AssetRecord is an asset's state.
 type AssetRecord struct {
 	Created  Position           `json:"created"`
 	Symbol   string             `json:"symbol"`
@@ -45,43 +45,38 @@ type AssetRecord struct {
 	Status   ledger.AssetStatus `json:"status"`
 	URI      string             `json:"uri,omitempty"`
 	Hash     crypto.Hash        `json:"hash,omitzero"`
-	Holds    uint64             `json:"holds,omitempty"` // open
+	Holds    uint64             `json:"holds,omitempty"` // number of open holds
 }
 
-// HolderRecord is what an asset's issuer has said of an account.
+// HolderRecord holds the issuer's approval and freezes for one account.
 type HolderRecord struct {
 	Approved     bool          `json:"approved"`
 	Frozen       bool          `json:"frozen"`
 	FrozenAmount ledger.Amount `json:"frozenAmount"`
 }
 
-// MovementTypes are the events that move an amount.
-var MovementTypes = []ledger.EventType{ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback,
-	ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased}
-
-// HoldStatus says where a hold stands.
+// HoldStatus is the state of a hold.
 type HoldStatus uint8
 
-// The statuses.
+// The hold statuses.
 const (
 	HoldOpen     HoldStatus = 1
-	HoldCaptured HoldStatus = 2 // whole, or in parts until nothing was left
+	HoldCaptured HoldStatus = 2 // fully captured, at once or in parts
 	HoldReleased HoldStatus = 3
 	HoldExpired  HoldStatus = 4
 )
 
-// HoldStatusNames are the statuses' names, by HoldStatus - 1.
-var HoldStatusNames = [...]string{"open", "captured", "released", "expired"}
+var holdStatusNames = [...]string{"open", "captured", "released", "expired"}
 
-// String is the status's name in JSON.
+// String returns the status's name in JSON.
 func (s HoldStatus) String() string {
-	if s == 0 || int(s) > len(HoldStatusNames) {
+	if s == 0 || int(s) > len(holdStatusNames) {
 		return "unknown"
 	}
-	return HoldStatusNames[s-1]
+	return holdStatusNames[s-1]
 }
 
-// HoldRecord is a hold, which stays after its end.
+// HoldRecord is a hold's state. It is retained after the hold ends.
 type HoldRecord struct {
 	Created   Position        `json:"created"`
 	Ended     Position        `json:"ended,omitempty"`
@@ -89,7 +84,7 @@ type HoldRecord struct {
 	To        crypto.Address  `json:"to"`
 	Arbiter   crypto.Address  `json:"arbiter,omitzero"`
 	Asset     crypto.Address  `json:"asset"`
-	Amount    ledger.Amount   `json:"amount"` // at first
+	Amount    ledger.Amount   `json:"amount"` // the original amount
 	Captured  ledger.Amount   `json:"captured"`
 	Left      ledger.Amount   `json:"left"`
 	Expiry    ledger.UnixTime `json:"expiry"`
@@ -97,7 +92,7 @@ type HoldRecord struct {
 	Status    HoldStatus      `json:"status"`
 }
 
-// MemberRecord is a member.
+// MemberRecord is a member's state.
 type MemberRecord struct {
 	Admitted  Position            `json:"admitted"`
 	Name      string              `json:"name"`
@@ -108,10 +103,10 @@ type MemberRecord struct {
 	Target    uint64              `json:"target"`
 	Nodes     ledger.NodeIDs      `json:"nodes"`
 	RotatedAt ledger.UnixTime     `json:"rotatedAt,omitempty"`
-	Open      uint64              `json:"open"` // its proposals that have not ended
+	Open      uint64              `json:"open"` // number of the member's proposals that have not ended
 }
 
-// ProposalRecord is a proposal.
+// ProposalRecord is a proposal's state.
 type ProposalRecord struct {
 	Created  Position              `json:"created"`
 	Proposer crypto.Address        `json:"proposer"`
@@ -131,7 +126,7 @@ type VoteRecord struct {
 	Cast   Position       `json:"cast"`
 }
 
-// ParametersRecord is what members change by vote. Genesis says the first values.
+// ParametersRecord holds the settings that members change by vote. Genesis sets the initial values.
 type ParametersRecord struct {
 	Protocol uint64         `json:"protocol"`
 	Params   ledger.Params  `json:"params"`
@@ -145,37 +140,37 @@ type UpgradeRecord struct {
 	Name    string `json:"name"`
 }
 
-// Position is a place in the chain as one number: height * 2^20 + order. Order 0 is
-// the block's own, order i + 1 its transaction i.
+// Position encodes a location in the chain as height * 2^20 + order. Order 0 is for block-level events, and
+// order i + 1 is for transaction i.
 type Position int64
 
 const orderBits = 20
 
-// MaxTransactions is how many transactions of one block have positions.
+// MaxTransactions is the number of transaction positions in a block.
 const MaxTransactions = 1<<orderBits - 1
 
-// OwnAt is the position of what a block does by itself.
+// OwnAt returns the position of the block-level events, which belong to no transaction.
 func OwnAt(h ledger.Height) Position { return Position(h) << orderBits }
 
-// TxAt is the position of a block's transaction i, from 0.
+// TxAt returns the position of a block's transaction with zero-based index i.
 func TxAt(h ledger.Height, i int) Position { return OwnAt(h) + Position(i) + 1 }
 
-// Height is the block's.
+// Height returns the block height.
 func (p Position) Height() ledger.Height { return ledger.Height(p >> orderBits) }
 
-// Index is the transaction's, from 0; ok is false for the block's own.
+// Index returns the zero-based transaction index. ok is false for the position of block-level events.
 func (p Position) Index() (i uint32, ok bool) {
 	order := uint32(p & MaxTransactions)
 	return order - 1, order > 0
 }
 
-// AmountBytes is an amount as the tables have it.
+// AmountBytes encodes an amount for the database, as 16 big-endian bytes.
 func AmountBytes(a ledger.Amount) []byte {
 	b := a.Bytes32()
 	return b[16:]
 }
 
-// ParseAmountBytes is the inverse of AmountBytes; ok is false for anything else.
+// ParseAmountBytes is the inverse of AmountBytes. ok is false if b is not a valid encoding.
 func ParseAmountBytes(b []byte) (a ledger.Amount, ok bool) {
 	if len(b) != 16 {
 		return a, false
@@ -183,8 +178,8 @@ func ParseAmountBytes(b []byte) (a ledger.Amount, ok bool) {
 	return ledger.AmountFromUint256(new(uint256.Int).SetBytes(b))
 }
 
-// ProposalKey is a proposal's number as the key of a version.
+// ProposalKey encodes a proposal number as a key in the versions table.
 func ProposalKey(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
 
-// ValidatorBytes is how many bytes of validator_sets are of one validator.
+// ValidatorBytes is the size of one validator in validator_sets: an address and a power.
 const ValidatorBytes = 20 + 8

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// refold brings the tables from format 1 to 2: references, memos, names and the texts of
-// proposals are looked for in one form (fold), and were kept as they were written. It reads
-// the texts that are more than ASCII, and writes those whose form is not the normal one.
+// refold migrates the schema from version 1 to 2. Version 2 searches references, memos, names and proposals in
+// normalized form (see fold), whereas version 1 indexed them as written. refold reads the non-ASCII strings, and
+// rewrites the search keys of those that are not normalized.
 func (d *dialect) refold(ctx context.Context, tx *sql.Tx) error {
 	r := &refolding{ctx, tx, d}
 	for _, t := range []struct {
@@ -43,7 +43,7 @@ func (d *dialect) refold(ctx context.Context, tx *sql.Tx) error {
 		{"proposals", "record", []string{"proposal"}, r.proposal},
 	} {
 		if err := r.texts(t.name, t.text, t.keys, t.change); err != nil {
-			return fmt.Errorf("put each %s of %s into its normal form: %w", t.text, t.name, err)
+			return fmt.Errorf("normalize column %s of table %s: %w", t.text, t.name, err)
 		}
 	}
 	return nil
@@ -60,16 +60,16 @@ func (r *refolding) exec(query string, args ...any) error {
 	return err
 }
 
-// refoldedAtOnce bounds the texts that are held in memory.
-const refoldedAtOnce = 1000
+// refoldBatchSize limits the strings held in memory.
+const refoldBatchSize = 1000
 
-// stale is a text that is not in the normal form, with the key of its row.
+// The stale type holds a string that is not normalized, with its row's key.
 type stale struct {
 	text string
 	key  []any
 }
 
-// texts changes what is looked for of the texts in a column, in the order of the table's keys.
+// refolding.texts calls the `change` function for each unnormalized string in a column, in key order.
 func (r *refolding) texts(table, column string, keys []string, change func(text string, key []any) error) error {
 	order := strings.Join(keys, ", ")
 	query := "SELECT " + column + ", " + order + " FROM " + table + " WHERE length(" + column + ") < octet_length(" + column + ")"
@@ -88,20 +88,20 @@ func (r *refolding) texts(table, column string, keys []string, change func(text 
 			}
 			after = s.key
 		}
-		if len(list) < refoldedAtOnce {
+		if len(list) < refoldBatchSize {
 			return nil
 		}
 	}
 }
 
-// stale reads texts, and returns those that are not in the normal form, at most refoldedAtOnce.
+// refolding.stale runs a query and returns up to refoldBatchSize strings that are not normalized.
 func (r *refolding) stale(query string, keys int, args []any) (list []stale, err error) {
 	rows, err := r.tx.QueryContext(r.ctx, r.d.bind(query), args...)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	for rows.Next() && len(list) < refoldedAtOnce {
+	for rows.Next() && len(list) < refoldBatchSize {
 		s := stale{key: make([]any, keys)}
 		into := []any{&s.text}
 		for i := range s.key {

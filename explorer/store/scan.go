@@ -13,7 +13,7 @@ import (
 // Scanner reads the columns of a row.
 type Scanner = func(into ...any) error
 
-// Each runs a query and visits its rows.
+// Each runs a query and calls `visit` once per row.
 func Each(ctx context.Context, r Read, visit func(scan Scanner) error, query string, args ...any) error {
 	rows, err := r.Query(ctx, query, args...)
 	if err != nil {
@@ -28,10 +28,10 @@ func Each(ctx context.Context, r Read, visit func(scan Scanner) error, query str
 	return rows.Err()
 }
 
-// Marks are n parameters.
+// Marks returns n comma-separated placeholders.
 func Marks(n int) string { return strings.TrimSuffix(strings.Repeat("?, ", n), ", ") }
 
-// scan is what a column is read by.
+// scan adapts a function to sql.Scanner.
 type scan func(value any) error
 
 // Scan implements sql.Scanner.
@@ -43,26 +43,26 @@ func Amount(into *ledger.Amount) sql.Scanner {
 		b, _ := value.([]byte)
 		amount, ok := ParseAmountBytes(b)
 		if !ok {
-			return fmt.Errorf("amount %x is damaged", b)
+			return fmt.Errorf("corrupt amount %x", b)
 		}
 		*into = amount
 		return nil
 	})
 }
 
-// Bytes reads as many bytes as there is room for, no more and no fewer.
+// Bytes reads exactly len(into) bytes.
 func Bytes(into []byte) sql.Scanner {
 	return scan(func(value any) error {
 		b, _ := value.([]byte)
 		if len(b) != len(into) {
-			return fmt.Errorf("%x has %d bytes and not %d", b, len(b), len(into))
+			return fmt.Errorf("%x has %d bytes, want %d", b, len(b), len(into))
 		}
 		copy(into, b)
 		return nil
 	})
 }
 
-// Record reads a record, which is JSON; of NULL it leaves what is there.
+// Record decodes a JSON record into `into`, which is left unchanged if the value is NULL.
 func Record(into any) sql.Scanner {
 	return scan(func(value any) error {
 		if value == nil {

@@ -1,11 +1,9 @@
-// Package store is the explorer's database: its schema, its migrations, and the two
-// kinds of database that it runs on. SQLite is a file; PostgreSQL is asked for by a
-// URL. Both have the same tables, the same rows and the same queries, and
-// dialect.go is the only place that knows where they differ.
+// Package store is the explorer's database: its schema, its migrations, and support for SQLite (a
+// file) and PostgreSQL (a URL). Both databases have the same tables, rows and queries; dialect.go
+// holds the differences.
 //
-// One Writer at a time changes the tables, in transactions that each bring whole
-// blocks and move the cursor: so a block is there once and whole, or not at all.
-// Whoever reads sees the last commit.
+// One Writer at a time changes the tables. Each transaction adds whole blocks and advances the cursor (the last
+// indexed height), so every block is indexed atomically and exactly once. Readers see the last commit.
 package store
 
 import (
@@ -29,33 +27,33 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// readers are how many connections read at once; the rest wait.
+// readers is the number of read connections. Further queries wait.
 const readers = 8
 
-// ErrNewer: a later program has made the tables.
-var ErrNewer = errors.New("the database was made by a later version of this program")
+// ErrNewer means that the schema is newer than this release supports.
+var ErrNewer = errors.New("the database was created by a newer release")
 
-// ErrBusy: another indexer writes to the database.
-var ErrBusy = errors.New("another indexer writes to this database")
+// ErrBusy means that another indexer holds the write lock.
+var ErrBusy = errors.New("another indexer is writing to this database")
 
-// Store is an open database. Its methods may be called from many goroutines.
+// Store is an open database. It is safe for concurrent use.
 type Store struct {
-	read  *sql.DB // several connections, that cannot write in SQLite
+	read  *sql.DB // several connections, read-only in SQLite
 	write *sql.DB // one connection
-	steps *sql.DB // one, for migrate alone, which closes it
+	steps *sql.DB // one connection, which migrate uses and closes
 	d     *dialect
-	file  string // of SQLite; empty for PostgreSQL
-	name  string // to show: without a password
+	file  string // the SQLite file; empty for PostgreSQL
+	name  string // for display; contains no password
 
 	mu       sync.Mutex
-	height   ledger.Height // of the cursor, as far as this process knows; owned by mu
-	empty    bool          // nothing is indexed, genesis neither; owned by mu
-	advanced chan struct{} // closed at the next height; owned by mu
+	height   ledger.Height // the cursor as known to this process; guarded by mu
+	empty    bool          // not even genesis is indexed; guarded by mu
+	advanced chan struct{} // closed when the cursor moves; guarded by mu
 }
 
-// Open opens or creates the database at where, which is a file path or a PostgreSQL URL
-// (postgres://…), and migrates an older schema. Errors: ErrBusy if a migration is needed while
-// another process writes, ErrNewer, ErrSharedSession.
+// Open opens or creates a database, and migrates an older schema. `where` is a file path or a PostgreSQL URL
+// (postgres://…). Errors: ErrBusy if a migration is needed while another process writes, ErrNewer,
+// ErrSharedSession.
 func Open(ctx context.Context, where string) (*Store, error) {
 	s := &Store{advanced: make(chan struct{})}
 	var err error
@@ -76,9 +74,8 @@ func Open(ctx context.Context, where string) (*Store, error) {
 	return s, nil
 }
 
-// openSQLite opens a file. Writing is journalled ahead (WAL), so that readers and
-// the writer do not wait for each other. A power loss may take the last
-// transactions and nothing else: they are indexed again.
+// openSQLite opens a file in WAL mode, so that readers and the writer do not block each other. A
+// power failure can lose only the last transactions, whose blocks are then indexed again.
 func (s *Store) openSQLite(path string) error {
 	s.d, s.name = &sqlite, path
 	file, err := filepath.Abs(path)
@@ -87,7 +84,7 @@ func (s *Store) openSQLite(path string) error {
 	}
 	s.file = file
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return fmt.Errorf("make its directory: %w", err)
+		return fmt.Errorf("create directory: %w", err)
 	}
 	dsn := func(pragmas ...string) string {
 		q := url.Values{"_pragma": append([]string{"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(NORMAL)"}, pragmas...)}
@@ -102,7 +99,8 @@ func (s *Store) openSQLite(path string) error {
 	}
 	s.read.SetMaxOpenConns(readers)
 	s.read.SetMaxIdleConns(readers)
-	// An index is made by sorting a whole table: in files beside the database, because /tmp may be small.
+	// Creating an index sorts a whole table. Keep the temporary files next to the database, because
+	// /tmp may be small.
 	files := strings.ReplaceAll(filepath.Dir(file), "'", "''")
 	s.steps, err = sql.Open("sqlite", dsn("temp_store(FILE)", "temp_store_directory('"+files+"')"))
 	return err
@@ -119,17 +117,17 @@ func (s *Store) Close() error {
 	return errors.Join(errs...)
 }
 
-// Name says which database this is, without its password.
+// Name identifies the database for display, without its password.
 func (s *Store) Name() string { return s.name }
 
-// Kind is "sqlite" or "postgres".
+// Kind returns "sqlite" or "postgres".
 func (s *Store) Kind() string { return s.d.name }
 
 //go:embed schema
 var schemaFiles embed.FS
 
-// migrations are the steps of the schema, numbered from 1: its texts, by their names, and
-// what is made anew from what the tables have.
+// migrations returns the schema migrations, numbered from 1: the SQL files, whose names start with their
+// number, and the Go migration refold (number 2). Number 5 also runs fillPeriods.
 func (d *dialect) migrations() ([]*goose.Migration, error) {
 	entries, err := schemaFiles.ReadDir("schema")
 	if err != nil {
@@ -139,7 +137,7 @@ func (d *dialect) migrations() ([]*goose.Migration, error) {
 	for _, e := range entries {
 		version, err := strconv.ParseInt(e.Name()[:4], 10, 64)
 		if err != nil {
-			return nil, fmt.Errorf("%s has no number: %w", e.Name(), err)
+			return nil, fmt.Errorf("schema file %s has no version number: %w", e.Name(), err)
 		}
 		text, err := schemaFiles.ReadFile("schema/" + e.Name())
 		if err != nil {
@@ -147,6 +145,9 @@ func (d *dialect) migrations() ([]*goose.Migration, error) {
 		}
 		up := func(ctx context.Context, tx *sql.Tx) error {
 			_, err := tx.ExecContext(ctx, d.schema.Replace(string(text)))
+			if err == nil && version == 5 {
+				err = d.fillPeriods(ctx, tx)
+			}
 			return err
 		}
 		steps = append(steps, goose.NewGoMigration(version, &goose.GoFunc{RunTx: up}, nil))
@@ -154,7 +155,7 @@ func (d *dialect) migrations() ([]*goose.Migration, error) {
 	return steps, nil
 }
 
-// migrate brings the tables forward. Error: ErrBusy while another program writes them.
+// migrate upgrades the schema. It returns ErrBusy if another process is writing.
 func (s *Store) migrate(ctx context.Context) (err error) {
 	s.steps.SetMaxOpenConns(1)
 	defer func() { err = errors.Join(err, s.steps.Close()) }()
@@ -176,13 +177,13 @@ func (s *Store) migrate(ctx context.Context) (err error) {
 		return err
 	}
 	if version > int64(len(steps)) {
-		return fmt.Errorf("%w: its tables are version %d and this program knows %d: use the later program, or another database", ErrNewer, version, len(steps))
+		return fmt.Errorf("%w: its schema version is %d, but this release supports up to %d; use the newer release or another database", ErrNewer, version, len(steps))
 	}
 	if version == int64(len(steps)) {
 		return nil
 	}
 	if version > 0 {
-		// What an earlier program still writes meanwhile would stay in its form for ever.
+		// Take the write lock, so that an older release cannot add rows that the migration would miss.
 		w, busy := s.Writer(ctx)
 		if busy != nil {
 			return busy
@@ -190,7 +191,7 @@ func (s *Store) migrate(ctx context.Context) (err error) {
 		defer func() { err = errors.Join(err, w.Close()) }()
 	}
 	if _, err := provider.Up(ctx); err != nil {
-		return fmt.Errorf("bring the tables from version %d to %d: %w", version, len(steps), err)
+		return fmt.Errorf("migrate the schema from version %d to %d: %w", version, len(steps), err)
 	}
 	return nil
 }

@@ -1,10 +1,11 @@
 package store
 
-// The tables that rows are added to, with the columns in the order of Add.
+// The tables, with their columns in the order that Writer.Add expects.
 var (
 	Progress         = &Table{"progress", []string{"id", "network_id", "network_hash", "chain_id", "settlement", "height"}, nil}
 	Blocks           = &Table{"blocks", []string{"height", "hash", "parent_hash", "app_hash", "results_hash", "time_ms", "interval_ms", "proposer", "size_bytes", "transactions", "refused", "transfers", "events", "set_height", "votes"}, nil}
 	ValidatorSets    = &Table{"validator_sets", []string{"height", "power", "validators"}, nil}
+	ValidatorPeriods = &Table{"validator_periods", []string{"kind", "validator", "start_height", "start_ms", "start_clock", "end_height", "end_ms", "end_clock", "key_left", "detected"}, []string{"kind", "validator", "start_height"}}
 	Transactions     = &Table{"transactions", []string{"position", "hash", "body_hash", "sender", "nonce", "kind", "envelope", "code", "valid_until", "size_bytes", "events", "movements", "first_movement", "memo", "signers", "raw"}, nil}
 	Subjects         = &Table{"subjects", []string{"subject", "position"}, nil}
 	Events           = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
@@ -28,7 +29,7 @@ var (
 	Members   = &Table{"members", []string{"member", "name", "record"}, []string{"member"}}
 	Proposals = &Table{"proposals", []string{"proposal", "proposer", "status", "record"}, []string{"proposal"}}
 
-	// NewAccounts and NewHolds take rows that must not be there yet.
+	// NewAccounts and NewHolds accept only rows that do not exist yet.
 	NewAccounts = &Table{Accounts.name, Accounts.columns, nil}
 	NewHolds    = &Table{Holds.name, Holds.columns, nil}
 
@@ -36,16 +37,17 @@ var (
 	Differences    = &Table{"differences", []string{"id", "time", "height", "subject", "key", "indexed", "proven", "resolved"}, nil}
 )
 
-// counters are the tables whose rows are added to those that are there; of a column whose
-// name begins with max_ the greater number stays.
+// counters are the tables in which an upsert adds the new values to those of the existing row. Columns that
+// start with max_ keep the greater value instead.
 var counters = map[*Table]bool{AssetCounts: true, Counts: true, Statistics: true}
 
-// FromBlocks are the tables whose rows are made from blocks alone, so that two
-// indexes of one chain have the same: each with the columns by which its rows sort.
+// FromBlocks maps each table that is derived only from blocks to its sort columns. Two explorer databases for
+// the same chain have identical rows in these tables.
 var FromBlocks = map[*Table]string{
 	Progress: "id", Blocks: "height", ValidatorSets: "height", Transactions: "position", Subjects: "subject, position",
 	Events: "position, n", Movements: "position, n", Entries: "account, asset, position, n, side", Balances: "account, asset",
 	Supplies: "asset, position, n", Versions: "kind, key, height", AssetCounts: "asset", ValidatorKeys: "address",
 	Counts: "name", Statistics: "seconds, start", TrigramRows: "trigram, kind, key", Memos: "1", ProposalWordRows: "word, proposal",
 	Accounts: "account", Assets: "asset", Holders: "asset, account", Holds: "hold", Members: "member", Proposals: "proposal",
+	ValidatorPeriods: "kind, validator, start_height",
 }

@@ -1,9 +1,9 @@
 package store
 
 import (
+	"slices"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
 
@@ -11,60 +11,53 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Limits of what is looked for and found by words.
+// Limits for full-text search.
 const (
 	maxWordBytes = 64
 	maxWords     = 64 // a memo has at most 256 bytes
 )
 
-// fold is a text as it is looked for: in lower case, and in Unicode's normal form NFC,
-// since the same letters can be written with other bytes. Some letters have one character
-// only in lower case, so that they are put together once more.
+// fold converts text to lower case and Unicode NFC for searching, because the same letters can have different
+// encodings. It applies NFC both before and after lowering the case, because some letters have a composed form
+// only in lower case.
 func fold(text string) string { return norm.NFC.String(strings.ToLower(norm.NFC.String(text))) }
 
-// Tokens takes a text apart into its words: runs of letters, marks and digits, folded.
-// Both databases are given words and not texts, so that both find the
-// same. Words are cut at 64 bytes, and there are at most 64.
+// Tokens splits text into folded words, which are runs of letters, marks and digits. Both databases
+// receive these words instead of raw text, so their results match. It returns up to 64 words, each
+// truncated to 64 bytes.
 func Tokens(text string) []string { return tokens(text, maxWords) }
 
-// MemoWords are the words of a memo as the table memos has them; empty for none.
+// MemoWords returns a memo's words as stored in the memos table, or "" if it has none.
 func MemoWords(memo string) string { return strings.Join(Tokens(memo), " ") }
 
-func tokens(text string, most int) []string {
+func tokens(text string, limit int) []string {
 	fields := strings.FieldsFunc(fold(strings.ToValidUTF8(text, " ")), func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r)
 	})
-	out := make([]string, 0, min(len(fields), most))
-	for _, f := range fields[:min(len(fields), most)] {
+	out := make([]string, 0, min(len(fields), limit))
+	for _, f := range fields[:min(len(fields), limit)] {
 		out = append(out, cut(f))
 	}
 	return out
 }
 
-// cut keeps the first maxWordBytes bytes of a word, in whole characters.
+// cut truncates a word to maxWordBytes, at a character boundary.
 func cut(word string) string {
 	if len(word) <= maxWordBytes {
 		return word
 	}
-	end := maxWordBytes
-	for !utf8.RuneStart(word[end]) {
-		end--
-	}
-	return word[:end]
+	return strings.ToValidUTF8(word[:maxWordBytes], "") // drops a split character
 }
 
-// Trigrams are the threes of characters of a name, with two spaces before it and
-// one behind each of its words, in lower case: what two names have in common of
-// them says how alike they are. Each stands once; there are at most 200.
+// Trigrams returns up to 200 distinct three-character sequences of a folded name. Each word is padded with two
+// leading spaces and one trailing space. The more trigrams two names share, the more similar the names are.
 func Trigrams(name string) []string {
-	const most = 200
-	seen := map[string]bool{}
+	const limit = 200
 	var out []string
 	for _, word := range Tokens(name) {
 		runes := []rune("  " + word + " ")
-		for i := 0; i+3 <= len(runes) && len(out) < most; i++ {
-			if t := string(runes[i : i+3]); !seen[t] {
-				seen[t] = true
+		for i := 0; i+3 <= len(runes) && len(out) < limit; i++ {
+			if t := string(runes[i : i+3]); !slices.Contains(out, t) {
 				out = append(out, t)
 			}
 		}
@@ -72,14 +65,14 @@ func Trigrams(name string) []string {
 	return out
 }
 
-// What a trigram is of.
+// Values of trigrams.kind.
 const (
 	TrigramAsset  = 1
 	TrigramMember = 2
 )
 
-// ProposalWords are the words by which a proposal is found: those of what its actions
-// are called and of the texts in them. Each stands once.
+// ProposalWords returns a proposal's distinct search words, from the names and text fields of its
+// actions.
 func ProposalWords(actions ledger.ActionList) []string {
 	seen := map[string]bool{}
 	var out []string
@@ -94,7 +87,7 @@ func ProposalWords(actions ledger.ActionList) []string {
 	return out
 }
 
-// actionText is what somebody wrote in an action.
+// actionText returns an action's user-supplied text.
 func actionText(action ledger.Action) string {
 	switch a := action.(type) {
 	case *ledger.AdmitMemberAction:
@@ -115,7 +108,7 @@ func actionText(action ledger.Action) string {
 	return ""
 }
 
-// ReferenceKey is a reference as it is looked for: folded.
+// ReferenceKey returns a reference's folded search key, or nil if the reference is empty.
 func ReferenceKey(reference string) []byte {
 	if reference == "" {
 		return nil

@@ -14,29 +14,28 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Writer is the one that changes the tables. It is for one goroutine. After an
-// error only Close is left to be called: what was not committed is gone.
+// Writer changes the tables. It is not safe for concurrent use. After an error, uncommitted changes
+// are lost and only Close may be called.
 type Writer struct {
 	s       *Store
 	conn    *sql.Conn
-	lock    *flock.Flock         // SQLite: on a file beside the database
-	stmts   map[string]*sql.Stmt // of this connection, by their text
-	rows    map[*Table][][]any   // to go in at the end of the transaction, by table
-	order   []*Table             // of rows, by their first
-	pending int                  // rows
+	lock    *flock.Flock         // SQLite only: a lock file next to the database
+	stmts   map[string]*sql.Stmt // prepared statements by SQL text
+	rows    map[*Table][][]any   // buffered rows by table
+	order   []*Table             // the tables in rows, in order of first use
+	pending int                  // number of buffered rows
 	open    bool                 // in a transaction
 
-	longLog, nextLog int64 // bytes at which SQLite's write-ahead log is shortened: usually, and next
+	longLog, nextLog int64 // WAL sizes that trigger truncation: the normal size, and the size for the next attempt
 
-	incoming map[*Table]bool // PostgreSQL: tables that merge goes through; true: used in this transaction
+	incoming map[*Table]bool // PostgreSQL only: merge's temporary tables; true if used in this transaction
 }
 
-// lockKey, "tall", with a hash of the schema's name, keeps other indexers of one
-// PostgreSQL schema away.
+// A PostgreSQL advisory lock keeps other indexers out of a schema. The lock's key consists of lockKey ("tall"
+// in ASCII) and a hash of the schema name.
 const lockKey = 0x74616c6c
 
-// Writer begins to write. Error: ErrBusy while another process, or another
-// Writer of this one, does.
+// Writer acquires the write lock. It returns ErrBusy if another Writer, in any process, holds it.
 func (s *Store) Writer(ctx context.Context) (*Writer, error) {
 	w := &Writer{s: s, stmts: map[string]*sql.Stmt{}, rows: map[*Table][][]any{}, incoming: map[*Table]bool{}, longLog: longLog, nextLog: longLog}
 	if s.file != "" {
@@ -66,20 +65,20 @@ func (s *Store) Writer(ctx context.Context) (*Writer, error) {
 	return w, nil
 }
 
-// closeWithin is how long a broken connection may take to end.
-const closeWithin = 5 * time.Second
+// closeTimeout bounds Close on a broken connection.
+const closeTimeout = 5 * time.Second
 
-// Close ends writing; an open transaction is rolled back.
+// Close rolls back any open transaction and releases the lock.
 func (w *Writer) Close() error {
 	var errs []error
 	if w.conn != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), closeWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 		defer cancel()
 		if w.open {
-			w.conn.ExecContext(ctx, "ROLLBACK") // where it fails, the end of the connection does it
+			w.conn.ExecContext(ctx, "ROLLBACK") // if this fails, closing the connection rolls back
 		}
 		if w.s.d == &postgres {
-			w.conn.ExecContext(ctx, "SELECT pg_advisory_unlock($1, hashtext(current_schema()))", int32(lockKey)) // likewise
+			w.conn.ExecContext(ctx, "SELECT pg_advisory_unlock($1, hashtext(current_schema()))", int32(lockKey)) // if this fails, closing the connection unlocks
 		}
 		for _, stmt := range w.stmts {
 			stmt.Close()
@@ -94,7 +93,7 @@ func (w *Writer) Close() error {
 	return errors.Join(errs...)
 }
 
-// Query implements Read: it sees what the transaction has flushed.
+// Query implements Read. It sees the rows that the transaction has flushed.
 func (w *Writer) Query(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
 	stmt, err := w.prepare(ctx, query)
 	if err != nil {
@@ -108,7 +107,7 @@ func (w *Writer) QueryRow(ctx context.Context, query string, args ...any) *sql.R
 	return w.conn.QueryRowContext(ctx, w.s.d.bind(query), args...)
 }
 
-// Exec changes rows at once.
+// Exec runs a statement immediately, without buffering.
 func (w *Writer) Exec(ctx context.Context, query string, args ...any) error {
 	stmt, err := w.prepare(ctx, query)
 	if err != nil {
@@ -130,12 +129,12 @@ func (w *Writer) prepare(ctx context.Context, query string) (*sql.Stmt, error) {
 	return stmt, nil
 }
 
-// Cursor is the last block that is indexed; ok is false before genesis is.
+// Cursor returns the last indexed height. ok is false until genesis is indexed.
 func (w *Writer) Cursor(ctx context.Context) (h ledger.Height, ok bool, err error) {
 	return cursor(ctx, w)
 }
 
-// Begin begins a transaction.
+// Begin starts a transaction.
 func (w *Writer) Begin(ctx context.Context) error {
 	w.open = true
 	if _, err := w.conn.ExecContext(ctx, w.s.d.begin); err != nil {
@@ -144,8 +143,8 @@ func (w *Writer) Begin(ctx context.Context) error {
 	return nil
 }
 
-// Add keeps a row until Flush or Commit. The values are in the order of the
-// table's columns, and not changed afterwards.
+// Add buffers a row until Flush or Commit. The values must be in column order, and must not be
+// modified afterwards.
 func (w *Writer) Add(t *Table, values ...any) {
 	if len(values) != len(t.columns) {
 		panic(fmt.Sprintf("store: %d values for the %d columns of %s", len(values), len(t.columns), t.name))
@@ -157,32 +156,31 @@ func (w *Writer) Add(t *Table, values ...any) {
 	w.pending++
 }
 
-// most is how many rows are held at most: some 300 bytes each.
-const most = 48_000
+// maxBufferedRows limits the buffer. A row takes about 300 bytes.
+const maxBufferedRows = 48_000
 
-// FlushIfLarge flushes where many rows are held, so that a block may have any number of
-// them. What is flushed and not committed is undone with the transaction.
+// FlushIfLarge flushes if the buffer is full, so that a block can have any number of rows. Flushed
+// rows are still rolled back if the transaction is not committed.
 func (w *Writer) FlushIfLarge(ctx context.Context) error {
-	if w.pending < most {
+	if w.pending < maxBufferedRows {
 		return nil
 	}
 	return w.Flush(ctx)
 }
 
-// Flush writes the rows that were added.
+// Flush writes the buffered rows.
 func (w *Writer) Flush(ctx context.Context) error {
 	for _, t := range w.order {
 		rows := w.rows[t]
-		arrange(t, rows)
+		sortRows(t, rows)
 		write := w.insert
 		switch {
-		case w.s.d.copies && len(t.keys) == 0 && len(rows) >= copied:
+		case w.s.d.copies && len(t.keys) == 0 && len(rows) >= minCopyRows:
 			write = w.copy
-		case w.s.d.copies && len(t.keys) > 0 && len(rows) >= merged:
+		case w.s.d.copies && len(t.keys) > 0 && len(rows) >= minMergeRows:
 			write = w.merge
 		}
-		err := write(ctx, t, rows)
-		if err != nil {
+		if err := write(ctx, t, rows); err != nil {
 			return fmt.Errorf("write %d rows of %s: %w", len(rows), t.name, err)
 		}
 		delete(w.rows, t)
@@ -191,16 +189,15 @@ func (w *Writer) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Commit is the only commit point of the index: the rows of whole blocks and the
-// cursor become visible together, or none of them. A crash before it leaves the
-// cursor where it was, and the blocks are indexed again; a crash after it has lost
-// nothing.
+// Commit is the index's only commit point: the rows of whole blocks and the cursor become visible atomically.
+// After a crash before this point, the cursor is unchanged and the blocks are indexed again. A crash after this
+// point loses nothing.
 func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
-	if err := w.Flush(ctx); err != nil { // the first commit's rows have the cursor itself
+	if err := w.Flush(ctx); err != nil { // the first commit inserts the cursor's row
 		return err
 	}
 	if err := w.Exec(ctx, "UPDATE progress SET height = ? WHERE id = 1", int64(height)); err != nil {
-		return fmt.Errorf("move the cursor: %w", err)
+		return fmt.Errorf("update the last indexed height: %w", err)
 	}
 	if err := w.commit(ctx); err != nil {
 		return err
@@ -209,8 +206,7 @@ func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 	return nil
 }
 
-// CommitAside ends a transaction that does not move the cursor: what it wrote is
-// not made from blocks.
+// CommitAside commits without moving the cursor, for rows that are not derived from blocks.
 func (w *Writer) CommitAside(ctx context.Context) error { return w.commit(ctx) }
 
 func (w *Writer) commit(ctx context.Context) error {
@@ -227,7 +223,7 @@ func (w *Writer) commit(ctx context.Context) error {
 	return w.shorten(ctx)
 }
 
-// chunks are how many rows one statement takes, the most first.
+// The `chunks` array lists how many rows an INSERT statement may have, largest first.
 var chunks = [...]int{512, 64, 8, 1}
 
 func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
@@ -250,14 +246,14 @@ func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
 	return nil
 }
 
-// Table is a table that rows are added to.
+// Table describes a table for Writer.Add.
 type Table struct {
 	name    string
 	columns []string
-	keys    []string // a row with these replaces the one that has them; none: there must be no such row
+	keys    []string // the conflict columns of an upsert; empty if rows must be new
 }
 
-// insertion is the statement that inserts size rows.
+// insertion returns the statement that inserts `size` rows.
 func (t *Table) insertion(d *dialect, size int) string {
 	row := "(" + Marks(len(t.columns)) + ")"
 	return "INSERT INTO " + t.name + " (" + t.columnList(d) + ") VALUES " + strings.TrimSuffix(strings.Repeat(row+", ", size), ", ") + t.onConflict()
@@ -270,18 +266,18 @@ func (t *Table) columnList(d *dialect) string {
 	return strings.Join(t.columns, ", ")
 }
 
-// onConflict says what becomes of a row that is there already.
+// onConflict returns the table's ON CONFLICT clause, or "" if it has none.
 func (t *Table) onConflict() string {
 	if len(t.keys) == 0 {
 		return ""
 	}
 	var sets []string
 	for _, c := range t.columns[len(t.keys):] {
-		value, there := "excluded."+c, t.name+"."+c
+		value, existing := "excluded."+c, t.name+"."+c
 		if counters[t] && strings.HasPrefix(c, "max_") {
-			value = "CASE WHEN " + value + " > " + there + " THEN " + value + " ELSE " + there + " END"
+			value = "CASE WHEN " + value + " > " + existing + " THEN " + value + " ELSE " + existing + " END"
 		} else if counters[t] {
-			value += " + " + there
+			value += " + " + existing
 		}
 		sets = append(sets, c+" = "+value)
 	}
@@ -292,18 +288,18 @@ func (t *Table) onConflict() string {
 	return out + "UPDATE SET " + strings.Join(sets, ", ")
 }
 
-// Name is the table's.
+// Name returns the table's name.
 func (t *Table) Name() string { return t.name }
 
-// Columns are the table's, in the order of Add.
+// Columns returns the table's columns in the order that Writer.Add expects.
 func (t *Table) Columns() []string { return t.columns }
 
-// DeleteMemos deletes memos from a position on.
+// DeleteMemos returns the statement that deletes the memos at or after a position.
 func (w *Writer) DeleteMemos() string {
 	return "DELETE FROM memos WHERE " + w.s.d.memoColumn() + " >= ?"
 }
 
-// Reset commits that nothing is indexed, genesis neither.
+// Reset commits a transaction that has emptied the index, including genesis.
 func (w *Writer) Reset(ctx context.Context) error {
 	if err := w.commit(ctx); err != nil {
 		return err
@@ -312,24 +308,24 @@ func (w *Writer) Reset(ctx context.Context) error {
 	return nil
 }
 
-// longLog is how long SQLite's write-ahead log may be before the writer has it begin anew.
+// longLog is the size at which the writer truncates SQLite's write-ahead log.
 const longLog = 256 << 20
 
-// shorten has SQLite's write-ahead log begin anew once it is long. By itself SQLite does
-// that when nobody reads, a moment that a busy explorer may never have. Whoever reads what
-// the log alone has is waited for, some seconds at most; otherwise the log grows by as much
-// again before the next attempt.
+// shorten truncates SQLite's write-ahead log once it is large. SQLite restarts the log
+// automatically only when there are no readers, which may never happen on a busy explorer. Writer.shorten waits
+// a few seconds for readers of the log. If the readers do not finish, it tries again after the log has grown by
+// another longLog bytes.
 func (w *Writer) shorten(ctx context.Context) error {
 	if w.s.file == "" {
 		return nil
 	}
 	info, err := os.Stat(w.s.file + "-wal")
 	if err != nil || info.Size() < w.nextLog {
-		return nil // there is none, or it is short
+		return nil // the log is missing or small
 	}
 	var busy, frames, moved int
 	if err := w.conn.QueryRowContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &moved); err != nil {
-		return fmt.Errorf("shorten the write-ahead log: %w", err)
+		return fmt.Errorf("truncate the write-ahead log: %w", err)
 	}
 	w.nextLog = w.longLog
 	if busy != 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
+	"slices"
 	"strings"
 
 	"rsc.io/qr"
@@ -17,39 +18,44 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// accountStatuses are the statuses of accounts.
 var accountStatuses = []string{"active", "frozen", "frozenByNetwork", "frozenByBoth", "closed"}
 
 func (s *site) accounts(r *http.Request) (*view, error) {
 	p := parametersOf(r)
 	f := query.AccountFilter{Member: p.address("member"), Status: p.choice("status", accountStatuses...)}
-	return list(r, p, view{name: "accounts", Title: "Accounts", Nav: "accounts"}, func(ctx context.Context, page query.Page) (*query.List[query.Account], error) {
-		return s.q.Accounts(ctx, f, page)
-	})
+	return list(r, p, view{name: "accounts", Title: "Accounts", Nav: "accounts"}, s.q.Accounts, f)
 }
 
 type accountData struct {
 	*query.Account
 	Balances  *query.List[query.Balance]
-	Chosen    *query.AssetRef // whose statement is shown; nil without any balance
-	Statement *query.Statement
-	Pager     pager
+	Payments  *query.List[query.Movement] // the latest, in any asset
+	Selected  *query.AssetRef             // the statement's asset; nil if the account has no balance
+	Statement *statementView
 	Chart     *Chart
 	QR        template.HTML
 	Holds     *query.List[query.Hold]
-	From, To  string
-	Asset     string // as it was asked for
-	CSV       string // the statement's export
-	Sheet     string // the statement whole
+	Period    zonedPeriod
+	Asset     string // the asset parameter as given
 	API       string
 	History   *query.List[query.AccountChange]
-	At        string // a past day or time whose balances are shown
-	Then      string // that, in words; empty for the newest block
-	NotYet    bool   // the account was opened later
+	At        string // the requested date or time of the balances
+	AtText    string // describes At in words; empty for current balances
+	NotYet    bool   // the account was opened after At
 }
 
-// statementRows is how many lines of a statement a page has.
-const statementRows = 20
+// These constants limit the lists on an account page.
+const (
+	statementRows   = 20
+	accountPayments = 5
+	leadingBalances = 2
+)
+
+// Leading returns the first non-zero balances, which the page shows below the address.
+func (d *accountData) Leading() []query.Balance {
+	held := slices.DeleteFunc(slices.Clone(d.Balances.Items), func(b query.Balance) bool { return b.Total.IsZero() })
+	return held[:min(len(held), leadingBalances)]
+}
 
 func (s *site) account(r *http.Request) (*view, error) {
 	address, err := addressIn(r, "account")
@@ -57,14 +63,14 @@ func (s *site) account(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	p := parametersOf(r)
-	from, to := p.period()
+	period := p.zonedPeriod()
 	at, assetName, page := p.until("at"), p.text("asset", 42), p.page()
 	if p.err != nil {
 		return nil, p.err
 	}
 	ctx := r.Context()
 	moment := query.Moment{Time: at}
-	account, notYet, err := s.accountThen(ctx, address, moment)
+	account, notYet, err := s.accountAt(ctx, address, moment)
 	if err != nil {
 		return nil, err
 	}
@@ -72,19 +78,22 @@ func (s *site) account(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &accountData{Account: account, Balances: balances, From: p.text("from", 40), To: p.text("to", 40),
+	d := &accountData{Account: account, Balances: balances, Period: period,
 		At: p.text("at", 40), NotYet: notYet, Asset: assetName, QR: qrCode(address.String(), "QR code of the address", qr.M), API: "/api/v1/accounts/" + address.String()}
 	if at != nil {
-		d.Then = then(d.At, *at, balances.AsOf.Provisional)
+		d.AtText = describeMoment(d.At, *at, balances.AsOf.Provisional)
 	}
-	if d.Chosen, err = s.chosen(r, balances.Items, assetName); err != nil {
+	if d.Selected, err = s.statementAsset(r, balances.Items, assetName); err != nil {
 		return nil, err
 	}
-	if d.Chosen != nil {
+	if d.Selected != nil {
 		page.Limit = statementRows
-		if err := s.accountMoney(r, d, from, to, page); err != nil {
+		if err := s.accountMoney(r, d, page); err != nil {
 			return nil, err
 		}
+	}
+	if d.Payments, err = s.latestPayments(ctx, &address, accountPayments); err != nil {
+		return nil, err
 	}
 	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Account: &address, Status: "open"}, query.Page{Limit: 10}); err != nil {
 		return nil, err
@@ -95,9 +104,9 @@ func (s *site) account(r *http.Request) (*view, error) {
 	return &view{name: "account", Title: "Account " + address.String()[:10] + "…", Nav: "accounts", Data: d}, nil
 }
 
-// accountThen is an account as it was at a moment, or, where it was opened later, as it
-// is now.
-func (s *site) accountThen(ctx context.Context, address crypto.Address, at query.Moment) (a *query.Account, notYet bool, err error) {
+// accountAt returns an account's state at a moment. If the account did not exist yet, it returns the current
+// state and sets notYet.
+func (s *site) accountAt(ctx context.Context, address crypto.Address, at query.Moment) (a *query.Account, notYet bool, err error) {
 	a, err = s.q.Account(ctx, address, at)
 	if at.Time == nil || !errors.Is(err, query.ErrNotFound) {
 		return a, false, err
@@ -106,23 +115,23 @@ func (s *site) accountThen(ctx context.Context, address crypto.Address, at query
 	return a, err == nil, err
 }
 
-// then describes the moment of the balances: the end of a day, or a time.
-func then(typed string, at ledger.UnixTime, provisional bool) string {
+// describeMoment describes the time of the balances: the end of a day, or an exact time.
+func describeMoment(typed string, at ledger.UnixTime, provisional bool) string {
 	_, day := api.ParseDay(typed)
 	switch {
 	case !day && provisional:
-		return "in the newest indexed block, which is not later than " + describe.UTC(uint64(at))
+		return "as of the newest indexed block, which is not later than " + describe.UTC(uint64(at))
 	case !day:
 		return "at " + describe.UTC(uint64(at))
 	case provisional:
-		return "last on " + typed + " (UTC), a day that is not over"
+		return "so far on " + typed + " (UTC), which has not ended"
 	}
 	return "at the end of " + typed + " (UTC)"
 }
 
-// chosen is the asset whose statement is shown: the one that is asked for, or the
-// first that the account has.
-func (s *site) chosen(r *http.Request, balances []query.Balance, name string) (*query.AssetRef, error) {
+// statementAsset returns the requested asset, or by default the account's first asset with a
+// non-zero balance.
+func (s *site) statementAsset(r *http.Request, balances []query.Balance, name string) (*query.AssetRef, error) {
 	if name != "" {
 		asset, err := s.findAsset(r, name)
 		if err != nil {
@@ -139,28 +148,22 @@ func (s *site) chosen(r *http.Request, balances []query.Balance, name string) (*
 }
 
 // accountMoney fills in the statement and the chart.
-func (s *site) accountMoney(r *http.Request, d *accountData, from, to *ledger.UnixTime, page query.Page) error {
-	ctx := r.Context()
-	var err error
-	f := statementFilter(d.Address, d.Chosen.Asset, from, to)
-	d.Statement, err = s.q.Statement(ctx, f, page)
-	if err != nil {
+func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (err error) {
+	if d.Statement, err = s.statementCard(r, d.Address, d.Selected.Asset, d.Period, page); err != nil {
 		return err
 	}
-	d.Pager = pagerOf(r, d.Statement.Next, d.Statement.AsOf)
 	span := query.Span{Points: 120}
-	if from != nil {
-		span.From = *from
+	if d.Period.First != nil {
+		span.From = *d.Period.First
 	}
-	if to != nil {
-		span.To = *to
+	if d.Period.Last != nil {
+		span.To = *d.Period.Last
 	}
-	d.CSV, d.Sheet = exportPath(f), withQuery("/accounts/"+d.Address.String()+"/statement", "asset", d.Chosen.Symbol, "from", d.From, "to", d.To)
-	points, err := s.q.BalanceSeries(ctx, d.Address, d.Chosen.Asset, span)
+	points, err := s.q.BalanceSeries(r.Context(), d.Address, d.Selected.Asset, span)
 	if err != nil {
 		return err
 	}
-	d.Chart = balanceChart(points, *d.Chosen)
+	d.Chart = balanceChart(points, *d.Selected)
 	return nil
 }
 
@@ -170,16 +173,14 @@ func balanceChart(points []query.BalancePoint, asset query.AssetRef) *Chart {
 		totals[i] = query.SupplyPoint{Time: p.Time, Supply: p.Total}
 	}
 	c, _, lowest, highest := amountChart("Balance over time", totals, asset)
-	c.Says = fmt.Sprintf("Between %s and %s %s, now %s", lowest, highest, asset.Symbol, strings.TrimSuffix(c.Now, " "+asset.Symbol))
+	c.Summary = fmt.Sprintf("The balance ranged from %s to %s %s, and is now %s", lowest, highest, asset.Symbol, strings.TrimSuffix(c.Now, " "+asset.Symbol))
 	return c
 }
 
 func (s *site) holds(r *http.Request) (*view, error) {
 	p := parametersOf(r)
 	f := query.HoldFilter{Account: p.address("account"), Status: p.choice("status", "open", "captured", "released", "expired")}
-	return list(r, p, view{name: "holds", Title: "Holds", Nav: "accounts"}, func(ctx context.Context, page query.Page) (*query.List[query.Hold], error) {
-		return s.q.Holds(ctx, f, page)
-	})
+	return list(r, p, view{name: "holds", Title: "Holds", Nav: holdsNav(r)}, s.q.Holds, f)
 }
 
 func (s *site) hold(r *http.Request) (*view, error) {
@@ -191,5 +192,13 @@ func (s *site) hold(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &view{name: "hold", Title: "Hold " + address.String()[:10] + "…", Nav: "accounts", Data: h}, nil
+	return &view{name: "hold", Title: "Hold " + address.String()[:10] + "…", Nav: holdsNav(r), Data: h}, nil
+}
+
+// holdsNav returns the navigation entry of holds. Only customers have a separate entry.
+func holdsNav(r *http.Request) string {
+	if isCustomer(r) {
+		return "holds"
+	}
+	return "accounts"
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"net/http"
 	"regexp"
 	"strings"
@@ -11,25 +10,26 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// assetStatuses are the statuses of assets.
 var assetStatuses = []string{"active", "paused", "pausedByNetwork", "pausedByBoth", "retired", "retiredAndPaused"}
 
 func (s *site) assets(r *http.Request) (*view, error) {
 	p := parametersOf(r)
 	f := query.AssetFilter{Issuer: p.address("issuer"), Status: p.choice("status", assetStatuses...)}
-	return list(r, p, view{name: "assets", Title: "Assets", Nav: "assets"}, func(ctx context.Context, page query.Page) (*query.List[query.Asset], error) {
-		return s.q.Assets(ctx, f, page)
-	})
+	return list(r, p, view{name: "assets", Title: "Assets", Nav: "assets"}, s.q.Assets, f)
 }
 
 type assetData struct {
 	*query.Asset
-	Link      bool // the URI is one that a page may link to
-	Supplied  *Chart
-	Holding   *query.List[query.Holder]
-	Movements []query.Movement
-	Pager     pager
-	Events    *query.List[query.Event]
+	SupplyChart *Chart
+	Holding     *query.List[query.Holder]
+	Movements   []query.Movement
+	Pager       pager
+	Events      *query.List[query.Event]
+}
+
+// Link reports whether the asset's URI is safe to link to.
+func (d *assetData) Link() bool {
+	return strings.HasPrefix(d.URI, "https://") || strings.HasPrefix(d.URI, "http://")
 }
 
 var symbol = regexp.MustCompile(`^[A-Z0-9]{1,12}$`)
@@ -39,14 +39,14 @@ func (s *site) findAsset(r *http.Request, name string) (*query.Asset, error) {
 	if strings.HasPrefix(name, "0x") {
 		a, err := crypto.ParseAddress(name)
 		if err != nil {
-			return nil, refuse("asset", err.Error())
+			return nil, invalidParam("asset", err.Error())
 		}
 		return s.q.Asset(r.Context(), a)
 	}
 	if upper := strings.ToUpper(name); symbol.MatchString(upper) {
 		return s.q.AssetBySymbol(r.Context(), upper)
 	}
-	return nil, refuse("asset", "it is neither an address nor a symbol of 1 to 12 letters and digits")
+	return nil, invalidParam("asset", "must be an address, or a symbol of 1 to 12 letters and digits")
 }
 
 func (s *site) asset(r *http.Request) (*view, error) {
@@ -61,12 +61,12 @@ func (s *site) asset(r *http.Request) (*view, error) {
 		return nil, p.err
 	}
 	page.Limit = 15
-	d := &assetData{Asset: a, Link: strings.HasPrefix(a.URI, "https://") || strings.HasPrefix(a.URI, "http://")}
+	d := &assetData{Asset: a}
 	points, err := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
 	if err != nil {
 		return nil, err
 	}
-	d.Supplied = supplyChart(points, a)
+	d.SupplyChart = supplyChart(points, a)
 	if d.Holding, err = s.q.Holders(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
 		return nil, err
 	}
@@ -81,8 +81,17 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	return &view{name: "asset", Title: a.Symbol, Nav: "assets", Data: d}, nil
 }
 
+// assetSummary renders an asset without its holders, movements and events.
+func (s *site) assetSummary(r *http.Request) (*view, error) {
+	a, err := s.findAsset(r, r.PathValue("asset"))
+	if err != nil {
+		return nil, err
+	}
+	return &view{name: "asset", Title: a.Symbol, Nav: "assets", Data: &assetData{Asset: a}}, nil
+}
+
 func supplyChart(points []query.SupplyPoint, a *query.Asset) *Chart {
 	c, first, _, _ := amountChart("Supply over time", points, a.AssetRef)
-	c.Says = "The supply was " + first + " at first and is " + c.Now + " now"
+	c.Summary = "The supply started at " + first + " and is now " + c.Now
 	return c
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -16,9 +15,7 @@ import (
 func (s *site) blocks(r *http.Request) (*view, error) {
 	p := parametersOf(r)
 	f := query.BlockFilter{From: p.time("from"), To: p.until("to"), Proposer: p.consensus("proposer"), NonEmpty: p.choice("nonempty", "1") != ""}
-	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, func(ctx context.Context, page query.Page) (*query.List[query.Block], error) {
-		return s.q.Blocks(ctx, f, page)
-	})
+	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, s.q.Blocks, f)
 }
 
 type blockData struct {
@@ -28,7 +25,7 @@ type blockData struct {
 	Events    *query.List[query.Event]
 	Previous  string
 	Following string
-	Proposed  string // who proposed it, by name
+	Proposed  string // the proposer's name
 }
 
 func (s *site) block(r *http.Request) (*view, error) {
@@ -66,7 +63,7 @@ func (s *site) block(r *http.Request) (*view, error) {
 	return &view{name: "block", Title: title, Nav: "blocks", Data: d}, nil
 }
 
-// findBlock reads the path: a height, a hash, or latest.
+// findBlock resolves the path's height, hash or "latest".
 func (s *site) findBlock(r *http.Request) (*query.Block, error) {
 	text := r.PathValue("block")
 	if text == "latest" {
@@ -90,7 +87,7 @@ func (s *site) findBlock(r *http.Request) (*query.Block, error) {
 	return s.q.Block(r.Context(), ledger.Height(n))
 }
 
-// validatorName is the name of the member whose validator it is now, or "".
+// validatorName returns the name of the member that currently uses a consensus address, or "".
 func (s *site) validatorName(r *http.Request, consensus []byte) string {
 	members, err := s.q.Members(r.Context())
 	if err != nil || len(consensus) == 0 {
@@ -110,27 +107,29 @@ type transactionsData struct {
 	Kind, Result         string
 	From, To             string
 	Account              string
-	Movements            []query.Movement // in place of transactions, where a reference is asked for
+	Movements            []query.Movement // replaces Transactions when filtering by reference
 	Reference, AssetName string
 }
 
 func (s *site) transactions(r *http.Request) (*view, error) {
 	p := parametersOf(r)
-	f := query.TransactionFilter{From: p.time("from"), To: p.until("to"), Account: p.address("account"), Kind: p.choice("kind", kindNames()...)}
+	f := query.TransactionFilter{From: p.time("from"), To: p.until("to"), Account: p.address("account"), Kind: p.choice("kind", ledger.KindNames()...)}
 	result := p.choice("result", "applied", "refused")
 	if result != "" {
-		refused := result == "refused"
-		f.Refused = &refused
+		f.Refused = new(result == "refused")
 	}
 	page, reference := p.page(), p.reference("reference")
 	if p.err != nil {
 		return nil, p.err
 	}
+	if reference != "" && isCustomer(r) { // a customer cannot list movements by reference
+		return &view{location: paymentsWithReference(reference)}, nil
+	}
 	d := &transactionsData{Kind: f.Kind, Result: result, From: p.text("from", 40), To: p.text("to", 40), Account: p.text("account", 42), Reference: reference}
-	v := &view{name: "transactions", Title: "Transactions", Nav: "transactions", Live: r.URL.RawQuery == "", Data: d}
+	v := &view{name: "transactions", Title: "Transactions", Nav: "transactions", Live: r.URL.RawQuery == "" && !isCustomer(r), Data: d}
 	if reference != "" {
 		if result == "refused" {
-			return v, nil // it moved nothing
+			return v, nil // a refused transaction has no movements
 		}
 		list, err := s.q.Movements(r.Context(), query.MovementFilter{Reference: reference, Account: f.Account, Kind: f.Kind, From: f.From, To: f.To}, page)
 		if err != nil {
@@ -149,13 +148,29 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 
 type transactionData struct {
 	*query.TransactionDetail
-	Effects  []query.Event // all events; EventList has only the first query.MaxEvents
-	Encoding string        // of the raw bytes, in words
-	Nothing  bool          // it spent no nonce
-	Provable bool          // the block whose header has its result is there
+	Effects      []query.Event // all events; EventList has only the first query.MaxEvents
+	Encoding     string        // describes the envelope type
+	NonceUnspent bool          // the transaction did not spend its nonce
+	Provable     bool          // the next block, whose header commits to the result, is indexed
 }
 
-// maxRaw is how many raw bytes a page shows; the API has all.
+// Total returns the sum of a transfer's legs. It returns nil for other transactions, and if the legs have different
+// assets or their sum overflows.
+func (d *transactionData) Total() *ledger.Amount {
+	if d.First == nil {
+		return nil
+	}
+	var total ledger.Amount
+	for _, e := range d.Effects {
+		var ok bool
+		if total, ok = total.Add(e.Event.Amount); !ok || e.Event.Type != ledger.EventTransfer || e.Event.Asset != d.First.Asset {
+			return nil
+		}
+	}
+	return &total
+}
+
+// maxRaw limits the raw bytes on a page. The API returns all of them.
 const maxRaw = 8 << 10
 
 func (s *site) transaction(r *http.Request) (*view, error) {
@@ -167,7 +182,7 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &transactionData{TransactionDetail: t, Nothing: !ledger.Code(t.Code).SpendsNonce()}
+	d := &transactionData{TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
 	if d.Effects, err = s.q.AllEvents(r.Context(), t); err != nil {
 		return nil, err
 	}
@@ -183,41 +198,38 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 }
 
 // requested describes every leg or action that a transaction asked for.
-func (s *site) requested(body *ledger.Body) []describe.Sentence {
-	sentences, omitted := s.describe.Operation(body.Sender, body.Op)
+func requested(d describe.Describer, body *ledger.Body) []describe.Sentence {
+	sentences, omitted := d.Operation(body.Sender, body.Op)
 	if omitted > 0 {
-		return s.describe.Whole(body.Sender, body.Op)
+		return d.Whole(body.Sender, body.Op)
 	}
 	return sentences
 }
 
-// RawText is as much of the raw bytes as a page shows.
+// RawText returns up to maxRaw of the raw bytes in hex.
 func (d *transactionData) RawText() string {
-	if len(d.Raw) > maxRaw {
-		return fmt.Sprintf("0x%x", []byte(d.Raw[:maxRaw]))
-	}
-	return fmt.Sprintf("0x%x", []byte(d.Raw))
+	return fmt.Sprintf("0x%x", []byte(d.Raw[:min(len(d.Raw), maxRaw)]))
 }
 
-// RawCut reports whether the page does not show all of them.
+// RawCut reports whether RawText is truncated.
 func (d *transactionData) RawCut() bool { return len(d.Raw) > maxRaw }
 
-// maxDecoded is how many bytes of JSON a page shows.
+// maxDecoded limits the bytes of JSON on a page.
 const maxDecoded = 16 << 10
 
-// pretty is JSON for people.
+// pretty formats v as indented JSON.
 func pretty(v any) string {
 	b, err := json.MarshalIndent(v, "", "  ")
 	switch {
 	case err != nil:
-		return "" // what cannot be written is there in the API's answer
+		return "" // the page still links to the API response
 	case len(b) > maxDecoded:
-		return strings.ToValidUTF8(string(b[:maxDecoded]), "") + "\n… (the rest is in the API's answer)"
+		return strings.ToValidUTF8(string(b[:maxDecoded]), "") + "\n… (truncated; the API response has the rest)"
 	}
 	return string(b)
 }
 
-// withQuery is a path with a query.
+// withQuery appends name-value pairs to `path` as a query string.
 func withQuery(path string, pairs ...string) string {
 	values := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {

@@ -4,59 +4,60 @@ import (
 	"fmt"
 	"html/template"
 	"math"
+	"slices"
 	"strings"
+
+	"rsc.io/qr"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
-	"rsc.io/qr"
 )
 
-// Charts are drawn in a box of so many units, which the page stretches to the room
-// that there is; words and numbers stand around it, where they keep their size.
+// Charts are drawn in a view box of this size, which the page stretches to fit. Labels are HTML
+// outside the box, so they keep their size.
 const (
 	chartWidth  = 600.0
 	chartHeight = 120.0
 	chartMargin = 4.0
-	maxBar      = 48.0 // where there are few
+	maxBar      = 48.0 // the widest bar, for charts with few values
 )
 
-// chartGrid is a line at the highest value and one half way to it.
+// chartGrid draws grid lines at the highest value and at half of it.
 const chartGrid = `<path class="grid" d="M0 4H600M0 62H600"/>`
 
-// Chart is a drawing with what must be said around it.
+// Chart is an SVG chart with its labels.
 type Chart struct {
 	SVG              template.HTML
 	Title            string
-	Top, Left, Right string // the highest value, the first and the last moment
-	Bottom           string // the lowest value, where the drawing does not begin at 0
+	Top, Left, Right string // the highest value, and the first and last times
+	Bottom           string // the lowest value, if the axis does not start at 0
 	Now              string // the newest value
-	Says             string // the drawing in words
+	Summary          string // a text alternative for screen readers
 	Times            bool   // Left and Right are Unix seconds
 }
 
 // Empty reports whether there is nothing to draw.
 func (c *Chart) Empty() bool { return c == nil || c.SVG == "" }
 
-// value is a point of a chart.
+// The value type is one point of a chart.
 type value struct {
-	y    float64
-	says string // shown where a reader points at it
+	y     float64
+	label string // the tooltip
 }
 
-// svg puts a drawing into its box. Only this package's own numbers, and texts
-// that are escaped, stand in it.
+// svg wraps `body` in an svg element. `body` must contain only generated numbers and escaped text.
 func svg(class string, width, height float64, body string) template.HTML {
 	return template.HTML(fmt.Sprintf(`<svg class="%s" viewBox="0 0 %s %s" preserveAspectRatio="none" aria-hidden="true" focusable="false">%s</svg>`,
 		class, unit(width), unit(height), body))
 }
 
-// unit writes a coordinate.
+// The `unit` function formats an SVG coordinate.
 func unit(v float64) string {
 	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%.2f", v), "0"), ".")
 }
 
-// highest is the greatest value, and never 0.
+// The `highest` function returns the greatest value, or 1 if that value is zero or not finite.
 func highest(values []value) float64 {
 	top := 0.0
 	for _, v := range values {
@@ -68,8 +69,8 @@ func highest(values []value) float64 {
 	return top
 }
 
-// floorOf is where a drawing of values begins: at 0, but a little below the lowest
-// where they move so little that a reader would see nothing else of it.
+// floorOf returns the bottom of the axis, which is normally 0. If the variation would be too small to see on
+// that scale, the axis starts slightly below the lowest value.
 func floorOf(values []value) float64 {
 	top, lowest := highest(values), values[0].y
 	for _, v := range values {
@@ -81,7 +82,7 @@ func floorOf(values []value) float64 {
 	return 0
 }
 
-// bars draws a bar for each value.
+// The `bars` function draws a bar for each value.
 func bars(values []value) template.HTML {
 	if len(values) == 0 {
 		return ""
@@ -95,14 +96,14 @@ func bars(values []value) template.HTML {
 			height = max(height, 1.5)
 		}
 		fmt.Fprintf(&b, `<g><title>%s</title><rect class="hit" x="%s" y="0" width="%s" height="%s"/><rect class="bar" x="%s" y="%s" width="%s" height="%s"/></g>`,
-			template.HTMLEscapeString(v.says), unit(float64(i)*step), unit(step), unit(chartHeight),
+			template.HTMLEscapeString(v.label), unit(float64(i)*step), unit(step), unit(chartHeight),
 			unit(float64(i)*step+(step-wide)/2), unit(chartHeight-height), unit(wide), unit(height))
 	}
 	return svg("chart", chartWidth, chartHeight, chartGrid+b.String())
 }
 
-// line draws values joined by a line over an area. With steps each value holds until
-// the next, as a balance does.
+// The `line` function draws an area chart. If `steps` is true, each value stays constant until the next, like a
+// balance.
 func line(values []value, steps bool) template.HTML {
 	if len(values) < 2 {
 		return ""
@@ -126,14 +127,14 @@ func line(values []value, steps bool) template.HTML {
 			path.WriteString("L" + x + " " + y)
 		}
 		fmt.Fprintf(&marks, `<rect class="hit" x="%s" y="0" width="%s" height="%s"><title>%s</title></rect>`,
-			unit(max(0, float64(i)*step-step/2)), unit(step), unit(chartHeight), template.HTMLEscapeString(v.says))
+			unit(max(0, float64(i)*step-step/2)), unit(step), unit(chartHeight), template.HTMLEscapeString(v.label))
 	}
 	area := path.String() + "V" + unit(chartHeight) + "H0Z"
 	return svg("chart", chartWidth, chartHeight, chartGrid+`<path class="area" d="`+area+`"/><path class="line" d="`+path.String()+`"/>`+marks.String())
 }
 
-// amountChart draws how much of an asset there was over time, and returns the first, the
-// lowest and the highest amount as they are written.
+// amountChart draws an amount over time. It also returns the first, lowest and highest amounts,
+// formatted.
 func amountChart(title string, points []query.SupplyPoint, asset query.AssetRef) (c *Chart, first, lowest, highest string) {
 	c = &Chart{Title: title}
 	if len(points) < 2 {
@@ -141,15 +142,10 @@ func amountChart(title string, points []query.SupplyPoint, asset query.AssetRef)
 	}
 	write := func(a ledger.Amount) string { return describe.Decimal(a, asset.Decimals) }
 	var values []value
-	low, high := points[0].Supply, points[0].Supply
+	bySupply := func(a, b query.SupplyPoint) int { return a.Supply.Cmp(b.Supply) }
+	low, high := slices.MinFunc(points, bySupply).Supply, slices.MaxFunc(points, bySupply).Supply
 	for _, p := range points {
 		values = append(values, value{p.Supply.Uint256().Float64(), describe.UTC(p.Time) + ": " + write(p.Supply) + " " + asset.Symbol})
-		if p.Supply.Cmp(high) > 0 {
-			high = p.Supply
-		}
-		if p.Supply.Cmp(low) < 0 {
-			low = p.Supply
-		}
 	}
 	last := points[len(points)-1]
 	c.SVG, c.Times, c.Top, c.Now = line(values, true), true, write(high), write(last.Supply)+" "+asset.Symbol
@@ -160,14 +156,14 @@ func amountChart(title string, points []query.SupplyPoint, asset query.AssetRef)
 	return c, write(points[0].Supply), write(low), write(high)
 }
 
-// heatColumns is how many blocks stand side by side.
+// heatColumns is the number of blocks per row of the heat map.
 const heatColumns = 50
 
-// voteNames are the letters of query.HeatMap.
-var voteNames = map[byte]string{'s': "signed", 'm': "missed", 'n': "voted for no block", 'p': "proposed and signed", '-': "was no validator"}
+// voteNames describes the letters of query.HeatMap.
+var voteNames = map[byte]string{'s': "signed", 'm': "missed", 'n': "voted nil", 'p': "proposed and signed", '-': "not a validator"}
 
-// heat draws a square for each block, the oldest first, row after row. Equal
-// neighbours are one rectangle, so that a thousand blocks are few bytes.
+// The `heat` function draws a heat map with one square per block, oldest first. Adjacent squares of the same
+// kind share a rectangle, to keep the SVG small.
 func heat(from uint64, votes string) template.HTML {
 	if votes == "" {
 		return ""
@@ -183,17 +179,17 @@ func heat(from uint64, votes string) template.HTML {
 		if !known || class == '-' {
 			class = 'x'
 		}
-		says := fmt.Sprintf("%d: %s", from+uint64(i), voteNames[votes[i]])
+		label := fmt.Sprintf("%d: %s", from+uint64(i), voteNames[votes[i]])
 		if end-i > 1 {
-			says = fmt.Sprintf("%d–%d: %s", from+uint64(i), from+uint64(end-1), voteNames[votes[i]])
+			label = fmt.Sprintf("%d–%d: %s", from+uint64(i), from+uint64(end-1), voteNames[votes[i]])
 		}
-		fmt.Fprintf(&b, `<rect class="vote-%c" x="%d" y="%d" width="%d" height="9"><title>%s</title></rect>`, class, i%heatColumns*10, i/heatColumns*10, (end-i)*10-1, says)
+		fmt.Fprintf(&b, `<rect class="vote-%c" x="%d" y="%d" width="%d" height="9"><title>%s</title></rect>`, class, i%heatColumns*10, i/heatColumns*10, (end-i)*10-1, label)
 		i = end
 	}
 	return template.HTML(fmt.Sprintf(`<svg class="heat" viewBox="0 0 %d %d" aria-hidden="true" focusable="false">%s<path class="heat-grid" d="%s"/></svg>`, heatColumns*10, rows*10, b.String(), heatGrid(rows)))
 }
 
-// heatGrid parts the blocks that one rectangle stands for.
+// heatGrid draws the lines that divide shared rectangles into one square per block.
 func heatGrid(rows int) string {
 	var path strings.Builder
 	for column := 1; column < heatColumns; column++ {
@@ -202,13 +198,13 @@ func heatGrid(rows int) string {
 	return path.String()
 }
 
-// qrCode draws a text as a QR code, of what a label says.
+// qrCode draws text as a QR code with an accessible label.
 func qrCode(text, label string, level qr.Level) template.HTML {
 	code, err := qr.Encode(text, level)
 	if err != nil {
-		return "" // the text is too long for one
+		return "" // the text is too long for a QR code
 	}
-	const quiet = 4 // modules of white around it, as the standard asks
+	const quiet = 4 // the quiet zone that the standard requires, in modules
 	var path strings.Builder
 	for y := range code.Size {
 		for x := 0; x < code.Size; x++ {

@@ -62,10 +62,10 @@ func TestDaysAreWhole(t *testing.T) {
 				want++ // what the genesis gave her
 			}
 			page := get(pages, path+"from="+day+"&to="+day).Body.String()
-			if rows := strings.Count(page, "<tr><td data-label=\"Time\"") + strings.Count(page, "<tr>\n<td data-label=\"Transaction\"") + strings.Count(page, "<tr><td data-label=\"Block\""); rows != want {
+			if rows := strings.Count(page, `<td data-label="Time"`) - strings.Count(page, `<td data-label="Payment ID"`); rows != want {
 				t.Errorf("%s has %d lines on %s, want %d", path, rows, day, want)
 			}
-			if !strings.Contains(page, "To (UTC)") {
+			if !strings.Contains(page, "To (UTC)") && !strings.Contains(page, `name="timeZone" value="UTC"`) {
 				t.Errorf("%s does not name the zone", path)
 			}
 			link := regexp.MustCompile(`href="(/api/v1/[^"]+\.csv[^"]*)"`).FindStringSubmatch(page)
@@ -89,7 +89,7 @@ func TestDaysAreWhole(t *testing.T) {
 		}
 	}
 	w := get(pages, "/accounts/"+newcomer.String()+"?at=2027-01-15")
-	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "was not there yet at the end of 2027-01-15 (UTC)") {
+	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "did not exist at the end of 2027-01-15 (UTC)") {
 		t.Errorf("before the account was opened: %d", w.Code)
 	}
 }

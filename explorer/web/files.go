@@ -13,20 +13,21 @@ import (
 //go:embed static
 var static embed.FS
 
-// files are what pages load, under names that have a hash of the content, so that a
-// browser may keep them for ever and never has an old one.
+// The files type holds the static files. Their URLs contain a content hash, so browsers can cache them
+// indefinitely and never use a stale version.
 type files struct {
-	named   map[string]string // by their names here: their paths on the site
-	content map[string][]byte // by the last part of those paths
+	named   map[string]string // maps a file name to its URL path
+	content map[string][]byte // keyed by the last element of the URL path
 }
 
 var fileTypes = map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 
-func loadFiles() *files {
+// loadFiles reads the embedded files. Their URL paths start with root, the explorer's base path.
+func loadFiles(root string) *files {
 	f := &files{map[string]string{}, map[string][]byte{}}
 	entries, err := fs.ReadDir(static, "static")
 	if err != nil {
-		panic("web: " + err.Error()) // they are part of the program
+		panic("web: " + err.Error()) // the files are embedded in the binary
 	}
 	for _, e := range entries {
 		b, err := static.ReadFile("static/" + e.Name())
@@ -36,16 +37,16 @@ func loadFiles() *files {
 		sum := sha256.Sum256(b)
 		extension := path.Ext(e.Name())
 		name := strings.TrimSuffix(e.Name(), extension) + "." + hex.EncodeToString(sum[:6]) + extension
-		f.named[e.Name()], f.content[name] = "/static/"+name, b
+		f.named[e.Name()], f.content[name] = root+"/static/"+name, b
 	}
 	return f
 }
 
-// path is where a file is on the site.
+// path returns a file's URL path.
 func (f *files) path(name string) string {
 	p, ok := f.named[name]
 	if !ok {
-		panic("web: there is no file " + name)
+		panic("web: unknown static file " + name)
 	}
 	return p
 }

@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"html/template"
 	"io/fs"
+	"maps"
 	"path"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/tallystick/tallystick/client/describe"
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -20,10 +22,10 @@ import (
 //go:embed all:templates
 var templates embed.FS
 
-// pageSet has a template for each page, with the frame around it.
+// pageSet holds each page's template, including the layout.
 type pageSet map[string]*template.Template
 
-// parsePages reads the templates. Those whose names begin with _ are parts of others.
+// parsePages parses the templates. Files whose names start with _ are shared partials.
 func parsePages(functions template.FuncMap) pageSet {
 	base := template.New("").Funcs(functions).Option("missingkey=error")
 	base = template.Must(base.ParseFS(templates, "templates/_*.html"))
@@ -42,15 +44,17 @@ func parsePages(functions template.FuncMap) pageSet {
 	return set
 }
 
-// functions are what templates can call.
+// site.functions returns the functions available to templates.
 func (s *site) functions() template.FuncMap {
-	return template.FuncMap{
+	functions := template.FuncMap{
+		"root":    func() string { return s.root },
 		"file":    s.files.path,
 		"visible": visible,
 		"typed":   typed,
 		"count":   count,
 		"plural":  describe.Count,
-		"decimal": func(a ledger.Amount, decimals uint8) string { return describe.Decimal(a, decimals) },
+		"decimal": describe.Decimal,
+		"total":   shownTotal,
 		"utc":     describe.UTC,
 		"machine": machineTime,
 		"lasting": describe.Lasting,
@@ -59,24 +63,28 @@ func (s *site) functions() template.FuncMap {
 		"part":    func(part, whole uint64) string { return share(ledger.NewAmount(part), ledger.NewAmount(whole)) },
 		"text":    func(v any) string { return fmt.Sprint(v) },
 		"hex":     func(b []byte) string { return fmt.Sprintf("0x%x", b) },
-		"name":    func(a crypto.Address) string { return s.names.Account(a) },
+		"label":   func(account string) string { return "" }, // see labelledPages
 		"lower":   strings.ToLower,
-		"percent": func(part float64) string { return strconv.FormatFloat(part*100, 'f', 1, 64) + " %" },
 		"seconds": seconds,
-		"bytes":   bytesText,
+		"bytes":   humanize.IBytes,
 		"spaced":  describe.Spaced,
 		"past":    func(at uint64) bool { return int64(at) < time.Now().Unix() },
 		"list":    func(items ...any) []any { return items },
-		"kinds":   kindNames,
-		"event":   func(e query.Event) describe.Sentence { return s.describe.Event(&e.Event.Event) },
-		"action":  s.describe.Action,
+		"kinds":   ledger.KindNames,
 		"pretty":  pretty,
 
-		"requested": s.requested,
+		// See customerPage for the meaning of these functions in a customer's request.
+		"customer":    func() bool { return false },
+		"own":         func(account string) bool { return false },
+		"soleAccount": func(account string) bool { return false },
+		"opensHold":   func(hold string) bool { return true },
+		"direction":   func(query.Movement) string { return "" },
 
-		// Of the API's reference.
-		"paramsOf": paramsOf, "answerOf": answerOf, "exampleOf": exampleOf, "typeName": typeName, "typeLink": typeLink,
-		"sum": func(a, b ledger.Amount) ledger.Amount { // of one balance, which has room for both
+		// For the API reference.
+		"paramsOf": paramsOf, "responseOf": responseOf, "exampleOf": exampleOf, "typeName": typeName, "typeLink": typeLink,
+		"deniedOperation": deniedOperation,
+
+		"sum": func(a, b ledger.Amount) ledger.Amount { // the parts of one balance cannot overflow
 			whole, _ := a.Add(b)
 			return whole
 		},
@@ -87,9 +95,22 @@ func (s *site) functions() template.FuncMap {
 		"utcOf":         func(text string) string { return describe.UTC(uint64(whole(text))) },
 		"referencePath": func(reference string) string { return withQuery("/transactions", "reference", reference) },
 	}
+	maps.Copy(functions, namingFunctions(s.names))
+	return functions
 }
 
-// short is a hash or address as a reader tells it from others: 0x14dC…9955.
+// namingFunctions returns the template functions that look up names.
+func namingFunctions(names describe.Names) template.FuncMap {
+	d := describe.Describer{Names: names}
+	return template.FuncMap{
+		"name":      names.Account,
+		"event":     func(e query.Event) describe.Sentence { return d.Event(&e.Event.Event) },
+		"action":    d.Action,
+		"requested": func(body *ledger.Body) []describe.Sentence { return requested(d, body) },
+	}
+}
+
+// The `short` function abbreviates a hash or address, for example to 0x14dC…9955.
 func short(text string) string {
 	const first, last = 6, 4
 	if len(text) <= first+last+1 {
@@ -98,9 +119,8 @@ func short(text string) string {
 	return text[:first] + "…" + text[len(text)-last:]
 }
 
-// visible writes what somebody else wrote so that every character can be seen:
-// those that have no shape of their own, steer a terminal or turn the text around
-// are shown by their numbers. Lines stay.
+// The `visible` function replaces invisible characters, terminal escapes and bidirectional controls in
+// user-supplied text with their code points. It keeps line breaks.
 func visible(text string) string {
 	var out strings.Builder
 	for _, r := range strings.ToValidUTF8(text, "\uFFFD") {
@@ -114,7 +134,7 @@ func visible(text string) string {
 	return out.String()
 }
 
-// typed is a text for a field of a form, without what cannot be typed into one.
+// The `typed` function removes unprintable characters from the value of a form field.
 func typed(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
@@ -124,7 +144,7 @@ func typed(text string) string {
 	}, strings.ToValidUTF8(text, ""))
 }
 
-// count writes a whole number of any of the types that answers have.
+// The `count` function formats an integer of any type with thousands separators.
 func count(n any) string {
 	if p, ok := n.(*uint64); ok {
 		n = *p
@@ -132,7 +152,7 @@ func count(n any) string {
 	return describe.Thousands(fmt.Sprint(n))
 }
 
-// whole reads a whole number of any of the types that answers have.
+// The `whole` function converts an integer of any type, or its decimal string, to int64.
 func whole(n any) int64 {
 	if p, ok := n.(*uint32); ok {
 		return int64(*p)
@@ -144,13 +164,13 @@ func whole(n any) int64 {
 	return v
 }
 
-// machineTime is a time as programs read it.
+// machineTime formats a time as RFC 3339.
 func machineTime(seconds uint64) string {
 	const latest = 253402300799 // the end of year 9999
 	return time.Unix(int64(min(seconds, latest)), 0).UTC().Format(time.RFC3339)
 }
 
-// seconds writes milliseconds.
+// The `seconds` function formats a duration that is given in milliseconds.
 func seconds(ms any) string {
 	n, err := strconv.ParseFloat(fmt.Sprint(ms), 64)
 	if err != nil {
@@ -162,34 +182,10 @@ func seconds(ms any) string {
 	return strconv.FormatFloat(n/1000, 'f', 1, 64) + " s"
 }
 
-// bytesText writes a number of bytes.
-func bytesText(v any) string {
-	n, err := strconv.ParseFloat(fmt.Sprint(v), 64)
-	units := []string{"B", "KB", "MB", "GB", "TB"}
-	i := 0
-	for ; n >= 1000 && i+1 < len(units); i++ {
-		n /= 1000
-	}
-	if err != nil {
-		return ""
-	}
-	if i == 0 {
-		return strconv.FormatFloat(n, 'f', 0, 64) + " B"
-	}
-	return strconv.FormatFloat(n, 'f', 1, 64) + " " + units[i]
-}
-
-func kindNames() (names []string) {
-	for _, k := range ledger.Kinds() {
-		names = append(names, k.String())
-	}
-	return names
-}
-
-// share is part of whole, in percent; nothing of nothing is nothing.
+// The `share` function formats `part` as a percentage of `whole`, or as 0% if `whole` is zero.
 func share(part, whole ledger.Amount) string {
 	if whole.IsZero() {
-		return "0 %"
+		return "0%"
 	}
-	return strconv.FormatFloat(part.Uint256().Float64()/whole.Uint256().Float64()*100, 'f', 1, 64) + " %"
+	return strconv.FormatFloat(part.Uint256().Float64()/whole.Uint256().Float64()*100, 'f', 1, 64) + "%"
 }

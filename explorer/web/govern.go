@@ -2,7 +2,6 @@ package web
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -29,7 +28,7 @@ type memberData struct {
 	History   []query.MemberChange
 	Accounts  *query.List[query.Account]
 	Proposals *query.List[query.Proposal]
-	Validator *query.Validator // nil for none now
+	Validator *query.Validator // nil if the member has no active validator
 }
 
 func (s *site) member(r *http.Request) (*view, error) {
@@ -66,8 +65,8 @@ func (s *site) member(r *http.Request) (*view, error) {
 	return &view{name: "member", Title: m.Name, Nav: "members", Data: d}, nil
 }
 
-// changesOf leaves out what looks like the state before it: a member's record also
-// has counters, which pages do not show. The newest comes first.
+// changesOf drops versions that differ from the previous one only in counters, which pages do not
+// show. The `history` argument must be sorted newest first.
 func changesOf(history []query.MemberChange) (list []query.MemberChange) {
 	for i, h := range history {
 		if i+1 < len(history) {
@@ -81,44 +80,75 @@ func changesOf(history []query.MemberChange) (list []query.MemberChange) {
 	return list
 }
 
+// outageList is a page of outages and halts.
+type outageList struct {
+	Items    []query.Outage
+	Pager    pager
+	UpToDate bool // if false, the current state of the validators is unknown
+}
+
+// outages reads the outages of one validator, or of all validators if `validator` is nil.
+func (s *site) outages(r *http.Request, validator *ledger.ConsensusAddress) (*outageList, error) {
+	p := parametersOf(r)
+	page := p.page()
+	if p.err != nil {
+		return nil, p.err
+	}
+	l, err := s.q.Outages(r.Context(), validator, page)
+	if err != nil {
+		return nil, err
+	}
+	upToDate, err := s.q.UpToDate(r.Context())
+	return &outageList{l.Items, pagerOf(r, l.Next, l.AsOf), upToDate}, err
+}
+
+type validatorsData struct {
+	Validators *query.Validators
+	Outages    *outageList
+}
+
 func (s *site) validators(r *http.Request) (*view, error) {
 	v, err := s.q.Validators(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: v}, nil
+	outages, err := s.outages(r, nil)
+	if err != nil {
+		return nil, err
+	}
+	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: &validatorsData{v, outages}}, nil
 }
 
 type validatorData struct {
 	*query.HeatMap
-	Now      *query.Validator // nil where it is none now
-	Total    uint64
+	Now      *query.Validator // nil if the key is not in the current validator set
+	Uptime   *query.ValidatorUptime
+	Outages  *outageList
 	Heat     template.HTML
 	To       uint64
-	Counts   map[string]int // of the letters of the heat map
+	Counts   map[string]int // occurrences of each heat map letter
 	Power    *query.List[query.PowerPoint]
-	Says     string
-	Recorded int // blocks for which it was a validator
+	Summary  string
+	Recorded int // blocks for which the key was in the validator set
 }
 
 func (s *site) validator(r *http.Request) (*view, error) {
 	ctx := r.Context()
 	address, ok := api.ParseConsensus(r.PathValue("validator"))
 	if !ok {
-		return nil, refuse("validator", "it is no consensus address: 0x and 40 hex digits")
+		return nil, invalidParam("validator", "must be a consensus address: 0x and 40 hex digits")
 	}
 	heatMap, err := s.q.HeatMap(ctx, address, query.UptimeWindow)
 	if err != nil {
 		return nil, err
 	}
-	d := &validatorData{HeatMap: heatMap, Counts: map[string]int{}}
-	for _, letter := range []byte("smnp-") {
-		d.Counts[string(letter)] = strings.Count(heatMap.Votes, string(letter))
+	d := votesOf(heatMap)
+	if d.Uptime, err = s.q.Uptime(ctx, address); err != nil {
+		return nil, err
 	}
-	d.Recorded = len(heatMap.Votes) - d.Counts["-"]
-	d.Heat, d.To = heat(heatMap.From, heatMap.Votes), heatMap.From+uint64(max(1, len(heatMap.Votes)))-1
-	d.Says = fmt.Sprintf("Of %d blocks it signed %d, of which it proposed %d itself, missed %d and voted for no block on %d.",
-		d.Recorded, d.Counts["s"]+d.Counts["p"], d.Counts["p"], d.Counts["m"], d.Counts["n"])
+	if d.Outages, err = s.outages(r, &address); err != nil {
+		return nil, err
+	}
 	if d.Power, err = s.q.PowerHistory(ctx, address, query.Page{Limit: rows}); err != nil {
 		return nil, err
 	}
@@ -128,7 +158,7 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	}
 	for i := range all.Items {
 		if v := &all.Items[i]; string(v.ConsensusAddress) == string(address[:]) {
-			d.Now, d.Total = v, all.TotalPower
+			d.Now = v
 		}
 	}
 	title := "Validator " + fmt.Sprintf("0x%x", address[:4]) + "…"
@@ -138,23 +168,33 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	return &view{name: "validator", Title: title, Nav: "validators", Data: d}, nil
 }
 
-// proposalStatuses are the statuses of proposals.
+// votesOf draws and summarizes a validator's recent votes.
+func votesOf(heatMap *query.HeatMap) *validatorData {
+	d := &validatorData{HeatMap: heatMap, Counts: map[string]int{}}
+	for _, letter := range []byte("smnp-") {
+		d.Counts[string(letter)] = strings.Count(heatMap.Votes, string(letter))
+	}
+	d.Recorded = len(heatMap.Votes) - d.Counts["-"]
+	d.Heat, d.To = heat(heatMap.From, heatMap.Votes), heatMap.From+uint64(max(1, len(heatMap.Votes)))-1
+	d.Summary = fmt.Sprintf("Of %d blocks, this validator signed %d (including %d that it proposed), missed %d and voted nil on %d.",
+		d.Recorded, d.Counts["s"]+d.Counts["p"], d.Counts["p"], d.Counts["m"], d.Counts["n"])
+	return d
+}
+
 var proposalStatuses = []string{"open", "waiting", "executed", "failed", "rejected", "vetoed", "expired", "withdrawn"}
 
 func (s *site) proposals(r *http.Request) (*view, error) {
 	p := parametersOf(r)
 	f := query.ProposalFilter{Status: p.choice("status", proposalStatuses...), Proposer: p.address("proposer")}
-	return list(r, p, view{name: "proposals", Title: "Proposals", Nav: "proposals"}, func(ctx context.Context, page query.Page) (*query.List[query.Proposal], error) {
-		return s.q.Proposals(ctx, f, page)
-	})
+	return list(r, p, view{name: "proposals", Title: "Proposals", Nav: "proposals"}, s.q.Proposals, f)
 }
 
 type proposalData struct {
 	*query.Proposal
-	Stands  string         // where it stands, in a sentence
-	Cast    map[string]int // how many votes there are of each choice
-	Waiting []query.Member // active members that have not voted
-	Meter   template.HTML
+	StatusText string         // describes the status in a sentence
+	Cast       map[string]int // number of votes for each choice
+	Waiting    []query.Member // active members that have not voted
+	Meter      template.HTML
 }
 
 func (s *site) proposal(r *http.Request) (*view, error) {
@@ -183,26 +223,26 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 			}
 		}
 	}
-	d.Stands, d.Meter = proposalStatus(p), meter(p.Tally.Yes, p.Tally.No, p.Tally.Veto, p.Tally.Active, p.Tally.Needed)
+	d.StatusText, d.Meter = proposalStatus(p), meter(p.Tally.Yes, p.Tally.No, p.Tally.Veto, p.Tally.Active, p.Tally.Needed)
 	return &view{name: "proposal", Title: fmt.Sprintf("Proposal %d", n), Nav: "proposals", Data: d}, nil
 }
 
-// proposalStatus says where a proposal stands.
+// proposalStatus describes a proposal's status.
 func proposalStatus(p *query.Proposal) string {
-	says := map[string]string{
-		"open":      fmt.Sprintf("It is open: %d of the %d active members must say yes, and %d have.", p.Tally.Needed, p.Tally.Active, p.Tally.Yes),
-		"waiting":   "It has passed, and takes effect when its delay is over, unless so many members veto it as it needed to pass.",
-		"executed":  "It passed and took effect.",
-		"failed":    fmt.Sprintf("It passed, but nothing of it took effect, because action %d could not be done: %s.", p.FailedAction+1, p.Message),
-		"rejected":  "It was rejected: so many members said no that it could not pass any more.",
-		"vetoed":    "It was vetoed.",
-		"expired":   "It expired before enough members said yes.",
-		"withdrawn": "Its proposer withdrew it.",
+	text := map[string]string{
+		"open":      fmt.Sprintf("Voting is open. The proposal needs yes votes from %d of the %d active members, and has %d.", p.Tally.Needed, p.Tally.Active, p.Tally.Yes),
+		"waiting":   "The proposal has passed and takes effect after its delay. Until then, members can veto it; a veto needs as many votes as passing did.",
+		"executed":  "The proposal passed and has taken effect.",
+		"failed":    fmt.Sprintf("The proposal passed but had no effect, because action %d failed: %s.", p.FailedAction+1, p.Message),
+		"rejected":  "The proposal was rejected: too many members voted no for it to pass.",
+		"vetoed":    "The proposal was vetoed.",
+		"expired":   "The proposal expired without enough yes votes.",
+		"withdrawn": "The proposer withdrew the proposal.",
 	}[p.Status]
-	return cmp.Or(says, "It is "+describe.Spaced(p.Status)+".")
+	return cmp.Or(text, "The proposal is "+describe.Spaced(p.Status)+".")
 }
 
-// meter draws how many of the members said what, and how many yes are needed.
+// meter draws the vote counts as a bar, with a marker at the required number of yes votes.
 func meter(yes, no, veto, active, needed uint64) template.HTML {
 	if active == 0 {
 		return ""

@@ -11,8 +11,7 @@ import (
 // A network that has made no block for three heartbeats is not called healthy.
 func TestHealthOfNetworkThatStands(t *testing.T) {
 	const newest = 1_800_000_000
-	signed := uint64(9)
-	validators := &query.Validators{Height: signed, TotalPower: 1, Items: []query.Validator{{Power: 1, LastSigned: &signed}}}
+	validators := &query.Validators{TotalPower: 1, Items: []query.Validator{{Power: 1}}}
 	every := func(ms ...uint64) (blocks []query.Block) {
 		for i, interval := range ms {
 			blocks = append(blocks, query.Block{Height: uint64(len(ms) - i + 1), IntervalMs: interval})
@@ -35,8 +34,22 @@ func TestHealthOfNetworkThatStands(t *testing.T) {
 		{"that has just begun", nil, 30 * time.Second, true},
 	} {
 		h := healthOf(&query.Status{BlockTime: newest}, c.blocks, validators, time.Unix(newest, 0).Add(c.age))
-		if stands := h.Class == "bad" && strings.Contains(h.Says, "no new block"); stands != c.stands {
-			t.Errorf("a network %s, %s after its newest block: %s", c.name, c.age, h.Says)
+		if stands := h.Class == "bad" && strings.Contains(h.Summary, "no new block"); stands != c.stands {
+			t.Errorf("a network %s, %s after its newest block: %s", c.name, c.age, h.Summary)
+		}
+	}
+}
+
+// A validator whose votes are always late degrades the network's health only if it has an ongoing outage.
+func TestHealthCountsOnlyOutages(t *testing.T) {
+	const newest = 1_800_000_000
+	for want, downSince := range map[string]*uint64{"good": nil, "fair": new(uint64(newest - 60))} {
+		validators := &query.Validators{Height: 500, TotalPower: 4, Items: []query.Validator{
+			{Power: 3, LastSigned: new(uint64(500))},
+			{Power: 1, Missed: 500, Availability: query.Availability{DownSince: downSince}},
+		}}
+		if h := healthOf(&query.Status{BlockTime: newest}, nil, validators, time.Unix(newest, 0)); h.Class != want {
+			t.Errorf("got %+v, want %s", h, want)
 		}
 	}
 }

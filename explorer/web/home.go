@@ -9,23 +9,26 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
 
 const (
-	homeRows    = 13 // newest blocks
-	homeTxs     = 8  // newest transactions, which need two lines each
-	homeMinutes = 60 // of throughput
+	homePayments = 8  // rows of the table of payments
+	homeRows     = 5  // rows of the tables of transactions and blocks
+	homeMinutes  = 60 // the span of the throughput chart
 
-	// Younger and shorter chains than these are drawn by their blocks.
+	// If the chain's age and block count are both below these limits, the throughput chart is computed from
+	// individual blocks instead of the stored statistics.
 	youngMinutes = 15
 	youngBlocks  = 1000
-	homeBlocks   = 60 // of times between blocks
+	homeBlocks   = 60 // the span of the block interval chart
 )
 
-// homeData is the first page.
+// homeData is the home page's content.
 type homeData struct {
+	Payments     *query.List[query.Movement]
 	Blocks       []query.Block
 	Transactions []query.Transaction
 	Totals       *query.Totals
@@ -35,10 +38,10 @@ type homeData struct {
 	Health       health
 }
 
-// health is how the network is, in one sentence.
+// health summarizes the network's state in one sentence.
 type health struct {
-	Class string // good, fair or bad
-	Says  string
+	Class   string // good, fair or bad
+	Summary string
 }
 
 func (s *site) home(r *http.Request) (*view, error) {
@@ -51,11 +54,15 @@ func (s *site) home(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	transactions, err := s.q.Transactions(ctx, query.TransactionFilter{}, query.Page{Limit: homeTxs})
+	transactions, err := s.q.Transactions(ctx, query.TransactionFilter{}, query.Page{Limit: homeRows})
 	if err != nil {
 		return nil, err
 	}
-	d := &homeData{Blocks: blocks.Items[:min(homeRows, len(blocks.Items))], Transactions: transactions.Items}
+	payments, err := s.latestPayments(ctx, nil, homePayments)
+	if err != nil {
+		return nil, err
+	}
+	d := &homeData{Payments: payments, Transactions: transactions.Items, Blocks: blocks.Items[:min(homeRows, len(blocks.Items))]}
 	if d.Totals, err = s.q.Totals(ctx); err != nil {
 		return nil, err
 	}
@@ -67,24 +74,40 @@ func (s *site) home(r *http.Request) (*view, error) {
 	}
 	d.Intervals = intervalChart(blocks.Items)
 	d.Health = healthOf(status, blocks.Items, d.Validators, time.Now())
-	return &view{name: "home", Title: "Ledger of " + status.NetworkID, Nav: "home", Live: true, Data: d}, nil
+	return &view{name: "home", Title: status.NetworkID + " explorer", Nav: "home", Live: true, Data: d}, nil
 }
 
-// throughput draws the transactions of each of the last minutes, those without any
-// too. On a chain that is younger than a few minutes they would be two or three bars;
-// there the blocks themselves are counted, ten seconds together.
-func (s *site) throughput(ctx context.Context, status *query.Status) (*Chart, error) {
-	const minute = 60
-	newest := status.BlockTime
-	begun, err := s.begun(ctx)
+// latestPayments returns up to n of the newest payments, of one account or, if account is nil, of all accounts. It
+// reads only recent movements, which is cheaper than query.Reader.Payments with its totals.
+func (s *site) latestPayments(ctx context.Context, account *crypto.Address, n int) (*query.List[query.Movement], error) {
+	const recent = 50
+	list, err := s.q.Movements(ctx, query.MovementFilter{Account: account}, query.Page{Limit: recent})
 	if err != nil {
 		return nil, err
 	}
-	if newest-min(newest, begun) < youngMinutes*minute && status.Height <= youngBlocks {
-		return s.youngThroughput(ctx, begun)
+	list.Items = slices.DeleteFunc(list.Items, func(m query.Movement) bool { return !isPayment(m) })
+	list.Items = list.Items[:min(n, len(list.Items))]
+	return list, nil
+}
+
+func isPayment(m query.Movement) bool {
+	return m.Type != ledger.EventHoldCreated.Name() && m.Type != ledger.EventHoldReleased.Name()
+}
+
+// site.throughput draws a chart of the transactions in each recent minute, including empty minutes. A new chain
+// would have only a few bars, so its chart uses ten-second periods instead.
+func (s *site) throughput(ctx context.Context, status *query.Status) (*Chart, error) {
+	const minute = 60
+	newest := status.BlockTime
+	startTime, err := s.startTime(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if newest-min(newest, startTime) < youngMinutes*minute && status.Height <= youngBlocks {
+		return s.youngThroughput(ctx, startTime)
 	}
 	end := newest / minute * minute
-	from := max(end-min(end, (homeMinutes-1)*minute), begun/minute*minute)
+	from := max(end-min(end, (homeMinutes-1)*minute), startTime/minute*minute)
 	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: query.Minute, From: (*ledger.UnixTime)(&from)})
 	if err != nil {
 		return nil, err
@@ -95,32 +118,32 @@ func (s *site) throughput(ctx context.Context, status *query.Status) (*Chart, er
 			minutes[(m.Start-from)/minute] = m
 		}
 	}
-	return countChart("Transactions a minute", from, minute, minutes, true, fmt.Sprintf("in the last %d minutes", len(minutes)), "one minute"), nil
+	return countChart("Transactions per minute", from, minute, minutes, true, fmt.Sprintf("in the last %d minutes", len(minutes)), "one minute"), nil
 }
 
-// countChart draws the transactions of periods that follow each other, all of so many
-// seconds, and perhaps says how many blocks they stand in. since and each say in words
-// what all periods are and what one is.
+// countChart draws the transactions in consecutive periods of equal length. If `blocks` is true, tooltips
+// include the block count. In the chart's summary, the text `since` describes the whole span, and the text
+// `each` describes one period.
 func countChart(title string, from, seconds uint64, periods []query.Statistic, blocks bool, since, each string) *Chart {
 	var values []value
 	var top, sum uint64
 	for i, p := range periods {
 		top, sum = max(top, p.Transactions), sum+p.Transactions
-		says := describe.UTC(from+uint64(i)*seconds) + ": " + describe.Count(p.Transactions, "transaction", "transactions")
+		label := describe.UTC(from+uint64(i)*seconds) + ": " + describe.Count(p.Transactions, "transaction", "transactions")
 		if blocks {
-			says += " in " + describe.Count(p.Blocks, "block", "blocks")
+			label += " in " + describe.Count(p.Blocks, "block", "blocks")
 		}
-		values = append(values, value{float64(p.Transactions), says})
+		values = append(values, value{float64(p.Transactions), label})
 	}
 	return &Chart{
 		SVG: bars(values), Title: title, Top: count(top), Left: fmt.Sprint(from), Right: fmt.Sprint(from + uint64(len(periods)-1)*seconds), Times: true,
-		Now:  count(periods[max(0, len(periods)-2)].Transactions), // the newest is not over
-		Says: fmt.Sprintf("%s %s, at most %s in %s", describe.Count(sum, "transaction", "transactions"), since, count(top), each),
+		Now:     count(periods[max(0, len(periods)-2)].Transactions), // the newest period is incomplete
+		Summary: fmt.Sprintf("%s %s, at most %s in %s", describe.Count(sum, "transaction", "transactions"), since, count(top), each),
 	}
 }
 
-// begun is when the chain's first block was made, or 0 where there is none yet.
-func (s *site) begun(ctx context.Context) (uint64, error) {
+// startTime returns the time of block 1, or 0 if that block is not indexed.
+func (s *site) startTime(ctx context.Context) (uint64, error) {
 	first, err := s.q.Block(ctx, 1)
 	if errors.Is(err, query.ErrNotFound) {
 		return 0, nil
@@ -131,9 +154,9 @@ func (s *site) begun(ctx context.Context) (uint64, error) {
 	return first.Time, nil
 }
 
-// youngThroughput draws the transactions of a chain's first minutes.
-func (s *site) youngThroughput(ctx context.Context, begun uint64) (*Chart, error) {
-	const title, step = "Transactions in ten seconds", 10
+// youngThroughput charts the transactions in a chain's first minutes.
+func (s *site) youngThroughput(ctx context.Context, startTime uint64) (*Chart, error) {
+	const title, step = "Transactions per 10 seconds", 10
 	list, err := s.q.Blocks(ctx, query.BlockFilter{}, query.Page{Limit: youngBlocks})
 	if err != nil {
 		return nil, err
@@ -141,9 +164,9 @@ func (s *site) youngThroughput(ctx context.Context, begun uint64) (*Chart, error
 	if len(list.Items) == 0 {
 		return &Chart{Title: title}, nil
 	}
-	from, end := begun/step*step, list.Items[0].Time/step*step
+	from, end := startTime/step*step, list.Items[0].Time/step*step
 	if end < from || end-from > youngMinutes*60 {
-		return &Chart{Title: title}, nil // block times that make no sense are not drawn
+		return &Chart{Title: title}, nil // the block times are inconsistent
 	}
 	periods := make([]query.Statistic, (end-from)/step+1)
 	for _, b := range list.Items {
@@ -151,11 +174,11 @@ func (s *site) youngThroughput(ctx context.Context, begun uint64) (*Chart, error
 			periods[(b.Time-from)/step].Transactions += b.Transactions
 		}
 	}
-	return countChart(title, from, step, periods, false, "since the network began", "ten seconds"), nil
+	return countChart(title, from, step, periods, false, "since genesis", "ten seconds"), nil
 }
 
-// intervalsOf are the times between blocks, in milliseconds. The first block has none: the
-// time before it is the genesis'.
+// intervalsOf returns the times between blocks in milliseconds. It skips block 1, which has the
+// genesis time.
 func intervalsOf(blocks []query.Block) (list []uint64) {
 	for _, b := range blocks {
 		if b.Height >= 2 {
@@ -165,14 +188,13 @@ func intervalsOf(blocks []query.Block) (list []uint64) {
 	return list
 }
 
-// intervalChart draws the times between the newest blocks, which come newest first.
+// intervalChart draws the times between blocks, which must be sorted newest first.
 func intervalChart(blocks []query.Block) *Chart {
 	var values []value
 	top, sum := 0.0, 0.0
-	for i := len(blocks) - 1; i >= 0; i-- {
-		b := blocks[i]
+	for _, b := range slices.Backward(blocks) {
 		if b.Height < 2 {
-			continue // the first block's time is the genesis'
+			continue // block 1 has the genesis time
 		}
 		ms := float64(b.IntervalMs)
 		top, sum = max(top, ms), sum+ms
@@ -184,35 +206,30 @@ func intervalChart(blocks []query.Block) *Chart {
 	return &Chart{
 		SVG: line(values, false), Title: "Time between blocks", Top: seconds(top), Now: seconds(values[len(values)-1].y),
 		Left: "block " + count(blocks[0].Height-uint64(len(values))+1), Right: "block " + count(blocks[0].Height),
-		Says: fmt.Sprintf("On average %s between the last %d blocks, at most %s", seconds(sum/float64(len(values))), len(values), seconds(top)),
+		Summary: fmt.Sprintf("The average interval was %s over the last %d blocks, and the longest was %s", seconds(sum/float64(len(values))), len(values), seconds(top)),
 	}
 }
 
-const (
-	// recently is how many blocks ago a validator that works has signed at least.
-	recently = 50
-	// heartbeat is how often an idle network makes a block, if not more rarely.
-	heartbeat = 10 * time.Second
-)
+// heartbeat is the default block interval of an idle network.
+const heartbeat = 10 * time.Second
 
-// silence is how old the newest block of a network that works is at most: three
-// heartbeats, as a node has it. Where blocks usually come more rarely, that is the
-// heartbeat.
-func silence(blocks []query.Block) time.Duration {
+// stallThreshold returns the block age at which the network counts as halted: three heartbeats, as in a node's
+// health check. If the median block interval is longer than the default heartbeat, the median is used instead.
+func stallThreshold(blocks []query.Block) time.Duration {
 	intervals := intervalsOf(blocks)
 	if len(intervals) == 0 {
 		return 3 * heartbeat
 	}
-	slices.Sort(intervals) // the median, which one long halt does not move
+	slices.Sort(intervals) // use the median, so that one long outage has no effect
 	return 3 * max(heartbeat, time.Duration(intervals[len(intervals)/2])*time.Millisecond)
 }
 
-// healthOf says in one sentence how the network is.
+// healthOf summarizes the network's state.
 func healthOf(status *query.Status, blocks []query.Block, v *query.Validators, now time.Time) health {
 	signing := 0
 	var power uint64
 	for _, x := range v.Items {
-		if x.LastSigned != nil && *x.LastSigned+recently >= v.Height {
+		if x.DownSince == nil {
 			signing++
 			power += x.Power
 		}
@@ -220,38 +237,35 @@ func healthOf(status *query.Status, blocks []query.Block, v *query.Validators, n
 	age := now.Sub(time.Unix(int64(status.BlockTime), 0))
 	switch {
 	case status.Differences > 0:
-		return health{"bad", "The index differs from the node's proven state: do not rely on these pages until that is cleared up."}
+		return health{"bad", "The index differs from the node's proven state. Do not rely on these pages until this is resolved."}
 	case status.Error != "":
-		return health{"bad", "The index has stopped: what is new on the ledger does not appear here."}
-	case age >= silence(blocks) && !status.Behind:
-		return health{"bad", "There has been no new block for " + describe.Lasting(uint64(age/time.Second)) + ": the network, or the node that these pages are read from, has stopped."}
+		return health{"bad", "The index has stopped, so new transactions do not appear here."}
+	case age >= stallThreshold(blocks) && !status.Behind:
+		return health{"bad", "There has been no new block for " + describe.Lasting(uint64(age/time.Second)) + ". Either the network or this explorer's node has stopped."}
 	case status.Behind:
-		return health{"fair", "The index is " + describe.Count(status.Lag, "block", "blocks") + " behind its node, and catching up."}
+		return health{"fair", "The index is " + describe.Count(status.Lag, "block", "blocks") + " behind its node and is catching up."}
 	case len(v.Items) == 0:
-		return health{"good", "The network has begun; no votes are known yet."}
+		return health{"good", "The network has started. No validator votes are indexed yet."}
 	}
-	mean := meanInterval(blocks)
-	says := fmt.Sprintf("%d of %d validators sign, and a block comes every %s.", signing, len(v.Items), mean)
-	if signing == len(v.Items) {
-		says = fmt.Sprintf("all %s sign, and a block comes every %s.", describe.Count(uint64(signing), "validator", "validators"), mean)
-	}
+	summary := fmt.Sprintf("%d of %d validators are signing%s.", signing, len(v.Items), averageBlockTime(blocks))
 	switch {
 	case power*3 <= v.TotalPower*2:
-		return health{"bad", "The network is at risk: " + says}
+		return health{"bad", "The network is at risk: " + summary}
 	case signing < len(v.Items):
-		return health{"fair", "The network works, but not everybody is there: " + says}
+		return health{"fair", "The network is degraded: " + summary}
 	}
-	return health{"good", "The network is healthy: " + says}
+	return health{"good", "The network is healthy: " + summary}
 }
 
-func meanInterval(blocks []query.Block) string {
+// averageBlockTime returns a clause for the health summary, or "" if no interval is known.
+func averageBlockTime(blocks []query.Block) string {
 	intervals := intervalsOf(blocks)
 	if len(intervals) == 0 {
-		return "moment"
+		return ""
 	}
 	var sum uint64
 	for _, ms := range intervals {
 		sum += ms
 	}
-	return seconds(sum / uint64(len(intervals)))
+	return ", and the average block time is " + seconds(sum/uint64(len(intervals)))
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
@@ -14,7 +16,7 @@ import (
 var (
 	followed = regexp.MustCompile(`data-height="(\d+)"`)
 	counted  = regexp.MustCompile(`data-figure="height">([\d,]+)<`)
-	newest   = regexp.MustCompile(`<td data-label="Block"><a href="/blocks/(\d+)"`)
+	newest   = regexp.MustCompile(`id="live-blocks">\s*<tr>\s*<td data-label="Block"><a href="/blocks/(\d+)"`)
 )
 
 // A page shows new blocks as they come, from the newest on that it was made with, also where
@@ -56,6 +58,24 @@ func TestLivePageIsOfOneCommit(t *testing.T) {
 		reader.Wait()
 		if len(heights) < 2 {
 			t.Errorf("pages were made at %d heights only", len(heights))
+		}
+	})
+}
+
+func TestOpenHomePagesShareOneRendering(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		chain, db := explorertest.New(t, 71), explorertest.SQLite(t).Open(t)
+		pages := newPages(query.New(db, nil))
+		for _, step := range []struct {
+			wait time.Duration
+			want string
+		}{{0, "1"}, {0, "1"}, {overviewTTL, "3"}} {
+			chain.Grow(1)
+			indextest.Update(t, db, chain)
+			time.Sleep(step.wait) // advances the fake clock
+			if got := counted.FindStringSubmatch(get(pages, "/overview").Body.String()); got == nil || got[1] != step.want {
+				t.Errorf("at block %d the overview has %q, want block %s", chain.Top(), got, step.want)
+			}
 		}
 	})
 }

@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// namesLast is how long members are remembered: new ones are rare.
-	namesLast = 5 * time.Second
-	// askWithin bounds a question of this package's own.
-	askWithin = 2 * time.Second
+	// namesTTL is how long member names are cached. Members change rarely.
+	namesTTL = 5 * time.Second
+	// lookupTimeout bounds one name lookup.
+	lookupTimeout = 2 * time.Second
 )
 
-// nameQueries are what names are read with.
+// nameQueries is the part of *query.Reader that the names type uses.
 type nameQueries interface {
 	AssetRef(context.Context, crypto.Address) (query.AssetRef, error)
 	Hold(context.Context, crypto.Address) (*query.Hold, error)
 	Members(context.Context) ([]query.Member, error)
 }
 
-// names tells what addresses are called.
+// The names type resolves addresses to display names.
 type names struct {
 	q nameQueries
 
-	mu      sync.Mutex // guards what follows
-	members map[crypto.Address]string
-	asked   time.Time
+	mu        sync.Mutex // guards the fields below
+	members   map[crypto.Address]string
+	refreshed time.Time
 }
 
 func newNames(q nameQueries) *names {
@@ -39,31 +39,31 @@ func newNames(q nameQueries) *names {
 
 // Asset implements describe.Names.
 func (n *names) Asset(a crypto.Address) (describe.AssetName, bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	asset, err := n.q.AssetRef(ctx, a) // without it, an amount in smallest units will do
+	asset, err := n.q.AssetRef(ctx, a) // on failure, the amount is shown in smallest units
 	return describe.AssetName{Symbol: asset.Symbol, Decimals: asset.Decimals}, err == nil
 }
 
 // Hold implements describe.Names.
 func (n *names) Hold(a crypto.Address) (asset crypto.Address, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), askWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	h, err := n.q.Hold(ctx, a)
 	if err != nil {
-		return asset, false // an amount in smallest units will do
+		return asset, false // the amount is shown in smallest units
 	}
 	return h.Asset, true
 }
 
-// Account implements describe.Names. Where members are asked for again, who comes
-// meanwhile takes those that are known: a slow database does not hold up every page.
+// Account implements describe.Names. While one caller reloads the member names, other callers use the cached
+// names, so that a slow database does not delay every page.
 func (n *names) Account(a crypto.Address) string {
 	if n.due() {
-		ctx, cancel := context.WithTimeout(context.Background(), askWithin)
+		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 		defer cancel()
 		if list, err := n.q.Members(ctx); err == nil {
-			n.know(list)
+			n.replace(list)
 		}
 	}
 	n.mu.Lock()
@@ -71,20 +71,20 @@ func (n *names) Account(a crypto.Address) string {
 	return n.members[a]
 }
 
-// due reports to one caller that members are to be asked for; where nothing comes they
-// are not asked for at once again.
+// names.due reports whether the member names need refreshing; only one caller per namesTTL gets true. A failed
+// refresh is not retried until namesTTL has passed.
 func (n *names) due() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	if now.Sub(n.asked) <= namesLast {
+	if now.Sub(n.refreshed) <= namesTTL {
 		return false
 	}
-	n.asked = now
+	n.refreshed = now
 	return true
 }
 
-func (n *names) know(list []query.Member) {
+func (n *names) replace(list []query.Member) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	clear(n.members)

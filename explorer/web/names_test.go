@@ -34,7 +34,7 @@ func TestNamesDoNotHoldUpPages(t *testing.T) {
 		ask()
 		s.answer <- struct{}{}
 		<-done
-		n.asked = time.Time{}
+		n.refreshed = time.Time{}
 		ask()
 		if got := n.Account(crypto.Address{1}); got != "First Bank" { // at once: nothing else could end the wait here
 			t.Errorf("it is called %q", got)

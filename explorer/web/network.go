@@ -1,9 +1,12 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/explorer/query"
@@ -18,16 +21,12 @@ type networkData struct {
 	Period      string
 }
 
-// network is the page about the whole: figures over time, what can be voted on, and
-// how sure the index is.
+// network renders the network page: statistics, governance parameters and the index status.
 func (s *site) network(r *http.Request) (*view, error) {
 	p := parametersOf(r)
-	period := p.choice("period", query.Minute, query.Hour, query.Day)
+	period := cmp.Or(p.choice("period", query.Minute, query.Hour, query.Day), query.Minute)
 	if p.err != nil {
 		return nil, p.err
-	}
-	if period == "" {
-		period = query.Minute
 	}
 	ctx := r.Context()
 	d := &networkData{Period: period}
@@ -44,16 +43,16 @@ func (s *site) network(r *http.Request) (*view, error) {
 	if d.Differences, err = s.q.Differences(ctx, query.Page{Limit: rows}); err != nil {
 		return nil, err
 	}
-	const most = 120 // periods in a chart
-	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: period, Newest: most})
+	const limit = 120 // periods per chart
+	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: period, Newest: limit})
 	if err != nil {
 		return nil, err
 	}
-	d.Charts = statisticsCharts(list[max(0, len(list)-most):])
+	d.Charts = statisticsCharts(list)
 	return &view{name: "network", Title: "Network", Nav: "network", Data: d}, nil
 }
 
-// statisticsCharts draws the figures of some periods.
+// statisticsCharts draws one chart for each statistic.
 func statisticsCharts(list []query.Statistic) (charts []*Chart) {
 	for _, c := range []struct {
 		title string
@@ -65,35 +64,37 @@ func statisticsCharts(list []query.Statistic) (charts []*Chart) {
 		{"Transfers", func(s query.Statistic) (float64, string) {
 			return float64(s.Transfers), describe.Count(s.Transfers, "transfer", "transfers")
 		}},
-		{"Mean time between blocks", func(s query.Statistic) (float64, string) { return s.IntervalMs, seconds(s.IntervalMs) }},
-		{"Mean size of a block", func(s query.Statistic) (float64, string) { return s.MeanSizeBytes, bytesText(s.MeanSizeBytes) }},
+		{"Average time between blocks", func(s query.Statistic) (float64, string) { return s.IntervalMs, seconds(s.IntervalMs) }},
+		{"Average block size", func(s query.Statistic) (float64, string) {
+			return s.MeanSizeBytes, humanize.IBytes(uint64(s.MeanSizeBytes))
+		}},
 	} {
 		chart := &Chart{Title: c.title, Times: true}
 		var values []value
-		most := "" // the highest value with its unit
+		maximum := "" // the highest value with its unit
 		for _, s := range list {
-			y, says := c.of(s)
-			values = append(values, value{y, describe.UTC(s.Start) + ": " + says})
+			y, label := c.of(s)
+			values = append(values, value{y, describe.UTC(s.Start) + ": " + label})
 			if y >= highest(values) || chart.Top == "" {
-				chart.Top, most = figure(says), says
+				chart.Top, maximum = axisLabel(label), label
 			}
-			chart.Now = says
+			chart.Now = label
 		}
 		if len(values) > 0 {
 			chart.SVG = bars(values)
 			chart.Left, chart.Right = fmt.Sprint(list[0].Start), fmt.Sprint(list[len(list)-1].Start)
-			chart.Says = fmt.Sprintf("%s: at most %s, now %s", c.title, most, chart.Now)
+			chart.Summary = fmt.Sprintf("%s: maximum %s, latest %s", c.title, maximum, chart.Now)
 		}
 		charts = append(charts, chart)
 	}
 	return charts
 }
 
-// figure leaves out what a number counts, which the title of its chart says.
-func figure(says string) string {
-	number, unit, _ := strings.Cut(says, " ")
+// axisLabel removes the noun from a count, because the chart's title already has it.
+func axisLabel(label string) string {
+	number, unit, _ := strings.Cut(label, " ")
 	if strings.HasPrefix(unit, "trans") {
 		return number
 	}
-	return says
+	return label
 }

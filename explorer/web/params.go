@@ -16,53 +16,53 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// rows is how many lines a list has on a page.
+// The `rows` constant is the number of items per page of a list.
 const rows = 25
 
-// refuse is a refusal of a part of what was asked. Readers know no address but an account's.
-func refuse(part, reason string) error {
-	return &refusal{http.StatusBadRequest, "“" + part + "” cannot be right: " + reason + "."}
+// invalidParam returns the 400 error for a path or query parameter.
+func invalidParam(part, reason string) error {
+	return &clientError{http.StatusBadRequest, "Invalid “" + part + "”: " + reason + "."}
 }
 
-// parameters reads the query of a page, in which every parameter may stand once.
+// The parameters type parses a page's query string. It uses the first value of each parameter.
 type parameters struct {
 	values url.Values
-	err    error // the first that was wrong
+	err    error // the first error
 }
 
 func parametersOf(r *http.Request) *parameters {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		err = &refusal{http.StatusBadRequest, "This link is damaged: what stands behind its question mark cannot be read."}
+		err = &clientError{http.StatusBadRequest, "This link is malformed: the part after the question mark cannot be read."}
 	}
 	return &parameters{values, err}
 }
 
 func (p *parameters) fail(part, reason string) {
 	if p.err == nil {
-		p.err = refuse(part, reason)
+		p.err = invalidParam(part, reason)
 	}
 }
 
-// text is a parameter of at most so many bytes.
-func (p *parameters) text(name string, most int) string {
+// parameters.text returns a parameter of at most `limit` bytes.
+func (p *parameters) text(name string, limit int) string {
 	v := strings.TrimSpace(p.values.Get(name))
-	if len(v) > most {
-		p.fail(name, "it is longer than "+strconv.Itoa(most)+" bytes")
+	if len(v) > limit {
+		p.fail(name, "must be at most "+strconv.Itoa(limit)+" bytes")
 		return ""
 	}
 	if strings.ContainsRune(v, 0) || strings.ToValidUTF8(v, "") != v {
-		p.fail(name, "it has bytes that are no text")
+		p.fail(name, "must be valid UTF-8 text")
 		return ""
 	}
 	return v
 }
 
-// choice is a parameter that is one of some words, or empty.
+// parameters.choice returns a parameter that must be empty or equal one of the given words.
 func (p *parameters) choice(name string, words ...string) string {
 	v := p.text(name, 64)
 	if v != "" && !slices.Contains(words, v) {
-		p.fail(name, "it is none of "+strings.Join(words, ", "))
+		p.fail(name, "must be one of "+strings.Join(words, ", "))
 		return ""
 	}
 	return v
@@ -75,41 +75,30 @@ func (p *parameters) time(name string) *ledger.UnixTime {
 	}
 	t, ok := api.ParseTime(v)
 	if !ok {
-		p.fail(name, "it is no time such as 2026-01-31 or 2026-01-31T12:00")
+		p.fail(name, "must be a date or time such as 2026-01-31 or 2026-01-31T12:00")
 	}
 	return t
 }
 
-// until is the last second of a period or of a day: a date means the whole day, and a
-// time itself alone.
+// parameters.until parses an inclusive end time. A date means the last second of that day.
 func (p *parameters) until(name string) *ledger.UnixTime {
 	if day, ok := api.ParseDay(p.text(name, 40)); ok {
-		last := day + api.Day - 1
-		return &last
+		return new(day + api.Day - 1)
 	}
 	return p.time(name)
 }
 
-// period is what the parameters from and to choose.
-func (p *parameters) period() (from, to *ledger.UnixTime) {
-	from, to = p.time("from"), p.until("to")
-	if p.err == nil && from != nil && to != nil && *from > *to {
-		p.fail("to", "the period ends before it begins")
-	}
-	return from, to
-}
-
-// reference is one by its letters, a form of which may be longer than a reference can be.
+// reference parses a payment reference. Before normalization, the text may exceed the ledger's length limit.
 func (p *parameters) reference(name string) string {
 	v := p.text(name, 4*ledger.MaxReferenceBytes)
 	if v != "" && !wire.PossibleReference(v) {
-		p.fail(name, "it is longer than "+strconv.Itoa(ledger.MaxReferenceBytes)+" bytes")
+		p.fail(name, "must be at most "+strconv.Itoa(ledger.MaxReferenceBytes)+" bytes")
 	}
 	return v
 }
 
 func (p *parameters) address(name string) *crypto.Address {
-	v := p.text(name, 256) // a link, at most
+	v := p.text(name, 256) // allows a pasted link
 	if v == "" {
 		return nil
 	}
@@ -128,21 +117,21 @@ func (p *parameters) consensus(name string) *ledger.ConsensusAddress {
 	}
 	a, ok := api.ParseConsensus(v)
 	if !ok {
-		p.fail(name, "it is no consensus address: 0x and 40 hex digits")
+		p.fail(name, "must be a consensus address: 0x and 40 hex digits")
 	}
 	return &a
 }
 
-// page is which part of a list is asked for.
+// page returns the requested page of a list.
 func (p *parameters) page() query.Page {
 	return query.Page{Limit: rows, Cursor: p.text("cursor", 1024)}
 }
 
-// number reads a whole number out of the path.
+// number parses an integer from the path.
 func number(part, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n > ledger.MaxJSONInteger {
-		return 0, refuse(part, "it is not a whole number")
+		return 0, invalidParam(part, "must be a whole number")
 	}
 	return n, nil
 }
@@ -150,7 +139,7 @@ func number(part, text string) (uint64, error) {
 func addressIn(r *http.Request, part string) (crypto.Address, error) {
 	a, err := crypto.ParseAddress(r.PathValue(part))
 	if err != nil {
-		return a, refuse(part, err.Error())
+		return a, invalidParam(part, err.Error())
 	}
 	return a, nil
 }
@@ -158,13 +147,12 @@ func addressIn(r *http.Request, part string) (crypto.Address, error) {
 func hashIn(r *http.Request, part string) (crypto.Hash, error) {
 	h, err := crypto.ParseHash(r.PathValue(part))
 	if err != nil {
-		return h, refuse(part, err.Error())
+		return h, invalidParam(part, err.Error())
 	}
 	return h, nil
 }
 
-// pager is how to go through a list: where its first part and its next are, or empty for
-// the one that is shown and at the end.
+// pager holds a list's navigation links. First is empty on the first page, and Next on the last.
 type pager struct {
 	First, Next string
 	AsOf        query.AsOf // the block that this page of the list reflects
@@ -186,21 +174,22 @@ func pagerOf(r *http.Request, next *string, at query.AsOf) (p pager) {
 
 // listData is a page of a list.
 type listData[T any] struct {
-	Items []T
-	Pager pager
-	asked *parameters
+	Items  []T
+	Pager  pager
+	params *parameters
 }
 
-// Asked is a parameter that has chosen the list, for the form that chooses again.
-func (d *listData[T]) Asked(name string) string { return d.asked.text(name, 42) }
+// Param returns a filter's current value, to prefill the form.
+func (d *listData[T]) Param(name string) string { return d.params.text(name, 42) }
 
-// list is a page of a list, chosen by parameters that have been read. In v stands how it is shown.
-func list[T any](r *http.Request, p *parameters, v view, read func(context.Context, query.Page) (*query.List[T], error)) (*view, error) {
+// The `list` function reads the requested page of a list, and returns the view v filled with that page. The
+// caller must first parse the list's filters from p.
+func list[T, F any](r *http.Request, p *parameters, v view, read func(context.Context, F, query.Page) (*query.List[T], error), filter F) (*view, error) {
 	page := p.page()
 	if p.err != nil {
 		return nil, p.err
 	}
-	l, err := read(r.Context(), page)
+	l, err := read(r.Context(), filter, page)
 	if err != nil {
 		return nil, err
 	}

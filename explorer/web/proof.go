@@ -17,18 +17,18 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// maxProofCodes is how many QR codes a page has. A longer proof is kept as a file.
+// maxProofCodes limits the QR codes on a page. A longer proof is offered only as a download.
 const maxProofCodes = 60
 
 type proofData struct {
 	*transactionData
-	Made      uint64 // when, for paper
-	File      string // where the proof is
+	Generated uint64 // the time of printing
+	File      string // link to the proof
 	Genesis   string // the genesis hash
-	SizeBytes int
+	SizeBytes uint64
 	Links     int
-	Count     int             // of QR codes
-	Codes     []template.HTML // none where there would be too many
+	Count     int             // number of QR codes
+	Codes     []template.HTML // empty if Count exceeds maxProofCodes
 }
 
 // proof renders a printable receipt with its proof and instructions for verifying it.
@@ -39,14 +39,14 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	}
 	t := v.Data.(*transactionData)
 	if s.proofs == nil {
-		return nil, &refusal{http.StatusConflict, "This explorer has no node that proves receipts."}
+		return nil, &clientError{http.StatusConflict, "Receipt proofs are not available on this explorer."}
 	}
 	p, err := explorer.Prove(r.Context(), s.proofs, explorer.Prover.FullReceiptProof, t.Hash, ledger.Height(t.Height))
 	switch {
 	case errors.Is(err, explorer.ErrNoProof) || err == nil && p == nil:
-		return nil, &refusal{http.StatusConflict, "The receipt can be proved with the next block. Try again in a moment."}
+		return nil, &clientError{http.StatusConflict, "The proof will be available after the next block. Try again in a moment."}
 	case errors.Is(err, explorer.ErrPruned):
-		return nil, &refusal{http.StatusGone, "The node behind this explorer no longer keeps the block. Ask a node with full history, or make the proof from an archive."}
+		return nil, &clientError{http.StatusGone, "This explorer's node has pruned the block. Use a node with full history, or create the proof from an archive."}
 	case err != nil:
 		return nil, err
 	}
@@ -56,13 +56,13 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	}
 	codes := proof.Codes(file)
 	d := &proofData{
-		transactionData: t, Made: uint64(time.Now().Unix()), File: api.Prefix + "/transactions/" + t.Hash.String() + "/full-proof",
-		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: len(file), Links: len(p.Links), Count: len(codes),
+		transactionData: t, Generated: uint64(time.Now().Unix()), File: api.Prefix + "/transactions/" + t.Hash.String() + "/full-proof",
+		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: uint64(len(file)), Links: len(p.Links), Count: len(codes),
 	}
 	if len(codes) <= maxProofCodes {
 		for i, code := range codes {
 			d.Codes = append(d.Codes, qrCode(code, fmt.Sprintf("QR code %d of %d", i+1, len(codes)), qr.L))
 		}
 	}
-	return &view{name: "proof", Title: "Receipt of " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status}, nil
+	return &view{name: "proof", Title: "Receipt for " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d, status: v.status}, nil
 }

@@ -31,7 +31,7 @@ func TestProofLink(t *testing.T) {
 		t.Errorf("no link to the proof: %s", body)
 	}
 	hash = newest.Hash.String()
-	if body := get(pages, "/transactions/"+hash).Body.String(); strings.Contains(body, hash+"/proof") || !strings.Contains(body, "Receipt proof: with the next block") {
+	if body := get(pages, "/transactions/"+hash).Body.String(); strings.Contains(body, hash+"/proof") || !strings.Contains(body, "Receipt proof: available after the next block") {
 		t.Errorf("the newest block's transaction is offered a proof: %s", body)
 	}
 }
@@ -81,13 +81,13 @@ func TestProofPage(t *testing.T) {
 		long.WriteString(hash.String())
 	}
 	proofs.genesis = long.String()
-	check(http.StatusOK, "too many for paper")
+	check(http.StatusOK, "too many to print")
 	proofs.err = explorer.ErrNoProof
-	check(http.StatusConflict, "with the next block")
+	check(http.StatusConflict, "after the next block")
 	proofs.err = explorer.ErrPruned
-	check(http.StatusGone, "no longer keeps")
+	check(http.StatusGone, "has pruned the block")
 	*proofs = prover{pruned: true}
-	check(http.StatusGone, "no longer keeps")
+	check(http.StatusGone, "has pruned the block")
 }
 
 func TestPageAndReceiptShowEveryLeg(t *testing.T) {

@@ -9,9 +9,10 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// referenceData is the document that programs read, which the page says in words.
+// referenceData is the content of the API reference page.
 type referenceData struct {
 	*huma.OpenAPI
 	Document string
@@ -19,13 +20,13 @@ type referenceData struct {
 	Shared []*huma.Param
 }
 
-// reference is the API's reference.
+// reference renders the OpenAPI document as a page.
 func (s *site) reference(*http.Request) (*view, error) {
 	return &view{name: "reference", Title: "API", Nav: "api", Data: &referenceData{s.openAPI, api.DocumentPath, sharedParams(s.openAPI)}}, nil
 }
 
-// sharedParams are the parameters that at least sharedBy operations have, and describe
-// in the same words, by name.
+// sharedParams returns the query parameters that at least sharedBy operations declare with the same
+// description, sorted by name.
 func sharedParams(o *huma.OpenAPI) (shared []*huma.Param) {
 	const sharedBy = 5
 	type meaning struct{ name, description string }
@@ -43,7 +44,7 @@ func sharedParams(o *huma.OpenAPI) (shared []*huma.Param) {
 	return shared
 }
 
-// paramsOf are an operation's parameters that are among the shared ones, or those that are not.
+// paramsOf returns an operation's shared parameters if `among` is true, and otherwise its other parameters.
 func paramsOf(op *huma.Operation, among bool, shared []*huma.Param) []*huma.Param {
 	return slices.DeleteFunc(slices.Clone(op.Parameters), func(p *huma.Param) bool {
 		return among != slices.ContainsFunc(shared, func(s *huma.Param) bool {
@@ -52,8 +53,8 @@ func paramsOf(op *huma.Operation, among bool, shared []*huma.Param) []*huma.Para
 	})
 }
 
-// answerOf names what an operation answers with.
-func answerOf(op *huma.Operation) string {
+// responseOf returns the name of an operation's response type.
+func responseOf(op *huma.Operation) string {
 	response := op.Responses["200"]
 	if response == nil {
 		return ""
@@ -67,7 +68,7 @@ func answerOf(op *huma.Operation) string {
 	return ""
 }
 
-// exampleOf is a path that answers on every network, or "".
+// exampleOf returns an example path that works on every network, or "" if there is none.
 func exampleOf(op *huma.Operation) string {
 	path := op.Path
 	for _, p := range op.Parameters {
@@ -88,7 +89,12 @@ func exampleOf(op *huma.Operation) string {
 	return path
 }
 
-// typeName is a schema's type in a word or two.
+// deniedOperation reports whether the API denies an operation to bound keys.
+func deniedOperation(op *huma.Operation) bool {
+	return op.Extensions[api.PolicyExtension] == apikey.Denied.String()
+}
+
+// typeName returns a short name for a schema's type.
 func typeName(s *huma.Schema) string {
 	switch {
 	case s == nil:
@@ -105,7 +111,7 @@ func typeName(s *huma.Schema) string {
 
 func refName(ref string) string { return ref[strings.LastIndexByte(ref, '/')+1:] }
 
-// typeLink names the type that a schema refers to, itself or by its items; "" for none.
+// typeLink returns the named type that a schema or its items refer to, or "" if there is none.
 func typeLink(s *huma.Schema) string {
 	if len(s.AnyOf) > 0 {
 		s = s.AnyOf[0]

@@ -3,56 +3,66 @@ package web
 import (
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 type searchData struct {
 	Query string
 	Hits  []hit
-	More  bool // there are others
-	// Reference is true where the text is a reference: a list has all that have it.
-	Reference bool
+	More  bool // there are more results
+	// Payments is the path of the list of all payments whose reference starts with the query. It is empty if no
+	// reference matches.
+	Payments string
 }
 
-// hit is a hit and where it leads.
+// hit is a search result with its link.
 type hit struct {
 	query.Hit
 	Path string
 }
 
-// places are where the pages of hits are, by their kinds.
-var places = map[string]string{
+// hitPaths maps each kind of result to the path prefix of its page.
+var hitPaths = map[string]string{
 	"block": "/blocks/", "transaction": "/transactions/", "account": "/accounts/", "asset": "/assets/", "member": "/members/",
-	"validator": "/validators/", "hold": "/holds/", "proposal": "/proposals/", "reference": "/transactions/", "memo": "/transactions/",
-	"amount": "/transactions/",
+	"validator": "/validators/", "hold": "/holds/", "proposal": "/proposals/", "memo": "/transactions/", "payment": "/payments/",
+}
+
+// pathOf returns the path of a result's page.
+func pathOf(h query.Hit) string {
+	switch {
+	case h.Payment != "":
+		return hitPaths["payment"] + h.Payment
+	case h.Kind == "day":
+		return withQuery("/transactions", "from", h.ID, "to", h.ID)
+	}
+	return hitPaths[h.Kind] + url.PathEscape(h.ID)
 }
 
 const (
-	// certain is the least score of a hit that has just the height, hash or address
-	// that was looked for.
-	certain = 0.99
-	// rival is the least score of another that may have been meant as well, such as the
-	// proposal that has the number of a block.
-	rival = 0.95
+	// exactScore is the minimum score of an exact match on a payment ID, height, hash or address.
+	exactScore = 0.99
+	// rivalScore is the score at which a second search result prevents a redirect to the best result. For example,
+	// a number can match both a block and a proposal.
+	rivalScore = 0.95
 )
 
-// goesTo is where a search leads without a list: to what alone can be meant. A member
-// has the address of its admin account, and is meant.
-func goesTo(hits []hit) (path string, ok bool) {
-	if len(hits) == 0 || hits[0].Score < certain {
+// redirectTarget returns the page of the only plausible result, if there is one. A member takes
+// precedence over its admin account, which has the same address.
+func redirectTarget(hits []hit) (path string, ok bool) {
+	if len(hits) == 0 || hits[0].Score < exactScore {
 		return "", false
 	}
 	for _, other := range hits[1:] {
-		if other.Score >= rival && (other.ID != hits[0].ID || other.Kind == "proposal") {
+		if other.Score >= rivalScore && (other.ID != hits[0].ID || other.Kind == "proposal") {
 			return "", false
 		}
 	}
 	return hits[0].Path, true
 }
+
+var errInvalidSearch = invalidParam("q", "must contain 1 to 256 bytes of text")
 
 func (s *site) search(r *http.Request) (*view, error) {
 	p := parametersOf(r)
@@ -67,23 +77,21 @@ func (s *site) search(r *http.Request) (*view, error) {
 	}
 	text, ok := api.CleanQuery(raw)
 	if !ok {
-		return nil, refuse("q", "there is nothing in it to search for, or more than 256 bytes")
+		return nil, errInvalidSearch
 	}
 	found, err := s.q.Search(r.Context(), text, query.MaxHits)
 	if err != nil {
 		return nil, err
 	}
-	for _, h := range found.Items {
-		path := places[h.Kind] + url.PathEscape(h.ID)
-		if h.Kind == "day" {
-			path = withQuery("/transactions", "from", h.ID, "to", h.ID)
+	for _, h := range append(s.labelHits(r, text), found.Items...) {
+		d.Hits = append(d.Hits, hit{h, pathOf(h)})
+		if h.Kind == "reference" {
+			d.Payments = withQuery("/payments", "reference", text)
 		}
-		d.Hits = append(d.Hits, hit{h, path})
-		d.Reference = d.Reference || h.Kind == "reference" && wire.SameReference(strings.ToLower(h.Label), strings.ToLower(text))
 	}
 	d.More = found.More
-	if path, ok := goesTo(d.Hits); ok {
-		return &view{moved: path}, nil
+	if path, ok := redirectTarget(d.Hits); ok {
+		return &view{location: path}, nil
 	}
 	d.Query, v.Title = text, "Search: "+text
 	return v, nil

@@ -25,7 +25,7 @@ func TestSearchGoesTo(t *testing.T) {
 		for _, h := range c.hits {
 			hits = append(hits, hit{h, h.Kind + " " + h.ID})
 		}
-		if path, ok := goesTo(hits); path != c.to || ok != (c.to != "") {
+		if path, ok := redirectTarget(hits); path != c.to || ok != (c.to != "") {
 			t.Errorf("%s leads to %q, want %q", name, path, c.to)
 		}
 	}

@@ -2,60 +2,114 @@ package web
 
 import (
 	"fmt"
+	"iter"
+	"log/slog"
 	"net/http"
 	"time"
 
-	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
-	"github.com/tallystick/tallystick/ledger"
 )
 
-// statementFilter chooses a statement; to is the last second of its period.
-func statementFilter(account, asset crypto.Address, from, to *ledger.UnixTime) query.StatementFilter {
-	f := query.StatementFilter{Account: account, Asset: asset, From: from}
-	if to != nil {
-		next := *to + 1
-		f.To = &next
-	}
-	return f
-}
-
-// exportPath is where a statement is in CSV, for spreadsheets.
-func exportPath(f query.StatementFilter) string {
-	pairs := []string{"asset", f.Asset.String(), "spreadsheet", "true"}
-	if f.From != nil {
-		pairs = append(pairs, "from", fmt.Sprint(*f.From))
-	}
-	if f.To != nil {
-		pairs = append(pairs, "to", fmt.Sprint(*f.To))
-	}
-	return withQuery(api.Prefix+"/accounts/"+f.Account.String()+"/statement.csv", pairs...)
-}
-
-// sheetRows is how many movements stand on a page that is made to be printed.
-const sheetRows = query.MaxLimit
-
-type statementData struct {
+// statementView is a page of a statement, and the data of the templates in _statement.html.
+type statementView struct {
 	*query.Statement
-	Name  string // of the asset
-	Made  uint64 // when, for paper
-	Begin string // of the period, in words
-	End   string
-	Pager pager
-	CSV   string
+	Period zonedPeriod
+	Pager  pager
+	filter query.StatementFilter
 }
 
-// statement is a statement as a bank prints it: whole, and the oldest first.
+// cardSummedLines limits the lines that an account's page adds up. It is lower than the limit of the full
+// statement, because the page's default period is the account's whole history.
+const cardSummedLines = 10_000
+
+// statementCard returns the statement on an account's page.
+func (s *site) statementCard(r *http.Request, account, asset crypto.Address, period zonedPeriod, page query.Page) (*statementView, error) {
+	v, err := s.readStatement(r, account, asset, period, page, cardSummedLines)
+	if err == nil {
+		v.Pager = pagerOf(period.fixed(r), v.Next, v.AsOf)
+	}
+	return v, err
+}
+
+func (s *site) readStatement(r *http.Request, account, asset crypto.Address, period zonedPeriod, page query.Page, sumUpTo int) (*statementView, error) {
+	f := query.StatementFilter{Account: account, Asset: asset, From: period.First, SumUpTo: sumUpTo}
+	if period.Last != nil {
+		f.To = new(*period.Last + 1)
+	}
+	statement, err := s.q.Statement(r.Context(), f, page)
+	return &statementView{Statement: statement, Period: period, filter: f}, err
+}
+
+// Sheet returns the path of the printable statement.
+func (v *statementView) Sheet() string {
+	return withQuery("/accounts/"+v.Account.String()+"/statement",
+		"asset", v.Symbol, "from", v.Period.From, "to", v.Period.To, "timeZone", v.Period.Zone.String())
+}
+
+// ExportPath returns the path of a download, without parameters.
+func (v *statementView) ExportPath(extension string) string {
+	return api.Prefix + "/accounts/" + v.Account.String() + "/statement." + extension
+}
+
+// ExportParams returns the parameters that select this statement in the API.
+func (v *statementView) ExportParams() map[string]string {
+	params := map[string]string{"asset": v.Symbol, "timeZone": v.Period.Zone.String()}
+	if v.filter.From != nil {
+		params["from"] = fmt.Sprint(v.From)
+	}
+	if v.filter.To != nil {
+		params["to"] = fmt.Sprint(v.To)
+	}
+	return params
+}
+
+// Export returns the link to a download. `options` are further parameters, as pairs of name and value.
+func (v *statementView) Export(extension string, options ...string) string {
+	for name, value := range v.ExportParams() {
+		options = append(options, name, value)
+	}
+	return withQuery(v.ExportPath(extension), options...)
+}
+
+// HasCurrencyCode reports whether camt.053 can use the asset's symbol as its currency.
+func (v *statementView) HasCurrencyCode() bool { return api.IsCurrencyCode(v.Symbol) }
+
+// statementSheet is a printable statement. It reads its lines while it is sent, so its memory use is constant.
+type statementSheet struct {
+	*statementView
+	Name      string // the asset's name
+	Generated uint64 // the time of printing
+	Complete  bool   // set after the last line has been yielded
+	lines     iter.Seq2[*query.StatementLine, error]
+	log       *slog.Logger
+}
+
+// Lines yields all lines, oldest first. If a query fails, it stops and leaves Complete false.
+func (d *statementSheet) Lines() iter.Seq[*query.StatementLine] {
+	return func(yield func(*query.StatementLine) bool) {
+		for line, err := range d.lines {
+			if err != nil {
+				d.log.Warn("explorer: a printable statement is incomplete", "err", err)
+				return
+			}
+			if !yield(line) {
+				return
+			}
+		}
+		d.Complete = true
+	}
+}
+
+// statement renders a complete bank-style statement for printing.
 func (s *site) statement(r *http.Request) (*view, error) {
 	address, err := addressIn(r, "account")
 	if err != nil {
 		return nil, err
 	}
 	p := parametersOf(r)
-	from, to := p.period()
-	name, page := p.text("asset", 42), p.page()
+	period, name := p.zonedPeriod(), p.text("asset", 42)
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -66,18 +120,14 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	if _, err := s.q.Account(r.Context(), address, query.Moment{}); err != nil {
 		return nil, err
 	}
-	page.Limit, page.Ascending = sheetRows, true
-	f := statementFilter(address, asset.Asset, from, to)
-	d := &statementData{Name: asset.Name, Made: uint64(time.Now().Unix()), Begin: "the beginning", End: "the block stated below", CSV: exportPath(f)}
-	if d.Statement, err = s.q.Statement(r.Context(), f, page); err != nil {
+	v, err := s.readStatement(r, address, asset.Asset, period, query.Page{Limit: query.MaxLimit, Ascending: true}, query.MaxSummedLines)
+	if err != nil {
 		return nil, err
 	}
-	if from != nil {
-		d.Begin = describe.UTC(uint64(*from))
-	}
-	if to != nil {
-		d.End = describe.UTC(uint64(*to))
-	}
-	d.Pager = pagerOf(r, d.Next, d.AsOf)
-	return &view{name: "statement", Title: "Statement of " + asset.Symbol, Nav: "accounts", Data: d}, nil
+	d := &statementSheet{statementView: v, Name: asset.Name, Generated: uint64(time.Now().Unix()), log: s.log,
+		lines: s.q.StatementLines(r.Context(), v.filter, v.Statement)}
+	return &view{name: "statement", Title: asset.Symbol + " statement", Nav: "accounts", Data: d, streamed: true}, nil
 }
+
+// MaxLines returns the number of lines above which a statement cannot be printed.
+func (*statementSheet) MaxLines() int { return query.MaxSummedLines }

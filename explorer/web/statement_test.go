@@ -2,6 +2,8 @@ package web
 
 import (
 	"fmt"
+	"io"
+	"log/slog"
 	"math/big"
 	"net/http"
 	"net/url"
@@ -11,10 +13,12 @@ import (
 
 	"golang.org/x/net/html"
 
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
@@ -89,7 +93,7 @@ func TestStatementTiesOut(t *testing.T) {
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), held(t)))
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	newest := lines(t, get(pages, account+"?asset=COIN").Body.String())
-	newest = slices.DeleteFunc(newest, func(row map[string]string) bool { return row["Total after"] == "" })
+	newest = slices.DeleteFunc(newest, func(row map[string]string) bool { return row["Balance"] == "" })
 	sheet := get(pages, account+"/statement?asset=COIN").Body.String()
 	oldest := lines(t, sheet)
 	if len(oldest) != 7 || len(newest) != 7 { // the genesis, three payments, and what became of the hold
@@ -101,12 +105,12 @@ func TestStatementTiesOut(t *testing.T) {
 			t.Errorf("line %d is %v on one page and %v on the other", i, row, newest[len(newest)-1-i])
 		}
 		total.Sub(total.Add(total, amountOf(t, row["In"])), amountOf(t, row["Out"]))
-		if got := amountOf(t, row["Total after"]); got.Cmp(total) != 0 {
-			t.Errorf("%s: the total is %s, want %s", row["What"], row["Total after"], total.FloatString(18))
+		if got := amountOf(t, row["Balance"]); got.Cmp(total) != 0 {
+			t.Errorf("%s: the total is %s, want %s", row["Description"], row["Balance"], total.FloatString(18))
 		}
 	}
 	last := oldest[len(oldest)-1]
-	for _, want := range []string{"<dt>Total so far</dt><dd>" + last["Total after"], "<dt>Available so far</dt><dd>" + last["Available after"]} {
+	for _, want := range []string{"<dt>Balance so far</dt><dd>" + last["Balance"], "<dt>Available so far</dt><dd>" + last["Available"]} {
 		if !strings.Contains(sheet, want) {
 			t.Errorf("the sheet has no %s", want)
 		}
@@ -114,8 +118,46 @@ func TestStatementTiesOut(t *testing.T) {
 	if strings.Count(sheet, "Miete für März") != 3 {
 		t.Error("memos are missing")
 	}
-	if middle := oldest[2]; middle["Total after"] == middle["Available after"] {
+	if middle := oldest[2]; middle["Balance"] == middle["Available"] {
 		t.Errorf("while a hold stands all is available: %v", middle)
+	}
+}
+
+// The printable statement continues past a page of the query, and reports a failure instead of ending early.
+func TestPrintableStatementIsComplete(t *testing.T) {
+	chain, db := explorertest.New(t, 65), explorertest.SQLite(t).Open(t)
+	alice := ledgertest.Address("alice")
+	leg := ledger.Leg{From: alice, To: ledgertest.Address("bob"), Asset: chain.Network().Settlement, Amount: ledger.NewAmount(1)}
+	chain.Block(chain.Sign("alice", &ledger.Transfer{Legs: slices.Repeat([]ledger.Leg{leg}, query.MaxLimit+1)}, ""))
+	indextest.Update(t, db, chain)
+	pages, path := newPages(query.New(db, nil)), "/accounts/"+alice.String()+"/statement?asset=COIN"
+	sheet := get(pages, path).Body.String()
+	for _, want := range []string{
+		"End of statement: 1,002 movements", `href="/payments/P1-1-1000"`, "<dt>Total out (1,001)</dt><dd>−0.000000000000001001<",
+	} {
+		if !strings.Contains(sheet, want) {
+			t.Errorf("the statement lacks %s", want)
+		}
+	}
+	if rows := strings.Count(sheet, `data-label="Balance"`); rows != 1002 {
+		t.Errorf("the statement has %d rows", rows)
+	}
+	failing := &statementSheet{log: slog.New(slog.DiscardHandler), lines: func(yield func(*query.StatementLine, error) bool) {
+		_ = yield(&query.StatementLine{}, nil) && yield(nil, io.ErrUnexpectedEOF)
+	}}
+	if rows := slices.Collect(failing.Lines()); len(rows) != 1 || failing.Complete {
+		t.Errorf("after a failure, %d rows are shown, and Complete is %t", len(rows), failing.Complete)
+	}
+}
+
+func TestTotalsAreFormattedLikeAmounts(t *testing.T) {
+	for _, decimals := range []uint8{0, 1, 2, 6, 18} {
+		asset := query.AssetRef{Decimals: decimals}
+		for _, a := range []ledger.Amount{{}, ledger.NewAmount(5), ledger.NewAmount(1_200_000_000), ledger.MaxAmount} {
+			if got, want := shownTotal(a.String(), asset), describe.Decimal(a, decimals); got != want {
+				t.Errorf("%s with %d decimals is %s, want %s", a, decimals, got, want)
+			}
+		}
 	}
 }
 
@@ -179,12 +221,12 @@ func TestStatementOfRunningPeriod(t *testing.T) {
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	newest := uint64(chain.At(chain.Top()).Time)
 	for _, c := range []struct{ to, page, row, file string }{
-		{"2027-01-16", "<dt>Total at the end</dt>", "2027-01-16T23:59:59Z,,,closing balance,", "2027-01-16"},
-		{"2027-01-31", "<dt>Total so far</dt>", machineTime(newest) + ",,,balance so far,", strings.ReplaceAll(machineTime(newest), ":", "")},
+		{"2027-01-16", "<dt>Closing balance</dt>", "2027-01-16T23:59:59Z,,,closing balance,", "2027-01-16"},
+		{"2027-01-31", "<dt>Balance so far</dt>", machineTime(newest) + ",,,balance so far,", strings.ReplaceAll(machineTime(newest), ":", "")},
 	} {
 		for _, path := range []string{account, account + "/statement"} {
 			page := get(pages, path+"?asset=COIN&from=2027-01-15&to="+c.to).Body.String()
-			if !strings.Contains(page, c.page) || strings.Contains(page, "The period is not over") != strings.Contains(c.page, "so far") {
+			if !strings.Contains(page, c.page) || strings.Contains(page, "The period has not ended") != strings.Contains(c.page, "so far") {
 				t.Errorf("%s to %s does not say %s", path, c.to, c.page)
 			}
 		}
@@ -217,13 +259,13 @@ func TestStatementTellsClawback(t *testing.T) {
 		t.Fatal(b.Results[0].Code)
 	}
 	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
-	for account, want := range map[crypto.Address]string{alice: "taken back by the issuer, to ", issuer: "taken back by the issuer, from "} {
+	for account, want := range map[crypto.Address]string{alice: "clawback to ", issuer: "clawback from "} {
 		page := get(pages, "/accounts/"+account.String()+"/statement?asset=BOND").Body.String()
 		rows := lines(t, page)
-		if what := rows[len(rows)-1]["What"]; !strings.HasPrefix(what, want) {
+		if what := rows[len(rows)-1]["Description"]; !strings.HasPrefix(what, want) {
 			t.Errorf("a clawback is %q, want %q", what, want)
 		}
-		if !strings.Contains(page, "Bond, regulated") || !strings.Contains(page, "Made <time") {
+		if !strings.Contains(page, "Bond, regulated") || !strings.Contains(page, "Generated <time") {
 			t.Error("the sheet has no name of the asset, or no date")
 		}
 	}

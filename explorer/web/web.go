@@ -1,125 +1,103 @@
-// Package web is the explorer's pages: the ledger for people who have never seen
-// one.
+// Package web renders the explorer's HTML pages, which assume no knowledge of blockchains.
 //
-// Every page is whole HTML from the server, works without JavaScript, and loads
-// nothing from elsewhere; a small script says how long ago something was, copies
-// hashes and shows new blocks as they come. Pages carry no style attributes and no inline scripts, so
-// that the content security policy can forbid both.
+// Every page is rendered on the server, works without JavaScript, and loads no third-party
+// resources. A small script adds relative times, copy buttons and live updates. Pages have no style
+// attributes or inline scripts, so the content security policy can forbid both.
 //
-// What others wrote (memos, references, names) is escaped by html/template, stands
-// in its own direction (bdi), and shows characters that have no shape, or that turn
-// text around, by their numbers. A URL that cannot be meant is answered with a page
-// that says why, and 4xx.
+// User-supplied text (memos, references and names) is escaped by html/template and isolated in bdi
+// elements. Invisible characters and bidirectional controls are shown as code points. An invalid
+// URL returns a 4xx page that explains the error.
+//
+// A customer is a user whose API key is bound to accounts. routes.go declares which pages customers can open,
+// package query restricts the data to their accounts, and viewer.go adapts names and links.
 package web
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // Policy is the content security policy of every page.
 const Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 	"frame-ancestors 'none'; base-uri 'none'; form-action 'self'"
 
-// Options are what pages need.
+// Options configure the pages.
 type Options struct {
 	Queries *query.Reader
-	// Proofs proves receipts; without it none is provable.
+	// Proofs supplies receipt proofs. If it is nil, no proofs are available.
 	Proofs explorer.Prover
-	// OpenAPI is what the reference page shows.
+	// OpenAPI is the document that the reference page displays.
 	OpenAPI *huma.OpenAPI
-	Log     *slog.Logger
+	// BasePath is the path under which a reverse proxy publishes the pages, such as /ledger. It is empty by default.
+	BasePath string
+	// AddressBook supplies local labels, which are shown only if MaySeeNames accepts the request. Both are optional.
+	AddressBook AddressBook
+	MaySeeNames func(*http.Request) bool
+	Log         *slog.Logger
 }
 
-// site has the pages.
+// site implements the pages.
 type site struct {
-	q        *query.Reader
-	names    *names
-	describe describe.Describer
-	pages    pageSet
-	files    *files
-	openAPI  *huma.OpenAPI
-	proofs   explorer.Prover
-	log      *slog.Logger
+	q       *query.Reader
+	names   *names
+	pages   pageSet
+	files   *files
+	openAPI *huma.OpenAPI
+	proofs  explorer.Prover
+	root    string // Options.BasePath
+	log     *slog.Logger
+
+	book        AddressBook // use it only if showsLabels is true
+	maySeeNames func(*http.Request) bool
+	labelled    pageSet // replaces pages if showsLabels is true
+
+	// unusedPages returns templates that are never executed, because only such templates can be cloned.
+	unusedPages func() pageSet
+
+	publicHome, labelledHome sharedPage
 }
 
-// New makes the pages' handler.
+// New returns the handler for all pages.
 func New(o Options) http.Handler {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	s := &site{q: o.Queries, names: newNames(o.Queries), files: loadFiles(), openAPI: o.OpenAPI, proofs: o.Proofs, log: o.Log}
-	s.describe.Names = s.names
-	s.pages = parsePages(s.functions())
-	mux := http.NewServeMux()
-	for path, f := range map[string]handler{
-		"/{$}":                 s.home,
-		"/blocks":              s.blocks,
-		"/blocks/{block}":      s.block,
-		"/transactions":        s.transactions,
-		"/transactions/{hash}": s.transaction,
-
-		"/accounts":           s.accounts,
-		"/accounts/{account}": s.account,
-
-		"/accounts/{account}/statement": s.statement,
-
-		"/assets":                 s.assets,
-		"/assets/{asset}":         s.asset,
-		"/holds":                  s.holds,
-		"/holds/{hold}":           s.hold,
-		"/members":                s.members,
-		"/members/{member}":       s.member,
-		"/validators":             s.validators,
-		"/validators/{validator}": s.validator,
-		"/proposals":              s.proposals,
-		"/proposals/{proposal}":   s.proposal,
-		"/search":                 s.search,
-
-		// The addresses of EIP-3091, which wallets make of an explorer's.
-		"/tx/{hash}":         goTo("/transactions/", "hash"),
-		"/block/{block}":     goTo("/blocks/", "block"),
-		"/token/{asset}":     goTo("/assets/", "asset"),
-		"/address/{address}": s.address,
-
-		"/network": s.network,
-	} {
-		mux.Handle("GET "+path, s.page(s.consistent(f)))
-	}
-	mux.Handle("GET /transactions/{hash}/proof", s.page(s.proof))
-	mux.Handle("GET /api", s.page(s.reference))
-	mux.HandleFunc("GET /static/{name}", s.files.serve)
-	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, s.files.path("icon.svg"), http.StatusFound)
-	})
-	mux.HandleFunc("POST /theme", s.theme)
-	mux.Handle("/", s.page(func(r *http.Request) (*view, error) {
-		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			return nil, &refusal{http.StatusMethodNotAllowed, "These pages can only be read."}
-		}
-		return nil, query.ErrNotFound
-	}))
-	return mux
+	s := newSite(o)
+	return s.serve(s.routes())
 }
 
-// handler makes a page's content.
+func newSite(o Options) *site {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	s := &site{
+		q: o.Queries, names: newNames(o.Queries), files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
+		root: o.BasePath, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
+	}
+	s.pages = parsePages(s.functions())
+	s.unusedPages = sync.OnceValue(func() pageSet { return parsePages(s.functions()) })
+	if s.book != nil {
+		s.labelled = s.labelledPages()
+	}
+	return s
+}
+
+// handler builds a page's content.
 type handler func(*http.Request) (*view, error)
 
-// consistent reads a page's content and the index status from one commit. The height that
-// the page states is therefore exact, and a live page neither skips nor repeats a block.
-// f holds a database connection, so it must not call the node or use s.names.
+// site.consistent wraps the handler f, and reads a page's content and the index status from one database
+// snapshot. The height that the page states is therefore exact, and a live page neither skips nor repeats a
+// block. f holds a database connection, so it must not call the node or use s.names.
 func (s *site) consistent(f handler) handler {
 	return func(r *http.Request) (v *view, err error) {
 		err = s.q.Together(r.Context(), func(ctx context.Context) error {
@@ -138,15 +116,15 @@ func (s *site) consistent(f handler) handler {
 	}
 }
 
-// goTo leads to the page of what a part of the path names.
-func goTo(place, part string) handler {
+// redirect returns a handler that redirects to prefix + r.PathValue(part).
+func redirect(prefix, part string) handler {
 	return func(r *http.Request) (*view, error) {
-		return &view{moved: place + url.PathEscape(r.PathValue(part))}, nil
+		return &view{location: prefix + url.PathEscape(r.PathValue(part))}, nil
 	}
 }
 
-// address leads to the page of whatever has an address: an asset, to a wallet a contract,
-// or else an account.
+// site.address redirects to the asset page if the address belongs to an asset, and otherwise to the account
+// page. Wallets treat an asset as a contract, so they link to it by address.
 func (s *site) address(r *http.Request) (*view, error) {
 	a, err := addressIn(r, "address")
 	if err != nil {
@@ -155,43 +133,47 @@ func (s *site) address(r *http.Request) (*view, error) {
 	_, err = s.q.Asset(r.Context(), a)
 	switch {
 	case err == nil:
-		return &view{moved: "/assets/" + a.String()}, nil
+		return &view{location: "/assets/" + a.String()}, nil
 	case errors.Is(err, query.ErrNotFound):
-		return &view{moved: "/accounts/" + a.String()}, nil
+		return &view{location: "/accounts/" + a.String()}, nil
 	}
 	return nil, err
 }
 
 // view is a page's content.
 type view struct {
-	name  string // of its template
-	Title string
-	Nav   string // the entry of the navigation that it belongs to
-	Live  bool   // it follows new blocks
-	Data  any
-	moved string // in place of all that: where to go
+	name     string // the template's name
+	Title    string
+	Nav      string // the navigation entry to highlight
+	Live     bool   // the page shows new blocks as they arrive
+	Data     any
+	code     int    // the HTTP status, if it is not 200
+	location string // if set, redirect to this path instead of rendering
+	streamed bool   // the page can be too long to buffer; see IsStreamed
 
-	status *query.Status // of the commit that the content is from
+	status *query.Status // read from the same snapshot as the content
 }
 
-// refusal is an error that the reader can do something about.
-type refusal struct {
+// clientError is an error to show to the user, with its HTTP status.
+type clientError struct {
 	status int
 	reason string // a sentence
 }
 
-func (r *refusal) Error() string { return r.reason }
+func (r *clientError) Error() string { return r.reason }
 
-// frame is what every page has around its content.
+// frame is the data of the layout template.
 type frame struct {
 	*view
-	Path   string        // of the page, for the way back from the theme's form
-	Theme  string        // light, dark, or "" for the system's
-	Query  string        // in the search box
-	Status *query.Status // nil where the index does not answer
+	Path   string        // the theme form returns to this path
+	Theme  string        // light, dark, or "" for the system default
+	Query  string        // the text in the search box
+	Status *query.Status // nil if the index is unavailable
+	Labels bool          // the page shows names from the address book
+	Key    *apikey.Key   // the signed-in user's key; nil if the explorer requires none
 }
 
-// page serves a page, or says why there is none.
+// page adapts a handler to HTTP, and renders an error page if it fails.
 func (s *site) page(f handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		status := http.StatusOK
@@ -201,17 +183,18 @@ func (s *site) page(f handler) http.Handler {
 			if status == http.StatusServiceUnavailable {
 				w.Header().Set("Retry-After", api.RetryNotIndexed)
 			}
-		} else if v.moved != "" {
-			http.Redirect(w, r, v.moved, http.StatusFound)
+		} else if v.location != "" {
+			w.Header().Set("Cache-Control", "private, no-store") // the target can depend on the address book
+			http.Redirect(w, r, s.root+v.location, http.StatusFound)
 			return
 		}
-		s.write(w, r, status, v)
+		s.write(w, r, cmp.Or(v.code, status), v)
 	})
 }
 
-// failure is the page for an error.
+// site.failure returns the HTTP status and the error page for an error.
 func (s *site) failure(r *http.Request, err error) (int, *view) {
-	var refused *refusal
+	var refused *clientError
 	var invalid *query.InvalidError
 	var behind *query.NotIndexedError
 	var absent *notFoundError
@@ -220,32 +203,45 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 	}
 	switch {
 	case errors.As(err, &refused):
-		return errorPage(refused.status, "This cannot be shown", refused.reason)
+		return errorPage(refused.status, "Cannot show this page", refused.reason)
+	case errors.Is(err, query.ErrForbidden):
+		return errorPage(http.StatusForbidden, "Not available with your key", "Your key shows only your own accounts, with their "+
+			"payments, holds and statements. If you need access to another account, ask the provider of your key.")
 	case errors.As(err, &invalid):
-		return errorPage(http.StatusBadRequest, "This cannot be shown", refuse(invalid.Field, invalid.Reason).Error())
+		return errorPage(http.StatusBadRequest, "Cannot show this page", invalidParam(invalid.Field, invalid.Reason).Error())
 	case errors.As(err, &behind):
 		return errorPage(http.StatusServiceUnavailable, "Not indexed yet", "This page would be out of date, because "+behind.Error()+". Try again later.")
 	case errors.As(err, &absent):
 		code, v := errorPage(http.StatusNotFound, "Not found in the index", absent.reason(r))
-		v.status = absent.status
+		if v.status = absent.status; isCustomer(r) {
+			v.Title = "Not found in your accounts"
+		}
 		return code, v
+	case errors.Is(err, query.ErrNotFound) && isCustomer(r):
+		return errorPage(http.StatusNotFound, "Page not found", "This page does not exist. Use the search box to find a payment.")
 	case errors.Is(err, query.ErrNotFound):
-		return errorPage(http.StatusNotFound, "There is no such page", "This link leads to no page. The search above finds blocks, transactions, accounts, assets, members and proposals.")
+		return errorPage(http.StatusNotFound, "Page not found", "This page does not exist. Use the search box to find a block, transaction, account, asset, member or proposal.")
 	case r.Context().Err() != nil:
-		return errorPage(http.StatusServiceUnavailable, "Too late", "The request ended before its answer was there.")
+		return errorPage(http.StatusServiceUnavailable, "Request timed out", "The page took too long to load. Try again in a moment.")
 	}
-	s.log.Error("explorer: the index does not answer", "path", r.URL.Path, "err", err)
-	return errorPage(http.StatusInternalServerError, "The index does not answer", "This is a fault of the explorer, not of the ledger, and has been logged. Try again in a moment.")
+	s.log.Error("explorer: index query failed", "path", r.URL.Path, "err", err)
+	return errorPage(http.StatusInternalServerError, "The index is unavailable", "The explorer could not read its index, and has logged the error. The ledger is not affected. Try again in a moment.")
 }
 
-// notFoundError is query.ErrNotFound with the status of the commit that was searched.
+// notFoundError is query.ErrNotFound with the index status at the time of the lookup.
 type notFoundError struct{ status *query.Status }
 
 func (*notFoundError) Error() string { return query.ErrNotFound.Error() }
 
-// reason never claims that the object does not exist: the index may be lagging.
+// notFoundError.reason returns the text of the 404 page. It never claims that the object does not exist,
+// because the index may be lagging.
 func (e *notFoundError) reason(r *http.Request) string {
 	coverage := query.AsOf{Height: e.status.Height, Time: e.status.BlockTime}.Coverage()
+	if isCustomer(r) {
+		return "Nothing in your accounts matches this link: " + coverage + ". The item may be pending or in a later block, " +
+			"may concern only other accounts, or may not exist. This does not prove that a payment failed, " +
+			"so check its outcome in your wallet or with your provider before you pay again."
+	}
 	if strings.HasPrefix(r.URL.Path, "/transactions/") {
 		return "This transaction is not in the index: " + coverage + ". It may be pending or in a later block. " +
 			"This does not prove that a payment failed, so check its outcome with a node before you pay again."
@@ -253,30 +249,80 @@ func (e *notFoundError) reason(r *http.Request) string {
 	return "The requested item is not in the index: " + coverage + ". It may be in a later block, or may not exist on this network."
 }
 
-// write renders a page. A template that fails sends nothing of itself.
+// write renders a page and sends it.
 func (s *site) write(w http.ResponseWriter, r *http.Request, code int, v *view) {
-	f := frame{view: v, Path: r.URL.RequestURI(), Theme: themeOf(r), Query: r.URL.Query().Get("q")}
+	f := frame{view: v, Path: r.URL.RequestURI(), Theme: themeOf(r), Query: r.URL.Query().Get("q"), Labels: s.showsLabels(r)}
+	f.Key = apikey.FromContext(r.Context())
 	if f.Status = v.status; f.Status == nil {
 		f.Status, _ = s.q.Status(r.Context())
 	}
-	var out bytes.Buffer
-	if err := s.pages[v.name].ExecuteTemplate(&out, "layout", f); err != nil {
-		s.log.Error("explorer: a page does not render", "page", v.name, "err", err)
-		http.Error(w, "This page could not be made. It has been logged.", http.StatusInternalServerError)
+	if v.streamed {
+		s.stream(r.Context(), w, f)
 		return
 	}
+	page, err := s.render(r.Context(), f)
+	if err != nil {
+		s.log.Error("explorer: failed to render a page", "page", v.name, "err", err)
+		http.Error(w, "This page could not be displayed. The error has been logged.", http.StatusInternalServerError)
+		return
+	}
+	send(w, code, page, f.Labels)
+}
+
+// render renders a page into a buffer, so that a failing template sends no partial output.
+func (s *site) render(ctx context.Context, f frame) ([]byte, error) {
+	var out bytes.Buffer
+	err := s.execute(ctx, &out, f)
+	return out.Bytes(), err
+}
+
+func (s *site) execute(ctx context.Context, w io.Writer, f frame) error {
+	if apikey.BindingOf(ctx) != nil {
+		page, err := s.customerPage(ctx, f.name)
+		if err != nil {
+			return err
+		}
+		return page.ExecuteTemplate(w, "layout", f)
+	}
+	pages := s.pages
+	if f.Labels {
+		pages = s.labelled
+	}
+	return pages[f.name].ExecuteTemplate(w, "layout", f)
+}
+
+// IsStreamed reports whether the page at a path can be too long to buffer.
+func IsStreamed(path string) bool {
+	return strings.HasPrefix(path, "/accounts/") && strings.HasSuffix(path, "/statement")
+}
+
+// stream sends a page while it is rendered. If that fails, it aborts the connection.
+func (s *site) stream(ctx context.Context, w http.ResponseWriter, f frame) {
+	send(w, http.StatusOK, nil, f.Labels)
+	out := api.Stream(w)
+	if err := cmp.Or(s.execute(ctx, out, f), out.Flush()); err != nil {
+		s.log.Warn("explorer: failed to send a page", "page", f.name, "err", err)
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// send sends a page. Shared caches must not store the page. If the page can contain labels, no cache may store it.
+func send(w http.ResponseWriter, code int, page []byte, labels bool) {
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Cache-Control", "private, no-cache")
-	h.Set("Vary", "Cookie")
+	if labels {
+		h.Set("Cache-Control", "private, no-store")
+	}
+	h.Add("Vary", "Cookie")
 	w.WriteHeader(code)
-	w.Write(out.Bytes())
+	w.Write(page)
 }
 
-// themeCookie keeps the reader's choice. Scripts may change it.
+// themeCookie stores the user's theme. The script also sets it, so it is not HttpOnly.
 const themeCookie = "theme"
 
-// themeOf is the reader's choice: light, dark, or "" for what the system has.
+// themeOf returns the user's theme: light, dark, or "" for the system default.
 func themeOf(r *http.Request) string {
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {
 		return c.Value
@@ -284,37 +330,37 @@ func themeOf(r *http.Request) string {
 	return ""
 }
 
-// origins refuses forms that other sites send.
+// The `origins` check rejects cross-origin form submissions.
 var origins = http.NewCrossOriginProtection()
 
-// theme keeps the reader's choice, and goes back to the page.
+// theme stores the user's theme and redirects back to the page.
 func (s *site) theme(w http.ResponseWriter, r *http.Request) {
 	const maxForm = 8 << 10
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
-	refuse := func(code int, reason string) {
-		_, v := s.failure(r, &refusal{code, reason})
+	reject := func(code int, reason string) {
+		_, v := s.failure(r, &clientError{code, reason})
 		s.write(w, r, code, v)
 	}
 	if err := origins.Check(r); err != nil {
-		refuse(http.StatusForbidden, "The form came from another site.")
+		reject(http.StatusForbidden, "The form was submitted from another site.")
 		return
 	}
 	if err := r.ParseForm(); err != nil {
-		refuse(http.StatusBadRequest, "The form cannot be read.")
+		reject(http.StatusBadRequest, "The form is malformed.")
 		return
 	}
 	choice := r.PostForm.Get("theme")
 	if choice != "light" && choice != "dark" {
-		refuse(http.StatusBadRequest, "A theme is light or dark.")
+		reject(http.StatusBadRequest, "The theme must be light or dark.")
 		return
 	}
 	const year = 365 * 24 * 3600
-	http.SetCookie(w, &http.Cookie{Name: themeCookie, Value: choice, Path: "/", MaxAge: year, SameSite: http.SameSiteLaxMode})
-	http.Redirect(w, r, local(r.PostForm.Get("back")), http.StatusSeeOther)
+	http.SetCookie(w, &http.Cookie{Name: themeCookie, Value: choice, Path: cmp.Or(s.root, "/"), MaxAge: year, SameSite: http.SameSiteLaxMode})
+	http.Redirect(w, r, s.root+localPath(r.PostForm.Get("back")), http.StatusSeeOther)
 }
 
-// local is a path of this site, or its first page for anything else.
-func local(path string) string {
+// localPath returns path if it is on this site, and "/" otherwise.
+func localPath(path string) string {
 	if !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") || strings.ContainsAny(path, "\\\r\n\t\x00") {
 		return "/"
 	}

@@ -55,12 +55,13 @@ func paths(k indextest.Known) map[string]string {
 		"account of an asset": "/accounts/" + k["account"] + "?asset=" + k["asset"], "account then": "/accounts/" + k["account"] + "?at=2100-01-01&asset=" + k["asset"],
 		"assets": "/assets", "asset": "/assets/" + k["asset"], "holds": "/holds", "hold": "/holds/" + k["hold"], "members": "/members", "member": "/members/" + k["member"],
 		"validators": "/validators", "validator": "/validators/" + k["validator"], "proposals": "/proposals", "proposal": "/proposals/" + k["proposal"],
+		"payments": "/payments?account=" + k["account"] + "&about=1,200", "payment": "/payments/" + k["id"],
 		"latest": "/blocks/latest", "no search": "/search", "references": "/transactions?reference=" + url.QueryEscape(explorertest.HostileReference),
 		"search": "/search?q=script", "search for a fault": "/search?q=what+is+at+fault", "network": "/network?period=minute", "api": "/api",
 	}
 }
 
-// maxPage is what a page may be at most.
+// maxPage limits the size of a page.
 const maxPage = 100_000
 
 // Every page of a real index is there, keeps to the policy, and shows what an enemy
@@ -322,7 +323,7 @@ func differ(t *testing.T, db *store.Store) {
 
 func TestMissing(t *testing.T) {
 	pages, _ := hostilePages(t)
-	for path, says := range map[string]string{"/nothing": "This link leads to no page", "/blocks/999": "last indexed block is 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index"} {
+	for path, says := range map[string]string{"/nothing": "This page does not exist", "/blocks/999": "last indexed block is 62", "/accounts/" + crypto.Address{19: 0xff}.String(): "is not in the index"} {
 		if w := get(pages, path); w.Code != http.StatusNotFound || !strings.Contains(w.Body.String(), says) {
 			t.Errorf("%s: %d", path, w.Code)
 		}
@@ -334,11 +335,11 @@ func TestRefusalsNameNoAddress(t *testing.T) {
 	pages, h := hostilePages(t)
 	account := "/accounts/" + h.Known["account"]
 	for path, says := range map[string]string{
-		account + "/statement?asset=GOLD&from=2026-12-31&to=2026-12-01": "“to” cannot be right: the period ends before it begins.",
-		account + "?from=2026-12-31&to=2026-12-01":                      "“to” cannot be right: the period ends before it begins.",
-		"/blocks?from=yesterday":                                        "“from” cannot be right: it is no time such as",
-		"/blocks?cursor=%zz":                                            "This link is damaged",
-		"/nothing":                                                      "This link leads to no page",
+		account + "/statement?asset=GOLD&from=2026-12-31&to=2026-12-01": "Invalid “to”: the period ends before it begins.",
+		account + "?from=2026-12-31&to=2026-12-01":                      "Invalid “to”: the period ends before it begins.",
+		"/blocks?from=yesterday":                                        "Invalid “from”: must be a date or time such as",
+		"/blocks?cursor=%zz":                                            "This link is malformed",
+		"/nothing":                                                      "This page does not exist",
 	} {
 		_, content, _ := strings.Cut(get(pages, path).Body.String(), "<main")
 		content, _, _ = strings.Cut(content, "</main>")

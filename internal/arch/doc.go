@@ -1,11 +1,12 @@
-// Package arch holds no code, only tests: they keep the shape of the repository.
+// Package arch contains only tests, which enforce the structure of the repository:
 //
-// Our packages, what each may import and why, stand in one table in
-// packages_test.go, and imports_test.go holds the imports to it. layout_test.go
-// keeps the top level and the names of files. purity_test.go keeps the ledger a
-// pure function: no clock, no randomness, no goroutines, no floats. fuzz_test.go has
-// every fuzz target try more than its seeds.
+//   - packages_test.go lists the imports that each top-level package may have, with the reasons.
+//   - layers_test.go does the same within node/ and explorer/.
+//   - layout_test.go checks the top-level directory and file names.
+//   - purity_test.go keeps clocks, randomness, goroutines and floats out of the ledger.
+//   - links_test.go checks the links in documents and in the program's messages.
+//   - fuzz_test.go checks that every fuzz target tries more than its seeds.
 //
-// The tests read import clauses, whatever the build tags, and run nothing. To
-// change the shape, change the table, with the reason beside it.
+// The tests parse source files, whatever their build tags. To change the structure, change the table
+// and state the reason there.
 package arch

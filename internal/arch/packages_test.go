@@ -2,26 +2,24 @@ package arch
 
 const module = "github.com/tallystick/tallystick"
 
-// A package is a directory with all below it that is not a package of its own.
+// A pkg is a directory and its subdirectories, except those that have their own entry.
 type pkg struct {
 	path string
-	// may are the packages that its code may import, besides itself. Its tests may
-	// import anything.
+	// may lists the other packages that its code may import. Its tests may import anything.
 	may []string
-	// why says what would be lost with any other arrow.
+	// why is the reason for the restriction.
 	why string
 }
 
-// everyPackage in place of a list is leave to import all packages but cmd, and none
-// that is for tests only.
+// everyPackage allows all packages except cmd and test-only packages.
 const everyPackage = "*"
 
-// packages is the table of who may import whom.
+// packages lists the allowed imports.
 var packages = []pkg{
 	{"crypto", []string{"config/atomicfile", "config/jsonfile", "config/textfile"},
 		"keys and signatures must be usable, and reviewable, without the rest"},
 	{"crypto/smt", nil,
-		"the tree is pure, and must be usable by who checks proofs and has nothing else"},
+		"the tree is pure, and a proof verifier must be able to use it alone"},
 	{"ledger", []string{"config/jsonfile", "crypto"},
 		"the rules depend on values alone, so that any program can run and check them"},
 	{"ledger/store", []string{"ledger", "crypto/smt"},
@@ -29,49 +27,53 @@ var packages = []pkg{
 	{"ledger/ledgertest", []string{"ledger", "crypto"},
 		"the reference model must not share the store that it is compared with"},
 	{"app", []string{"ledger", "ledger/store", "crypto"},
-		"the ABCI adapter serves consensus; what else it needs, node gives it by an interface"},
+		"the ABCI adapter serves consensus; node supplies anything else through interfaces"},
 	{"rpc/wire", []string{"ledger", "crypto"},
-		"server and clients share one definition of the JSON, and a client must not carry the server"},
-	{"rpc/apikey", []string{"config/tomlfile"},
-		"who makes a key, or reads the file of them, must not carry the server"},
+		"server and clients share one definition of the JSON, and a client must not link the server"},
+	{"rpc/apikey", []string{"config/atomicfile", "config/textfile", "config/tomlfile", "crypto"},
+		"tools that create or read API keys must not link the server"},
+	{"rpc/visible", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey"},
+		"JSON-RPC and the explorer share one rule for what a customer can see, and neither may link the other"},
 	{"rpc/ratelimit", nil,
-		"both servers believe a proxy by one rule, and neither must carry the other"},
+		"JSON-RPC and the explorer share one rule for trusted proxies, and neither may link the other"},
 	{"rpc/jsonrpc", []string{"config/jsonfile", "crypto", "rpc/wire", "rpc/apikey", "rpc/ratelimit"},
-		"the protocol and its limits hold for whatever is called, and know no ledger"},
-	{"rpc/feed", []string{"ledger", "crypto", "rpc/wire"},
+		"the protocol and its limits apply to every method, and do not depend on the ledger"},
+	{"rpc/feed", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible"},
 		"webhooks read the stream too, and need no server"},
-	{"rpc/native", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/feed", "rpc/jsonrpc"},
+	{"rpc/native", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/feed", "rpc/jsonrpc"},
 		"the ledger's own methods must not depend on what Ethereum's tools expect"},
-	{"rpc/eth", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/feed", "rpc/jsonrpc", "rpc/native"},
-		"Ethereum's methods translate what the native ones say"},
-	{"rpc", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/ratelimit", "rpc/feed", "rpc/jsonrpc", "rpc/native", "rpc/eth"},
-		"the server declares the little it needs of a node, and node supplies it"},
-	{"explorer", []string{"ledger", "crypto", "crypto/smt", "rpc/wire", "rpc/ratelimit", "client"},
-		"the explorer is fed committed blocks and must run apart from a validator, which it asks as every client does; it checks proofs, its events are the JSON of the native RPC, and it describes a transaction as those who sign it read it"},
+	{"rpc/eth", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/feed", "rpc/jsonrpc", "rpc/native"},
+		"Ethereum's methods translate the native methods' results"},
+	{"rpc", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "rpc/feed", "rpc/jsonrpc", "rpc/native", "rpc/eth"},
+		"the server declares the interface that it needs, and node supplies it"},
+	{"explorer", []string{"ledger", "crypto", "crypto/smt", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "client"},
+		"the explorer must also run standalone, as an ordinary client of a node"},
 	{"explorer/explorertest", []string{"explorer", "ledger", "ledger/ledgertest", "crypto", "crypto/smt", "rpc/wire"},
-		"the chain of its tests is made by the ledger's rules and by nothing of a node"},
-	{"client", []string{"config/jsonfile", "ledger", "crypto", "rpc/wire"},
-		"a program that sends transactions must not carry a node"},
+		"its test chain is built with the ledger's rules alone, without a node"},
+	{"client", []string{"config/atomicfile", "config/csvfile", "config/jsonfile", "config/textfile", "ledger", "crypto", "rpc/wire"},
+		"a program that sends transactions must not link a node"},
 	{"config", []string{"config/atomicfile", "config/tomlfile", "config/textfile"},
 		"settings are plain values, readable without starting anything"},
 	{"config/tomlfile", []string{"config/textfile"},
-		"whoever reads a file of an operator's must not carry the settings"},
+		"readers of other TOML files must not depend on the node's settings"},
 	{"config/jsonfile", []string{"config/textfile"},
 		"all JSON input shares one decoder, which must stay deterministic because the ledger uses it"},
+	{"config/csvfile", []string{"config/textfile"},
+		"all CSV input is read in the same way, whatever its columns mean"},
 	{"config/atomicfile", nil,
 		"every package that replaces a file uses the same durable write, including key storage"},
 	{"config/textfile", nil,
-		"text is read in one way wherever people bring it, by who has no use for settings too"},
+		"all text input is decoded in the same way, also by packages that have no settings"},
 	{"node", []string{everyPackage},
-		"node wires everything together; only the commands stand above it"},
-	{"node/pkcs11", []string{"node", "config/textfile"},
-		"it loads libraries of others into its process, which no node does"},
-	{"cmd/tally-signer", []string{"cmd", "node/pkcs11"},
-		"tally is a static program, so that hardware modules have one of their own"},
-	{"cmd", []string{"config/atomicfile", "config/jsonfile", "node", "client", "config", "config/textfile", "crypto", "ledger", "rpc/wire", "rpc/apikey", "explorer"},
-		"commands are thin: what they do is done by the packages below"},
+		"node wires everything together; only the commands import it; layers_test.go orders its parts"},
+	{"node/validator/pkcs11", []string{"node", "config/textfile"},
+		"it loads third-party libraries, which a node must never do"},
+	{"cmd/tally-signer", []string{"cmd", "node/validator/pkcs11"},
+		"tally is statically linked, so HSM support needs a separate binary"},
+	{"cmd", []string{"config/atomicfile", "config/csvfile", "config/jsonfile", "node", "client", "config", "config/textfile", "crypto", "ledger", "rpc/wire", "rpc/apikey", "explorer"},
+		"commands only parse and print"},
 	{"internal", []string{everyPackage},
-		"checks of the whole may look at the whole"},
+		"system tests may inspect everything"},
 	{"scripts", nil,
 		"scripts drive the binaries, not the code"},
 }
@@ -102,17 +104,17 @@ var libraries = []library{
 	{"github.com/jackc/pgx/v5", []string{"explorer", "explorer/explorertest", "internal"},
 		"SQL is for readers; nothing that consensus waits for may depend on it"},
 	{"github.com/pressly/goose/v3", []string{"explorer", "internal"},
-		"one package knows how its tables came to be"},
+		"schema migrations are confined to the explorer"},
 	{"github.com/danielgtaylor/huma/v2", []string{"explorer", "internal"},
 		"the REST API is the explorer's; wallets use JSON-RPC"},
 	{"rsc.io/qr", []string{"explorer", "internal"},
-		"only pages have pictures"},
+		"only pages show QR codes"},
 	{"github.com/spf13/viper", []string{"config", "internal"},
 		"settings are read in one place, strictly"},
 	{"github.com/pelletier/go-toml/v2", []string{"config/tomlfile", "internal"},
-		"an operator's typing error is told in one way, and stops no node"},
-	{"github.com/miekg/pkcs11", []string{"node/pkcs11"},
-		"it needs C, and tally does without"},
+		"syntax errors are reported in one way"},
+	{"github.com/miekg/pkcs11", []string{"node/validator/pkcs11"},
+		"it needs cgo, and tally must build without it"},
 	{"github.com/spf13/cobra", []string{"cmd", "cmd/tally-signer", "internal"},
 		"only commands have flags"},
 }
@@ -160,12 +162,12 @@ var ledgerMayNot = map[string]string{
 	"reflect":      "every encoding is written out",
 }
 
-// requiredNames must stand at the top level.
+// requiredNames must exist at the top level.
 var requiredNames = []string{
 	"app", "node", "ledger", "crypto", "config", "scripts", "go.mod", "go.sum", "Dockerfile", "README.md",
 }
 
-// furtherNames may stand there too, each for its reason.
+// furtherNames are the other permitted top-level names, with their purposes.
 var furtherNames = map[string]string{
 	"cmd":           "the one binary",
 	"rpc":           "the JSON-RPC server",

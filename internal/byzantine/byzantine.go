@@ -1,12 +1,10 @@
-// Package byzantine is a validator that lies: `tally start`, but for the blocks that it
-// proposes. Each time it is its turn it does another wrong, one after the
-// other (misdeeds.go lists them), and otherwise behaves well. The tests of package
-// internal/network are also this program, which they run among honest validators;
-// those must refuse every one of its blocks, say why, and go on.
+// Package byzantine is a faulty validator for tests. It behaves like `tally start`, except that it
+// proposes invalid blocks, cycling through the list in misdeeds.go. The tests in internal/network run it
+// among honest validators, which must reject each block, log the reason and continue.
 //
 //	--home DIR [--record FILE]
 //
-// The record gets one line of JSON for each block proposed: a Proposal.
+// The record file gets one JSON Proposal per line.
 package byzantine
 
 import (
@@ -22,8 +20,8 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	abci "github.com/cometbft/cometbft/abci/types"
 
@@ -34,20 +32,20 @@ import (
 	"github.com/tallystick/tallystick/node"
 )
 
-// Proposal is a line of the record.
+// Proposal describes one invalid block in the record file.
 type Proposal struct {
 	Height  int64         `json:"height"`
-	Misdeed string        `json:"misdeed"` // its name
-	Code    string        `json:"code"`    // the name of the ledger.Code with which honest validators refuse
-	Txs     []crypto.Hash `json:"txs"`     // that may never stand in a block for it
+	Misdeed string        `json:"misdeed"` // the name of the fault
+	Code    string        `json:"code"`    // the name of the ledger.Code that honest validators must report
+	Txs     []crypto.Hash `json:"txs"`     // transactions that must never be committed
 }
 
 // Main runs the validator until it is interrupted, and returns the exit code.
 func Main(arguments []string) int {
 	flags := flag.NewFlagSet("byzantine", flag.ExitOnError)
 	home := flags.String("home", "", "the validator's directory")
-	record := flags.String("record", os.DevNull, "where to note what was proposed")
-	_ = flags.Parse(arguments) // it exits
+	record := flags.String("record", os.DevNull, "the file in which to record the invalid proposals")
+	_ = flags.Parse(arguments) // exits on error
 	if err := run(nodehome.Dir(*home), *record); err != nil {
 		fmt.Fprintln(os.Stderr, "byzantine:", err)
 		return 1
@@ -81,22 +79,22 @@ func run(home nodehome.Dir, recordPath string) (err error) {
 	})
 }
 
-// liar proposes blocks.
+// liar proposes invalid blocks.
 type liar struct {
 	net    *ledger.Network
 	record io.Writer
 
 	mu    sync.Mutex
-	count int    // how often it was its turn; mu
-	seen  []byte // a transaction that others have sent; mu
-	at    int64  // the height at which it was seen; mu
+	count int    // number of invalid blocks proposed; guarded by mu
+	seen  []byte // a transaction from another node, for replays; guarded by mu
+	at    int64  // the height at which that transaction was seen; guarded by mu
 }
 
-// replayAfter is how many blocks are enough for a pending transaction to have
-// been committed by the honest validators, through which it came.
+// replayAfter is the number of blocks to wait before assuming that honest validators have committed a pending
+// transaction.
 const replayAfter = 8
 
-// propose makes the next wrong block.
+// propose returns the transactions of the next invalid block.
 func (l *liar) propose(req *abci.RequestPrepareProposal) [][]byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +102,7 @@ func (l *liar) propose(req *abci.RequestPrepareProposal) [][]byte {
 		l.seen, l.at = req.Txs[0], req.Height
 	}
 	if l.seen == nil || req.Height < l.at+replayAfter {
-		return nil // an empty block is nothing wrong
+		return nil // an empty block is valid
 	}
 	m := misdeeds[l.count%len(misdeeds)]
 	l.count++
@@ -116,7 +114,7 @@ func (l *liar) propose(req *abci.RequestPrepareProposal) [][]byte {
 		}
 	}
 	if err := json.NewEncoder(l.record).Encode(turn); err != nil {
-		slog.Error("note the turn", "err", err)
+		slog.Error("cannot record the proposal", "err", err)
 	}
 	return txs
 }

@@ -9,25 +9,23 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The people in whose name it is done, by their names in ledgertest. All must
-// have accounts with some of the settlement asset, and use them for nothing
-// else.
+// These are the ledgertest names of the accounts in the invalid blocks. Each must hold some of the
+// settlement asset, and must not be used for anything else.
 const (
-	victim  = "victim"  // whose money and nonce it is about
-	mallory = "mallory" // who works with the validator, and signs what it is asked to
-	friend  = "friend"  // who receives
-	board   = "board"   // an account of which the three above are keys, any two of them enough
+	victim  = "victim"  // the target of forged payments
+	mallory = "mallory" // colludes with the validator
+	friend  = "friend"  // the recipient
+	board   = "board"   // a 2-of-3 multisig account of the three above
 )
 
-// A misdeed is a kind of wrong block.
+// A misdeed is a kind of invalid block.
 type misdeed struct {
 	name string
-	// code is what speaks against the block.
+	// code is the reason for which the block must be rejected.
 	code ledger.Code
-	// block makes the block.
+	// block returns the block's transactions.
 	block func(s *scene) [][]byte
-	// replays is true where the transaction itself is good and rightly stands
-	// in an earlier block.
+	// replays is true if the transaction is valid but was already committed.
 	replays bool
 }
 
@@ -125,14 +123,14 @@ var misdeeds = []misdeed{
 	}},
 }
 
-// scene is what a wrong block is made from.
+// scene holds the inputs for an invalid block.
 type scene struct {
 	net  *ledger.Network
 	now  ledger.UnixTime
-	seen []byte // a transaction that others have sent, committed by now
+	seen []byte // a committed transaction from another node
 }
 
-// on is the same scene on another network.
+// on returns a copy of the scene for another network.
 func (s *scene) on(id string, chainID uint64) *scene {
 	other, err := ledger.NewNetwork(id, chainID, s.net.Settlement, s.net.SettlementDecimals)
 	if err != nil {
@@ -141,15 +139,14 @@ func (s *scene) on(id string, chainID uint64) *scene {
 	return &scene{other, s.now, s.seen}
 }
 
-// pay is a payment of 1 to the friend.
+// pay returns a payment of one unit to friend.
 func (s *scene) pay(from string, nonce ledger.Nonce) *ledger.Body {
 	return &ledger.Body{Sender: ledgertest.Address(from), Nonce: nonce, Op: &ledger.Transfer{
 		Legs: []ledger.Leg{s.leg(from, friend)},
 	}}
 }
 
-// swap is a delivery against payment between the victim and mallory, for the
-// next hour.
+// swap returns a delivery-versus-payment transfer between victim and mallory that expires in an hour.
 func (s *scene) swap(sender string) *ledger.Body {
 	return &ledger.Body{Sender: ledgertest.Address(sender), ValidUntil: s.now + 3600, Op: &ledger.Transfer{
 		Legs: []ledger.Leg{s.leg(victim, mallory), s.leg(mallory, victim)},
@@ -162,7 +159,7 @@ func (s *scene) leg(from, to string) ledger.Leg {
 	}
 }
 
-// many makes good transactions of mallory's, each of so many legs.
+// many returns count valid transactions from mallory, each with the given number of legs.
 func (s *scene) many(count, legs int) [][]byte {
 	long := s.leg(mallory, friend)
 	long.Reference = strings.Repeat("x", ledger.MaxReferenceBytes)
@@ -175,7 +172,7 @@ func (s *scene) many(count, legs int) [][]byte {
 	return txs
 }
 
-// signed encodes body with the signatures of people, in their right order.
+// signed encodes body with the signatures of the named accounts, in canonical order.
 func (s *scene) signed(body *ledger.Body, people ...string) []byte {
 	return ledger.EncodeNative(s.net, body, s.signatures(body, people...))
 }

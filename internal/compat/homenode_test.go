@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"

@@ -33,6 +33,9 @@ func TestMixed(t *testing.T) {
 		}
 	}
 	binaries := buildReleases(t, releases...)
+	if binary, built := binaries[released.All[1]]; built { // once there is a later release, only in a campaign
+		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binary) })
+	}
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
 	}

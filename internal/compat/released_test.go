@@ -2,7 +2,6 @@ package compat
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/tallystick/tallystick/internal/compat/released"
@@ -34,10 +33,9 @@ func buildReleases(t *testing.T, releases ...released.Release) map[released.Rele
 	}
 	binaries := map[released.Release]string{}
 	for _, r := range releases {
-		dir := filepath.Join(t.TempDir(), r.Name)
-		err := r.Extract(dir)
+		source, err := r.CachedSource()
 		if err == nil {
-			binaries[r], err = r.Build(dir)
+			binaries[r], err = r.Build(source, t.TempDir())
 		}
 		if err != nil {
 			t.Fatal(err)

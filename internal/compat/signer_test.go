@@ -12,9 +12,9 @@ import (
 
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/internal/compat/released"
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
-	"github.com/tallystick/tallystick/node/remotesigner"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
 // A release's signer directory keeps its last-sign state, and still signs for its node.

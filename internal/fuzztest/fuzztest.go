@@ -1,7 +1,6 @@
-// Package fuzztest lets an ordinary go test try each fuzz target with more than
-// its seeds: a fixed number of inputs that are made of them, and the same ones
-// for the same commit on every machine. So a change that breaks a decoder fails,
-// and one that has nothing to do with it never does.
+// Package fuzztest makes an ordinary go test run each fuzz target on a fixed number of mutated seeds. The
+// mutations are deterministic, so a change that breaks a decoder fails on every machine, and an unrelated
+// change never does.
 //
 //	func FuzzParse(tf *testing.F) {
 //		f := fuzztest.New(tf)
@@ -9,12 +8,11 @@
 //		f.Fuzz(func(t *testing.T, text []byte) { ... })
 //	}
 //
-// A seed, from Add or from testdata/fuzz, and the inputs made of it are one
-// subtest: FuzzParse/seed#0. The open-ended search is Go's own, go test -fuzz
-// (scripts/fuzz), and is left as it is.
+// Each seed, from Add or testdata/fuzz, runs with its mutations as one subtest, such as
+// FuzzParse/seed#0. Open-ended fuzzing with go test -fuzz (scripts/fuzz) is unaffected.
 //
-// Seeds must not depend on time or chance, or the inputs do too. A target that has
-// nothing to say about an input returns; t.Skip would pass over those that follow.
+// Seeds must be deterministic. To ignore an input, a target must return rather than call t.Skip, which
+// would also skip the remaining inputs.
 package fuzztest
 
 import (
@@ -27,16 +25,16 @@ import (
 	"testing"
 )
 
-// inputs is how many are made for a target, shared equally by the seeds it adds.
+// inputs is the number of mutations per target, divided equally between the added seeds.
 const inputs = 1000
 
-// F is a testing.F whose Fuzz tries more inputs.
+// F is a testing.F whose Fuzz method also tries mutated seeds.
 type F struct {
 	*testing.F
 	seeds [][]any
 }
 
-// New wraps f, of which nothing else may then be called but by the result.
+// New wraps f, which must not be used directly afterwards.
 func New(f *testing.F) *F { return &F{F: f} }
 
 // Add adds a seed, as testing.F.Add does.
@@ -46,8 +44,7 @@ func (f *F) Add(seed ...any) {
 	f.seeds = append(f.seeds, clone(seed))
 }
 
-// Fuzz runs target as testing.F.Fuzz does and, unless that is to search, tries it
-// with the inputs made of each seed after the seed itself.
+// Fuzz runs target like testing.F.Fuzz. Without -fuzz, it also runs the mutations of each seed.
 func (f *F) Fuzz(target any) {
 	f.Helper()
 	if flag.Lookup("test.fuzz").Value.String() != "" {
@@ -71,16 +68,16 @@ func (f *F) Fuzz(target any) {
 	}).Interface())
 }
 
-// try runs the target with one input and, where it fails or panics, tells which.
+// try runs the target on one input, and reports the input if the target fails or panics.
 func try(t *testing.T, target reflect.Value, input []any) {
 	returned := false
 	defer func() {
 		switch {
 		case t.Failed() || !returned && !t.Skipped():
-			t.Errorf("that was an input made of this seed. To keep it as a test, run in the package's directory:\n%s",
+			t.Errorf("the failing input is a mutation of this seed. To keep it as a test, run this in the package's directory:\n%s",
 				keep(strings.Split(t.Name(), "/")[0], input))
 		case !returned:
-			t.Error("the target skips the test, and with it all further inputs; let it return")
+			t.Error("the target called t.Skip, which skips all remaining inputs; return instead")
 		}
 	}()
 	args := []reflect.Value{reflect.ValueOf(t)}
@@ -91,8 +88,7 @@ func try(t *testing.T, target reflect.Value, input []any) {
 	returned = true
 }
 
-// keep is the shell command that writes input to the seeds of the target name, as
-// Go's own fuzzer would.
+// keep returns a shell command that adds input to the named target's corpus, in Go's corpus format.
 func keep(name string, input []any) string {
 	lines := []string{"go test fuzz v1"}
 	for _, value := range input {

@@ -125,7 +125,7 @@ func TestFindsPlanted(t *testing.T) {
 	if _, out := run(""); !strings.HasSuffix(out, "PASS\n") {
 		t.Fatalf("without a fault: %s", out)
 	}
-	if _, out := run("skip"); !strings.Contains(out, "--- FAIL: FuzzPlanted/seed#0") || !strings.Contains(out, "let it return") {
+	if _, out := run("skip"); !strings.Contains(out, "--- FAIL: FuzzPlanted/seed#0") || !strings.Contains(out, "return instead") {
 		t.Errorf("a target that skips: %s", out)
 	}
 	for _, fault := range []string{"error", "fatal", "panic"} {

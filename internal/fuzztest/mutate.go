@@ -11,21 +11,20 @@ import (
 	"unicode/utf8"
 )
 
-// generation is part of what every input depends on. Another number gives all
-// targets other inputs.
+// generation seeds the random source. Changing it gives every target new inputs.
 const generation = 1
 
-// longestRun is how many bytes one change inserts, removes or repeats at most.
+// longestRun is the most bytes that one mutation inserts, removes or repeats.
 const longestRun = 64
 
-// edges are numbers at which programs change their mind.
+// edges are common boundary values.
 var edges = []uint64{
 	0, 1, 2, 0x37, 0x38, 0x7f, 0x80, 0xb7, 0xb8, 0xc0, 0xf7, 0xf8, 0xff, 0x100, 0x7fff, 0x8000, 0xffff, 0x10000,
 	1<<31 - 1, 1 << 31, 1<<32 - 1, 1 << 32, 1 << 53, 1<<63 - 1, 1 << 63, 1<<64 - 1,
 }
 
-// A mutator makes inputs that differ from a seed in a few places. It depends on
-// its name, its seeds and their words alone.
+// A mutator produces inputs that differ from a seed in a few places. Its output depends only on its name,
+// seeds and words.
 type mutator struct {
 	rand  *rand.Rand
 	seeds [][]any
@@ -38,7 +37,7 @@ func newMutator(name string, seeds [][]any, words []string) *mutator {
 	return &mutator{rand.New(rand.NewPCG(hash.Sum64(), generation)), seeds, words}
 }
 
-// dictionary lists the words of all seeds that are text, and what else JSON and TOML know.
+// dictionary returns the words of all text seeds, and some special JSON and TOML values.
 func dictionary(seeds [][]any) []string {
 	words := []string{`""`, "null", "true", "-1", "0.5", "1e999", "[]", "{}", `"\ud800"`, "\u2028", "\xff"}
 	for _, edge := range edges {
@@ -55,7 +54,7 @@ func dictionary(seeds [][]any) []string {
 	return slices.Compact(words)
 }
 
-// next makes an input of seed, which stays as it is.
+// next returns a mutated copy of seed.
 func (m *mutator) next(seed []any) []any {
 	input := clone(seed)
 	for range 1 + m.rand.IntN(3) {
@@ -72,7 +71,7 @@ func (m *mutator) next(seed []any) []any {
 	return input
 }
 
-// number is another value of the type of old.
+// number returns a random value of the same type as old.
 func (m *mutator) number(old any) any {
 	value, n := reflect.New(reflect.TypeOf(old)).Elem(), m.edge()
 	switch {
@@ -83,12 +82,12 @@ func (m *mutator) number(old any) any {
 	case value.Kind() == reflect.Bool:
 		value.SetBool(n%2 == 1)
 	default:
-		panic(fmt.Sprintf("fuzztest: no way to change a %T", old))
+		panic(fmt.Sprintf("fuzztest: cannot mutate a %T", old))
 	}
 	return value.Interface()
 }
 
-// edge is one of edges or, as often, any number.
+// edge returns a boundary value or a random number, with equal probability.
 func (m *mutator) edge() uint64 {
 	if m.rand.IntN(2) == 0 {
 		return m.rand.Uint64() >> m.rand.IntN(64)
@@ -96,7 +95,7 @@ func (m *mutator) edge() uint64 {
 	return edges[m.rand.IntN(len(edges))]
 }
 
-// change makes one change to b, the value of the argument arg, and may write to it.
+// change applies one mutation to b, the value of argument arg. It may modify b.
 func (m *mutator) change(arg int, b []byte) []byte {
 	if len(b) == 0 {
 		return m.other(arg)
@@ -111,7 +110,7 @@ func (m *mutator) change(arg int, b []byte) []byte {
 		b[from] ^= 1 << m.rand.IntN(8)
 	case 1:
 		b[from] = byte(m.edge())
-	case 2: // a number in place, of any width and either order
+	case 2: // overwrite with a number of random width and byte order
 		number := binary.BigEndian.AppendUint64(nil, m.edge())
 		number = number[8-1<<m.rand.IntN(4):]
 		if m.rand.IntN(2) == 0 {
@@ -126,18 +125,18 @@ func (m *mutator) change(arg int, b []byte) []byte {
 		return slices.Insert(b, from, slices.Clone(b[from:to])...)
 	case 6:
 		return b[:from]
-	case 7: // what another seed has at this place
+	case 7: // overwrite with another seed's bytes at the same offset
 		if other := m.other(arg); from < len(other) {
 			copy(b[from:to], other[from:])
 		}
-	case 8: // the beginning of this and the end of another
+	case 8: // splice with another seed
 		other := m.other(arg)
 		return append(b[:from], other[min(from, len(other)):]...)
 	}
 	return b
 }
 
-// reword changes a word of a text, mostly into one that can stand at its place.
+// reword replaces one word of a text, usually with a word of the same kind.
 func (m *mutator) reword(text []byte) []byte {
 	i := m.rand.IntN(len(text))
 	if c := text[i]; c >= '0' && c <= '9' && m.rand.IntN(2) == 0 {
@@ -155,7 +154,7 @@ func (m *mutator) reword(text []byte) []byte {
 	return slices.Replace(text, from, to, []byte(word)...)
 }
 
-// kindOf tells by its first byte whether a word is a number, a string or what else.
+// kindOf classifies a word by its first byte.
 func kindOf(c byte) byte {
 	switch {
 	case c >= '0' && c <= '9' || c == '-':
@@ -166,7 +165,7 @@ func kindOf(c byte) byte {
 	return c
 }
 
-// other is a copy of what any seed has for the argument arg.
+// other returns a copy of a random seed's argument arg.
 func (m *mutator) other(arg int) []byte {
 	if len(m.seeds) == 0 {
 		return nil
@@ -174,7 +173,7 @@ func (m *mutator) other(arg int) []byte {
 	return slices.Clone(bytesOf(m.seeds[m.rand.IntN(len(m.seeds))][arg]))
 }
 
-// bytesOf is nil for a number.
+// bytesOf returns the bytes of a string or byte slice, and nil for other types.
 func bytesOf(value any) []byte {
 	switch value := value.(type) {
 	case []byte:
@@ -185,12 +184,12 @@ func bytesOf(value any) []byte {
 	return nil
 }
 
-// isText reports whether b is something that people could have typed.
+// isText reports whether b is UTF-8 without control characters other than white space.
 func isText(b []byte) bool {
 	return utf8.Valid(b) && !slices.ContainsFunc(b, func(c byte) bool { return c < ' ' && c != '\n' && c != '\t' && c != '\r' })
 }
 
-// wordsOf lists the words of text, those in quotes with them.
+// wordsOf returns the words of text, including their quotes.
 func wordsOf(text []byte) (words []string) {
 	for i := 0; i < len(text); {
 		from, to := wordAt(text, i)
@@ -202,8 +201,8 @@ func wordsOf(text []byte) (words []string) {
 	return words
 }
 
-// wordAt is where the word begins and ends that text has at i: quotes around it
-// belong to it, and anything that is no part of a word is one by itself.
+// wordAt returns the bounds of the word at offset i, including surrounding quotes. If the byte at i is not part
+// of a word, wordAt returns the bounds of that byte.
 func wordAt(text []byte, i int) (from, to int) {
 	if !inWord(text[i]) {
 		return i, i + 1

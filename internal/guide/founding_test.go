@@ -38,15 +38,15 @@ func TestFounding(t *testing.T) {
 		text  string
 		times int
 	}{
-		{"is a node of \"Bank ", 4},
+		{"is now a node of \"Bank ", 4},
 		{"network     eu-clearing-1 ", 4 + 3}, // create twice, verify, and status on all four
 		{", up to date", 4},
 		{"applied  issue", 1},
 		{"applied  transfer", 1},
 		{"12.34", 1},
-		{"bank-e is a node of eu-clearing-1 now", 1},
+		{"bank-e is now a node of eu-clearing-1", 1},
 		{"Bank E ", 1}, // in the list of members, which its own node gives
-		{"each proved by a card with three good signatures", 3},
+		{"each with a card that has three valid signatures", 3},
 	} {
 		if got := strings.Count(out, want.text); got < want.times {
 			t.Errorf("%q is shown %d times, want %d", want.text, got, want.times)

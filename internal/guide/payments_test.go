@@ -18,3 +18,14 @@ func TestPayments(t *testing.T) {
 		}
 	}
 }
+
+// TestBulkPayments runs every command of docs/BULK-PAYMENTS.md in one shell.
+func TestBulkPayments(t *testing.T) {
+	script := "set -eu\n" + strings.Join(commands(t, "../../docs/BULK-PAYMENTS.md"), "")
+	out := run(t, otherBase(t, script, "8545"))
+	for _, want := range []string{"1200.00,INV-2026-001,unsent", "exit code 11", "INV-2026-002,skipped", "INV-2026-003,paid", "applied  transfer"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("%q is missing from:\n%s", want, out)
+		}
+	}
+}

@@ -29,13 +29,13 @@ func TestWallets(t *testing.T) {
 		{"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266", 5},
 		{"words    ", 1},
 		{"pays 12.34 USD to 0x70997970C51812dc3A010C7d01b50e0d17dc79C8, reference \"invoice-17\"", 1},
-		{"memo        \"rent for March\", which everybody sees", 1},
+		{"memo        \"rent for March\" (public)", 1},
 		{"asset       USD is 0x", 1},
 		{"unknown     asset 0x", 1},
-		{"in all      0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 pays 100 USD and receives 1.5 TALLY", 1},
+		{"total       0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 pays 100 USD and receives 1.5 TALLY", 1},
 		{"applied  transfer", 4},
 		{"applied  setKeys", 1},
-		{"2 of 2 weights, complete", 1},
+		{"weight 2 of 2, complete", 1},
 		{"shared.json has 2 signatures", 1},
 	} {
 		if got := strings.Count(out, want.text); got < want.times {

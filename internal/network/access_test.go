@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	"github.com/gorilla/websocket"
 
@@ -88,7 +88,7 @@ func TestAccess(t *testing.T) {
 		{3, []string{"TALLY_API_KEY=tally_wrong"}, []string{"status", "--rpc", url, "--rpc-ca", home + "/ca.pem"}, "does not know the API key"},
 		{5, []string{"TALLY_API_KEY=" + secrets["bank-a"]}, []string{"status", "--rpc", url, "--timeout", "5s"}, "certificate"},
 		{0, nil, []string{"health", "--home", home}, "ok"},
-		{0, nil, []string{"config", "check", "--home", home}, "in order"},
+		{0, nil, []string{"config", "check", "--home", home}, "is valid"},
 	} {
 		out, problems := n.tallyWith(c.env, c.code, c.want, c.args...)
 		for name, secret := range secrets {
@@ -101,13 +101,13 @@ func TestAccess(t *testing.T) {
 	t.Run("explorer", func(t *testing.T) { explorerWithKey(t, n, url, home+"/ca.pem", secrets["bank-b"]) })
 
 	// A WebSocket of the one that will be revoked.
-	dialer := websocket.Dialer{TLSClientConfig: client.Options{Authorities: a.Pool()}.TLS(), HandshakeTimeout: patience}
+	dialer := websocket.Dialer{TLSClientConfig: client.Options{Authorities: a.Pool()}.TLS(), HandshakeTimeout: stallTimeout}
 	socket, _, err := dialer.Dial("wss"+strings.TrimPrefix(url, "https")+"/key/"+secrets["bank-a"], nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer socket.Close()
-	if err := socket.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := socket.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 		t.Fatal(err)
 	}
 	if err := socket.WriteMessage(websocket.TextMessage, []byte(`{"jsonrpc":"2.0","id":1,"method":"ledger_status"}`)); err != nil {
@@ -119,7 +119,7 @@ func TestAccess(t *testing.T) {
 
 	// Wrong files change nothing.
 	write(t, filepath.Join(home, "keys.toml"), "[[key]]\n")
-	n.hangUp(0, "the configuration was not taken")
+	n.hangUp(0, "the new configuration was rejected")
 	if err := socket.WriteMessage(websocket.TextMessage, []byte(`{"jsonrpc":"2.0","id":2,"method":"ledger_status"}`)); err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestAccess(t *testing.T) {
 
 	install("second")
 	keys("bank-b")
-	n.hangUp(0, "configuration read again")
+	n.hangUp(0, "configuration reloaded")
 	if _, _, err := socket.ReadMessage(); !websocket.IsCloseError(err, websocket.ClosePolicyViolation) {
 		t.Errorf("the WebSocket of the revoked key: %v", err)
 	}
@@ -185,7 +185,7 @@ func TestAccess(t *testing.T) {
 
 // accessDamages are wrong files of access: the node names them and does not start.
 var accessDamages = []damage{
-	{"certificate without a key", setting(`tls_cert = ""`, `tls_cert = "cert.pem"`), []string{"rpc.tls_cert", "rpc.tls_key", "want both"}},
+	{"certificate without a key", setting(`tls_cert = ""`, `tls_cert = "cert.pem"`), []string{"rpc.tls_cert", "rpc.tls_key", "set both"}},
 	{"no certificate", setting("tls_cert = \"\"", "tls_cert = \"cert.pem\"", "tls_key = \"\"", "tls_key = \"key.pem\""), []string{"rpc.tls_cert", "cert.pem"}},
 	{"keys of others", func(t *testing.T, home nodehome.Dir) {
 		a := testca.New(t)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/node/archive"
+	"github.com/tallystick/tallystick/node/storage/archive"
 )
 
 // This file reads the copies of blocks from the disk, without the checks that TestAccidents tests.

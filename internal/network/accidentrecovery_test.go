@@ -21,7 +21,7 @@ import (
 // then audits the copies. It returns the standard output.
 func (s *installation) try(arguments ...string) (out []byte, ok bool) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), stallTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, Build(s.t), append(arguments, "--json")...)
 	var problems bytes.Buffer
@@ -182,7 +182,7 @@ func (s *installation) resume(want int64) {
 	s.Until(fmt.Sprint("voting is paused at height ", next), func() error {
 		s.mustRun(soleValidator, "voting is paused")
 		var hold struct{ Waiting int64 }
-		data, err := os.ReadFile(s.Home(soleValidator).ValidatorHoldFile())
+		data, err := os.ReadFile(s.Home(soleValidator).ValidatorPauseFile())
 		if err == nil && (json.Unmarshal(data, &hold) != nil || hold.Waiting != next) {
 			err = fmt.Errorf("it has %s", data)
 		}

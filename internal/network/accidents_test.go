@@ -15,7 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 

@@ -50,7 +50,7 @@ func TestArchive(t *testing.T) {
 	n.Replace(lost, Build(t), "start")
 	n.Start(lost)
 	n.WaitCaughtUp(lost)
-	n.saysInLog(lost, "this validator votes again")
+	n.saysInLog(lost, "voting has resumed")
 	n.Stop(0) // then the others need its vote
 	load.WaitReceipts(50)
 	load.Stop()

@@ -9,13 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/archive"
-	"github.com/tallystick/tallystick/node/audit"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
 // A bit of a stopped node's chain or state, or of an archive, turns round. An audit says where
@@ -27,7 +26,7 @@ func TestAuditFlips(t *testing.T) {
 		t.Fatal(err)
 	}
 	home, archived := nodehome.Dir(filepath.Join(dir, homes.Stopped)), filepath.Join(dir, "archive")
-	if err := node.Archive(t.Context(), config.Default(), home, archived); err != nil {
+	if err := archiver.Create(t.Context(), home, archived, archiver.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	genesis, err := os.ReadFile(home.GenesisFile())
@@ -35,16 +34,16 @@ func TestAuditFlips(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, home.GenesisHashFile(), fmt.Sprintf("%x\n", sha256.Sum256(genesis))) // which a node writes when it begins
-	options := func() node.AuditOptions {
-		return node.AuditOptions{Dir: filepath.Join(dir, "audit"), Progress: func(_, _ ledger.Height) {}}
+	options := func() audit.Request {
+		return audit.Request{Dir: filepath.Join(dir, "audit"), Progress: func(_, _ ledger.Height) {}}
 	}
-	ofHome := func() (*audit.Report, error) { return node.AuditHome(t.Context(), home, options()) }
+	ofHome := func() (*audit.Report, error) { return audit.OfHome(t.Context(), home, options()) }
 	ofArchive := func() (*audit.Report, error) {
 		a, err := archive.Open(archived)
 		if err != nil {
 			return nil, err
 		}
-		return node.AuditArchives(t.Context(), []*archive.Archive{a}, options())
+		return audit.OfArchives(t.Context(), []*archive.Archive{a}, options())
 	}
 	targets := []struct {
 		store string

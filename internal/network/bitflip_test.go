@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/node/nodehome"
-
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -80,7 +80,7 @@ func storesOf(t *testing.T, home nodehome.Dir) (stores []string) {
 		t.Fatal(err)
 	}
 	for _, entry := range entries {
-		if path := filepath.Join(home.DataDir(), entry.Name()); path != home.ValidatorStateFile() && path != home.CheckpointDir() {
+		if path := filepath.Join(home.DataDir(), entry.Name()); path != home.ValidatorStateFile() && path != home.CheckpointDir() && path != control.Dir(home.DataDir()) {
 			stores = append(stores, path)
 		}
 	}

@@ -16,15 +16,15 @@ const (
 	tallySigner = "github.com/tallystick/tallystick/cmd/tally-signer"
 )
 
-// built is what this process has built.
+// built tracks the binaries that this process has built.
 var built struct {
 	sync.Mutex
-	dir      string          // "" before
-	programs map[string]bool // those that are there, by their packages
+	dir      string          // empty until first used
+	programs map[string]bool // by package path
 }
 
-// Build returns the path of the program tally, which it builds the first time: some
-// seconds, or minutes where nothing is cached.
+// Build returns the path of the tally binary. The first call builds it, which takes minutes if the build
+// cache is empty.
 func Build(t testing.TB) string {
 	t.Helper()
 	return build(t, tally)
@@ -42,12 +42,11 @@ func build(t testing.TB, program string) string {
 	defer built.Unlock()
 	file := filepath.Join(directory(t), path.Base(program))
 	if !built.programs[program] {
-		// go run keeps the linked program in the build cache, which go build does not do:
-		// whatever package needs it next only copies it.
+		// Unlike go build, go run caches the linked binary, so other test packages only copy it.
 		if out, err := exec.Command("go", "run", "-exec", "cp", program, file).CombinedOutput(); err != nil {
 			t.Fatalf("build %s: %v\n%s", program, err, out)
 		}
-		lookAtSource(t, program)
+		trackSource(t, program)
 		if built.programs == nil {
 			built.programs = map[string]bool{}
 		}
@@ -56,10 +55,9 @@ func build(t testing.TB, program string) string {
 	return file
 }
 
-// lookAtSource lists the directories that the program is made of. go test takes a test for
-// passed that has passed before, unless something has changed that it is built of or has
-// looked at: the command's own code is not in the test.
-func lookAtSource(t testing.TB, program string) {
+// trackSource reads the program's source directories, so that go test invalidates its cached result when
+// they change. The program is not linked into the test, so go test would not notice otherwise.
+func trackSource(t testing.TB, program string) {
 	t.Helper()
 	dirs, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if .Main}}{{$.Dir}}{{end}}{{end}}", program).Output()
 	if err != nil {
@@ -72,7 +70,7 @@ func lookAtSource(t testing.TB, program string) {
 	}
 }
 
-// Dir returns a directory for what the tests of a package build once. Main removes it.
+// Dir returns a directory for build outputs that a package's tests share. Main removes it.
 func Dir(t testing.TB) string {
 	t.Helper()
 	built.Lock()
@@ -80,26 +78,25 @@ func Dir(t testing.TB) string {
 	return directory(t)
 }
 
-// directory is Dir for who holds the lock.
+// directory is like Dir, but the caller must hold the lock.
 func directory(t testing.TB) string {
 	t.Helper()
 	if built.dir == "" {
 		dir, err := os.MkdirTemp("", "tallystick-programs-")
 		if err != nil {
-			t.Fatalf("make a directory for programs: %v", err)
+			t.Fatalf("create a directory for binaries: %v", err)
 		}
 		built.dir = dir
 	}
 	return built.dir
 }
 
-// Main runs a package's tests and then removes what they built.
-// Call it from TestMain.
+// Main runs a package's tests and removes their build outputs. Call it from TestMain.
 func Main(m *testing.M) {
 	code := m.Run()
 	if built.dir != "" {
 		if err := os.RemoveAll(built.dir); err != nil {
-			fmt.Fprintln(os.Stderr, "remove what was built:", err)
+			fmt.Fprintln(os.Stderr, "remove the test binaries:", err)
 		}
 	}
 	os.Exit(code)

@@ -13,22 +13,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Client calls one validator's JSON-RPC by plain HTTP, and hands out results
-// as the very bytes that came. It may be used from many goroutines.
+// Client is a JSON-RPC client for one validator that returns raw results. It is safe for concurrent use.
 type Client struct {
 	url  string
 	http *http.Client
 }
 
-// newClient makes a client of an address. dial connects to it; nil: as usual.
+// newClient returns a client for an address. If dial is nil, it uses the default dialer.
 func newClient(address string, dial func(ctx context.Context, network, address string) (net.Conn, error)) *Client {
 	return &Client{"http://" + address, &http.Client{
-		Timeout:   time.Minute, // who waits asks again
+		Timeout:   time.Minute, // callers that need longer retry
 		Transport: &http.Transport{MaxIdleConnsPerHost: 64, DialContext: dial},
 	}}
 }
 
-// RPCError is an answer that says no.
+// RPCError is a JSON-RPC error response.
 type RPCError struct {
 	Code    int             `json:"code"`
 	Message string          `json:"message"`
@@ -38,20 +37,20 @@ type RPCError struct {
 // Error implements error.
 func (e *RPCError) Error() string { return fmt.Sprintf("%s (%d) %s", e.Message, e.Code, e.Data) }
 
-// Question is a call: a method and its parameters.
+// Question is a JSON-RPC method and its parameters.
 type Question struct {
 	Method string
 	Params []any
 }
 
-// Ask makes a question.
+// Ask returns a Question.
 func Ask(method string, params ...any) Question { return Question{method, params} }
 
-// String is the question as text, the same for the same question.
+// String returns a canonical form of the call.
 func (q Question) String() string {
 	params, err := json.Marshal(q.Params)
 	if err != nil {
-		panic("network: parameters that are no JSON: " + err.Error())
+		panic("network: cannot encode the parameters: " + err.Error())
 	}
 	return q.Method + string(params)
 }
@@ -69,8 +68,8 @@ type response struct {
 	Error  *RPCError       `json:"error"`
 }
 
-// Call asks one question. The error is an *RPCError where the validator says
-// no, and another where it cannot be asked.
+// Call makes one call. It returns an *RPCError for an error response, and another error if the validator
+// is unreachable.
 func (c *Client) Call(ctx context.Context, q Question) (json.RawMessage, error) {
 	var answer response
 	if err := c.post(ctx, newRequest(0, q), &answer); err != nil {
@@ -90,11 +89,10 @@ func newRequest(id int, q Question) request {
 	return request{"2.0", id, q.Method, params}
 }
 
-// batch is how many questions are asked at once.
+// batch is the number of calls per HTTP request.
 const batch = 100
 
-// CallAll asks many questions and returns the results in their order. The
-// first that is answered with an error ends it.
+// CallAll makes calls in batches and returns their results in order. It stops at the first error.
 func (c *Client) CallAll(ctx context.Context, questions []Question) ([]json.RawMessage, error) {
 	results := make([]json.RawMessage, len(questions))
 	for begin := 0; begin < len(questions); begin += batch {
@@ -108,11 +106,11 @@ func (c *Client) CallAll(ctx context.Context, questions []Question) ([]json.RawM
 			return nil, err
 		}
 		if len(answers) != len(part) {
-			return nil, fmt.Errorf("%d answers to %d questions", len(answers), len(part))
+			return nil, fmt.Errorf("got %d responses to %d requests", len(answers), len(part))
 		}
 		for _, a := range answers {
 			if a.ID < begin || a.ID >= begin+len(part) {
-				return nil, fmt.Errorf("an answer to question %d, which was not asked", a.ID)
+				return nil, fmt.Errorf("got a response with the unknown ID %d", a.ID)
 			}
 			if a.Error != nil {
 				return nil, fmt.Errorf("%s: %w", questions[a.ID], a.Error)
@@ -151,7 +149,7 @@ func (c *Client) post(ctx context.Context, body, answer any) error {
 	return nil
 }
 
-// Read asks a question and decodes the answer into result.
+// Read makes one call and decodes its result.
 func (c *Client) Read(ctx context.Context, result any, q Question) error {
 	raw, err := c.Call(ctx, q)
 	if err != nil {
@@ -163,13 +161,13 @@ func (c *Client) Read(ctx context.Context, result any, q Question) error {
 	return nil
 }
 
-// Status asks for ledger_status.
+// Status calls ledger_status.
 func (c *Client) Status(ctx context.Context) (s wire.Status, err error) {
 	err = c.Read(ctx, &s, Ask("ledger_status"))
 	return s, err
 }
 
-// get reads a page that is there besides the JSON-RPC.
+// get makes an HTTP GET request.
 func (c *Client) get(url string) ([]byte, error) {
 	res, err := c.http.Get(url)
 	if err != nil {
@@ -183,5 +181,5 @@ func (c *Client) get(url string) ([]byte, error) {
 	return text, err
 }
 
-// Close closes the connections that are not in use.
+// Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }

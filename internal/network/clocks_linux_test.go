@@ -44,7 +44,7 @@ func TestClocksWereAhead(t *testing.T) {
 		n.Start(i)
 	}
 	last := n.WaitHeight(0, 1).Height
-	until := regexp.MustCompile(`they take the next block from (\S+) on`)
+	until := regexp.MustCompile(`the chain resumes at ([^\s,]+)`)
 	var from time.Time
 	for _, i := range n.All() {
 		n.Until(n.validators[i].name()+" says until when the chain waits", func() error {
@@ -77,7 +77,7 @@ func TestClocksWereAhead(t *testing.T) {
 }
 
 // clockWarning is what the log says of this machine's clock, or of the node's that it names.
-var clockWarning = regexp.MustCompile(`this machine's clock differs|the clock of another node differs.* node="?(validator\d+)`)
+var clockWarning = regexp.MustCompile(`this machine's clock differs|another node's clock is wrong.* node="?(validator\d+)`)
 
 // clocksNamed lists the validators whose clocks validator i has ever said to be wrong.
 func (n *Network) clocksNamed(i int) (named []int) {

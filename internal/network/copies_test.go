@@ -11,7 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/node/snapshot"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
 // A validator that removes old blocks is killed at random moments: while it takes a snapshot,
@@ -72,7 +72,7 @@ func TestCopiesKilled(t *testing.T) {
 		n.Replace(who, start...)
 		load.WaitReceipts(10)
 	}
-	n.saysInLog(who, "this validator votes again")
+	n.saysInLog(who, "voting has resumed")
 	n.Stop(0) // then the others need its vote
 	load.WaitReceipts(50)
 	load.Stop()

@@ -1,41 +1,35 @@
-// Package network runs whole networks for tests: every validator is a process
-// of its own, the real program in a directory of its own, and can be killed,
-// stopped, damaged and started again. It is what shows that nothing committed
-// is lost, whatever happens to the processes.
+// Package network runs multi-process networks for tests. Each validator is the real binary with its own
+// directory, and can be killed, stopped, corrupted and restarted. The tests check that nothing committed
+// is ever lost.
 //
 //	n := network.New(t, 4, network.Options{})
 //	n.StartAll()
 //	load := n.StartLoad(network.LoadOptions{})
 //	load.WaitReceipts(100)
-//	n.Kill(2)                  // SIGKILL: nothing is flushed, nothing is said
+//	n.Kill(2)                  // SIGKILL
 //	n.Start(2)
 //	n.WaitCaughtUp(2)
 //	load.Stop()
-//	load.Verify(0, 1, 2, 3)    // every answer ever given is given again, byte for byte
+//	load.Verify(0, 1, 2, 3)    // every recorded response must be repeated exactly
 //	n.SameChain(0, 1, 2, 3)
 //
-// A failed check ends the test and shows what the validators last logged.
-// Nothing waits for a time to pass, always for something to be so: Until is
-// the one loop that waits.
+// A failed check ends the test and prints the end of each log. Tests never sleep; they wait for
+// conditions with Until.
 //
-// # Hosts
+// # Network faults
 //
-// With Options.Hosts each validator is on a host of its own, and what is between them can
-// fail: Cut, CutOneWay, Lose, Forget, Move, Pause.
+// With Options.Hosts, each validator runs in its own network namespace, isolated from the real network.
+// Cut, CutOneWay, Lose, Forget, Move and Pause inject faults.
 //
 //	n.Cut([]int{0, 1}, []int{2, 3})
-//	…                          // no block is made
+//	…                          // the chain halts
 //	n.Heal()
 //
-// Hosts are network namespaces that hang together and on nothing else. RecordHistory has
-// clients on all sides pay from one account, and Check finds out whether all that they were
-// told can be true of one ledger.
+// RecordHistory runs clients that all pay from one account, on every side of a partition. History.Check
+// verifies that their responses are consistent with a single ledger.
 //
-// # The campaign
+// # Campaigns
 //
-// The tests of this package are small enough to run always. scripts/campaign
-// runs the same tests for longer: it sets CAMPAIGN_PERCENT, by which Rounds
-// scales what they repeat, and CAMPAIGN_SEED, from which Random takes its
-// numbers. Only a campaign has validators whose clocks are wrong, and whose disks are slow
-// or full.
+// The tests are short by default. scripts/campaign runs them for longer: CAMPAIGN_PERCENT scales Rounds,
+// and CAMPAIGN_SEED seeds Random. Only campaigns include wrong clocks and slow or full disks.
 package network

@@ -52,7 +52,7 @@ func TestEthclient(t *testing.T) {
 }
 
 func newGethWallet(t *testing.T, n *Network) *gethWallet {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
 	t.Cleanup(cancel)
 	secret, err := gethcrypto.ToECDSA(ledgertest.Key("alice").Bytes())
 	if err != nil {
@@ -228,7 +228,7 @@ func (w *gethWallet) subscriptions(t *testing.T) {
 		if log.TxHash != tx.Hash() || log.BlockNumber != receipt.BlockNumber.Uint64() || log.Removed {
 			t.Errorf("the log is %+v", log)
 		}
-	case <-time.After(patience):
+	case <-time.After(stallTimeout):
 		t.Fatal("no log has come")
 	}
 	for {
@@ -237,7 +237,7 @@ func (w *gethWallet) subscriptions(t *testing.T) {
 			if head.Number.Cmp(receipt.BlockNumber) >= 0 {
 				return
 			}
-		case <-time.After(patience):
+		case <-time.After(stallTimeout):
 			t.Fatal("the block's head has not come")
 		}
 	}

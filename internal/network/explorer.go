@@ -13,17 +13,17 @@ import (
 	"testing"
 )
 
-// Explorer is `tally explorer`, a process of its own beside the network.
+// Explorer is a standalone `tally explorer` process.
 type Explorer struct {
 	n       *Network
 	db      string // its database
-	address string // where it serves
+	address string // its listen address
 	log     string
 	env     []string
 	process *process
 }
 
-// ExplorerStatus is what /api/v1/status says, as far as tests look at it.
+// ExplorerStatus holds the fields of /api/v1/status that tests use.
 type ExplorerStatus struct {
 	NetworkID   string `json:"networkId"`
 	Height      uint64 `json:"height"`
@@ -37,8 +37,8 @@ type ExplorerStatus struct {
 	} `json:"reconciliation"`
 }
 
-// NewExplorer lays out an explorer, with a database of its own unless one is given,
-// and starts nothing. It is killed at the end of the test.
+// NewExplorer prepares an explorer without starting it. If db is empty, a new database is used. The explorer is
+// killed when the test ends.
 func (n *Network) NewExplorer(db string) *Explorer {
 	n.t.Helper()
 	dir := n.t.TempDir()
@@ -56,7 +56,7 @@ func (n *Network) NewExplorer(db string) *Explorer {
 	return e
 }
 
-// Start starts it on nodes, with flags.
+// Start starts the explorer with the given node URLs and extra flags.
 func (e *Explorer) Start(nodes []string, flags ...string) {
 	e.n.t.Helper()
 	command := append([]string{Build(e.n.t), "explorer", "--rpc", strings.Join(nodes, ","), "--db", e.db, "--listen", e.address, "--reconcile", "500ms"}, flags...)
@@ -67,33 +67,33 @@ func (e *Explorer) Start(nodes []string, flags ...string) {
 	e.process = p
 }
 
-// Kill ends it as kill -9 does, if it runs.
+// Kill sends SIGKILL, if the explorer is running.
 func (e *Explorer) Kill() {
 	if p := e.process; p != nil && !p.ended() {
-		_ = p.cmd.Process.Kill() // it may have ended just now
+		_ = p.cmd.Process.Kill() // it may just have exited
 		<-p.done
 	}
 }
 
-// Stop ends it as Ctrl-C does.
+// Stop sends SIGINT and expects a clean exit.
 func (e *Explorer) Stop() {
 	e.n.t.Helper()
 	if err := e.process.cmd.Process.Signal(syscall.SIGINT); err != nil {
 		e.n.t.Fatal(err)
 	}
-	if code, said := e.WaitExit(); code != 0 {
-		e.n.t.Fatalf("the explorer ended with exit code %d: %s", code, said)
+	if code, output := e.WaitExit(); code != 0 {
+		e.n.t.Fatalf("the explorer exited with code %d: %s", code, output)
 	}
 }
 
-// WaitExit waits until it has ended, and returns its exit code and what it wrote.
-func (e *Explorer) WaitExit() (code int, said string) {
+// WaitExit waits for the explorer to exit, and returns its exit code and output.
+func (e *Explorer) WaitExit() (code int, output string) {
 	e.n.t.Helper()
-	e.n.Until("the explorer has ended", e.process.running)
+	e.n.Until("the explorer has exited", e.process.running)
 	return e.process.code, e.Said()
 }
 
-// Said is what it has written since it was last started.
+// Said returns the explorer's output since its last start.
 func (e *Explorer) Said() string {
 	e.n.t.Helper()
 	text, err := os.ReadFile(e.log)
@@ -103,7 +103,7 @@ func (e *Explorer) Said() string {
 	return string(text[e.process.from:])
 }
 
-// Get asks it for a path.
+// Get requests a path.
 func (e *Explorer) Get(path string) (status int, body string, err error) {
 	res, err := http.Get("http://" + e.address + path)
 	if err != nil {
@@ -114,7 +114,7 @@ func (e *Explorer) Get(path string) (status int, body string, err error) {
 	return res.StatusCode, string(text), err
 }
 
-// Page is a path that must be there.
+// Page returns the body at a path, and fails the test unless the status is 200.
 func (e *Explorer) Page(path string) (body string) {
 	e.n.t.Helper()
 	e.n.Until("the explorer answers GET "+path, func() error {
@@ -128,12 +128,12 @@ func (e *Explorer) Page(path string) (body string) {
 	return body
 }
 
-// Until waits for a status that condition likes.
+// Until waits until the explorer's status satisfies condition.
 func (e *Explorer) Until(what string, condition func(ExplorerStatus) bool) (s ExplorerStatus) {
 	e.n.t.Helper()
 	e.n.Until(what, func() error {
 		if e.process.ended() {
-			e.n.t.Fatalf("the explorer has ended with exit code %d: %s", e.process.code, e.Said())
+			e.n.t.Fatalf("the explorer exited with code %d: %s", e.process.code, e.Said())
 		}
 		code, body, err := e.Get("/api/v1/status")
 		if err != nil {
@@ -154,7 +154,7 @@ func (e *Explorer) Until(what string, condition func(ExplorerStatus) bool) (s Ex
 	return s
 }
 
-// CaughtUp waits until it has, without an error, what the network has now.
+// CaughtUp waits until the explorer has indexed the network's current height and reports no error.
 func (e *Explorer) CaughtUp(t testing.TB) ExplorerStatus {
 	t.Helper()
 	height := e.n.Height()

@@ -38,7 +38,7 @@ func TestExplorerApart(t *testing.T) {
 	t.Run("its node is killed and comes back", func(t *testing.T) {
 		n.Kill(0)
 		away := e.Until("the explorer says that its node is away", func(s ExplorerStatus) bool { return s.Behind && s.Error != "" })
-		if away.Error != "no node answers" {
+		if away.Error != "no node is responding" {
 			t.Errorf("what readers are told is %q", away.Error)
 		}
 		if log, err := os.ReadFile(e.log); err != nil || !strings.Contains(string(log), n.validators[0].rpc) {

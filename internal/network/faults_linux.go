@@ -6,16 +6,15 @@ import (
 	"syscall"
 )
 
-// Faults between hosts (Options.Hosts). What they drop is dropped in silence, as by a
-// cable that is pulled: nobody is told. The test's own calls always get through.
+// These faults require Options.Hosts. They drop packets silently, as an unplugged cable does. The test's
+// own RPC calls are never affected.
 
-// filter is the bridge's packet filter. Addresses are still found while there is a cut,
-// as behind routers: where they are not, the sender is told so.
+// filter returns the bridge's nftables rules. ARP still works during a cut, as it does behind a router;
+// otherwise, senders would get an immediate error.
 func filter(hosts int) string {
 	var firewalls, passes strings.Builder
 	for i := range hosts {
-		// A firewall in front of each host lets through the connections whose beginning it
-		// has seen: each direction has a first packet with the flag syn.
+		// Each host has a stateful firewall, which passes only connections whose SYN it has seen.
 		fmt.Fprintf(&firewalls, `
 	set seen%[1]d { type ipv4_addr . inet_service . ipv4_addr . inet_service; size 65535; flags dynamic; }
 	chain firewall%[1]d {
@@ -42,14 +41,14 @@ func filter(hosts int) string {
 }`
 }
 
-// Cut lets nothing pass between two groups of validators until Heal.
+// Cut partitions two groups of validators until Heal.
 func (n *Network) Cut(some, others []int) {
 	n.t.Helper()
 	n.CutOneWay(some, others)
 	n.CutOneWay(others, some)
 }
 
-// CutOneWay lets nothing pass from one group of validators to another until Heal.
+// CutOneWay drops all packets from one group of validators to another until Heal.
 func (n *Network) CutOneWay(from, to []int) {
 	n.t.Helper()
 	var pairs []string
@@ -67,7 +66,7 @@ func (n *Network) Heal() {
 	n.change("flush set bridge lan cut")
 }
 
-// Lose drops a percentage of all packets, from now on; 0 ends it.
+// Lose starts dropping a percentage of all packets. Pass 0 to stop.
 func (n *Network) Lose(percent int) {
 	n.t.Helper()
 	commands := "flush chain bridge lan loss"
@@ -77,8 +76,8 @@ func (n *Network) Lose(percent int) {
 	n.change(commands)
 }
 
-// Forget has the firewalls in front of validators forget all connections. What comes on
-// those is dropped from then on; new ones pass.
+// Forget clears the validators' firewall state, so packets on existing connections are dropped. New
+// connections work.
 func (n *Network) Forget(validators ...int) {
 	n.t.Helper()
 	for _, i := range validators {
@@ -86,31 +85,31 @@ func (n *Network) Forget(validators ...int) {
 	}
 }
 
-// Move gives the host of validator i another address, which the others find by its name.
+// Move changes the IP address of validator i. Its host name resolves to the new address.
 func (n *Network) Move(i int) {
 	n.t.Helper()
 	v := n.validators[i]
 	old := v.address()
 	v.moves++
 	n.inside(v.host, fmt.Sprintf("address del %s/8 dev eth0\naddress add %s/8 dev eth0", old, v.address()), "ip", "-batch", "-")
-	// The bridge says that the old address is there, and drops what comes for it.
+	// The bridge answers ARP for the old address, and drops its packets.
 	n.inside(n.bridge, "", "ip", "address", "add", old+"/32", "dev", "lan")
 	n.nameHosts()
 }
 
-// change changes the bridge's packet filter.
+// change applies nftables commands to the bridge.
 func (n *Network) change(commands string) {
 	n.t.Helper()
 	n.inside(n.bridge, commands, "nft", "-f", "-")
 }
 
-// Pause has the processes of validators stand still until Resume.
+// Pause suspends validators with SIGSTOP.
 func (n *Network) Pause(validators ...int) {
 	n.t.Helper()
 	n.signal(syscall.SIGSTOP, validators)
 }
 
-// Resume has paused processes go on.
+// Resume continues paused validators.
 func (n *Network) Resume(validators ...int) {
 	n.t.Helper()
 	n.signal(syscall.SIGCONT, validators)

@@ -17,7 +17,8 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/node/webhook"
+	"github.com/tallystick/tallystick/node/api/webhook"
+	"github.com/tallystick/tallystick/node/api/webhook/webhooktest"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -56,7 +57,7 @@ func (s *told) mortal(ctx context.Context, t testing.TB, urls []string, kind str
 	for ctx.Err() == nil {
 		c, err := client.Dial(ctx, urls...)
 		if err != nil {
-			pause(ctx, tryAgain)
+			pause(ctx, retryDelay)
 			continue // no node answers just now
 		}
 		life := 1 + random.IntN(200)
@@ -89,8 +90,8 @@ func (s *told) hooked(t testing.TB, n *Network, i int) {
 		if err != nil {
 			return // the node died
 		}
-		var d webhook.Delivery
-		if err := webhook.Verify(secret, body, r.Header.Get(webhook.HeaderSignature), time.Now(), time.Hour); err != nil {
+		var d webhooktest.Delivery
+		if err := webhooktest.Verify(secret, body, r.Header.Get(webhook.HeaderSignature), time.Now(), time.Hour); err != nil {
 			t.Error(err)
 		} else if err := json.Unmarshal(body, &d); err != nil {
 			t.Error(err)

@@ -17,11 +17,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// History is what clients on all sides of a network have done with one account that they
-// share, and what they were told. Each asks one validator alone: it pays from the account
-// with the nonce that it has just read there, which others may take first, and reads.
+// History records the calls of clients that share one account. Each client uses a single validator: it reads the
+// account's nonce and sends a payment with that nonce, racing the other clients.
 //
-// Check says whether the answers fit one ledger (docs/decisions/0029).
+// Check verifies that the responses are consistent with a single ledger (docs/decisions/0029).
 type History struct {
 	n        *Network
 	began    time.Time
@@ -30,29 +29,29 @@ type History struct {
 	stopping atomic.Bool
 
 	mu    sync.Mutex
-	calls []porcupine.Operation // ClientId is the validator; mu
-	last  string                // the last failure to get an answer, for who waits in vain; mu
+	calls []porcupine.Operation // ClientId is the validator; guarded by mu
+	last  string                // the latest failed call, for timeout messages; guarded by mu
 }
 
-// account is the state of the shared account, and the answer to who reads it.
-type account struct{ nonce, balance uint64 } // the next nonce
+// account is the state of the shared account, and the result of a read.
+type account struct{ nonce, balance uint64 } // nonce is the next unspent nonce
 
-// read asks for the account.
+// read is the operation that reads the account.
 type read struct{}
 
-// payment pays from the account.
+// payment is the operation that pays from the account.
 type payment struct{ nonce, amount uint64 }
 
-// outcome is what a validator says has become of a payment.
+// outcome is the result of a payment.
 type outcome string
 
 const (
 	applied outcome = "applied"
-	taken   outcome = "nonceSpent"          // by another payment
-	short   outcome = "insufficientBalance" // for so much; the nonce is not spent
+	taken   outcome = "nonceSpent"          // another payment used the nonce
+	short   outcome = "insufficientBalance" // the nonce remains unspent
 )
 
-// RecordHistory begins to use the shared account at every validator.
+// RecordHistory starts one client per validator.
 func (n *Network) RecordHistory(seed uint64) *History {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &History{n: n, began: time.Now(), cancel: cancel}
@@ -76,7 +75,7 @@ func (h *History) work(ctx context.Context, i int, random *rand.Rand) {
 		if !ok {
 			return
 		}
-		// Each validator's payments have amounts of their own, and so bytes.
+		// Each client uses different amounts, so that their transactions differ.
 		amount := random.Uint64N(1000)*uint64(len(h.n.validators)) + uint64(i) + 1
 		if random.IntN(8) == 0 {
 			amount += funds
@@ -87,7 +86,7 @@ func (h *History) work(ctx context.Context, i int, random *rand.Rand) {
 	}
 }
 
-// read reads the shared account at validator i; false when the history ends.
+// read reads the shared account at validator i. It returns false if the recording ends first.
 func (h *History) read(ctx context.Context, i int) (account, bool) {
 	began := time.Since(h.began)
 	for ctx.Err() == nil {
@@ -109,8 +108,8 @@ func (h *History) read(ctx context.Context, i int) (account, bool) {
 	return account{}, false
 }
 
-// pay sends a payment to validator i until it is clear what has become of it; false when
-// the history ends before.
+// pay retries a payment at validator i until it has an outcome. It returns false if the recording ends
+// first.
 func (h *History) pay(ctx context.Context, i int, p payment) bool {
 	began := time.Since(h.began)
 	question := Ask("ledger_sendRawTransactionSync", wire.Bytes(h.n.Transfer(sharedAccount, ledger.Nonce(p.nonce), p.amount, 0)), receiptWithin)
@@ -121,9 +120,9 @@ func (h *History) pay(ctx context.Context, i int, p payment) bool {
 			h.record(i, p, outcome(receipt.Status), began)
 			return true
 		}
-		if no, answered := isRPCError(err); answered && no.Code == wire.CodeRejected {
+		if rpcErr, answered := isRPCError(err); answered && rpcErr.Code == wire.CodeRejected {
 			var data struct{ Name string }
-			if err := json.Unmarshal(no.Data, &data); err != nil || data.Name != "duplicateNonce" { // the other payment waits: no outcome yet
+			if err := json.Unmarshal(rpcErr.Data, &data); err != nil || data.Name != "duplicateNonce" { // a competing payment is still pending
 				h.record(i, p, outcome(data.Name), began)
 				return true
 			}
@@ -133,7 +132,7 @@ func (h *History) pay(ctx context.Context, i int, p payment) bool {
 	return false
 }
 
-// record adds what was asked, and the answer.
+// record adds a completed call.
 func (h *History) record(i int, input, output any, began time.Duration) {
 	ended := time.Since(h.began)
 	h.mu.Lock()
@@ -141,16 +140,16 @@ func (h *History) record(i int, input, output any, began time.Duration) {
 	h.calls = append(h.calls, porcupine.Operation{ClientId: i, Input: input, Output: output, Call: int64(began), Return: int64(ended)})
 }
 
-// failed notes that validator i cannot answer now.
+// failed records a failed call to validator i, and waits before the retry.
 func (h *History) failed(ctx context.Context, i int, err error) {
 	h.mu.Lock()
 	h.last = fmt.Sprintf("%s: %v", h.n.validators[i].name(), err)
 	h.mu.Unlock()
-	pause(ctx, tryAgain)
+	pause(ctx, retryDelay)
 }
 
-// Check lets what is under way end, and fails the test unless one ledger can have given
-// all answers. It returns how many there were, to payments and to reads.
+// Check waits for outstanding calls, and fails the test unless the history is consistent. It returns the
+// numbers of payments and reads.
 func (h *History) Check() (payments, reads int) {
 	h.n.t.Helper()
 	h.stopping.Store(true)
@@ -161,7 +160,7 @@ func (h *History) Check() (payments, reads int) {
 	})
 	if view, shown := impossible(len(h.n.validators), h.calls); view != "" {
 		page := filepath.Join(h.n.t.ArtifactDir(), "history.html")
-		h.n.t.Fatalf("no ledger gives %s; %s shows it, which -artifacts keeps (%v)", view, page, porcupine.VisualizePath(ledgerModel, shown, page))
+		h.n.t.Fatalf("inconsistent history in %s; see %s, which -artifacts preserves (%v)", view, page, porcupine.VisualizePath(ledgerModel, shown, page))
 	}
 	for _, c := range h.calls {
 		if _, reads := c.Input.(read); !reads {
@@ -171,30 +170,31 @@ func (h *History) Check() (payments, reads int) {
 	return payments, len(h.calls) - payments
 }
 
-// impossible says in which view no ledger can have given the answers, with what shows it;
-// empty where one can: all payments happen, once, between call and answer; and whoever has
-// had an answer from a validator sees there, from then on, all that it tells of.
+// impossible checks each view of the calls (see seenBy). It returns a description of the first inconsistent view
+// and its linearization details, or "" if all views are consistent. Payments must be linearizable across the
+// network. Each validator's reads must reflect all of its earlier responses.
 func impossible(validators int, calls []porcupine.Operation) (view string, shown porcupine.LinearizationInfo) {
 	for i := range validators + 1 {
-		result, info := porcupine.CheckOperationsVerbose(ledgerModel, seenBy(i, validators, calls), patience)
+		result, info := porcupine.CheckOperationsVerbose(ledgerModel, seenBy(i, validators, calls), stallTimeout)
 		if result == porcupine.Ok {
 			continue
 		}
-		view = fmt.Sprintf("the answers of validator%d", i)
+		view = fmt.Sprintf("the responses of validator%d", i)
 		if i == validators {
-			view = "the payments of all"
+			view = "the payments of all validators"
 		}
 		if result == porcupine.Unknown {
-			view += ", for all that could be found out in " + patience.String()
+			view += ", which could not be verified within " + stallTimeout.String()
 		}
 		return view, info
 	}
 	return "", shown
 }
 
-// seenBy is the part of a history that must hold together at one validator: its own calls,
-// and others' payments, of which it may hear at any later time. The view after those of all
-// validators is that of the network, where payments happen in time and nobody reads.
+// seenBy returns the calls in one view. A validator's view contains the calls sent to that validator. It also
+// contains the payments sent to other validators, which may become visible at any later time. If view equals
+// the number of validators, the result is the whole network's view: all payments with their real times, and no
+// reads.
 func seenBy(view, validators int, calls []porcupine.Operation) []porcupine.Operation {
 	var seen []porcupine.Operation
 	for _, c := range calls {
@@ -211,7 +211,7 @@ func seenBy(view, validators int, calls []porcupine.Operation) []porcupine.Opera
 	return seen
 }
 
-// ledgerModel is the shared account as a ledger keeps it.
+// ledgerModel is the sequential specification of the shared account.
 var ledgerModel = porcupine.Model{
 	Init: func() any { return account{0, funds} },
 	Step: func(state, input, output any) (bool, any) {

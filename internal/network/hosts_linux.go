@@ -13,18 +13,16 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// A host is a network namespace with one thread of this process in it, which starts the
-// host's validator and dials it. All hosts hang on a bridge, in a namespace that has
-// nothing else, so nothing can leave them. The namespaces have no names: the system
-// removes them with the last process in them, however this one ends.
-//
-// Hosts know each other by names, from a file that they see as /etc/hosts.
+// A host is a network namespace that contains one thread of this process. That thread starts and dials the
+// host's validator. All hosts are attached to a bridge in a separate namespace, so no packet can reach the real
+// network. The namespaces are anonymous, so the kernel removes them when their last process exits. Hosts
+// resolve each other's names through a shared file, mounted as /etc/hosts.
 
-// hostTools are the programs that make hosts, with Debian's packages of them.
+// hostTools lists the required programs and their Debian packages.
 var hostTools = []struct{ program, debian string }{{"ip", "iproute2"}, {"nft", "nftables"}}
 
-// makeHosts gives each validator a host of its own. Where that cannot be, it skips the
-// test, or fails it in CI, and says what is missing.
+// makeHosts gives each validator its own host. If a prerequisite is missing, the test is skipped, or fails in
+// CI.
 func (n *Network) makeHosts(d Latency) {
 	n.t.Helper()
 	if os.Geteuid() != 0 {
@@ -55,8 +53,7 @@ func (n *Network) makeHosts(d Latency) {
 	}
 }
 
-// listenAsUsual has the validator listen where it does by default, and peers dial its
-// host's name.
+// listenAsUsual gives the validator the default listen addresses, and makes peers dial it by its host name.
 func (v *validator) listenAsUsual() {
 	c := config.Default()
 	v.listen, v.rpc, v.metrics = c.P2P.Listen, c.RPC.Listen, c.Metrics.Listen
@@ -64,17 +61,17 @@ func (v *validator) listenAsUsual() {
 	v.p2p = v.name() + ":" + port
 }
 
-// lacking ends a test that needs hosts.
+// lacking skips or fails a test because a prerequisite is missing.
 func lacking(t testing.TB, what string) {
 	t.Helper()
 	end := t.Skipf
 	if os.Getenv("CI") == "true" {
 		end = t.Fatalf
 	}
-	end("validators on hosts of their own need %s", what)
+	end("running validators on separate hosts requires %s", what)
 }
 
-// newHost returns a thread on a new host, and its number in the system.
+// newHost returns a thread on a new host, and its kernel thread ID.
 func (n *Network) newHost() (host *thread, id int) {
 	n.t.Helper()
 	host = newThread()
@@ -90,10 +87,10 @@ func (n *Network) newHost() (host *thread, id int) {
 		return syscall.Mount(n.names, "/etc/hosts", "", syscall.MS_BIND, "")
 	})
 	if errors.Is(err, syscall.EPERM) {
-		lacking(n.t, "leave to make namespaces")
+		lacking(n.t, "permission to create namespaces")
 	}
 	if err != nil {
-		n.t.Fatalf("make a host: %v", err)
+		n.t.Fatalf("create a host: %v", err)
 	}
 	return host, id
 }
@@ -113,10 +110,10 @@ func (n *Network) inside(host *thread, input string, command ...string) {
 	}
 }
 
-// address is where the host of a validator is.
+// address returns the IP address of a validator's host.
 func (v *validator) address() string { return fmt.Sprintf("10.0.%d.%d", v.moves, v.index+1) }
 
-// nameHosts writes where each host is, in place: hosts see this very file.
+// nameHosts rewrites the hosts file in place, because it is bind-mounted.
 func (n *Network) nameHosts() {
 	n.t.Helper()
 	text := "127.0.0.1 localhost\n"

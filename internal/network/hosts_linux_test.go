@@ -118,7 +118,7 @@ type line struct {
 // connect connects the hosts of two validators, where the second has an echo.
 func (n *Network) connect(from, to int, heard <-chan byte) *line {
 	n.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
 	defer cancel()
 	c, err := n.validators[from].host.dial(ctx, "tcp", fmt.Sprintf("%s:%d", n.validators[to].address(), echoPort))
 	if err != nil {
@@ -156,7 +156,7 @@ func (l *line) isHeard() {
 		if got != l.said {
 			l.t.Fatalf("the other end hears %d; want %d", got, l.said)
 		}
-	case <-time.After(patience):
+	case <-time.After(stallTimeout):
 		l.t.Fatalf("the other end does not hear %d", l.said)
 	}
 }
@@ -164,7 +164,7 @@ func (l *line) isHeard() {
 // answer waits for the last byte to come back.
 func (l *line) answer() {
 	l.t.Helper()
-	if err := l.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := l.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 		l.t.Fatal(err)
 	}
 	got := make([]byte, 1)

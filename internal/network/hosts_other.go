@@ -2,8 +2,8 @@
 
 package network
 
-// makeHosts skips the test: hosts are namespaces of Linux.
+// makeHosts skips the test, because hosts are Linux namespaces.
 func (n *Network) makeHosts(Latency) {
 	n.t.Helper()
-	n.t.Skip("validators on hosts of their own need Linux")
+	n.t.Skip("running validators on separate hosts requires Linux")
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
-	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -134,7 +134,7 @@ func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 			known = max(known, s.Height)
 		}
 	}
-	for ; n.t.Context().Err() == nil; time.Sleep(lookAgain) {
+	for ; n.t.Context().Err() == nil; time.Sleep(pollInterval) {
 		s, err := full.Simulate(n.t.Context(), tx.Body)
 		if err != nil {
 			continue
@@ -195,7 +195,7 @@ func (n *Network) runIntents(intents []*intent) {
 		slots <- struct{}{}
 		senders.Go(func() {
 			defer func() { <-slots }()
-			ctx, cancel := context.WithTimeout(n.t.Context(), patience)
+			ctx, cancel := context.WithTimeout(n.t.Context(), stallTimeout)
 			defer cancel()
 			var err error
 			for try := 0; try < in.tries && in.receipt == nil && err == nil; try++ { // a failure permits a new payment

@@ -78,7 +78,7 @@ func untilFinal(ctx context.Context, step func() (*wire.Receipt, bool)) (*wire.R
 		if r, final := step(); final {
 			return r, nil
 		}
-		time.Sleep(10 * lookAgain)
+		time.Sleep(10 * pollInterval)
 	}
 	return nil, ctx.Err()
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/snapshot"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
 // A validator whose disk is lost comes back with `tally join`, killed at each of its steps, though
@@ -48,7 +48,7 @@ func TestJoin(t *testing.T) {
 	n.Start(lost)
 	n.WaitCaughtUp(lost)
 	load.WaitReceipts(50)
-	n.saysInLog(lost, "this validator votes again")
+	n.saysInLog(lost, "voting has resumed")
 	n.Stop(0)
 	load.WaitReceipts(50)
 	load.Stop()

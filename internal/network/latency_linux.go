@@ -10,13 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// delayPackets joins the host of validator i to the bridge so that packets
-// between hosts are delayed. At each end is a TAP device, and this process carries the frames from one
-// to the other. A frame passes two cables on its way there and two on its way back, so that
-// each holds it for a quarter of the round trip. It can be lost on the first.
+// delayPackets connects the host of validator i to the bridge through two TAP devices, between which this
+// process forwards frames. A round trip crosses four such links, so each delays a frame by a quarter of the
+// round-trip time. Frames are lost only on the way to the bridge.
 //
-// The devices have no offloads: the system cuts what TCP sends into frames as large as the
-// wire's, with their checksums, before they come here.
+// The devices have no offloads, so the kernel segments and checksums TCP data before it arrives here.
 func (n *Network) delayPackets(i int, d Latency) {
 	n.t.Helper()
 	host, bridge := n.tap(n.validators[i].host, "eth0"), n.tap(n.bridge, fmt.Sprint("host", i))
@@ -25,7 +23,7 @@ func (n *Network) delayPackets(i int, d Latency) {
 	go carry(bridge, host, d.RoundTrip/4, func() bool { return false })
 }
 
-// tap makes a network device on a host. What the host sends there is read from the file.
+// tap creates a TAP device on a host. Reading the file returns the frames that the host sends.
 func (n *Network) tap(host *thread, name string) (frames *os.File) {
 	n.t.Helper()
 	err := host.do(func() error {
@@ -38,31 +36,31 @@ func (n *Network) tap(host *thread, name string) (frames *os.File) {
 			request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
 			err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
 		}
-		frames = os.NewFile(uintptr(fd), name) // Go waits for a file that has its device already
+		frames = os.NewFile(uintptr(fd), name) // the device must be attached before Go polls the file
 		return err
 	})
 	if err != nil {
-		lacking(n.t, fmt.Sprintf("/dev/net/tun for a distance between them: %v", err))
+		lacking(n.t, fmt.Sprintf("/dev/net/tun, to simulate latency: %v", err))
 	}
 	n.t.Cleanup(func() { frames.Close() })
-	// Frames wait here while this process does not run. By default 500 may.
+	// The default queue of 500 frames overflows if this process is descheduled.
 	n.inside(host, "", "ip", "link", "set", name, "txqueuelen", "10000")
 	return frames
 }
 
-// carry hands over each frame that is not lost after a delay, in their order, until the
-// devices are closed.
+// carry forwards frames in order, after a delay, until the devices are closed. It drops a frame whenever lost
+// returns true.
 func carry(from, to *os.File, delay time.Duration, lost func() bool) {
 	type frame struct {
 		due  time.Time
 		data []byte
 	}
-	underWay := make(chan frame, 1<<16) // more than a cable has at a time
-	defer close(underWay)
+	inFlight := make(chan frame, 1<<16) // more than are ever in flight
+	defer close(inFlight)
 	go func() {
-		for f := range underWay {
+		for f := range inFlight {
 			time.Sleep(time.Until(f.due))
-			_, _ = to.Write(f.data) // lost where the device is down
+			_, _ = to.Write(f.data) // dropped if the device is down
 		}
 	}()
 	buffer := make([]byte, 1<<16)
@@ -72,7 +70,7 @@ func carry(from, to *os.File, delay time.Duration, lost func() bool) {
 			return
 		}
 		if !lost() {
-			underWay <- frame{time.Now().Add(delay), bytes.Clone(buffer[:size])}
+			inFlight <- frame{time.Now().Add(delay), bytes.Clone(buffer[:size])}
 		}
 	}
 }

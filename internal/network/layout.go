@@ -12,47 +12,45 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/genesis"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
-	"github.com/tallystick/tallystick/node/card"
+	"github.com/tallystick/tallystick/node/setup/card"
 )
 
-// Options say how a network differs from the usual one. The zero value works.
+// Options customize a network. The zero value is valid.
 type Options struct {
-	// Genesis changes what the ledger starts with.
+	// Genesis modifies the initial ledger state.
 	Genesis func(*ledger.Genesis)
 	// Config changes the configuration of validator i.
 	Config func(i int, c *config.Config)
-	// Program is what validator i runs in place of tally, and its arguments.
+	// Program replaces the command line of validator i.
 	Program map[int][]string
-	// Power is the voting power of validator i; nil: the same for all.
+	// Power returns the voting power of validator i. If it is nil, all powers are equal.
 	Power func(i int) uint64
-	// People have an account each, by their names in ledgertest, besides the
-	// accounts that make the load.
+	// People are the ledgertest names of additional funded accounts.
 	People []string
-	// Hosts gives each validator a host of its own, between which there can be faults
-	// (faults_linux.go). Only RPC and Monitor reach into it. That needs root on Linux, ip
-	// and nft: without them the test is skipped, or with CI=true fails.
+	// Hosts puts each validator in its own network namespace, for fault injection (faults_linux.go). The test
+	// can then reach a validator only through RPC and Monitor. Hosts require Linux, root, ip and nft; without
+	// them, the test is skipped, or fails if CI=true.
 	Hosts bool
-	// Distance is that between any two hosts; the zero value: none.
+	// Latency applies between any two hosts.
 	Latency Latency
 }
 
-// Latency is what packets meet on their way from one host to another.
+// Latency describes the delay and packet loss between hosts.
 type Latency struct {
-	// RoundTrip is how long a packet takes there and back.
 	RoundTrip time.Duration
-	// Loss is the part of all packets that is lost, from 0 to 1, and Seed chooses them.
+	// Loss is the fraction of packets that are dropped, from 0 to 1. Seed determines which packets are dropped.
 	Loss float64
 	Seed uint64
 }
 
-// What everybody has from the start, of each asset.
+// funds is each account's initial balance of each asset.
 const funds = 1_000_000_000_000
 
 // Symbols of the assets. The settlement asset is the first.
@@ -61,23 +59,23 @@ const (
 	Second     = "EUR"
 )
 
-// accounts is how many accounts each kind of load uses, whose nonces only it counts.
+// accounts is the number of accounts reserved for each kind of load.
 const accounts = 16
 
-// The first accounts of the kinds, and how many there are in all.
+// These constants give the index of the first account for each kind of load, and the total account count.
 const (
 	loadAccounts = iota * accounts
 	stormAccounts
 	payerAccounts
-	sharedAccount // one that clients of all validators use (history.go)
+	sharedAccount // used by the clients of all validators (history.go)
 	allAccounts   = sharedAccount + 1
 )
 
-// person is the name, in ledgertest, of an account that makes load.
+// person returns the ledgertest name of load account i.
 func person(i int) string { return fmt.Sprintf("load %d", i) }
 
-// Network is a network of validators on this machine, each a process. Its
-// methods are for the goroutine of the test, but for Running and Client.
+// Network is a network of validator processes on this machine. Unless documented otherwise, its methods
+// must be called from the test's goroutine.
 type Network struct {
 	// Ledger is the network's identity.
 	Ledger *ledger.Network
@@ -85,15 +83,14 @@ type Network struct {
 	t          testing.TB
 	validators []*validator
 
-	bridge *thread // in the network between hosts; nil without Options.Hosts
-	names  string  // the file that says where each host is
+	bridge *thread // in the bridge's namespace; nil without Options.Hosts
+	names  string  // the shared hosts file
 
-	votes map[ballot][]byte // the block of each vote that was read
+	votes map[ballot][]byte // the block hash of each vote seen by ReadVotes
 }
 
-// New lays out the directories of so many validators that know each other and
-// start from one genesis. It starts none. When the test ends, all that run are
-// killed; if it has failed, the ends of their logs are shown.
+// New creates the directories of a fully connected network, without starting it. When the test ends, all
+// validators are killed, and the ends of their logs are printed if the test failed.
 func New(t testing.TB, validators int, o Options) *Network {
 	t.Helper()
 	n := &Network{t: t, votes: map[ballot][]byte{}}
@@ -122,7 +119,7 @@ func New(t testing.TB, validators int, o Options) *Network {
 	return n
 }
 
-// shareHost has a validator listen on this machine as it is.
+// shareHost gives a validator free loopback ports on this machine.
 func (v *validator) shareHost(t testing.TB) {
 	t.Helper()
 	v.host = starts
@@ -131,8 +128,8 @@ func (v *validator) shareHost(t testing.TB) {
 	v.client = newClient(v.rpc, nil)
 }
 
-// layOut writes keys, configurations and the genesis. Each validator is a member,
-// whose admin account has its name in ledgertest.
+// layOut writes the keys, configurations and genesis document. Each validator is a member, whose admin key
+// is the ledgertest key for its name.
 func (n *Network) layOut(o Options) {
 	n.t.Helper()
 	g := genesisOf(o)
@@ -191,7 +188,7 @@ func (n *Network) layOut(o Options) {
 	n.Ledger = state.Network
 }
 
-// genesisOf is the ledger's part of the genesis.
+// genesisOf returns the ledger's part of the genesis document.
 func genesisOf(o Options) ledger.Genesis {
 	issuer := ledgertest.Address("issuer")
 	params := ledger.DefaultParams()
@@ -223,12 +220,10 @@ func genesisOf(o Options) ledger.Genesis {
 	return g
 }
 
-// heartbeat is the time between blocks where nothing happens: more than a second, in
-// which blocks count their times.
+// heartbeat is the interval between idle blocks. It exceeds the one-second resolution of block times.
 const heartbeat = 1250 * time.Millisecond
 
-// config is a configuration for tests: the usual one, but quicker to notice
-// that a validator is missing, and small in memory.
+// config returns the default configuration with shorter timeouts and smaller caches.
 func (v *validator) config() config.Config {
 	c := config.Default()
 	c.Moniker = v.name()
@@ -237,28 +232,26 @@ func (v *validator) config() config.Config {
 	c.Consensus.TimeoutPrevote, c.Consensus.TimeoutPrevoteDelta = 100*time.Millisecond, 250*time.Millisecond
 	c.Consensus.TimeoutPrecommit, c.Consensus.TimeoutPrecommitDelta = 100*time.Millisecond, 250*time.Millisecond
 	c.Consensus.HeartbeatInterval = heartbeat
-	// A request that a standstill has cut in two is still read afterwards.
+	// Requests must not time out if the machine stalls for a long time.
 	c.RPC.ReadTimeout = 10 * time.Minute
 	c.State.CacheBytes = 16 << 20
 	c.Admission.SignerCacheBytes = 16 << 20
 	return c
 }
 
-// slowBlocks makes blocks at a pace that leaves the machine to what a test is about, where the
-// load is only to go on meanwhile. It is an Options.Config.
+// slowBlocks is an Options.Config that slows down blocks, so that background load leaves CPU for the test.
 func slowBlocks(_ int, c *config.Config) { c.Consensus.TimeoutCommit = 50 * time.Millisecond }
 
-// ports hands out ports of this machine. They lie below those that the system
-// gives to outgoing connections, so that a port stays free while its validator
-// is down, and apart from those of other packages' tests (docs/decisions/0005).
-// Processes that test at the same time begin at different places.
+// ports allocates ports below the ephemeral range, so that a port stays free while its validator is down.
+// Other packages use other ranges (docs/decisions/0005), and concurrent test processes start at random
+// offsets.
 var ports = struct {
 	low, count, begin uint32
 	taken             atomic.Uint32
 }{low: 20_000, count: 7_000, begin: rand.Uint32N(7_000)}
 
-// UsePorts has networks take others, for a package whose tests may run beside this one's.
-// Call it from TestMain.
+// UsePorts changes the port range, for a package whose tests run concurrently with the tests of package
+// network. Call it from TestMain.
 func UsePorts(low, count uint32) {
 	ports.low, ports.count, ports.begin = low, count, rand.Uint32N(count)
 }
@@ -268,7 +261,7 @@ func nextPort() uint32 {
 	return ports.low + (ports.begin+ports.taken.Add(1))%ports.count
 }
 
-// freeAddress returns a loopback address that nobody listens on.
+// freeAddress returns an unused loopback address.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	var problems bytes.Buffer

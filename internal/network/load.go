@@ -17,21 +17,18 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// LoadOptions say how much load there is. The zero value works.
+// LoadOptions configure a Load. The zero value is valid.
 type LoadOptions struct {
-	// To are the validators it goes to; nil: all that run, at any moment.
+	// To lists the target validators. If it is nil, all running validators are used.
 	To []int
-	// Seed makes the transfers. The same seed does not make the same blocks.
+	// Seed determines the transfers, but not the blocks that include them.
 	Seed uint64
 }
 
-// Load sends transfers, one at a time from each account, to running
-// validators chosen at random. A transfer without a receipt is sent again, the
-// same bytes, perhaps to another validator, until there is one: so every
-// transfer ends in exactly one block whatever happens in between.
+// Load sends transfers, one at a time per account, to randomly chosen running validators. It resends the
+// same bytes until it gets a receipt, so each transfer is committed exactly once.
 //
-// It keeps all it was told: each receipt, and some of the answers about the
-// past that came after it. Verify asks for all of that again.
+// It records every receipt, and a sample of historical queries, for Verify to repeat.
 type Load struct {
 	n      *Network
 	to     []int
@@ -39,18 +36,18 @@ type Load struct {
 	done   sync.WaitGroup
 
 	receipts atomic.Int64
-	stopping atomic.Bool            // no further transfer is begun
-	nonces   [accounts]ledger.Nonce // each belongs to its worker
+	stopping atomic.Bool            // no new transfers are started
+	nonces   [accounts]ledger.Nonce // each is owned by its worker
 
-	mu       sync.Mutex
-	answers  map[string]answer // by question; mu
-	order    []string          // the questions, in the order they were first answered; mu
-	top      uint64            // the highest height of a receipt; mu
-	problem  error             // the first answer that was wrong; mu
-	lastSeen string            // the last failure to get an answer, for who waits in vain; mu
+	mu       sync.Mutex        // guards the fields below
+	answers  map[string]answer // by Question.String
+	order    []string          // the keys of answers, in insertion order
+	top      uint64            // the greatest height in a receipt
+	problem  error             // the first wrong response
+	lastSeen string            // the latest failed call, for timeout messages
 }
 
-// answer is what was once answered to a question.
+// answer is a recorded response.
 type answer struct {
 	question Question
 	result   json.RawMessage
@@ -58,15 +55,15 @@ type answer struct {
 }
 
 const (
-	// receiptWithin is how long one call waits for a receipt, in milliseconds.
+	// receiptWithin is the timeout for a receipt, in milliseconds.
 	receiptWithin = 2000
-	// tryAgain is how long an account waits after an attempt that failed.
-	tryAgain = 50 * time.Millisecond
-	// askAlso is how many receipts there are to one that more is asked about.
-	askAlso = 8
+	// retryDelay is the pause after a failed attempt.
+	retryDelay = 50 * time.Millisecond
+	// sampleEvery is the sampling interval: askMore is called once for this many receipts.
+	sampleEvery = 8
 )
 
-// key signs for an account that makes load.
+// key returns the key of a load account.
 var key = func() func(i int) *crypto.PrivateKey {
 	var keys [allAccounts]*crypto.PrivateKey
 	for i := range keys {
@@ -75,10 +72,10 @@ var key = func() func(i int) *crypto.PrivateKey {
 	return func(i int) *crypto.PrivateKey { return keys[i] }
 }()
 
-// address is that of an account that makes load.
+// address returns the address of a load account.
 func address(i int) crypto.Address { return key(i).Address() }
 
-// StartLoad begins to send. Only one load may ever be started on a network.
+// StartLoad starts sending transfers. Call it at most once per network.
 func (n *Network) StartLoad(o LoadOptions) *Load {
 	ctx, cancel := context.WithCancel(context.Background())
 	l := &Load{n: n, to: o.To, cancel: cancel, answers: map[string]answer{}}
@@ -93,15 +90,13 @@ func (n *Network) StartLoad(o LoadOptions) *Load {
 	return l
 }
 
-// end stops the workers at once. What was under way may or may not become a
-// transaction.
+// end stops the workers immediately. Transfers in flight may or may not be committed.
 func (l *Load) end() {
 	l.cancel()
 	l.done.Wait()
 }
 
-// Stop ends the load: no transfer is begun any more, and those under way get
-// their receipts.
+// Stop stops sending new transfers, and waits for the receipts of those in flight.
 func (l *Load) Stop() {
 	l.n.t.Helper()
 	l.stopping.Store(true)
@@ -116,7 +111,7 @@ func (l *Load) lastFailure() string {
 	return l.lastSeen
 }
 
-// Transfer encodes a transfer of a load account to the next one.
+// Transfer encodes a transfer from one load account to the next.
 func (n *Network) Transfer(from int, nonce ledger.Nonce, amount, validUntil uint64) []byte {
 	body := &ledger.Body{
 		Sender: address(from), Nonce: nonce, ValidUntil: ledger.UnixTime(validUntil),
@@ -141,14 +136,14 @@ func (l *Load) work(ctx context.Context, account int, random *rand.Rand) {
 	}
 }
 
-// send sends one transfer until there is a receipt; false when the load ends.
+// send resends a transfer until it has a receipt. It returns false if the load ends first.
 func (l *Load) send(ctx context.Context, account int, nonce ledger.Nonce, raw []byte, random *rand.Rand) bool {
 	hash := crypto.Keccak256(raw)
 	question := Ask("ledger_sendRawTransactionSync", wire.Bytes(raw), receiptWithin)
 	for ctx.Err() == nil {
 		to := l.to[random.IntN(len(l.to))]
 		if !l.n.Running(to) {
-			pause(ctx, tryAgain)
+			pause(ctx, retryDelay)
 			continue
 		}
 		receipt, err := l.n.RPC(to).Call(ctx, question)
@@ -161,7 +156,7 @@ func (l *Load) send(ctx context.Context, account int, nonce ledger.Nonce, raw []
 			return false
 		}
 		l.failed(to, err)
-		pause(ctx, tryAgain)
+		pause(ctx, retryDelay)
 	}
 	return false
 }
@@ -174,34 +169,34 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// failed judges an attempt that gave no receipt. Only a validator that cannot
-// answer now is no problem: the ledger never has anything against a transfer.
+// failed records a failed attempt. The transfers are always valid, so any error response except
+// "unavailable" is a bug.
 func (l *Load) failed(to int, err error) {
-	if no, answered := isRPCError(err); answered && no.Code != wire.CodeUnavailable {
-		l.wrong(fmt.Errorf("%s has something against a transfer: %w", l.n.validators[to].name(), err))
+	if rpcErr, answered := isRPCError(err); answered && rpcErr.Code != wire.CodeUnavailable {
+		l.wrong(fmt.Errorf("%s rejected a transfer: %w", l.n.validators[to].name(), err))
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lastSeen = fmt.Sprintf("%s: %v", l.n.validators[to].name(), err)
 }
 
-// received looks at a receipt.
+// received checks and counts a receipt.
 func (l *Load) received(ctx context.Context, from, account int, nonce ledger.Nonce, raw json.RawMessage) {
 	var receipt wire.Receipt
 	if err := json.Unmarshal(raw, &receipt); err != nil || receipt.Status != "applied" {
-		l.wrong(fmt.Errorf("%s gave a receipt that is none of an applied transfer: %s", l.n.validators[from].name(), raw))
+		l.wrong(fmt.Errorf("%s returned a receipt that is malformed or not applied: %s", l.n.validators[from].name(), raw))
 		return
 	}
 	l.mu.Lock()
 	l.top = max(l.top, receipt.Height)
 	l.mu.Unlock()
-	if n := l.receipts.Add(1); n%askAlso == 0 {
+	if n := l.receipts.Add(1); n%sampleEvery == 0 {
 		l.askMore(ctx, from, account, nonce, receipt, raw)
 	}
 }
 
-// askMore asks the validator that gave a receipt about what it shows now, and
-// keeps the answers, which are about the past and so final.
+// askMore queries the validator that returned a receipt, and records its responses about past blocks. Those
+// responses must never change.
 func (l *Load) askMore(ctx context.Context, to, account int, nonce ledger.Nonce, receipt wire.Receipt, raw json.RawMessage) {
 	who := address(account).String()
 	now := Ask("ledger_getAccount", who)
@@ -216,8 +211,8 @@ func (l *Load) askMore(ctx context.Context, to, account int, nonce ledger.Nonce,
 	}
 	answers, err := l.n.RPC(to).CallAll(ctx, questions)
 	if err != nil {
-		if no, answered := isRPCError(err); answered && no.Code != wire.CodeUnavailable {
-			l.wrong(fmt.Errorf("%s, asked after a receipt: %w", l.n.validators[to].name(), err))
+		if rpcErr, answered := isRPCError(err); answered && rpcErr.Code != wire.CodeUnavailable {
+			l.wrong(fmt.Errorf("%s failed a query after a receipt: %w", l.n.validators[to].name(), err))
 		}
 		return // it has just been killed or stopped
 	}
@@ -229,12 +224,12 @@ func (l *Load) askMore(ctx context.Context, to, account int, nonce ledger.Nonce,
 	}
 	var state wire.Account
 	if err := json.Unmarshal(answers[len(answers)-1], &state); err != nil || state.NextNonce <= uint64(nonce) {
-		l.wrong(fmt.Errorf("%s gave a receipt for nonce %d of %s, and then the account %s",
+		l.wrong(fmt.Errorf("%s returned a receipt for nonce %d of %s, and then the stale account %s",
 			l.n.validators[to].name(), nonce, who, answers[len(answers)-1]))
 	}
 }
 
-// keep remembers an answer, which must be the same as any before.
+// keep records a response, which must equal any earlier response to the same call.
 func (l *Load) keep(from int, q Question, result json.RawMessage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -251,7 +246,7 @@ func (l *Load) keep(from int, q Question, result json.RawMessage) {
 	}
 }
 
-// wrong keeps the first problem.
+// wrong records the first problem.
 func (l *Load) wrong(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -260,7 +255,7 @@ func (l *Load) wrong(err error) {
 	}
 }
 
-// check fails the test if any answer was wrong.
+// check fails the test if any response was wrong.
 func (l *Load) check() {
 	l.n.t.Helper()
 	l.mu.Lock()
@@ -270,10 +265,10 @@ func (l *Load) check() {
 	}
 }
 
-// Receipts is how many transfers have had their receipts.
+// Receipts returns the number of receipts so far.
 func (l *Load) Receipts() int { return int(l.receipts.Load()) }
 
-// WaitReceipts waits for so many more receipts.
+// WaitReceipts waits for the given number of additional receipts.
 func (l *Load) WaitReceipts(more int) {
 	l.n.t.Helper()
 	want := l.Receipts() + more
@@ -281,15 +276,14 @@ func (l *Load) WaitReceipts(more int) {
 		l.n.t.Helper()
 		l.check()
 		if got := l.Receipts(); got < want {
-			return fmt.Errorf("there are %d of %d; the last failure: %s", got, want, l.lastFailure())
+			return fmt.Errorf("got %d of %d; last failure: %s", got, want, l.lastFailure())
 		}
 		return nil
 	})
 }
 
-// Verify asks validators again for everything that any of them has ever
-// answered about the past: each must answer with the same bytes, once it is
-// where the receipts are.
+// Verify waits for each validator to reach the latest receipt's height, and then repeats all recorded
+// calls. The responses must be byte-identical.
 func (l *Load) Verify(validators ...int) {
 	l.n.t.Helper()
 	l.check()
@@ -298,8 +292,8 @@ func (l *Load) Verify(validators ...int) {
 		l.n.WaitHeight(i, top)
 		l.n.Until(l.n.validators[i].name()+" answers as before", func() error {
 			err := l.compare(context.Background(), i, kept)
-			no, answered := isRPCError(err)
-			if _, wrong := errors.AsType[*WrongAnswerError](err); wrong || answered && no.Code != wire.CodeUnavailable {
+			rpcErr, answered := isRPCError(err)
+			if _, wrong := errors.AsType[*WrongAnswerError](err); wrong || answered && rpcErr.Code != wire.CodeUnavailable {
 				l.n.t.Fatal(err)
 			}
 			return err
@@ -307,7 +301,7 @@ func (l *Load) Verify(validators ...int) {
 	}
 }
 
-// kept returns all answers until now, and the highest height that they are about.
+// kept returns the recorded responses and the greatest height that they refer to.
 func (l *Load) kept() ([]answer, uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -318,7 +312,7 @@ func (l *Load) kept() ([]answer, uint64) {
 	return kept, l.top
 }
 
-// compare asks validator i for answers again.
+// compare repeats the recorded calls on validator i.
 func (l *Load) compare(ctx context.Context, i int, kept []answer) error {
 	questions := make([]Question, len(kept))
 	for j := range kept {
@@ -326,7 +320,7 @@ func (l *Load) compare(ctx context.Context, i int, kept []answer) error {
 	}
 	again, err := l.n.RPC(i).CallAll(ctx, questions)
 	if err != nil {
-		return fmt.Errorf("%s no longer answers what it or another did: %w", l.n.validators[i].name(), err)
+		return fmt.Errorf("%s failed a call that succeeded before: %w", l.n.validators[i].name(), err)
 	}
 	for j, before := range kept {
 		if !bytes.Equal(before.result, again[j]) {
@@ -337,7 +331,7 @@ func (l *Load) compare(ctx context.Context, i int, kept []answer) error {
 	return nil
 }
 
-// WrongAnswerError says that an answer about the past has changed.
+// WrongAnswerError means that a historical response has changed.
 type WrongAnswerError struct{ text string }
 
 // Error implements error.

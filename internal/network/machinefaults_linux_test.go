@@ -73,7 +73,7 @@ func fillDisk(n *Network, load *Load, who []int, long time.Duration) {
 		}
 		return v.process.Load().running()
 	})
-	if code, log := n.WaitExit(v.index); code != 1 || !strings.Contains(log, "make room or move the directory to a larger disk") {
+	if code, log := n.WaitExit(v.index); code != 1 || !strings.Contains(log, "free some space or move the directory to a larger disk") {
 		n.t.Fatalf("with %d bytes left on its disk %s ended with exit code %d:\n%s", left, v.name(), code, lastLines(log, shownLines))
 	}
 	load.WaitReceipts(meanwhile)

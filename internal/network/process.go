@@ -1,7 +1,6 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,22 +11,22 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// validator is one directory and the process that runs in it, if any.
+// validator is a home directory and its process, if any.
 type validator struct {
 	index             int
 	home              nodehome.Dir
 	program           []string
-	log               string // where both its outputs go
+	log               string // the file for its stdout and stderr
 	host              *thread
-	moves             int    // how often its host has changed its address
-	listen            string // host:port, for its peers
-	p2p, rpc, metrics string // host:port; the first is what peers dial
+	moves             int    // number of address changes
+	listen            string // its P2P listen address
+	p2p, rpc, metrics string // p2p is the address that peers dial
 	identity          nodehome.Identity
 	client            *Client
-	process           atomic.Pointer[process] // the latest; nil before the first
+	process           atomic.Pointer[process] // the latest process; nil before the first start
 }
 
 func (v *validator) name() string { return fmt.Sprint("validator", v.index) }
@@ -35,10 +34,10 @@ func (v *validator) name() string { return fmt.Sprint("validator", v.index) }
 // process is a started process.
 type process struct {
 	cmd  *exec.Cmd
-	log  string        // the file that has its outputs
-	from int64         // where they begin in it
-	done chan struct{} // closed when it has ended
-	code int           // its exit code, -1 by a signal; read after done is closed
+	log  string        // the file for its stdout and stderr
+	from int64         // the offset of its output in that file
+	done chan struct{} // closed when it exits
+	code int           // its exit code, or -1 if killed; valid once done is closed
 }
 
 func (p *process) ended() bool {
@@ -50,21 +49,20 @@ func (p *process) ended() bool {
 	}
 }
 
-// running is an error until the process has ended, for Until.
+// running returns an error until the process exits, for use with Until.
 func (p *process) running() error {
 	if !p.ended() {
-		return errors.New("it runs")
+		return errors.New("still running")
 	}
 	return nil
 }
 
-// Start starts validator i, which must not run, with env ("NAME=value") added
-// to its environment. It does not wait for anything.
+// Start starts the stopped validator i, with additional "NAME=value" variables. It does not wait.
 func (n *Network) Start(i int, env ...string) {
 	n.t.Helper()
 	v := n.validators[i]
 	if n.Running(i) {
-		n.t.Fatalf("start %s: it runs", v.name())
+		n.t.Fatalf("start %s: already running", v.name())
 	}
 	p, err := launch(v.host, v.log, append(slices.Clone(v.program), "--home", string(v.home)), env)
 	if err != nil {
@@ -73,16 +71,16 @@ func (n *Network) Start(i int, env ...string) {
 	v.process.Store(p)
 }
 
-// Replace has validator i run another program, as in Options, from its next start on.
+// Replace sets the command line for the next start of validator i, like Options.Program.
 func (n *Network) Replace(i int, program ...string) { n.validators[i].program = program }
 
-// launch starts a process on a host, whose outputs are appended to a file.
+// launch starts a process on a host, and appends its output to a file.
 func launch(host *thread, log string, command, env []string) (*process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	defer out.Close() // the process has its own
+	defer out.Close() // the process has its own descriptor
 	info, err := out.Stat()
 	if err != nil {
 		return nil, err
@@ -96,28 +94,26 @@ func launch(host *thread, log string, command, env []string) (*process, error) {
 	}
 	go func() {
 		defer close(p.done)
-		p.cmd.Wait() // how it ended is in its state
+		p.cmd.Wait() // the result is in ProcessState
 		p.code = p.cmd.ProcessState.ExitCode()
 	}()
 	return p, nil
 }
 
-// cleanEnvironment is this process's environment without what a validator
-// would obey.
+// cleanEnvironment returns the environment without the variables that affect a validator.
 func cleanEnvironment() []string {
 	return slices.DeleteFunc(os.Environ(), func(s string) bool {
 		return strings.HasPrefix(s, "TALLY_") || strings.HasPrefix(s, "FAIL_TEST_INDEX=")
 	})
 }
 
-// Running reports whether validator i runs.
+// Running reports whether validator i is running. It may be called from any goroutine.
 func (n *Network) Running(i int) bool {
 	p := n.validators[i].process.Load()
 	return p != nil && !p.ended()
 }
 
-// Kill ends validators as kill -9 does, all at once, and returns when they are
-// gone. Those that do not run are passed over.
+// Kill sends SIGKILL to all the given validators that are running, and waits for them to exit.
 func (n *Network) Kill(validators ...int) {
 	n.t.Helper()
 	for _, i := range validators {
@@ -134,15 +130,14 @@ func (n *Network) Kill(validators ...int) {
 	}
 }
 
-// Stop ends validator i as Ctrl-C does. It must stop without a complaint, but for one:
-// that the time which it gives itself was over before all was closed. That loses nothing,
-// and comes of a machine that is slow or stood still, so clean tells it from the rest.
+// Stop sends SIGINT to validator i, and fails the test if the validator exits with an error. A shutdown timeout
+// is harmless and happens on slow machines, so in that case Stop only returns false.
 func (n *Network) Stop(i int) (clean bool) {
 	n.t.Helper()
 	v := n.validators[i]
 	p := v.process.Load()
 	if p == nil || p.ended() {
-		n.t.Fatalf("stop %s: it does not run", v.name())
+		n.t.Fatalf("stop %s: not running", v.name())
 	}
 	if err := p.cmd.Process.Signal(syscall.SIGINT); err != nil {
 		n.t.Fatalf("stop %s: %v", v.name(), err)
@@ -154,16 +149,15 @@ func (n *Network) Stop(i int) (clean bool) {
 	return p.code == 0
 }
 
-// WaitExit waits until validator i has ended by itself, and returns its exit
-// code and what it logged since it was started.
+// WaitExit waits for validator i to exit, and returns its exit code and its log since the last start.
 func (n *Network) WaitExit(i int) (code int, log string) {
 	n.t.Helper()
 	p := n.validators[i].process.Load()
-	n.Until(n.validators[i].name()+" has ended", p.running)
+	n.Until(n.validators[i].name()+" has exited", p.running)
 	return p.code, n.Log(i)
 }
 
-// Log returns what validator i has written since it was last started.
+// Log returns the output of validator i since its last start.
 func (n *Network) Log(i int) string {
 	n.t.Helper()
 	v := n.validators[i]
@@ -177,7 +171,7 @@ func (n *Network) Log(i int) string {
 	return string(data)
 }
 
-// FullLog returns what validator i has ever written.
+// FullLog returns the output of validator i across all starts.
 func (n *Network) FullLog(i int) string {
 	n.t.Helper()
 	data, err := os.ReadFile(n.validators[i].log)
@@ -187,10 +181,10 @@ func (n *Network) FullLog(i int) string {
 	return string(data)
 }
 
-// Home is the directory of validator i.
+// Home returns the directory of validator i.
 func (n *Network) Home(i int) nodehome.Dir { return n.validators[i].home }
 
-// Identity is who validator i is.
+// Identity returns the node ID and keys of validator i.
 func (n *Network) Identity(i int) nodehome.Identity { return n.validators[i].identity }
 
 // All lists the indexes of all validators.
@@ -202,10 +196,10 @@ func (n *Network) All() []int {
 	return all
 }
 
-// shownLines is how much of each log a failed test shows.
+// shownLines is the number of lines that a failed test prints from each log.
 const shownLines = 40
 
-// cleanUp ends everything, and shows the logs of a failed test.
+// cleanUp kills all validators, and prints their logs if the test failed.
 func (n *Network) cleanUp() {
 	n.Kill(n.All()...)
 	for i, v := range n.validators {
@@ -216,8 +210,8 @@ func (n *Network) cleanUp() {
 	}
 }
 
-// lastLines returns the last lines of a text, at most so many.
+// lastLines returns the last count lines of a text.
 func lastLines(text string, count int) string {
-	lines := bytes.Split(bytes.TrimRight([]byte(text), "\n"), []byte("\n"))
-	return string(bytes.Join(lines[max(0, len(lines)-count):], []byte("\n")))
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	return strings.Join(lines[max(0, len(lines)-count):], "\n")
 }

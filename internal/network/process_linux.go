@@ -5,8 +5,7 @@ import (
 	"syscall"
 )
 
-// dieWithParent makes the system kill the process when this one dies in
-// whatever way: a validator that is left over would run for ever.
+// dieWithParent makes the kernel kill the child if this process dies, so that no validator is orphaned.
 func dieWithParent(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }

@@ -4,5 +4,5 @@ package network
 
 import "os/exec"
 
-// dieWithParent does nothing where the system has no such service.
+// dieWithParent does nothing, because only Linux supports it.
 func dieWithParent(*exec.Cmd) {}

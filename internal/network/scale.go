@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// Rounds says how often a test repeats something: usual, or in a campaign the
-// percentage of full that CAMPAIGN_PERCENT says, but at least usual. With
-// -short it is at most short.
+// Rounds returns a test's repetition count: `short` under go test -short, and `usual` otherwise. In a campaign,
+// the count is CAMPAIGN_PERCENT percent of `full`, but never less than `usual`.
 func Rounds(t testing.TB, short, usual, full int) int {
 	t.Helper()
 	if testing.Short() {
@@ -26,13 +25,11 @@ func Rounds(t testing.TB, short, usual, full int) int {
 	return max(usual, full*percent/100)
 }
 
-// InCampaign reports whether this is a campaign.
+// InCampaign reports whether the test was started by scripts/campaign.
 func InCampaign() bool { return os.Getenv("CAMPAIGN_PERCENT") != "" }
 
-// Random returns a source of random numbers: always the same ones, or in a campaign
-// those of the seed in CAMPAIGN_SEED, which it logs. What processes do with each
-// other is never the same twice, so a seed repeats the choices of a test and not its
-// whole course.
+// Random returns a random source with a fixed seed, or with CAMPAIGN_SEED if that is set. A seed
+// reproduces a test's choices, but not the timing of its processes.
 func Random(t testing.TB) *rand.Rand {
 	t.Helper()
 	seed := uint64(1)

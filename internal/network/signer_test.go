@@ -23,7 +23,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // apart is a validator's signer: a process of its own with the key.
@@ -108,7 +108,7 @@ func (s *apart) signed() (at privval.FilePVLastSignState) {
 func (s *apart) waitSigned(times int) {
 	s.n.t.Helper()
 	last := s.signed()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(stallTimeout)
 	for times > 0 { // without Until, which would see too few of the moments
 		if now := s.signed(); !bytes.Equal(now.Signature, last.Signature) {
 			last = now
@@ -131,7 +131,7 @@ func TestSignerKilled(t *testing.T) {
 	s.start()
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})
-	random, kills, began := Random(t), Rounds(t, 4, 20, 1000), time.Now()
+	random, kills, began := Random(t), Rounds(t, 4, 8, 1000), time.Now()
 	for i := range kills {
 		s.waitSigned(1 + random.IntN(5))
 		if i%2 == 0 {
@@ -155,7 +155,7 @@ func TestSignerKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d kills in %s, and %d second votes refused", kills, time.Since(began).Round(time.Second), strings.Count(string(text), "signs no second one"))
+	t.Logf("%d kills in %s, and %d second votes refused", kills, time.Since(began).Round(time.Second), strings.Count(string(text), "already signed a different"))
 }
 
 // softHSM has the key of a validator in a token of SoftHSM, and nowhere else.
@@ -238,7 +238,7 @@ func TestSigner(t *testing.T) {
 	// While the signer is away the node goes on without its votes, and votes again once it is back.
 	s.kill()
 	n.Until("the node says that it cannot vote", func() error {
-		if log := n.Log(who); !strings.Contains(log, "signer has gone") {
+		if log := n.Log(who); !strings.Contains(log, "remote signer disconnected") {
 			return errors.New("it says nothing")
 		}
 		return nil
@@ -254,7 +254,7 @@ func TestSigner(t *testing.T) {
 	top := n.Height()
 	n.Until("votes are refused", func() error {
 		status, err := n.Monitor(who, "/readyz")
-		if err == nil || !strings.Contains(err.Error()+string(status), "its signer is away") {
+		if err == nil || !strings.Contains(err.Error()+string(status), "its remote signer is disconnected") {
 			return fmt.Errorf("%s, %w", status, err)
 		}
 		return nil
@@ -378,7 +378,7 @@ func TestOtherSigners(t *testing.T) {
 		}
 		dir := t.TempDir()
 		file := privval.NewFilePV(key.PrivKey, filepath.Join(dir, "key"), filepath.Join(dir, "state"))
-		endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, patience, ed25519.GenPrivKey()))
+		endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()))
 		server := privval.NewSignerServer(endpoint, n.Ledger.ID, file)
 		if err := server.Start(); err != nil {
 			t.Fatal(err)

@@ -46,7 +46,7 @@ func TestSlowClients(t *testing.T) {
 	load := n.StartLoad(LoadOptions{To: []int{patient}})
 	load.WaitReceipts(100)
 	for i, connection := range slow[strict] {
-		if err := connection.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		if err := connection.SetReadDeadline(time.Now().Add(stallTimeout)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := io.Copy(io.Discard, connection); errors.Is(err, os.ErrDeadlineExceeded) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/node/genesis"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // damage is something wrong in a validator's directory.

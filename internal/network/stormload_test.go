@@ -131,7 +131,7 @@ func (s *storm) connection(ctx context.Context, i int, random *rand.Rand) {
 			if err == nil && s.handOver(ctx, conn, method, &s.txs[at]) {
 				break
 			}
-			pause(ctx, tryAgain)
+			pause(ctx, retryDelay)
 		}
 		s.sent.Add(1)
 	}
@@ -214,7 +214,7 @@ func (s *storm) settle() []*wire.Receipt {
 	for i, v := range s.n.validators {
 		urls[i] = "http://" + v.rpc
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), stallTimeout)
 	defer cancel()
 	c, err := client.Dial(ctx, urls...)
 	if err != nil {

@@ -7,24 +7,22 @@ import (
 	"runtime"
 )
 
-// thread runs functions, one after the other, on a thread of the system that nothing
-// else uses. Two things depend on the thread: the system kills a child with the thread
-// that started it, and each thread can be on a host of its own (hosts_linux.go).
+// thread runs functions sequentially on a dedicated OS thread. The kernel kills a child when the thread
+// that started it exits, and network namespaces are per thread (hosts_linux.go).
 type thread struct {
 	run   chan func()
 	ended chan struct{}
 }
 
-var errThreadEnded = errors.New("its host is gone")
+var errThreadEnded = errors.New("the host has been removed")
 
-// starts is the thread that starts processes on this machine as it is. It lives as long
-// as this process.
+// starts is the thread that starts processes outside any namespace. It never exits.
 var starts = newThread()
 
 func newThread() *thread {
 	t := &thread{make(chan func()), make(chan struct{})}
 	go func() {
-		runtime.LockOSThread() // for good: the thread ends with this function
+		runtime.LockOSThread() // never unlocked, so the thread exits with this goroutine
 		for {
 			select {
 			case f := <-t.run:
@@ -48,11 +46,11 @@ func (t *thread) do(f func() error) error {
 	}
 }
 
-// end ends the thread, and with it what it has started.
+// end terminates the thread, which kills the processes that it started.
 func (t *thread) end() { close(t.ended) }
 
-// dial connects from the thread's host, to an address and not to a name: the socket
-// belongs to the host of the thread that makes it.
+// dial connects from the thread's host. address must be numeric, because resolving a name could move the
+// dial to another thread, and so to another namespace.
 func (t *thread) dial(ctx context.Context, network, address string) (c net.Conn, err error) {
 	err = t.do(func() (err error) {
 		c, err = new(net.Dialer).DialContext(ctx, network, address)

@@ -3,18 +3,19 @@ package network
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-
-	"github.com/tallystick/tallystick/node/nodehome"
+	"slices"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/signer"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
-// ballot is where a validator may vote for one block only.
+// ballot identifies a voting step, in which a validator may vote for only one block.
 type ballot struct {
 	validator string // its address
 	height    int64
@@ -22,35 +23,35 @@ type ballot struct {
 	kind      cmtproto.SignedMsgType
 }
 
-// ReadVotes remembers all votes in the consensus log of validator i, its own and those of
-// its peers, and fails the test where one validator has voted twice.
+// ReadVotes records all votes in the consensus WAL of validator i, and fails the test if any validator has
+// double signed.
 func (n *Network) ReadVotes(i int) {
 	n.t.Helper()
-	votes, err := signer.VotesInLog(filepath.Dir(n.validators[i].home.ConsensusLogFile()))
+	votes, err := signer.VotesInWAL(n.validators[i].home.ConsensusLogFile())
 	if err != nil {
 		n.t.Fatal(err)
 	}
 	for _, v := range votes {
 		at := ballot{fmt.Sprintf("%X", v.ValidatorAddress), v.Height, v.Round, v.Type}
 		if before, voted := n.votes[at]; voted && !bytes.Equal(before, v.BlockID.Hash) {
-			n.t.Fatalf("two votes at %+v: for block %X and for %X", at, before, v.BlockID.Hash)
+			n.t.Fatalf("conflicting votes at %+v: for blocks %X and %X", at, before, v.BlockID.Hash)
 		}
 		n.votes[at] = v.BlockID.Hash
 	}
 }
 
-// VotedOnce reads the votes of all validators.
+// VotedOnce checks that no validator's WAL shows double signing.
 func (n *Network) VotedOnce() {
 	n.t.Helper()
 	for i := range n.validators {
 		n.ReadVotes(i)
 	}
 	if len(n.votes) == 0 {
-		n.t.Error("there are no votes")
+		n.t.Error("found no votes")
 	}
 }
 
-// CopyData copies what validator i, which must not run, has stored.
+// CopyData copies the data directory of the stopped validator i.
 func (n *Network) CopyData(i int) (dir string) {
 	n.t.Helper()
 	dir = filepath.Join(n.t.TempDir(), "data")
@@ -58,7 +59,7 @@ func (n *Network) CopyData(i int) (dir string) {
 	return dir
 }
 
-// PutData puts a copy in the place of what validator i, which must not run, has stored.
+// PutData replaces the data directory of the stopped validator i with a copy.
 func (n *Network) PutData(i int, dir string) {
 	n.t.Helper()
 	data := n.validators[i].home.DataDir()
@@ -70,12 +71,12 @@ func (n *Network) PutData(i int, dir string) {
 
 func copyDir(n *Network, from, to string) {
 	n.t.Helper()
-	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+	if err := os.CopyFS(to, withoutSockets{os.DirFS(from)}); err != nil {
 		n.t.Fatal(err)
 	}
 }
 
-// Connect has validator i, from its next start on, dial these and no others.
+// Connect sets the peers that validator i dials after its next start.
 func (n *Network) Connect(i int, others ...int) {
 	n.t.Helper()
 	v := n.validators[i]
@@ -93,8 +94,8 @@ func (n *Network) Connect(i int, others ...int) {
 	}
 }
 
-// Twin copies the whole home of validator i, which must not run, as for another machine: a
-// validator with the same keys, whose number it returns. Connect it.
+// Twin copies the home of the stopped validator i, including its keys, and returns the copy's index. Call
+// Connect before starting the copy.
 func (n *Network) Twin(i int) (twin int) {
 	n.t.Helper()
 	of, twin := n.validators[i], len(n.validators)
@@ -103,4 +104,13 @@ func (n *Network) Twin(i int) (twin int) {
 	copyDir(n, string(of.home), string(v.home))
 	n.validators = append(n.validators, v)
 	return twin
+}
+
+// withoutSockets hides the control socket of a running or killed node, which os.CopyFS rejects.
+type withoutSockets struct{ fs.FS }
+
+// ReadDir implements fs.ReadDirFS.
+func (f withoutSockets) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(f.FS, name)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Type() == fs.ModeSocket }), err
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/monitor"
 )
 
 // Whatever happens to a validator's directory, it never votes for two blocks at one height,
@@ -54,7 +54,7 @@ func TestVotesOnce(t *testing.T) {
 	n.PutData(copied, old)
 	n.Start(copied)
 	n.WaitCaughtUp(copied)
-	n.saysInLog(copied, "this validator votes again")
+	n.saysInLog(copied, "voting has resumed")
 	load.Stop()
 	load.Verify(n.All()...)
 	n.VotedOnce()
@@ -92,7 +92,7 @@ func TestVotesOnce(t *testing.T) {
 	n.Start(2)
 	n.WaitCaughtUp(2)
 	n.Start(twin)
-	if code, log := n.WaitExit(twin); code <= 0 || !strings.Contains(log, "another machine signs with this validator's key") {
+	if code, log := n.WaitExit(twin); code <= 0 || !strings.Contains(log, "another machine is signing with this validator's key") {
 		t.Errorf("the second of two machines ends with exit code %d:\n%s", code, lastLines(log, shownLines))
 	}
 	n.WaitCaughtUp(0, 1, 2, copied)
@@ -105,7 +105,7 @@ func (n *Network) forgotNothing() {
 	n.t.Helper()
 	n.VotedOnce()
 	for i := range n.All() {
-		if strings.Contains(n.FullLog(i), "holds its votes back") {
+		if strings.Contains(n.FullLog(i), "voting is paused") {
 			n.t.Errorf("%s has held its votes back", n.validators[i].name())
 		}
 	}
@@ -136,7 +136,7 @@ func (n *Network) saysInLog(i int, what string) {
 // unready is why validator i is not ready for clients.
 func (n *Network) unready(i int) []string {
 	n.t.Helper()
-	var h node.Health
+	var h monitor.Health
 	n.Until("it says whether it is ready", func() error {
 		response, err := http.Get("http://" + n.validators[i].metrics + "/readyz")
 		if err != nil {
@@ -179,7 +179,7 @@ func TestResumeVotes(t *testing.T) {
 	}
 	for _, i := range copied {
 		n.saysInLog(i, "the chain is halted")
-		if why := strings.Join(n.unready(i), "; "); !strings.Contains(why, "holds back its vote") {
+		if why := strings.Join(n.unready(i), "; "); !strings.Contains(why, "voting is paused") {
 			t.Errorf("%s is not ready because of %s", n.validators[i].name(), why)
 		}
 	}
@@ -187,7 +187,7 @@ func TestResumeVotes(t *testing.T) {
 	height := n.WaitHeight(0, 1).Height
 	for _, i := range copied {
 		n.Stop(i)
-		resume(i, 1, height, fmt.Sprintf("on height %d", height+1))
+		resume(i, 1, height, fmt.Sprintf("paused at height %d", height+1))
 		resume(i, 0, height+1, fmt.Sprintf("votes on height %d", height+1))
 		n.Start(i)
 	}

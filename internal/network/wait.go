@@ -13,43 +13,41 @@ import (
 )
 
 const (
-	// patience bounds every wait in which nothing gets on, only to end one that would never
-	// end and to say what was seen. It is long because the machine may be slow, or stand
-	// still for a while.
-	patience = 5 * time.Minute
-	// lookAgain is how often Until looks.
-	lookAgain = 20 * time.Millisecond
+	// stallTimeout is how long a wait may make no progress before the test fails. It is generous because the
+	// machine may be slow or suspended.
+	stallTimeout = 5 * time.Minute
+	// pollInterval is how often Until checks its condition.
+	pollInterval = 20 * time.Millisecond
 )
 
-// Until waits until condition returns nil, and fails the test if it never does.
-// what completes "waited for: ".
+// Until waits until condition returns nil, and fails the test after stallTimeout. The `what` argument describes
+// the condition.
 func (n *Network) Until(what string, condition func() error) {
 	n.t.Helper()
 	n.reach(what, func() (uint64, error) { return 0, condition() })
 }
 
-// reach is Until for what has a way to go: condition also tells how far it is, and
-// patience begins anew with each step.
+// reach is like Until, but condition also reports its progress, and each increase resets the timeout.
 func (n *Network) reach(what string, condition func() (far uint64, err error)) {
 	n.t.Helper()
 	var farthest uint64
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(stallTimeout)
 	for {
 		far, err := condition()
 		if err == nil {
 			return
 		}
 		if far > farthest {
-			farthest, deadline = far, time.Now().Add(patience)
+			farthest, deadline = far, time.Now().Add(stallTimeout)
 		}
 		if time.Now().After(deadline) {
-			n.t.Fatalf("for %s nothing came nearer to: %s; the last look: %v", patience, what, err)
+			n.t.Fatalf("no progress for %s while waiting for: %s; last result: %v", stallTimeout, what, err)
 		}
-		time.Sleep(lookAgain)
+		time.Sleep(pollInterval)
 	}
 }
 
-// Join waits until all of a group have ended; seen tells how far they are.
+// Join waits for a group of goroutines. seen describes their progress, for timeout messages.
 func (n *Network) Join(what string, group *sync.WaitGroup, seen func() string) {
 	n.t.Helper()
 	ended := make(chan struct{})
@@ -70,15 +68,14 @@ func (n *Network) Join(what string, group *sync.WaitGroup, seen func() string) {
 // RPC returns a client of validator i. It may be called from any goroutine.
 func (n *Network) RPC(i int) *Client { return n.validators[i].client }
 
-// Monitor asks validator i for what its operator watches, as /readyz or /metrics. It
-// may be called from any goroutine. An answer that says no is an error.
+// Monitor requests a monitoring path of validator i, such as /readyz or /metrics. A status other than 200
+// is an error. It may be called from any goroutine.
 func (n *Network) Monitor(i int, path string) ([]byte, error) {
 	v := n.validators[i]
 	return v.client.get("http://" + v.metrics + path)
 }
 
-// StartAll starts all validators and waits until all of them answer and the
-// first block is there.
+// StartAll starts all validators and waits until each has the first block.
 func (n *Network) StartAll() {
 	n.t.Helper()
 	for i := range n.validators {
@@ -89,8 +86,7 @@ func (n *Network) StartAll() {
 	}
 }
 
-// WaitHeight waits until validator i answers and is at a height, or above. It
-// fails at once if the validator has ended.
+// WaitHeight waits until validator i reaches a height. It fails immediately if the validator exits.
 func (n *Network) WaitHeight(i int, height uint64) wire.Status {
 	n.t.Helper()
 	return n.waitStatus(i, height, fmt.Sprintf("%s is at height %d", n.validators[i].name(), height), func(s wire.Status) error {
@@ -101,7 +97,8 @@ func (n *Network) WaitHeight(i int, height uint64) wire.Status {
 	})
 }
 
-// waitStatus waits until validator i is in a state that condition accepts, at a height or above.
+// waitStatus waits until the status of validator i satisfies condition. Each new block up to the given height
+// resets the timeout.
 func (n *Network) waitStatus(i int, height uint64, what string, condition func(wire.Status) error) (status wire.Status) {
 	n.t.Helper()
 	n.reach(what, func() (uint64, error) {
@@ -117,16 +114,16 @@ func (n *Network) waitStatus(i int, height uint64, what string, condition func(w
 	return status
 }
 
-// mustRun ends the test if validator i has ended, for which what would wait in vain.
+// mustRun fails the test if validator i has exited during the wait described by what.
 func (n *Network) mustRun(i int, what string) {
 	n.t.Helper()
 	if !n.Running(i) {
-		n.t.Fatalf("waited for: %s; %s has ended, with exit code %d", what, n.validators[i].name(), n.validators[i].process.Load().code)
+		n.t.Fatalf("waiting for: %s; %s exited with code %d", what, n.validators[i].name(), n.validators[i].process.Load().code)
 	}
 }
 
-// Answers asks validator i, which must run, and returns the results in the order of
-// the questions. It asks again, as a user would, where there was no answer in time.
+// Answers makes calls to the running validator i, and returns the results in order. It retries if the
+// validator is unavailable.
 func (n *Network) Answers(i int, questions ...Question) (answers []json.RawMessage) {
 	n.t.Helper()
 	what := n.validators[i].name() + " answers"
@@ -134,7 +131,7 @@ func (n *Network) Answers(i int, questions ...Question) (answers []json.RawMessa
 		n.t.Helper()
 		n.mustRun(i, what)
 		answers, err = n.RPC(i).CallAll(context.Background(), questions)
-		if no, answered := isRPCError(err); answered && no.Code != wire.CodeUnavailable {
+		if rpcErr, answered := isRPCError(err); answered && rpcErr.Code != wire.CodeUnavailable {
 			n.t.Fatalf("%s: %v", n.validators[i].name(), err)
 		}
 		return err
@@ -142,7 +139,7 @@ func (n *Network) Answers(i int, questions ...Question) (answers []json.RawMessa
 	return answers
 }
 
-// Read asks validator i one question, as Answers does, and decodes the answer.
+// Read makes one call like Answers, and decodes the result.
 func (n *Network) Read(i int, result any, q Question) {
 	n.t.Helper()
 	if raw := n.Answers(i, q)[0]; json.Unmarshal(raw, result) != nil {
@@ -150,7 +147,7 @@ func (n *Network) Read(i int, result any, q Question) {
 	}
 }
 
-// Height is the highest height that a running validator answers for.
+// Height returns the greatest height that a running validator reports.
 func (n *Network) Height() uint64 {
 	n.t.Helper()
 	var top uint64
@@ -165,8 +162,7 @@ func (n *Network) Height() uint64 {
 	return top
 }
 
-// WaitCaughtUp waits until validators are where the network is now, take part
-// in consensus, and have the next block too.
+// WaitCaughtUp waits until validators have left block sync and passed the network's current height.
 func (n *Network) WaitCaughtUp(validators ...int) {
 	n.t.Helper()
 	for _, i := range validators {
@@ -174,7 +170,7 @@ func (n *Network) WaitCaughtUp(validators ...int) {
 	}
 	top := n.Height()
 	for _, i := range validators {
-		n.waitStatus(i, top+1, fmt.Sprintf("%s has caught up with height %d and goes on", n.validators[i].name(), top), func(s wire.Status) error {
+		n.waitStatus(i, top+1, fmt.Sprintf("%s has caught up and passed height %d", n.validators[i].name(), top), func(s wire.Status) error {
 			if s.CatchingUp {
 				return fmt.Errorf("it is catching up, at height %d", s.Height)
 			}
@@ -186,7 +182,7 @@ func (n *Network) WaitCaughtUp(validators ...int) {
 	}
 }
 
-// Blocks returns blocks from to to, both included, as validator i has them.
+// Blocks returns validator i's blocks in the inclusive range [from, to].
 func (n *Network) Blocks(i int, from, to uint64) []json.RawMessage {
 	n.t.Helper()
 	var questions []Question
@@ -196,9 +192,8 @@ func (n *Network) Blocks(i int, from, to uint64) []json.RawMessage {
 	return n.Answers(i, questions...)
 }
 
-// SameChain checks that validators answer with the same bytes about every
-// block, header and AppHash included, up to the lowest height that all of them
-// have, and returns that height. Their states after it agree too.
+// SameChain returns the validators' highest common height. It checks that they have identical blocks up to that
+// height, and identical accounts at that height.
 func (n *Network) SameChain(validators ...int) uint64 {
 	n.t.Helper()
 	low := n.WaitHeight(validators[0], 1).Height
@@ -218,7 +213,7 @@ func (n *Network) SameChain(validators ...int) uint64 {
 	return low
 }
 
-// sameState compares the balances of all accounts that make load at a height.
+// sameState compares all load accounts at a height.
 func (n *Network) sameState(validators []int, height uint64) {
 	n.t.Helper()
 	var questions []Question
@@ -240,9 +235,5 @@ func (n *Network) sameState(validators []int, height uint64) {
 	}
 }
 
-// isRPCError reports whether err is an answer, and with which code.
-func isRPCError(err error) (*RPCError, bool) {
-	var answer *RPCError
-	is := errors.As(err, &answer)
-	return answer, is
-}
+// isRPCError returns the JSON-RPC error response in err, if there is one.
+func isRPCError(err error) (*RPCError, bool) { return errors.AsType[*RPCError](err) }

@@ -1,5 +1,4 @@
-// Package testca makes certificates for tests: an authority that nobody but the
-// test trusts, as a consortium may have its own, and what it issues.
+// Package testca provides a private certificate authority for tests.
 package testca
 
 import (
@@ -18,7 +17,7 @@ import (
 
 // Authority issues certificates for servers on this machine.
 type Authority struct {
-	// PEM is its own certificate, which clients trust.
+	// PEM is the root certificate that clients must trust.
 	PEM []byte
 
 	t    testing.TB
@@ -26,7 +25,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// New makes an authority.
+// New creates an authority.
 func New(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{t: t, key: newKey(t)}
@@ -46,15 +45,15 @@ func New(t testing.TB) *Authority {
 	return a
 }
 
-// Pool has the authority alone.
+// Pool returns a pool that contains only the root certificate.
 func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
 	return pool
 }
 
-// Issue makes a certificate for localhost and 127.0.0.1 that ends at a time, and
-// its key, both in PEM. name tells one from another.
+// Issue returns a PEM certificate and key for localhost and 127.0.0.1. name is the certificate's common
+// name, and until is its expiry.
 func (a *Authority) Issue(name string, until time.Time) (cert, key []byte) {
 	a.t.Helper()
 	private := newKey(a.t)
@@ -76,7 +75,7 @@ func (a *Authority) Issue(name string, until time.Time) (cert, key []byte) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
 }
 
-// Install issues a good certificate and writes it and its key to two files.
+// Install issues a valid certificate and writes it and its key to two files.
 func (a *Authority) Install(name, certPath, keyPath string) {
 	a.t.Helper()
 	cert, key := a.Issue(name, time.Now().Add(24*time.Hour*90))

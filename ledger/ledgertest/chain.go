@@ -18,16 +18,15 @@ type Chain struct {
 	Height ledger.Height
 	Time   ledger.UnixTime
 
-	// Observe, if set, is called for each block with the state before it.
+	// Observe, if set, is called for each block with the state from before that block.
 	Observe func(before *State, block ledger.Block, result *ledger.BlockResult)
 
 	book  *book // the state as reconstructed from events alone
 	spent map[crypto.Address][]ledger.Nonce
 }
 
-// Genesis returns a small genesis: a settlement asset COIN with 18 decimals and
-// an asset GOLD with 2, both issued by "issuer", and an account for each name
-// with 1,000,000 COIN and 100 GOLD.
+// Genesis returns a small genesis: the settlement asset COIN has 18 decimals, GOLD has 2, and "issuer" issues
+// both. Each of the given names gets an account with 1,000,000 COIN and 100 GOLD.
 func Genesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis {
 	params := ledger.DefaultParams()
 	params.AccountPolicy = policy
@@ -60,7 +59,7 @@ func Amount(s string) ledger.Amount {
 	return a
 }
 
-// NewChain builds g and returns a chain at height 0.
+// NewChain builds the genesis g and returns a chain at height 0.
 func NewChain(t testing.TB, g *ledger.Genesis) *Chain {
 	t.Helper()
 	built, err := g.Build()
@@ -157,8 +156,8 @@ func (c *Chain) ApplyBlock(t testing.TB, block ledger.Block) *ledger.BlockResult
 	return result
 }
 
-// checkFailures checks that a failed read makes Apply return an error, never a
-// result. It fails one read per block, chosen by height.
+// checkFailures checks that a failed read makes Apply return an error, never a result. It makes one read per
+// block fail; the block's height determines which read.
 func (c *Chain) checkFailures(t testing.TB, block ledger.Block) {
 	t.Helper()
 	count := &failingReader{Reader: c.State, left: -1}
@@ -174,7 +173,7 @@ func (c *Chain) checkFailures(t testing.TB, block ledger.Block) {
 
 var errRead = errors.New("the disk fails")
 
-// failingReader allows left successful reads, and then fails permanently.
+// failingReader allows `left` more reads to succeed, and then fails every read.
 type failingReader struct {
 	ledger.Reader
 	reads, left int

@@ -20,9 +20,8 @@ type Sent struct {
 	Op ledger.Operation
 }
 
-// CouncilGenesis returns Genesis with one member per power. Each member has one
-// node and every role except auditor. A member with voting power also has the
-// consensus key for its name.
+// CouncilGenesis returns Genesis with one member for each given voting power. Each member has one node and
+// every role except auditor. A member with voting power also has a consensus key derived from its name.
 func CouncilGenesis(powers ...uint64) *ledger.Genesis {
 	g := Genesis(ledger.PolicyAdmitted, "stranger")
 	g.Params.KeyRotationCooldown = 600
@@ -57,7 +56,7 @@ func NewCouncilOf(t testing.TB, g *ledger.Genesis) *Council {
 	return c
 }
 
-// Sign signs op for the sender named by, with that sender's next nonce.
+// Sign signs op with the key and next nonce of the named sender.
 func (c *Council) Sign(t testing.TB, by string, op ledger.Operation) *ledger.Tx {
 	t.Helper()
 	body := ledger.Body{Sender: Address(by), Nonce: c.nonces[by], Op: op}
@@ -82,7 +81,7 @@ func (c *Council) Block(t testing.TB, sent ...Sent) []ledger.Code {
 	return Codes(c.Apply(t, c.Txs(t, sent...)...))
 }
 
-// Txs signs operations.
+// Txs returns a signed transaction for each operation.
 func (c *Council) Txs(t testing.TB, sent ...Sent) (txs []*ledger.Tx) {
 	t.Helper()
 	for _, s := range sent {
@@ -122,8 +121,8 @@ func (c *Council) Vote(t testing.TB, id ledger.ProposalID, choice ledger.Choice,
 	return c.Block(t, sent...)
 }
 
-// Pass proposes actions as m0, and has the other founders vote yes until the
-// proposal is executed. It fails the test if that does not happen.
+// Pass has member m0 propose the actions, and has the other founders vote yes until the proposal is executed.
+// It fails the test if that does not happen.
 func (c *Council) Pass(t testing.TB, actions ...ledger.Action) ledger.ProposalID {
 	t.Helper()
 	id := c.Propose(t, "m0", actions...)

@@ -36,9 +36,8 @@ func ethereumRaw(signer types.Signer, key *crypto.PrivateKey, inner types.TxData
 	return raw
 }
 
-// EthereumInner returns the transaction that a wallet would build for a
-// transfer: plain value for the settlement asset, and a token call for any
-// other. The envelope is EnvelopeLegacy or EnvelopeDynamicFee.
+// EthereumInner returns the transaction that a wallet would build for a transfer: a value transfer for the
+// settlement asset, or a token call for any other asset. The envelope is EnvelopeLegacy or EnvelopeDynamicFee.
 func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.Nonce, to, asset crypto.Address, amount ledger.Amount) types.TxData {
 	target, value, data := common.Address(to), bigOf(amount), []byte(nil)
 	if asset == net.Settlement {

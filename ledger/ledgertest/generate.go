@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// AnyBody draws a body of any kind that passes CheckBody, with values from the
-// whole range of every field.
+// AnyBody generates a random transaction body of any kind that passes CheckBody, with values from the whole
+// range of every field.
 func AnyBody(t *rapid.T, net *ledger.Network) ledger.Body {
 	b := ledger.Body{
 		Sender:     anyAddress(t, "sender"),
@@ -91,7 +91,7 @@ func anyOperation(t *rapid.T, sender crypto.Address) ledger.Operation {
 	return &ledger.ResumeAsset{Asset: anyAddress(t, "asset")}
 }
 
-// anySetKeys draws a valid set of keys for the sender.
+// anySetKeys generates a random, valid set of keys for the sender.
 func anySetKeys(t *rapid.T, sender crypto.Address) *ledger.SetKeys {
 	drawn := map[crypto.Address]uint32{}
 	for range rapid.IntRange(0, ledger.MaxAuthorityKeys).Draw(t, "keys") {
@@ -103,9 +103,8 @@ func anySetKeys(t *rapid.T, sender crypto.Address) *ledger.SetKeys {
 	return SetKeys(drawn, func(sum uint64) uint64 { return rapid.Uint64Range(1, sum).Draw(t, "threshold") })
 }
 
-// SetKeys returns the operation that sets keys with these weights. threshold
-// chooses the threshold from the sum of the weights. An empty map restores the
-// account's own key.
+// SetKeys returns the operation that sets keys with these weights. The callback computes the threshold from the
+// sum of the weights. An empty map restores the account's own key.
 func SetKeys(weights map[crypto.Address]uint32, threshold func(sum uint64) uint64) *ledger.SetKeys {
 	op := &ledger.SetKeys{}
 	var sum uint64
@@ -128,7 +127,7 @@ func anyAddress(t *rapid.T, label string) (a crypto.Address) {
 	return a
 }
 
-// AnyAmount draws an amount from 1 to 2^128 - 1 of any length in bytes.
+// AnyAmount generates a random amount from 1 to 2^128 - 1, covering every encoded length.
 func AnyAmount(t *rapid.T, label string) ledger.Amount {
 	b := rapid.SliceOfN(rapid.Byte(), 1, 16).Draw(t, label)
 	if b[0] == 0 {
@@ -141,8 +140,7 @@ func AnyAmount(t *rapid.T, label string) ledger.Amount {
 	return a
 }
 
-// AnyText draws text of at most maxBytes bytes, of which at least minBytes are
-// visible.
+// AnyText generates random text of at most maxBytes bytes, of which at least minBytes are visible.
 func AnyText(t *rapid.T, label string, minBytes, maxBytes int) string {
 	drawn := strings.ToValidUTF8(rapid.StringN(0, maxBytes, maxBytes).Draw(t, label), "?")
 	s := strings.Map(func(r rune) rune {

@@ -7,8 +7,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// anyRegulated draws an issuer's operation on its asset or a holder. It returns
-// nil for any other kind.
+// anyRegulated generates a random operation by which an issuer controls its asset or a holder. It returns nil
+// for any other kind.
 func anyRegulated(t *rapid.T, kind string, sender crypto.Address) ledger.Operation {
 	address := func(label string) crypto.Address { return anyAddress(t, label) }
 	reference := func() string { return AnyText(t, "reference", 0, ledger.MaxReferenceBytes) }
@@ -45,7 +45,7 @@ func anyRegulated(t *rapid.T, kind string, sender crypto.Address) ledger.Operati
 	return nil
 }
 
-// otherAddress draws an address that is not a.
+// otherAddress generates a random address that differs from the given one.
 func otherAddress(t *rapid.T, a crypto.Address) crypto.Address {
 	b := anyAddress(t, "to")
 	if a == b {

@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// anyPropose draws up to four actions of any kinds.
+// anyPropose generates a proposal with up to four random actions.
 func anyPropose(t *rapid.T) *ledger.Propose {
 	op := &ledger.Propose{
 		VotingPeriod: rapid.Uint64Range(ledger.MinVotingPeriod, ledger.MaxVotingPeriod).Draw(t, "votingPeriod"),
@@ -127,8 +127,8 @@ func anyNodes(t *rapid.T) (nodes ledger.NodeIDs) {
 	return nodes
 }
 
-// anyGovernance draws the governance operation with this name. It returns nil
-// for any other name.
+// anyGovernance generates a random governance operation of the named kind. It returns nil if the name is not
+// that of a governance operation.
 func anyGovernance(t *rapid.T, name string) ledger.Operation {
 	number := rapid.Uint64Range(1, ledger.MaxJSONInteger)
 	switch name {

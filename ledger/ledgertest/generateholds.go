@@ -18,7 +18,7 @@ func anyHold(t *rapid.T) ledger.Hold {
 	if rapid.Bool().Draw(t, "with arbiter") {
 		h.Arbiter = anyAddress(t, "arbiter")
 	}
-	// Make the three addresses distinct and non-zero through their last byte.
+	// Set the last byte of each of the hold's three addresses, so that they are distinct and non-zero.
 	h.From[19], h.To[19] = 1, 2
 	if !h.Arbiter.IsZero() {
 		h.Arbiter[19] = 3
@@ -26,7 +26,7 @@ func anyHold(t *rapid.T) ledger.Hold {
 	return h
 }
 
-// anySettle draws a settlement of 1 to 6 items; any of its lists may be empty.
+// anySettle generates a random settlement of 1 to 6 items; any of its lists may be empty.
 func anySettle(t *rapid.T) *ledger.Settle {
 	op := &ledger.Settle{}
 	for range rapid.IntRange(1, 6).Draw(t, "items") {

@@ -56,8 +56,8 @@ type modelProposal struct {
 	failed       int
 }
 
-// NewGovernModel builds a model from a genesis document. at returns an asset's
-// address by symbol.
+// NewGovernModel builds a model from a genesis document. The callback named `at` returns an asset's address by
+// symbol.
 func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *GovernModel {
 	w := governWorld{
 		members: map[crypto.Address]*councilMember{}, owners: map[ledger.ConsensusKey]crypto.Address{},
@@ -118,8 +118,8 @@ func (w *governWorld) clone() governWorld {
 	return c
 }
 
-// Block runs the next block and returns each operation's result code. It
-// assumes that the senders have signed.
+// Block runs the next block and returns each operation's result code. It assumes that each operation is
+// correctly signed.
 func (m *GovernModel) Block(time ledger.UnixTime, evidence []ledger.ConsensusKey, sent []Sent) (codes []ledger.Code) {
 	m.now, m.high = uint64(time), m.high+1
 	w := &m.world
@@ -221,7 +221,7 @@ func (w *governWorld) active() (n int) {
 	return n
 }
 
-// goal returns the power towards which a member's power moves.
+// goal returns the member's target voting power.
 func (m *councilMember) goal() *big.Int {
 	if m.status != "active" || m.roles&ledger.RoleValidator == 0 {
 		return new(big.Int)
@@ -229,8 +229,8 @@ func (m *councilMember) goal() *big.Int {
 	return new(big.Int).Set(m.target)
 }
 
-// punish removes all power from the key's owner, unless the power that the
-// other members will keep is less than 4.
+// punish removes all power from the key's owner, unless the other members would then have a total power of less
+// than 4.
 func (w *governWorld) punish(key ledger.ConsensusKey) {
 	owner, known := w.owners[key]
 	if !known {
@@ -253,9 +253,8 @@ func (w *governWorld) punish(key ledger.ConsensusKey) {
 	w.members[owner].power, w.members[owner].target = new(big.Int), new(big.Int)
 }
 
-// movePowers moves powers towards their goals, within a budget of less than a
-// third of the total. Increases come first, then decreases, each in order of
-// address.
+// movePowers moves powers towards their goals, changing less than a third of the total power in one block.
+// Increases come first, then decreases, each in order of address.
 func (w *governWorld) movePowers() {
 	total := new(big.Int)
 	for _, m := range w.members {

@@ -43,7 +43,7 @@ func (m *GovernModel) propose(sender crypto.Address, op *ledger.Propose) ledger.
 
 func (p *modelProposal) live() bool { return p.status == "open" || p.status == "waiting" }
 
-// find returns a live proposal that is not yet due.
+// find returns a proposal that is open or has passed, and is not yet due to expire or take effect.
 func (m *GovernModel) find(number uint64) (*modelProposal, ledger.Code) {
 	if number > uint64(len(m.world.proposals)) {
 		return nil, ledger.CodeUnknownProposal
@@ -94,8 +94,7 @@ func (m *GovernModel) withdraw(sender crypto.Address, op *ledger.WithdrawProposa
 
 func (m *GovernModel) end(p *modelProposal, status string) { p.status, p.due = status, m.now }
 
-// count returns the number of currently active members whose vote in box equals
-// said.
+// count returns the number of currently active members whose vote in the map `box` equals `said`.
 func (w *governWorld) count(box map[crypto.Address]bool, said bool) (n int) {
 	for a, choice := range box {
 		if choice == said && w.members[a].status == "active" {
@@ -105,7 +104,7 @@ func (w *governWorld) count(box map[crypto.Address]bool, said bool) (n int) {
 	return n
 }
 
-// above reports whether k is more than fraction of the active members.
+// above reports whether k votes exceed the given fraction of the active members.
 func (w *governWorld) above(k int, fraction *big.Rat) bool {
 	return big.NewRat(int64(k), int64(w.active())).Cmp(fraction) > 0
 }
@@ -152,8 +151,8 @@ func (m *GovernModel) decide(p *modelProposal) {
 	}
 }
 
-// decideOthers re-evaluates all live proposals, and repeats while an executed
-// proposal changes the set of voters or a threshold.
+// decideOthers recounts the votes on all unfinished proposals. It starts again whenever an executed proposal
+// changes the set of voters or a threshold.
 func (m *GovernModel) decideOthers() {
 	for m.world.unsettled {
 		m.world.unsettled = false
@@ -175,8 +174,8 @@ func (m *GovernModel) execute(p *modelProposal) {
 	p.code, p.failed = code, failed
 }
 
-// fallDue expires open proposals and executes waiting ones that are due, in
-// order of time and number.
+// fallDue handles the proposals that are due, in order of time and number. Open proposals expire, and passed
+// proposals are executed.
 func (m *GovernModel) fallDue() {
 	var due []*modelProposal
 	for _, p := range m.world.proposals {

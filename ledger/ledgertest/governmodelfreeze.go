@@ -9,13 +9,13 @@ import (
 // issuers can do so independently. Each party can lift only its own freeze or
 // pause.
 
-// councilAccount holds an account's sponsor, and who has frozen or closed it.
+// councilAccount records an account's sponsor, and who has frozen or closed the account.
 type councilAccount struct {
 	member                       crypto.Address // zero for none
 	byRegistrar, byVotes, closed bool
 }
 
-// councilAsset holds an asset's issuer, and who has paused or retired it.
+// councilAsset records an asset's issuer, and who has paused or retired the asset.
 type councilAsset struct {
 	issuer                     crypto.Address
 	byIssuer, byVotes, retired bool

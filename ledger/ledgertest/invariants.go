@@ -18,13 +18,13 @@ import (
 //     the events of the genesis and of all transactions produce (check);
 //   - each account counts its balances, and a closed one has none (checkPeople);
 //   - members, their powers, proposals, parameters and upgrades match the events
-//     exactly, every open proposal falls due once, and no consensus key has
+//     exactly, every open proposal is scheduled exactly once, and no consensus key has
 //     ever belonged to two members (checkGovernance);
 //   - powers change by less than a third per block and never all reach zero, and
 //     CometBFT receives exactly the changes (checkPowers);
 //   - no (sender, nonce) pair is spent twice (checkSpending);
 //   - nobody but the sender spends a sender's nonce: every transaction that
-//     spends one carries signatures that meet the sender's authority, and no
+//     spends a nonce carries signatures that meet the sender's authority, and no
 //     other account's window changes (checkSpending);
 //   - a nonce that was spent is never usable again (checkSpending);
 //   - applying a block changes neither the reader nor the transactions, and
@@ -60,8 +60,7 @@ func newBook() *book {
 	}
 }
 
-// record applies events to the book, after a round trip through their text
-// form.
+// record applies events to the reconstructed state, after converting each event to text and parsing it again.
 func (b *book) record(t testing.TB, events []ledger.Event) {
 	t.Helper()
 	for i := range events {
@@ -125,7 +124,8 @@ func (b *book) add(account, asset crypto.Address, amount ledger.Amount, sign int
 	b.balances[id].Add(b.balances[id], new(big.Int).Mul(bigOf(amount), big.NewInt(sign)))
 }
 
-// check compares the state with the book, and sums the balances.
+// check compares the state with the state reconstructed from events. It also checks that each asset's balances
+// sum to its supply.
 func (c *Chain) check(t testing.TB) {
 	t.Helper()
 	c.checkAccounts(t)
@@ -221,8 +221,8 @@ func (c *Chain) checkAsset(t testing.TB, address crypto.Address, value []byte, s
 	}
 }
 
-// checkRepeatable applies the block again, both as is and decoded afresh from
-// its bytes.
+// checkRepeatable checks that applying the block again gives the same result, both with the same transactions
+// and with copies decoded from their bytes.
 func (c *Chain) checkRepeatable(t testing.TB, block ledger.Block, first *ledger.BlockResult) {
 	t.Helper()
 	fresh := block
@@ -321,8 +321,8 @@ func (c *Chain) signedBySender(t testing.TB, tx *ledger.Tx, changed map[crypto.A
 	return total >= authority.Threshold
 }
 
-// checkWindow checks that the window marks exactly the nonces that blocks
-// spent, among those near the next nonce.
+// checkWindow examines the nonces near the account's next nonce. The window must mark each as spent if and only
+// if a block spent it.
 func (c *Chain) checkWindow(t testing.TB, account crypto.Address, w *ledger.Window) {
 	t.Helper()
 	spent := map[ledger.Nonce]bool{}

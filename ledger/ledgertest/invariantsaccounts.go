@@ -11,7 +11,7 @@ import (
 // bookAccount is an account as reconstructed from events, without its balances.
 type bookAccount struct {
 	member      crypto.Address
-	byRegistrar bool // frozen
+	byRegistrar bool // frozen by the registrar
 	byNetwork   bool
 	closed      bool
 	authority   ledger.Authority
@@ -86,7 +86,7 @@ func (b *book) enterAccount(t testing.TB, e ledger.Event) {
 	}
 }
 
-// checkPeople compares the accounts with the events, and counts their balances.
+// checkPeople checks that the accounts match the events, and that each account's balance count is correct.
 func (c *Chain) checkPeople(t testing.TB) {
 	t.Helper()
 	balances := map[crypto.Address]uint64{}

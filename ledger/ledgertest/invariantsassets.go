@@ -89,7 +89,7 @@ func (a *bookAsset) status() ledger.AssetStatus {
 	return ledger.AssetActive
 }
 
-// checkHolders compares the holders' records and the metadata with the book.
+// checkHolders checks that the holder records and the asset metadata match the events.
 func (c *Chain) checkHolders(t testing.TB) {
 	t.Helper()
 	told := 0

@@ -85,8 +85,7 @@ func (b *governBook) admit(t testing.TB, e *ledger.Event) {
 	}
 }
 
-// own assigns a consensus key to a member, and checks that it was never used
-// before.
+// own assigns a consensus key to a member, and checks that the key was never used before.
 func (b *governBook) own(t testing.TB, member crypto.Address, text string) {
 	t.Helper()
 	var k ledger.ConsensusKey
@@ -186,7 +185,7 @@ func setParameter(t testing.TB, p *ledger.Params, name string, value uint64) {
 	}
 }
 
-// checkGovernance compares the state with the book.
+// checkGovernance checks that the stored governance records match those reconstructed from events.
 func (c *Chain) checkGovernance(t testing.TB) {
 	t.Helper()
 	b := c.book.govern
@@ -247,7 +246,7 @@ func (c *Chain) checkMembers(t testing.TB, b *governBook) {
 	}
 }
 
-// targetPowerOf returns the power towards which a member's power moves.
+// targetPowerOf returns the member's target voting power.
 func targetPowerOf(m *ledger.Member) uint64 {
 	if m.Status == ledger.MemberActive && m.Roles.Has(ledger.RoleValidator) {
 		return m.Target
@@ -255,8 +254,8 @@ func targetPowerOf(m *ledger.Member) uint64 {
 	return 0
 }
 
-// checkMemberList checks that the stored list names every member, and is marked
-// if any power is still changing.
+// checkMemberList checks that the stored list names every member, and has its Moving flag set if any voting
+// power is still changing.
 func (c *Chain) checkMemberList(t testing.TB, b *governBook, moving uint64) {
 	t.Helper()
 	value, _ := c.State.Get([]byte(ledger.KeyMembers))
@@ -279,8 +278,8 @@ func (c *Chain) checkMemberList(t testing.TB, b *governBook, moving uint64) {
 	}
 }
 
-// checkProposals checks that each record matches the events, that the open
-// proposals are listed, and that each of those is scheduled exactly once.
+// checkProposals checks that each proposal record matches the events, and that each open proposal is listed and
+// is scheduled exactly once.
 func (c *Chain) checkProposals(t testing.TB, b *governBook) {
 	t.Helper()
 	entries := c.State.Under("proposal/")

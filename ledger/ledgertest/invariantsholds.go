@@ -14,7 +14,7 @@ import (
 //   - the holds are exactly those that events created and did not end, and the held
 //     part of each balance matches them;
 //   - the schedule lists each hold once, at its expiry, and no other holds;
-//   - accounts count their balances and holds, and assets their holds.
+//   - each account's balance and hold counters, and each asset's hold counter, are correct.
 
 func (b *book) enterHold(t testing.TB, e ledger.Event) {
 	t.Helper()

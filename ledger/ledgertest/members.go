@@ -11,23 +11,23 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// ConsensusKey returns the consensus key of the member called name. Its seed,
-// and so its private key, is a hash of the name.
+// ConsensusKey returns the consensus key of the named member. The private key is derived from a hash of the
+// name.
 func ConsensusKey(name string) ledger.ConsensusKey {
 	seed := crypto.Keccak256([]byte("ledgertest consensus key of " + name))
 	return ledger.ConsensusKey(ed25519.NewKeyFromSeed(seed[:]).Public().(ed25519.PublicKey))
 }
 
-// NodeID returns the node ID of the member called name.
+// NodeID returns the node ID of the named member.
 func NodeID(name string) (id ledger.NodeID) {
 	h := crypto.Keccak256([]byte("ledgertest node of " + name))
 	copy(id[:], h[:])
 	return id
 }
 
-// AddMember adds a founding member called name, whose admin account is
-// Address(name). A member with the validator role, which any member with power
-// needs, gets a consensus key. The account is added unless it exists.
+// AddMember adds a founding member with the given name, whose admin account is Address(name). A member with
+// voting power needs the validator role, and a member with that role gets a consensus key. The admin account is
+// added if it is missing.
 func AddMember(g *ledger.Genesis, name string, power uint64, roles ...string) {
 	admin := Address(name)
 	m := ledger.GenesisMember{Admin: admin, Name: name, Roles: roles, Power: power, NodeIDs: []ledger.NodeID{NodeID(name)}}
@@ -46,9 +46,8 @@ func AddMember(g *ledger.Genesis, name string, power uint64, roles ...string) {
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: admin, Member: admin})
 }
 
-// MemberGenesis returns Genesis with three members: "bank", a validator, issuer
-// and registrar; "desk", a registrar; and "watch", an auditor. The bank
-// sponsors the named accounts.
+// MemberGenesis returns Genesis with three members: "bank" (validator, issuer and registrar), "desk"
+// (registrar) and "watch" (auditor). The bank sponsors the named accounts.
 func MemberGenesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis {
 	g := Genesis(policy, names...)
 	for i := range g.Accounts {
@@ -60,7 +59,7 @@ func MemberGenesis(policy ledger.AccountPolicy, names ...string) *ledger.Genesis
 	return g
 }
 
-// FreezeByNetwork rewrites the account's record as a vote of the members would.
+// FreezeByNetwork edits the account's record directly, as if the members had voted to freeze the account.
 func (c *Chain) FreezeByNetwork(t testing.TB, a crypto.Address) {
 	t.Helper()
 	account, _ := c.Account(t, a)
@@ -72,7 +71,7 @@ func (c *Chain) FreezeByNetwork(t testing.TB, a crypto.Address) {
 	c.book.accountNamed(t, a).byNetwork = true
 }
 
-// SetMemberStatus rewrites the member's record as a vote of the members would.
+// SetMemberStatus edits the member's record directly, as if the members had voted for the new status.
 func (c *Chain) SetMemberStatus(t testing.TB, member crypto.Address, status ledger.MemberStatus) {
 	t.Helper()
 	rewrite(t, c.State, ledger.KeyMember(member), 1, uint64(status))

@@ -32,8 +32,7 @@ type Model struct {
 	world world
 }
 
-// world is the state that is rolled back, except for the nonce, if a
-// transaction is refused.
+// world is the state that is rolled back if a transaction is refused. The nonce stays spent.
 type world struct {
 	accounts map[crypto.Address]*modelAccount
 	assets   map[crypto.Address]*modelAsset
@@ -215,10 +214,10 @@ func (m *Model) includable(time uint64, r *Request) ledger.Code {
 			return ledger.CodeSignatureOrder
 		}
 	}
-	return m.judgeSignatures(time, r, needed)
+	return m.checkSignatures(time, r, needed)
 }
 
-func (m *Model) judgeSignatures(time uint64, r *Request, needed []crypto.Address) ledger.Code {
+func (m *Model) checkSignatures(time uint64, r *Request, needed []crypto.Address) ledger.Code {
 	if !m.allAuthorised(needed, r.Signers) {
 		return ledger.CodeUnauthorized
 	}
@@ -244,8 +243,8 @@ func (m *Model) judgeSignatures(time uint64, r *Request, needed []crypto.Address
 	return ledger.Applied
 }
 
-// usable checks a nonce: it must be unspent, with n < next + 1024 and n + 4096
-// ≥ next.
+// usable checks that nonce n is unspent and within the window around the account's next nonce: next - 4096 ≤ n
+// < next + 1024.
 func (a *modelAccount) usable(n uint64) ledger.Code {
 	next := new(big.Int)
 	for spent := range a.spent {

@@ -231,3 +231,21 @@ func (p *play) ethereum(rt *rapid.T, sender string, nonce ledger.Nonce) (Request
 	b := ledger.Body{Sender: Address(sender), Nonce: nonce, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 	return Request{Envelope: envelope, Body: b, Signers: []crypto.Address{Address(sender)}}, tx
 }
+
+// Model implements every operation except those that GovernModel implements.
+func TestModelHasEveryOperation(t *testing.T) {
+	governance := []ledger.Kind{ledger.KindPropose, ledger.KindCastVote, ledger.KindWithdrawProposal, ledger.KindRotateValidatorKey, ledger.KindSetNodes}
+	for _, kind := range ledger.Kinds() {
+		if slices.Contains(governance, kind) {
+			continue
+		}
+		func() {
+			defer func() {
+				if p := recover(); p != nil {
+					t.Errorf("%s: %v", kind, p)
+				}
+			}()
+			NewModel(Genesis(ledger.PolicyOpen, "alice")).apply(&ledger.Body{Sender: Address("alice"), Op: ledger.NewOperation(kind)})
+		}()
+	}
+}

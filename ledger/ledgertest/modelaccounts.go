@@ -37,8 +37,7 @@ func (m *Model) SetMemberStatus(member crypto.Address, status ledger.MemberStatu
 // barred reports whether the account may neither act nor receive.
 func (a *modelAccount) barred() bool { return a.frozen || a.frozenByNetwork || a.closed }
 
-// acts reports whether the account is not barred and its member, if any, is
-// active.
+// acts reports whether the account is neither frozen nor closed, and its member, if any, is active.
 func (m *Model) acts(a *modelAccount) bool {
 	if a.barred() {
 		return false
@@ -107,8 +106,7 @@ func (m *Model) admit(sender, address crypto.Address) ledger.Code {
 	return ledger.Applied
 }
 
-// ownAccount returns the account if the registrar may freeze and close it, and
-// it is not already closed.
+// ownAccount returns the account if it is not closed and the registrar may freeze or close it.
 func (m *Model) ownAccount(sender, address crypto.Address) (*modelAccount, ledger.Code) {
 	if code := m.registrar(sender); code != ledger.Applied {
 		return nil, code

@@ -34,9 +34,8 @@ func (m *Model) regulated(g *ledger.Genesis, bySymbol map[string]crypto.Address)
 	}
 }
 
-// mayIssue reports whether an account may be an issuer. Under the admitted
-// policy, if the network has members, it must belong to an active member with
-// the issuer role.
+// mayIssue reports whether an account may be an issuer. Under PolicyAdmitted, if the network has members, the
+// account must be sponsored by an active member with the issuer role.
 func (m *Model) mayIssue(a crypto.Address) bool {
 	member := m.world.members[m.world.accounts[a].member]
 	return m.Open || len(m.world.members) == 0 || member != nil && member.status == ledger.MemberActive && member.roles["issuer"]
@@ -62,8 +61,7 @@ func (a *modelAsset) stands() ledger.Code {
 	return ledger.Applied
 }
 
-// receiveAsset is like receive, but also checks that the account may hold the
-// asset.
+// receiveAsset is like Model.receive, but also checks that the account may hold the asset.
 func (m *Model) receiveAsset(asset, to crypto.Address) ledger.Code {
 	if code := m.receive(to); code != ledger.Applied {
 		return code
@@ -94,8 +92,7 @@ func (m *Model) spend(from, asset crypto.Address, amount *big.Int) ledger.Code {
 	return ledger.Applied
 }
 
-// regulate applies an issuer's operation on its asset; known is false for any
-// other operation.
+// regulate applies an issuer's operation on its asset. The `known` result is false for any other operation.
 func (m *Model) regulate(b *ledger.Body) (code ledger.Code, known bool) {
 	switch op := b.Op.(type) {
 	case *ledger.RetireAsset:
@@ -142,7 +139,7 @@ func flip(b *bool, to bool, already ledger.Code) ledger.Code {
 	return ledger.Applied
 }
 
-// say checks the issuer's rights and applies change to a holder's controls.
+// The `say` method checks the issuer's rights, and then calls `change` on a holder's controls.
 func (m *Model) say(sender, asset, account crypto.Address, flag uint32, lacking ledger.Code, change func(*modelHolder) ledger.Code) ledger.Code {
 	a, code := m.issuedBy(sender, asset)
 	switch {

@@ -169,7 +169,7 @@ func (m *Model) settle(b *ledger.Body, op *ledger.Settle) ledger.Code {
 	return ledger.Applied
 }
 
-// heldBy returns the total held by all of the payer's holds in the same asset.
+// heldBy returns the total amount of all holds that have the same payer and asset as h.
 func (w *world) heldBy(h *modelHold) *big.Int {
 	id := [2]crypto.Address{h.from, h.asset}
 	if w.held[id] == nil {

@@ -55,7 +55,7 @@ import (
 // address of that asset, and [NAME:NONCE] is the address of the asset that NAME
 // would create with NONCE.
 //
-// If update is set, the outputs are rewritten instead of compared.
+// If `update` is true, the expected outputs in the files are overwritten instead of checked.
 func RunScenarios(t *testing.T, dir string, update bool) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.txt"))
 	if err != nil || len(files) == 0 {

@@ -66,8 +66,8 @@ func (s *scenario) transaction(line string) scenarioTx {
 	return one
 }
 
-// signers returns the keys listed in by=, or else those of the sender and the
-// other required signers.
+// signers returns the keys listed in the `by=` option. Without that option, it returns the keys of the sender
+// and the other required signers.
 func (s *scenario) signers(sender string, body *ledger.Body, options map[string]string) (keys []*crypto.PrivateKey) {
 	names := []string{sender}
 	if by, ok := options["by"]; ok {

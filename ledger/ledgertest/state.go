@@ -13,7 +13,7 @@ import (
 // ledger.Reader.
 type State struct{ values ledger.MapState }
 
-// NewState returns a state that holds changes.
+// NewState returns a state that is initialised with the given changes.
 func NewState(changes []ledger.Change) *State {
 	s := &State{}
 	s.Write(changes)

@@ -8,7 +8,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// typedMessage has the fields of every operation's message.
+// typedMessage is the JSON form of an EIP-712 message. It combines the fields of all operation types.
 type typedMessage struct {
 	Sender     crypto.Address `json:"sender"`
 	Nonce      string         `json:"nonce"`
@@ -49,8 +49,7 @@ type typedLeg struct {
 	Reference string         `json:"reference"`
 }
 
-// ParseTypedData parses the JSON typed data that a wallet displays back into a
-// body.
+// ParseTypedData reconstructs a body from the JSON typed data that a wallet displays.
 func ParseTypedData(data []byte) (b ledger.Body, err error) {
 	var doc struct {
 		PrimaryType string          `json:"primaryType"`

@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// typedGovernance has the fields of the governance messages. Actions stay
+// typedGovernance combines the fields of the EIP-712 messages of all governance operations. Actions stay
 // grouped by kind until their order is known.
 type typedGovernance struct {
 	Proposal     string   `json:"proposal"`
@@ -25,7 +25,7 @@ type typedGovernance struct {
 	arrays map[string][]typedAction // keyed by action name
 }
 
-// typedAction has the fields of every action.
+// typedAction combines the EIP-712 fields of all types of proposal action.
 type typedAction struct {
 	Admin        crypto.Address `json:"admin"`
 	Name         string         `json:"name"`
@@ -74,8 +74,8 @@ func parseTypedGovernance(primary string, message json.RawMessage) (op ledger.Op
 	return nil, fmt.Errorf("typed data of unknown type %q", primary)
 }
 
-// actions rebuilds the action list, taking the next action of each kind that
-// order names.
+// actions rebuilds the action list. For each kind listed in the message's `order` field, it takes the next
+// action of that kind.
 func (m *typedGovernance) actions(message json.RawMessage) (ledger.ActionList, error) {
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(message, &all); err != nil {

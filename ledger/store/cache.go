@@ -11,10 +11,9 @@ import (
 const (
 	cacheShards = 64 // a power of two
 
-	// Values lie in slabs of at most this size, so that an offset has 16 bits.
-	// Larger entries are not cached.
+	// Slab offsets have 16 bits. Entries larger than a slab are not cached.
 	maxSlabBytes = 64 << 10
-	// A shard has fewer slabs than 16 bits can number.
+	// Slab numbers must fit in 16 bits.
 	maxShardSlabs = 1 << 15
 	minSlabBytes  = 256
 
@@ -23,37 +22,31 @@ const (
 	absent      = 1<<32 - 1 // the value length of a key known to be absent
 )
 
-// cache holds recent values of the table, absence included, as of the last
-// write that was completed.
+// cache holds recently used values of the state table as of the last completed write. It also records which
+// keys are absent.
 //
-// Keys and values lie in slabs: memory without pointers, written once, given up
-// whole, the oldest first, when the cache is full. So a value handed out stays
-// as it is for as long as anybody keeps it, nothing is allocated to read it,
-// and the garbage collector sees a few thousand objects instead of millions.
-// With go-ethereum's common/lru in its place, under the same locks and bound, a
-// block costs half as much again: 14 to 18 µs of processor time a transfer became
-// 19 to 31 (five runs each, by turns, among 200,000 accounts; what ran is
+// Entries are stored in append-only, pointer-free slabs, and the oldest slab is evicted when
+// the cache is full. A returned value therefore never changes, reads do not allocate, and the
+// garbage collector sees thousands of objects instead of millions. With go-ethereum's
+// common/lru, a transfer took 19 to 31 µs of CPU time instead of 14 to 18 (200,000 accounts;
 // go test ./ledger/store -run xxx -bench Block).
 //
 // # Staleness
 //
-// An entry is put by the committer, after the batch is written, and by readers
-// who missed and read the disk. A reader may be slow: it reads the disk, a
-// commit follows, and its value is old when it comes to put it. So a reader
-// notes the epoch before it reads the disk, and fill, under the shard's lock,
-// takes the value only while the epoch is still the same. The committer first
-// raises the epoch and then puts its values, under the same locks. Either fill
-// came first, and the committer's value replaces it; or it comes after the
-// epoch was raised, and is turned away. A reader that notes the raised epoch
-// reads a disk that has the batch.
+// Entries are added by the committer after its write, and by readers after a cache miss. A slow reader could
+// add a value that a commit has since replaced. To prevent this, a reader notes the epoch (a commit counter)
+// before reading the disk, and cache.fill accepts the value only if the epoch is unchanged. The committer
+// advances the epoch and then adds its values. Readers and the committer hold the shard's lock while adding a
+// value, so a stale fill is either overwritten or rejected. A reader that sees the new epoch also sees the new
+// batch on disk.
 type cache struct {
 	seed       maphash.Seed
 	epoch      atomic.Uint64
-	prefetched atomic.Uint64 // what prefetch read, so that it is not left out as useless
+	prefetched atomic.Uint64 // keeps the compiler from removing prefetch's reads
 	shards     [cacheShards]cacheShard
 }
 
-// cacheShard is the part of the cache for some of the hashes.
+// cacheShard holds the entries for a subset of the key hashes.
 type cacheShard struct {
 	mu sync.RWMutex // guards all that follows
 
@@ -77,12 +70,13 @@ func newCache(limitBytes int64) *cache {
 	return c
 }
 
-// hash is the hash of a key that the other methods want.
+// hash returns the key hash that the other methods take.
 func (c *cache) hash(key []byte) uint64 { return maphash.Bytes(c.seed, key) }
 
 func (c *cache) shard(hash uint64) *cacheShard { return &c.shards[hash%cacheShards] }
 
-// get returns a key's value, nil when it is absent, and whether the cache knows.
+// get returns a key's cached value, and whether the cache has an entry for the key. The value is nil if the
+// entry records that the key is absent from the state.
 func (c *cache) get(hash uint64, key []byte) (value []byte, known bool) {
 	sh := c.shard(hash)
 	sh.mu.RLock()
@@ -98,8 +92,7 @@ func (c *cache) get(hash uint64, key []byte) (value []byte, known bool) {
 	return v, true
 }
 
-// fill puts what a reader found on the disk, unless a commit has come between
-// since the reader noted the epoch.
+// fill caches a value read from disk, unless a commit has happened since the caller noted the given epoch.
 func (c *cache) fill(epoch, hash uint64, key, value []byte) {
 	sh := c.shard(hash)
 	sh.mu.Lock()
@@ -109,7 +102,7 @@ func (c *cache) fill(epoch, hash uint64, key, value []byte) {
 	}
 }
 
-// put puts what the committer wrote. raise comes before.
+// put caches a committed value. The committer must call nextEpoch first.
 func (c *cache) put(hash uint64, key, value []byte) {
 	sh := c.shard(hash)
 	sh.mu.Lock()
@@ -117,17 +110,18 @@ func (c *cache) put(hash uint64, key, value []byte) {
 	sh.put(c, hash, key, value)
 }
 
-// raise begins a new epoch: the batch is written.
-func (c *cache) raise() { c.epoch.Add(1) }
+// nextEpoch is called after a batch is written. It prevents readers from caching values that they began to read
+// before the write.
+func (c *cache) nextEpoch() { c.epoch.Add(1) }
 
-// entry reads what lies at a place.
+// entry returns the entry at the given location, which consists of a slab number and an offset.
 func (sh *cacheShard) entry(place uint32) (key, value []byte) {
 	slab := sh.slabs[uint16(place>>16)-sh.first]
 	key, value, _ = cutEntry(slab[uint16(place):])
 	return key, value
 }
 
-// cutEntry takes the first entry off a slab. The value's capacity ends with it.
+// cutEntry splits the first entry off a slab. The value has no spare capacity.
 func cutEntry(slab []byte) (key, value, rest []byte) {
 	keyEnd := entryHeader + int(binary.LittleEndian.Uint16(slab))
 	size := binary.LittleEndian.Uint32(slab[2:])
@@ -139,8 +133,7 @@ func cutEntry(slab []byte) (key, value, rest []byte) {
 	return key, slab[keyEnd:end:end], slab[end:]
 }
 
-// put appends an entry and lets the index point to it. An entry that is too
-// large leaves its key unknown.
+// put appends and indexes an entry. If the entry is too large, put evicts the key instead.
 func (sh *cacheShard) put(c *cache, hash uint64, key, value []byte) {
 	size := entryHeader + len(key) + len(value)
 	if size > sh.slabBytes || len(key) >= 1<<16 {
@@ -170,7 +163,7 @@ func (sh *cacheShard) sizeBytes() int {
 	return len(sh.slabs)*sh.slabBytes + sh.index.sizeBytes()
 }
 
-// drop gives up the oldest slab.
+// drop evicts the oldest slab.
 func (sh *cacheShard) drop(c *cache) {
 	slab := sh.slabs[0]
 	for rest := slab; len(rest) > 0; {
@@ -187,8 +180,7 @@ func (sh *cacheShard) drop(c *cache) {
 	sh.first++
 }
 
-// hasRoom reports whether the cache is less than half full, so that filling it
-// ahead of use displaces nothing.
+// hasRoom reports whether the shard is less than half full, so that preloading evicts nothing.
 func (c *cache) hasRoom(hash uint64) bool {
 	sh := c.shard(hash)
 	sh.mu.RLock()

@@ -7,19 +7,17 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Commit makes the staged changes the state at height h, with block time t. h
-// is Height() + 1, or anything from 1 for the first commit. When it returns nil
-// the state survives power loss and st is used up.
+// Commit makes the staged changes the state at height h, with block time t. h must be Height() + 1, or any
+// positive height for the first commit. On success the state survives power loss and st cannot be used again.
 //
-// A stage that is not on the latest height is ErrStale, one that was committed
-// or discarded ErrClosed; a failure while the batch is put together comes back
-// as it is. After these the store goes on at its old height. A failed write is
-// ErrUnusable, then and from every later call: nobody knows whether it
-// persisted, and only opening the store again tells.
+// Commit returns ErrStale if st was not staged on the latest height, and ErrClosed if st was already committed
+// or discarded. After these errors, or a failure to build the batch, the store remains usable at its old
+// height. After a failed write, the failing call and all later calls return ErrUnusable, because only reopening
+// the store shows whether the write persisted.
 func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	p := s.past.Load()
+	p := s.history.Load()
 	if p.failed != nil {
 		return p.failed
 	}
@@ -42,8 +40,8 @@ func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 	return nil
 }
 
-// admit checks that st may become height h, and takes it.
-func (s *Store) admit(p *past, h ledger.Height, st *Staged) error {
+// admit checks that the staged changes can be committed at height h, and reserves them for this commit.
+func (s *Store) admit(p *history, h ledger.Height, st *Staged) error {
 	if st == nil || st.store != s {
 		return ErrStale
 	}
@@ -61,8 +59,8 @@ func (s *Store) admit(p *past, h ledger.Height, st *Staged) error {
 	return nil
 }
 
-// finishBatch adds to the changes what else belongs to the commit.
-func finishBatch(p *past, next head, plan *plan) error {
+// finishBatch adds the undo, root and head records to the batch, and deletes expired history.
+func finishBatch(p *history, next head, plan *plan) error {
 	type op struct{ key, value []byte }
 	ops := []op{
 		{heightKey(diskUndo, next.height), plan.undo.raw},
@@ -82,50 +80,45 @@ func finishBatch(p *past, next head, plan *plan) error {
 	return nil
 }
 
-// write is the commit point: one synced batch that holds the changes of the
-// table, the undo record, the root, the head record, and the deletion of what
-// leaves the history. Nothing else that this package writes matters.
+// write is the commit point. One synced batch holds the table's changes, the undo record, the
+// root, the head record and the deletion of expired history.
 //
-// A crash before the batch is in pebble's log leaves the old height. So does
-// one while it is being written: pebble's log ends before a batch that is not
-// whole. CometBFT then replays the block, and the same changes are staged and
-// committed again.
+// A crash before or during the write leaves the old height, because pebble discards an incomplete
+// batch in its log. CometBFT then replays the block, which commits the same changes again.
 //
-// A crash after the sync leaves the new height: the head record names it, its
-// root is checked against the table at opening, and CometBFT, told the height
-// by Info, does not replay the block. Between the two, when the batch is in
-// the log and not yet synced, either may be found, as whole.
+// A crash after the sync leaves the new height. Open checks its root against the table, and
+// CometBFT learns the height from Info and does not replay the block. A crash between the write
+// and the sync leaves either height, intact.
 //
-// All that follows the write happens in memory: the cache, the tree and the
-// published height. A crash there loses nothing that opening does not make
-// again from the disk.
+// Later steps only update memory: the cache, the tree and the published height. Open rebuilds
+// them from disk.
 //
-// An error from the write says neither that the batch will be found at the next
-// opening nor that it will not; so the store refuses to go on.
-func (s *Store) write(p *past, r *record, st *Staged) error {
+// After a write error, the batch may or may not have persisted, so the store becomes unusable.
+func (s *Store) write(p *history, r *record, st *Staged) error {
 	// Readers must have the undo record before the table can change: see View.
 	pending := p.with(r)
-	s.past.Store(pending)
+	s.history.Store(pending)
 	if err := st.plan.batch.WriteSync(); err != nil {
 		return s.fail(pending, fmt.Errorf("store %s: write height %d: %w: %w", s.dir, r.height, ErrUnusable, err))
 	}
 	if err := s.tree.Commit(st.tree, uint64(r.height)); err != nil {
-		// Only the tree's owner stages on it, and st was on its head.
-		return s.fail(pending, fmt.Errorf("store %s: height %d is written, but its tree is not kept: %w: %w", s.dir, r.height, ErrUnusable, err))
+		// This should not happen: only this store uses the tree, and st was staged on the tree's latest
+		// version.
+		return s.fail(pending, fmt.Errorf("store %s: height %d is written, but its Merkle tree could not be updated: %w: %w", s.dir, r.height, ErrUnusable, err))
 	}
 	return nil
 }
 
-// fail makes err the answer to every later call.
-func (s *Store) fail(p *past, err error) error {
-	s.past.Store(&past{head: p.head, records: p.records, failed: err})
+// fail marks the store as unusable, so that its methods return err from now on.
+func (s *Store) fail(p *history, err error) error {
+	s.history.Store(&history{head: p.head, records: p.records, failed: err})
 	return err
 }
 
-// publish lets readers see what was written as the latest height. The cache
-// comes first: once the height is published, its values are what is right.
-func (s *Store) publish(p *past, next head, r *record, plan *plan) {
-	s.cache.raise()
+// publish makes the written height visible to readers. It updates the cache first, so that
+// readers of the new height never see old values.
+func (s *Store) publish(p *history, next head, r *record, plan *plan) {
+	s.cache.nextEpoch()
 	for i, c := range plan.changes {
 		s.cache.put(plan.hashes[i], c.Key, c.Value)
 	}
@@ -133,18 +126,18 @@ func (s *Store) publish(p *past, next head, r *record, plan *plan) {
 	if len(records) > HistoryHeights {
 		records = records[len(records)-HistoryHeights:]
 	}
-	latest := &past{head: next, records: records}
-	s.past.Store(latest)
+	latest := &history{head: next, records: records}
+	s.history.Store(latest)
 	s.undos.add(r)
 	s.undos.forget(latest.oldest() - 1)
 	s.tree.Prune(s.provableFrom(latest, r.committed))
 }
 
-// provableFrom is the first height that stays provable after a commit.
-func (s *Store) provableFrom(p *past, now time.Time) uint64 {
+// provableFrom returns the lowest height for which proofs remain available after a commit.
+func (s *Store) provableFrom(p *history, now time.Time) uint64 {
 	from := len(p.records) - min(s.o.ProvableHeights, len(p.records))
 	for from > 0 && now.Sub(p.records[from].committed) <= s.o.ProvablePeriod {
-		from-- // it was the latest within the period, until the next one came
+		from-- // the height below was still the latest at some time within ProvablePeriod
 	}
 	return uint64(p.records[from].height)
 }

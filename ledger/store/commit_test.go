@@ -65,8 +65,8 @@ func TestStageRefuses(t *testing.T) {
 		want    string
 		is      error
 	}{
-		"descending":     {[]ledger.Change{set("b", "1"), set("a", "1")}, "do not ascend", nil},
-		"the same twice": {[]ledger.Change{set("b", "1"), del("b")}, "do not ascend", nil},
+		"descending":     {[]ledger.Change{set("b", "1"), set("a", "1")}, "not in ascending order", nil},
+		"the same twice": {[]ledger.Change{set("b", "1"), del("b")}, "not in ascending order", nil},
 		"empty key":      {[]ledger.Change{set("", "1")}, "key length", smt.ErrKeyLength},
 		"long key":       {[]ledger.Change{set(strings.Repeat("k", smt.MaxKeyLength+1), "1")}, "key length", smt.ErrKeyLength},
 		"empty value":    {[]ledger.Change{{Key: []byte("b"), Value: []byte{}}}, "value is empty", smt.ErrEmptyValue},

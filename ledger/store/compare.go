@@ -11,14 +11,14 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-// Copy is a store that is only read, and may be damaged: see Compare.
+// Copy is a read-only store that may be damaged. See Compare.
 type Copy struct {
 	dir  string
 	db   dbm.DB
 	head head
 }
 
-// OpenCopy opens the store in dir, which nobody may have open, and changes nothing there.
+// OpenCopy opens the store in dir without modifying it. No other process may have it open.
 func OpenCopy(dir string) (*Copy, error) {
 	db, err := pebbledb.OpenReadOnly(dbName, dir)
 	if err != nil {
@@ -26,7 +26,7 @@ func OpenCopy(dir string) (*Copy, error) {
 	}
 	raw, err := db.Get([]byte{diskHead})
 	if err == nil && raw == nil {
-		err = errors.New("it has no state")
+		err = errors.New("the store has no committed state")
 	}
 	var h head
 	if err == nil {
@@ -38,17 +38,17 @@ func OpenCopy(dir string) (*Copy, error) {
 	return &Copy{dir, db, h}, nil
 }
 
-// Height is the latest one.
+// Height returns the latest height.
 func (c *Copy) Height() ledger.Height { return c.head.height }
 
-// Close ends the reading.
+// Close closes the database.
 func (c *Copy) Close() error { return c.db.Close() }
 
-// Compare reads all that c has, and compares it with s, which is at the same height. It returns
-// what differs first, or "". What only one of them has of earlier heights is no difference.
+// Compare compares all records of c with those of s, which must be at the same height. It describes the first
+// difference, or returns "". It ignores history records for heights that only one of the stores retains.
 func (s *Store) Compare(c *Copy) (difference string, err error) {
 	if !s.inUse.TryRLock() {
-		return "", s.past.Load().failed
+		return "", s.history.Load().failed
 	}
 	defer s.inUse.RUnlock()
 	ours, err := s.db.Iterator(nil, nil)
@@ -64,13 +64,13 @@ func (s *Store) Compare(c *Copy) (difference string, err error) {
 	for difference == "" && (ours.Valid() || theirs.Valid()) {
 		difference = compareNext(ours, theirs)
 	}
-	if err := theirs.Error(); err != nil { // which has ended the walk
+	if err := theirs.Error(); err != nil { // a read error ends the iteration early
 		return "", fmt.Errorf("read store %s: %w", c.dir, err)
 	}
 	return difference, ours.Error()
 }
 
-// compareNext compares the lowest key at which one of two walks stands, and goes on.
+// compareNext compares the iterators at the lower of their current keys, and advances past that key.
 func compareNext(ours, theirs dbm.Iterator) (difference string) {
 	order := 0
 	switch {
@@ -91,9 +91,9 @@ func compareNext(ours, theirs dbm.Iterator) (difference string) {
 	case order < 0 && !past:
 		difference = fmt.Sprintf("it lacks the key %q", key[1:])
 	case order > 0 && !past:
-		difference = fmt.Sprintf("it has the key %q with %x, and should not", key[1:], theirs.Value())
+		difference = fmt.Sprintf("it has the unexpected key %q with value %x", key[1:], theirs.Value())
 	case order == 0 && key[0] == diskUndo && (len(ours.Value()) == 0 || len(theirs.Value()) == 0):
-		// The state that a store was restored with has none.
+		// A store restored from a snapshot has an empty undo record at that height.
 	case order == 0 && !bytes.Equal(ours.Value(), theirs.Value()):
 		difference = fmt.Sprintf("its key %q has %x, and should have %x", key[1:], theirs.Value(), ours.Value())
 		if past || key[0] == diskHead {

@@ -74,7 +74,7 @@ func TestCompareKeys(t *testing.T) {
 	commitNext(t, s, []ledger.Change{set("a", "1"), set("b", "2"), set("c", "3")})
 	for want, change := range map[string]ledger.Change{
 		`lacks the key "b"`:                  del("b"),
-		`has the key "bb" with`:              set("bb", "1"),
+		`has the unexpected key "bb" with`:   set("bb", "1"),
 		`key "c" has 34, and should have 33`: set("c", "4"),
 	} {
 		dir := t.TempDir()

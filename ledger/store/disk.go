@@ -9,21 +9,17 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The format of the store. Its directory has two entries: lock, an empty file on
-// which the process that has the store open holds a lock (flock), and state.db, a
-// pebble database. In that the first byte of a key says what it is, and no other
-// keys are in use:
+// The on-disk format. The directory contains an empty file named `lock`, which the owning process locks with
+// flock, and the pebble database `state.db`. The first byte of each key gives its kind:
 //
 //	b ‖ height     the undo record of that height (type undo)
 //	h              the head record (type head)
 //	r ‖ height     the root at that height, 32 bytes
 //	t ‖ state key  the state's latest value, which is never empty
 //
-// Heights have 8 bytes, big-endian. There is an r and a b for each of the last
-// HistoryHeights heights, fewer in a younger chain; they are consecutive, and the
-// last one is the head's. Undo records, which can be megabytes long, stand first:
-// whatever follows one in the database's blocks is read with it, and behind the
-// table they would make every search that ends at the table's end slow.
+// Heights are 8 bytes, big-endian. Each of the last HistoryHeights heights, up to the head, has a root (r) and
+// an undo record (b). Undo records can be megabytes long, so their prefix is chosen to sort first. If they
+// followed the state table, they would slow down every seek that reaches the table's end.
 //
 // An example: height 1 sets a and b to 1; height 2 sets a to 2 and m to 1, and
 // deletes b; height 3 sets b to 3. Then the table has a = 2, b = 3, m = 1, and the
@@ -33,17 +29,15 @@ import (
 //	62 0000000000000002 → 01 61 02 31    01 62 02 31    01 6d 00
 //	62 0000000000000003 → 01 62 00
 //
-// testdata/format.golden has this example whole. Validators may keep their state
-// differently: it is no part of consensus.
+// testdata/format.golden contains the complete example. The format is not part of consensus.
 const (
 	diskHead  = 'h' // the head record: what was committed last
 	diskRoot  = 'r' // ‖ height as 8 bytes, big-endian: the root at that height
 	diskTable = 't' // ‖ state key: the latest value
-	diskUndo  = 'b' // ‖ height as 8 bytes, big-endian: the undo record, what was before
+	diskUndo  = 'b' // ‖ height as 8 bytes, big-endian: the undo record
 )
 
-// formatVersion is the version of the format that this program writes. It
-// reads no other. In version 1 undo records stood behind the table.
+// formatVersion is the only format that this release reads and writes.
 const formatVersion = 2
 
 const (
@@ -54,15 +48,15 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// head is what was committed last.
+// head describes the most recently committed height.
 type head struct {
 	height ledger.Height
 	time   ledger.UnixTime
 	root   [32]byte
 }
 
-// encode returns the head record: magic (8), format version (4), height (8),
-// time (8), root (32), CRC-32C of all before (4); integers big-endian.
+// encode returns the head record: magic (8), format version (4), height (8), time (8), root (32), CRC-32C
+// of the preceding bytes (4). Sizes are in bytes, and integers are big-endian.
 func (h *head) encode() []byte {
 	out := make([]byte, 0, headBytes)
 	out = append(out, headMagic...)
@@ -73,19 +67,19 @@ func (h *head) encode() []byte {
 	return binary.BigEndian.AppendUint32(out, crc32.Checksum(out, crcTable))
 }
 
-// decodeHead reads a head record. The magic and the version stand first in
-// every version, so that a newer format is told from a damaged one.
+// decodeHead decodes a head record. Every version starts with the magic and the version number,
+// so that a newer format can be distinguished from corruption.
 func decodeHead(raw []byte) (head, error) {
 	const versionAt, heightAt, timeAt, rootAt, crcAt = 8, 12, 20, 28, 60
 	if len(raw) < heightAt || string(raw[:versionAt]) != headMagic {
-		return head{}, errors.New("the head record is not one of ours: the directory is damaged, or belongs to another program")
+		return head{}, errors.New("the head record is not recognised: the directory is damaged, or belongs to another program")
 	}
 	if v := binary.BigEndian.Uint32(raw[versionAt:]); v > formatVersion {
-		return head{}, fmt.Errorf("it is written in format %d and this program knows format %d: use a newer tally", v, formatVersion)
+		return head{}, fmt.Errorf("it uses format %d, but this release supports format %d: use a newer tally", v, formatVersion)
 	} else if v == 0 {
-		return head{}, errors.New("the head record names format 0, which never was: the directory is damaged")
+		return head{}, errors.New("the head record has the invalid format 0: the directory is damaged")
 	} else if v != formatVersion {
-		return head{}, fmt.Errorf("it is written in format %d, by an earlier version, and this program knows format %d: move the directory away, and the node makes it anew from the blocks", v, formatVersion)
+		return head{}, fmt.Errorf("it uses the obsolete format %d, but this release supports format %d: %s", v, formatVersion, remedy)
 	}
 	if len(raw) != headBytes || crc32.Checksum(raw[:crcAt], crcTable) != binary.BigEndian.Uint32(raw[crcAt:]) {
 		return head{}, errors.New("the head record fails its checksum: the directory is damaged")
@@ -112,15 +106,15 @@ func tableKey(key []byte) []byte {
 	return append(append(out, diskTable), key...)
 }
 
-// tableRange is the part of the database that holds the state keys with the
-// prefix which are strictly above after. It is empty when start >= end.
+// tableRange returns the database key range of the state keys that start with prefix and are greater than
+// `after`. The range is empty if start >= end.
 func tableRange(prefix, after []byte) (start, end []byte) {
 	start = tableKey(prefix)
 	if after != nil && string(after) >= string(prefix) {
 		start = append(tableKey(after), 0)
 	}
 	end = tableKey(prefix)
-	for i := len(end) - 1; ; i-- { // the table's own byte is below 0xff
+	for i := len(end) - 1; ; i-- { // terminates because the first byte, diskTable, is below 0xff
 		if end[i] < 0xff {
 			end[i]++
 			return start, end[:i+1]

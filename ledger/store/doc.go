@@ -1,30 +1,24 @@
-// Package store keeps the committed state of the ledger: a flat table of keys
-// and values on disk, and over it the tree whose root is the application's
-// hash.
+// Package store persists the ledger's committed state: a flat key-value table on disk, and a
+// Merkle tree over it whose root is the AppHash.
 //
-// # What it is trusted with
+// # Durability
 //
-// The table is the only durable truth about the state. A commit that was
-// answered without error survives power loss; a commit that was not leaves
-// either the old state or the new one, whole. The tree (package smt) is derived
-// from the table, held in memory, made again at opening and checked against the
-// committed root. Losing the directory loses nothing that the chain's blocks
-// cannot give again.
+// The table is the only durable copy of the state. A successful commit survives power loss, and
+// any other commit leaves either the old or the new state intact. The tree (package smt) is held
+// in memory. Open rebuilds it from the table and checks it against the committed root. A lost
+// directory can be rebuilt from the chain's blocks.
 //
-// # Heights
+// # History
 //
-// Each commit makes one height. The table holds the latest, and beside it lies,
-// for each of the last HistoryHeights heights, an undo record: the old values
-// of the keys that the height changed. A View reads the state as of its own
-// height by looking at the table first and at the undo records above its height
-// second; see View. So reading never waits for a commit, nor a commit for a
-// reader: both only take locks that are held for some instructions.
+// Each commit adds one height. The table holds the latest state, and each of the last
+// HistoryHeights heights has an undo record with the old values of the keys that it changed.
+// A View reads an earlier state by combining the table with undo records. Reads and commits
+// never wait for each other, except for very brief locks.
 //
 // # The commit point
 //
-// Commit writes the changes, the undo record, the root and the head record as
-// one synced batch. That write is the only commit point. What can go wrong
-// before and after it is written down there.
+// Commit writes the changes, undo record, root and head record in one synced batch. The comment
+// on Store.write describes each crash window.
 //
 // # Use
 //
@@ -33,7 +27,6 @@
 //	staged, err := s.Stage(result.Changes) // staged.Root() is the next root
 //	err = s.Commit(block.Height, block.Time, staged)
 //
-// Only one process may have a store open. The package starts no goroutine that
-// outlives a call, writes no log, and knows nothing of what keys and values
-// mean. disk.go has its format.
+// Only one process may have a store open. The package does not log, interpret keys or values, or
+// start goroutines that outlive a call. disk.go specifies the format.
 package store

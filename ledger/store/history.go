@@ -10,61 +10,60 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// past is what is known of the latest height and those before it. It is
-// immutable: a commit replaces it twice, before and after its write.
-type past struct {
+// history describes the latest height and the retained heights before it. A history value is immutable. Each
+// commit publishes a new history before writing to disk, and another after the write.
+type history struct {
 	head head
 
-	// records are those of consecutive heights, ascending. Between a commit's
-	// two replacements the last one belongs to the height above head.
+	// records holds consecutive heights in ascending order. During a commit's write, the last
+	// record is for the height above head.
 	records []*record
 
-	failed error // not nil: what every later call answers
+	failed error // if not nil, every later call returns it
 	closed bool
 }
 
-// record is what is kept of one height in the history.
+// record is the history entry of one height.
 type record struct {
 	height    ledger.Height
 	root      [32]byte
 	committed time.Time // zero for heights from before the store was opened
 
-	// body is the undo record, or nil while it is only on disk. keys tells
-	// which it changed; nil until the body was seen.
+	// The `body` field is the undo record, or nil while that record is only on disk. The `keys` field is a
+	// Bloom filter of the changed keys, or nil until `body` is first loaded.
 	body atomic.Pointer[undo]
 	keys atomic.Pointer[filter]
 
 	loading sync.Mutex // held while the body is read from disk
 }
 
-// oldest is the first height that can be read. Needs a record.
-func (p *past) oldest() ledger.Height { return p.records[0].height }
+// oldest returns the lowest readable height. The history must have at least one record.
+func (p *history) oldest() ledger.Height { return p.records[0].height }
 
-// record returns the record of a height that is held.
-func (p *past) record(h ledger.Height) *record { return p.records[h-p.oldest()] }
+// record returns the record of a retained height.
+func (p *history) record(h ledger.Height) *record { return p.records[h-p.oldest()] }
 
-// above returns the records above a height that is held, ascending.
-func (p *past) above(h ledger.Height) []*record { return p.records[h+1-p.oldest():] }
+// above returns the records above a retained height, in ascending order.
+func (p *history) above(h ledger.Height) []*record { return p.records[h+1-p.oldest():] }
 
-// with returns p with one more record, still without its height.
-func (p *past) with(r *record) *past {
-	return &past{head: p.head, records: append(slices.Clip(p.records), r)}
+// with returns a copy of p with r appended. The head is unchanged.
+func (p *history) with(r *record) *history {
+	return &history{head: p.head, records: append(slices.Clip(p.records), r)}
 }
 
-// undoMemory bounds the memory of undo records: the last ones committed or read
-// from disk stay, the others are read again when needed.
+// undoMemory bounds the memory used by undo records. It keeps the most recently committed or
+// loaded records; others are reread from disk when needed.
 type undoMemory struct {
 	mu    sync.Mutex
 	limit int       // bytes
-	used  int       // bytes; mu
-	queue []*record // those with a body, oldest first; mu
+	used  int       // bytes; guarded by mu
+	queue []*record // records whose body is in memory, oldest first; guarded by mu
 }
 
 // undoMemoryBytes is the limit of a store's undoMemory.
 const undoMemoryBytes = 64 << 20
 
-// add counts a record whose body was just set and is on disk. The newest stays
-// whatever its size.
+// add tracks a persisted record whose body was just set. The newest record is never evicted.
 func (m *undoMemory) add(r *record) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -90,8 +89,7 @@ func (m *undoMemory) forget(h ledger.Height) {
 	})
 }
 
-// undoOf returns a record's undo, from memory or from disk. It answers nil when
-// the record has left the history meanwhile.
+// undoOf returns r's undo record from memory or disk, or nil if a commit has deleted the record as expired.
 func (s *Store) undoOf(r *record) (*undo, error) {
 	if u := r.body.Load(); u != nil {
 		return u, nil
@@ -102,7 +100,7 @@ func (s *Store) undoOf(r *record) (*undo, error) {
 		return u, nil
 	}
 	if !s.inUse.TryRLock() {
-		return nil, s.past.Load().failed
+		return nil, s.history.Load().failed
 	}
 	raw, err := s.db.Get(heightKey(diskUndo, r.height))
 	s.inUse.RUnlock()
@@ -124,17 +122,17 @@ func (s *Store) undoOf(r *record) (*undo, error) {
 	return u, nil
 }
 
-// missing says whether it is an error that a record has no bytes on disk. It is
-// not when a commit is deleting it, or has.
+// missing returns an error reporting that an undo record is not on disk. It returns nil if the record may have
+// expired and been deleted by a commit.
 func (s *Store) missing(r *record) error {
-	p := s.past.Load()
+	p := s.history.Load()
 	if len(p.records) > HistoryHeights || r.height < p.oldest() {
 		return nil
 	}
 	return fmt.Errorf("store %s: the undo record of height %d is missing: the directory is damaged", s.dir, r.height)
 }
 
-// filterOf makes the filter of an undo's keys.
+// filterOf builds a Bloom filter of an undo record's keys.
 func (s *Store) filterOf(u *undo) *filter {
 	f := newFilter(len(u.at))
 	for i := range u.at {

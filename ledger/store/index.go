@@ -1,14 +1,14 @@
 package store
 
-// index finds the place of an entry of a cache shard by its key's hash. It is a
-// table of words with linear probing: one look at memory for most lookups, and
-// nothing for the garbage collector to follow. The zero index is empty.
+// index maps a key's hash to the entry's place (slab number and offset) in a cache shard. It is a
+// pointer-free hash table with linear probing, so most lookups need one memory access. The zero value is
+// empty.
 //
-// A word has, from the top, a bit that says it is in use, 31 bits of the hash
-// (the tag), and the place. Keys with the same tag, about one pair among fifty
-// thousand keys of a shard, take each other's word: the caller compares keys.
+// Starting at the most significant bit, each word holds an in-use bit, 31 bits of the hash (the tag) and
+// the place. Keys with the same tag overwrite each other (about one pair per 50,000 keys in a shard), so
+// the caller must compare keys.
 type index struct {
-	words []uint64 // a power of two of them, or none
+	words []uint64 // the length is zero or a power of two
 	used  int
 }
 
@@ -17,17 +17,16 @@ const (
 	indexMinWords = 16
 )
 
-// tagOf is the part of a hash that a word has, where the word has it. Other
-// bits choose the shard.
+// tagOf returns the upper 32 bits of the index word for hash. The low bits of hash select the shard.
 func tagOf(hash uint64) uint64 { return hash>>33<<32 | indexUsed }
 
-// home is where the search for a tag begins.
+// home returns the slot at which the search for a word's tag begins.
 func (x *index) home(word uint64) int { return int(word>>32) & (len(x.words) - 1) }
 
 func (x *index) next(i int) int { return (i + 1) & (len(x.words) - 1) }
 
-// find returns where the word with the tag of hash is, or would be. There is
-// always an unused word, unless there are none at all.
+// find returns the slot that holds the tag of hash, or the free slot where that tag belongs. The table must
+// have at least one slot.
 func (x *index) find(hash uint64) (i int, found bool) {
 	tag := tagOf(hash)
 	for i = x.home(tag); x.words[i] != 0; i = x.next(i) {
@@ -38,7 +37,7 @@ func (x *index) find(hash uint64) (i int, found bool) {
 	return i, false
 }
 
-// get returns the place of a hash.
+// get returns the location of the cache entry that has the given key hash.
 func (x *index) get(hash uint64) (place uint32, found bool) {
 	if x.used == 0 {
 		return 0, false
@@ -55,7 +54,7 @@ func (x *index) peek(hash uint64) uint64 {
 	return x.words[x.home(tagOf(hash))]
 }
 
-// set lets a hash have a place.
+// set records the location of the cache entry that has the given key hash.
 func (x *index) set(hash uint64, place uint32) {
 	if 4*(x.used+1) > 3*len(x.words) {
 		x.grow()
@@ -92,7 +91,7 @@ func (x *index) remove(hash uint64) {
 		return
 	}
 	x.used--
-	// Words after the hole move up into it, unless their search begins behind it.
+	// Fill the gap by moving later entries back. Skip any entry whose probe sequence starts after the gap.
 	for i := x.next(hole); x.words[i] != 0; i = x.next(i) {
 		mask := len(x.words) - 1
 		if (i-x.home(x.words[i]))&mask >= (i-hole)&mask {
@@ -103,5 +102,5 @@ func (x *index) remove(hash uint64) {
 	x.words[hole] = 0
 }
 
-// sizeBytes is the memory that x takes.
+// sizeBytes returns the memory used by x.
 func (x *index) sizeBytes() int { return 8 * len(x.words) }

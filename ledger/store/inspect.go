@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-// Inspect calls read with the latest committed state in dir. It is meant for diagnostics: it
-// changes nothing, takes no lock and does not verify the state against its root. It can fail if
-// a process opens the store meanwhile.
+// Inspect calls the `read` callback with the latest committed state in dir. It is meant for diagnostics: it
+// changes nothing, takes no lock and does not verify the state against its root. It can fail if a process opens
+// the store meanwhile.
 func Inspect(dir string, read func(ledger.Reader) error) error {
 	return pebbledb.Inspect(dbName, dir, func(db *pebbledb.DB) error { return read(rawTable{db}) })
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// load reads what the database holds.
+// load reads the head and history, rebuilds the tree and verifies its root.
 func (s *Store) load() error {
 	raw, err := s.db.Get([]byte{diskHead})
 	if err != nil {
@@ -28,7 +28,7 @@ func (s *Store) load() error {
 	if err != nil {
 		return fmt.Errorf("height %d: %w", h.height, err)
 	}
-	s.past.Store(&past{head: h, records: records})
+	s.history.Store(&history{head: h, records: records})
 	if s.tree, err = s.rebuild(h.height); err != nil {
 		return fmt.Errorf("height %d: %w: %s", h.height, err, remedy)
 	}
@@ -46,13 +46,13 @@ func (s *Store) checkNoData() error {
 	}
 	defer it.Close()
 	if it.Valid() {
-		return fmt.Errorf("the database has the key %q, but no head record: it is damaged, or belongs to another program: %s", it.Key(), remedy)
+		return fmt.Errorf("the database has the key %q, but no head record: the database is damaged, or belongs to another program: %s", it.Key(), remedy)
 	}
 	return it.Error()
 }
 
-// loadRecords reads the roots of the history and checks that nothing is missing
-// up to the latest height. The undo records are read when they are needed.
+// loadRecords reads the retained state roots and checks that no height is missing, up to the latest. The undo
+// records are read when they are needed.
 func (s *Store) loadRecords(h head) ([]*record, error) {
 	it, err := s.db.Iterator([]byte{diskRoot}, []byte{diskRoot + 1})
 	if err != nil {
@@ -83,7 +83,7 @@ func (s *Store) loadRecords(h head) ([]*record, error) {
 // decodeRecord reads a root record.
 func decodeRecord(key, value []byte) (*record, error) {
 	if len(key) != 1+8 || len(value) != rootBytes {
-		return nil, fmt.Errorf("the root record %x: %x is damaged", key, value)
+		return nil, fmt.Errorf("the root record with key %x and value %x is damaged", key, value)
 	}
 	r := &record{height: ledger.Height(binary.BigEndian.Uint64(key[1:]))}
 	copy(r.root[:], value)
@@ -95,13 +95,13 @@ func (s *Store) checkRecords(h head, records []*record) error {
 	n := len(records)
 	switch {
 	case h.height == 0:
-		return nil // checkNoData has seen that there are none
+		return nil // checkNoData found the database empty
 	case n == 0:
-		return fmt.Errorf("history: the roots are missing: %s", remedy)
+		return fmt.Errorf("history: all state roots are missing: %s", remedy)
 	case n > HistoryHeights:
-		return fmt.Errorf("history: %d roots, where at most %d are kept: the directory is damaged: %s", n, HistoryHeights, remedy)
+		return fmt.Errorf("history: found %d roots, but at most %d are kept: the directory is damaged: %s", n, HistoryHeights, remedy)
 	case records[n-1].height != h.height || records[n-1].root != h.root:
-		return fmt.Errorf("history: its newest is height %d with the root %x, but the head record has the root %x: the directory is damaged: %s", records[n-1].height, records[n-1].root, h.root, remedy)
+		return fmt.Errorf("history: the newest entry is height %d with the root %x, but the head record has the root %x: the directory is damaged: %s", records[n-1].height, records[n-1].root, h.root, remedy)
 	}
 	return nil
 }
@@ -109,11 +109,10 @@ func (s *Store) checkRecords(h head, records []*record) error {
 // row is a key of the table with its value.
 type row struct{ key, value []byte }
 
-// rowsAtOnce is how many rows pass from the reader to the tree together.
-const rowsAtOnce = 1024
+// chunkRows is the number of rows per batch that the table reader sends to the tree builder.
+const chunkRows = 1024
 
-// rebuild makes the tree from the table. One goroutine reads ahead while the
-// tree hashes. What it reads is put in the cache as long as there is room.
+// rebuild builds the tree from the table, while a separate goroutine reads the next rows.
 func (s *Store) rebuild(h ledger.Height) (*smt.Tree, error) {
 	chunks, stop := make(chan []row, 4), make(chan struct{})
 	var readErr error // set before chunks is closed
@@ -131,7 +130,7 @@ func (s *Store) rebuild(h ledger.Height) (*smt.Tree, error) {
 	return tree, nil
 }
 
-// readTable sends the rows of the table, ascending by key, until stopped.
+// readTable sends the state table's rows in ascending key order. It returns early if `stop` is closed.
 func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 	it, err := s.db.Iterator([]byte{diskTable}, []byte{diskTable + 1})
 	if err != nil {
@@ -139,8 +138,8 @@ func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 	}
 	defer it.Close()
 	for it.Valid() {
-		chunk := make([]row, 0, rowsAtOnce)
-		for ; it.Valid() && len(chunk) < rowsAtOnce; it.Next() {
+		chunk := make([]row, 0, chunkRows)
+		for ; it.Valid() && len(chunk) < chunkRows; it.Next() {
 			chunk = append(chunk, row{it.Key()[1:], it.Value()})
 		}
 		select {
@@ -152,7 +151,8 @@ func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 	return it.Error()
 }
 
-// stream yields the rows that come in.
+// stream yields the rows received from the channel, and preloads them into the cache while the cache has spare
+// capacity.
 func (s *Store) stream(chunks <-chan []row) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for chunk := range chunks {

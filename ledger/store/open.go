@@ -13,23 +13,23 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-// The names in a store's directory.
+// Names of the files in a store's directory.
 const (
 	lockName = "lock"
 	dbName   = "state" // cosmos-db's suffix is added
 )
 
-// memoryBufferBytes is what a store in memory collects before it merges it with the rest.
+// memoryBufferBytes is the memtable size of an in-memory store.
 const memoryBufferBytes = 4 << 20
 
-// remedy is what an operator can always do about a damaged store.
-const remedy = "move the directory away and let the node build the state again from its blocks"
+// remedy is the advice in errors about a damaged store.
+const remedy = "move the directory aside and start the node, which rebuilds the state from its blocks"
 
-// openPebble opens the database of a store. Its batches are atomic, its
-// WriteSync syncs, and its iterators see one moment.
+// openPebble opens a store's database. The store relies on its atomic batches, durable
+// WriteSync and snapshot iterators.
 func openPebble(dir string, bufferBytes int64) (db dbm.DB, err error) {
 	defer func() {
-		// Pebble checks its files as it opens them, and panics at some damage.
+		// Pebble panics on some kinds of corruption.
 		if r := recover(); r != nil {
 			db, err = nil, fmt.Errorf("pebble cannot read its files: %v", r)
 		}
@@ -37,14 +37,12 @@ func openPebble(dir string, bufferBytes int64) (db dbm.DB, err error) {
 	return pebbledb.Open(dbName, dir, bufferBytes)
 }
 
-// Open opens the store in dir, and makes it if dir is absent or empty. It reads
-// the whole table to make the tree, which is the time it takes: some microseconds
-// a key.
+// Open opens the store in dir, creating it if dir is missing or empty. It reads the whole table
+// to build the tree, which takes a few microseconds per key.
 //
-// It returns ErrLocked when a process has the store open, this one included;
-// and otherwise an error that says what is wrong and what to do: dir is not a
-// store, is damaged, is of a newer format, or its table does not have the root
-// that was committed. It changes nothing then.
+// It returns ErrLocked if any process, including this one, has the store open. It also fails,
+// without changing anything, if dir is not a store, is damaged, has another format, or does not
+// match its committed root.
 func Open(dir string, o Options) (*Store, error) {
 	s, err := open(dir, o.withDefaults())
 	if err != nil {
@@ -80,8 +78,7 @@ func open(dir string, o Options) (*Store, error) {
 	return s, nil
 }
 
-// OpenInMemory makes a store that is gone once it is closed, for who runs blocks again and keeps
-// nothing of them. It holds all values in memory, beside the tree.
+// OpenInMemory creates a temporary store that holds all values in memory, for replaying blocks.
 func OpenInMemory(o Options) (*Store, error) {
 	o = o.withDefaults()
 	s := &Store{dir: "in memory", o: o, lock: flock.New(""), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
@@ -98,15 +95,15 @@ func OpenInMemory(o Options) (*Store, error) {
 func lockDir(dir string) (*flock.Flock, error) {
 	lock := flock.New(filepath.Join(dir, lockName))
 	if locked, err := lock.TryLock(); err != nil {
-		return nil, fmt.Errorf("lock it: %w", err)
+		return nil, fmt.Errorf("lock the directory: %w", err)
 	} else if !locked {
-		return nil, fmt.Errorf("%w: stop that one first, or use another directory", ErrLocked)
+		return nil, fmt.Errorf("%w: stop that process first, or use another directory", ErrLocked)
 	}
 	return lock, nil
 }
 
-// Lock keeps every process from opening the store in dir, which must exist, until unlock
-// is called. It returns ErrLocked where one has it open.
+// Lock prevents any process from opening the store in dir, which must exist, until the returned function is
+// called. It returns ErrLocked if the store is open.
 func Lock(dir string) (unlock func() error, err error) {
 	lock, err := lockDir(dir)
 	if err != nil {
@@ -115,9 +112,9 @@ func Lock(dir string) (unlock func() error, err error) {
 	return lock.Unlock, nil
 }
 
-// checkNames looks at the directory before anything is written into it.
-// Pebble would take a directory whose CURRENT file is missing for a new one. It
-// makes that file before any that has data.
+// checkNames checks the file names in the directory before anything is written there. Pebble creates its
+// CURRENT file before any data file, so data without CURRENT means damage. Pebble itself would treat such a
+// database as new.
 func checkNames(dir string) error {
 	db := filepath.Join(dir, dbName+dbm.DBFileSuffix)
 	entries, err := os.ReadDir(db)
@@ -136,12 +133,12 @@ func checkNames(dir string) error {
 		data = data || extension == ".sst" || extension == ".log"
 	}
 	if data {
-		return fmt.Errorf("%s has data but no file CURRENT, so a part of it is missing: %s", db, remedy)
+		return fmt.Errorf("%s has data but its CURRENT file is missing: %s", db, remedy)
 	}
-	return nil // its making was interrupted
+	return nil // creation of the database was interrupted
 }
 
-// checkEmpty refuses a directory that has things in it, but no store.
+// checkEmpty rejects a directory that contains anything except the lock file.
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -149,7 +146,7 @@ func checkEmpty(dir string) error {
 	}
 	for _, e := range entries {
 		if e.Name() != lockName {
-			return fmt.Errorf("it is not a store, and not empty: it has %q; name an empty directory, or one that does not exist", e.Name())
+			return fmt.Errorf("the directory is not a store and is not empty: it contains %q; use an empty or new directory", e.Name())
 		}
 	}
 	return nil

@@ -105,24 +105,24 @@ func TestOpenRefusesDamage(t *testing.T) {
 	}{
 		"newer format":       {head(version(3)), []string{"format 3", "format 2", "newer tally"}},
 		"newer, longer":      {head(func(raw []byte) []byte { return append(version(7)(raw), "more"...) }), []string{"format 7", "newer tally"}},
-		"earlier format":     {head(version(1)), []string{"format 1", "earlier version", "format 2"}},
+		"earlier format":     {head(version(1)), []string{"format 1", "obsolete", "format 2"}},
 		"format 0":           {head(version(0)), []string{"format 0", "damaged"}},
-		"another magic":      {head(func(raw []byte) []byte { raw[0] = 'x'; return raw }), []string{"not one of ours"}},
-		"short head":         {head(func(raw []byte) []byte { return raw[:11] }), []string{"not one of ours"}},
+		"another magic":      {head(func(raw []byte) []byte { raw[0] = 'x'; return raw }), []string{"not recognised"}},
+		"short head":         {head(func(raw []byte) []byte { return raw[:11] }), []string{"not recognised"}},
 		"head cut off":       {head(func(raw []byte) []byte { return raw[:60] }), []string{"checksum"}},
 		"head of height 0":   {head(func(raw []byte) []byte { return resum(raw, 12, make([]byte, 8)) }), []string{"height 0"}},
-		"head without roots": {head(func(raw []byte) []byte { return resum(raw, 19, []byte{9}) }), []string{"height 9", "newest is height 3"}},
+		"head without roots": {head(func(raw []byte) []byte { return resum(raw, 19, []byte{9}) }), []string{"height 9", "newest entry is height 3"}},
 		"head, other root":   {head(func(raw []byte) []byte { return resum(raw, 28, []byte{1, 2, 3}) }), []string{"height 3", "010203"}},
 		"no head":            {func(db dbm.DB) error { return db.DeleteSync([]byte{diskHead}) }, []string{"no head record"}},
 		"another program's": {func(db dbm.DB) error {
 			return errors.Join(db.DeleteSync([]byte{diskHead}), db.SetSync([]byte("A"), []byte("1")))
 		}, []string{`"A"`, "another program"}},
-		"value changed":     {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte("9")) }, []string{"height 3", "root", "table is damaged", "move the directory away"}},
+		"value changed":     {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte("9")) }, []string{"height 3", "root", "table is damaged", "move the directory aside"}},
 		"key missing":       {func(db dbm.DB) error { return db.DeleteSync([]byte("ta")) }, []string{"height 3", "table is damaged"}},
 		"key too many":      {func(db dbm.DB) error { return db.SetSync([]byte("tc"), []byte("9")) }, []string{"height 3", "table is damaged"}},
 		"empty value":       {func(db dbm.DB) error { return db.SetSync([]byte("ta"), []byte{}) }, []string{"height 3", "empty"}},
 		"root missing":      {func(db dbm.DB) error { return db.DeleteSync(heightKey(diskRoot, 2)) }, []string{"height 3", "root of height 2 is missing"}},
-		"newest root gone":  {func(db dbm.DB) error { return db.DeleteSync(root3) }, []string{"newest is height 2"}},
+		"newest root gone":  {func(db dbm.DB) error { return db.DeleteSync(root3) }, []string{"newest entry is height 2"}},
 		"root changed":      {func(db dbm.DB) error { return db.SetSync(root3, make([]byte, 32)) }, []string{"height 3", "head record has the root"}},
 		"root cut off":      {func(db dbm.DB) error { return db.SetSync(root3, make([]byte, 31)) }, []string{"root record"}},
 		"all roots missing": {deleteRoots, []string{"roots are missing"}},
@@ -275,8 +275,8 @@ func TestOpenRefusesForeignDirectories(t *testing.T) {
 	}{
 		"somebody's files": {[]string{"photo.jpg"}, "photo.jpg"},
 		"another database": {[]string{"CURRENT", "000001.sst"}, "not a store"},
-		"no CURRENT":       {[]string{"state.db/000004.sst", "state.db/MANIFEST-000001"}, "no file CURRENT"},
-		"log, no CURRENT":  {[]string{"state.db/000004.log"}, "no file CURRENT"},
+		"no CURRENT":       {[]string{"state.db/000004.sst", "state.db/MANIFEST-000001"}, "CURRENT file is missing"},
+		"log, no CURRENT":  {[]string{"state.db/000004.log"}, "CURRENT file is missing"},
 		"CURRENT alone":    {[]string{"state.db/CURRENT"}, "database"},
 	} {
 		t.Run(name, func(t *testing.T) {

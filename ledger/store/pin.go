@@ -9,26 +9,24 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Pinned is the state as it was when Pin was called. Unlike a View it does not leave
-// the history, however long it is read.
+// Pinned is the state at the time Pin was called. Unlike a View, it never expires.
 type Pinned struct {
 	store *Store
 	head  head
 	rows  dbm.Iterator
 }
 
-// Pin holds the latest state, to be read once from its first key to its last while
-// commits go on. It waits for the commit at work. Somebody must close it: the store's
-// Close waits for that.
+// Pin captures the latest state for one sequential read, while commits continue. It waits for a
+// commit in progress. The caller must close the result, or Store.Close blocks.
 func (s *Store) Pin() (*Pinned, error) {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	p := s.past.Load()
+	p := s.history.Load()
 	if p.failed != nil {
 		return nil, p.failed
 	}
-	s.inUse.RLock()                                                      // at once: Close needs commitMu first
-	rows, err := s.db.Iterator([]byte{diskTable}, []byte{diskTable + 1}) // pebble's iterators see one moment
+	s.inUse.RLock()                                                      // cannot block: Close takes commitMu first
+	rows, err := s.db.Iterator([]byte{diskTable}, []byte{diskTable + 1}) // an iterator reads a snapshot
 	if err != nil {
 		s.inUse.RUnlock()
 		return nil, fmt.Errorf("store %s: pin height %d: %w", s.dir, p.head.height, err)
@@ -36,7 +34,7 @@ func (s *Store) Pin() (*Pinned, error) {
 	return &Pinned{s, p.head, rows}, nil
 }
 
-// Height, Time and Root are those of the state that is held.
+// Height is the height of the pinned state.
 func (p *Pinned) Height() ledger.Height { return p.head.height }
 
 // Time is the block time of Height.
@@ -45,9 +43,9 @@ func (p *Pinned) Time() ledger.UnixTime { return p.head.time }
 // Root is the root at Height.
 func (p *Pinned) Root() [32]byte { return p.head.root }
 
-// Rows yields the keys that were not yielded before, ascending, with their values. Both hold until
-// the next ones are asked for: copies of a large state would be garbage that commits wait for. Err
-// says whether the end was one.
+// Rows yields the remaining keys and values in ascending order. Each key and value is valid only until the next
+// iteration. Rows does not copy them, because garbage-collecting the copies would slow commits. Check Err
+// afterwards.
 func (p *Pinned) Rows() iter.Seq2[[]byte, []byte] {
 	row := func() (key, value []byte) { return p.rows.Key(), p.rows.Value() }
 	if direct, is := p.rows.(interface{ Row() (key, value []byte) }); is {
@@ -62,7 +60,7 @@ func (p *Pinned) Rows() iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// Err is why Rows ended early, or nil.
+// Err returns the error that ended Rows early, if any.
 func (p *Pinned) Err() error {
 	if err := p.rows.Error(); err != nil {
 		return fmt.Errorf("store %s: read height %d: %w", p.store.dir, p.head.height, err)
@@ -70,7 +68,7 @@ func (p *Pinned) Err() error {
 	return nil
 }
 
-// Close lets the state go.
+// Close releases the pinned state.
 func (p *Pinned) Close() error {
 	defer p.store.inUse.RUnlock()
 	return p.rows.Close()

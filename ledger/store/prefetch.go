@@ -2,18 +2,15 @@ package store
 
 import "math/bits"
 
-// A state's records are far more than the processor's cache holds, and a
-// lookup waits for memory twice: for the word of the index, and for the entry
-// to which it leads. Reads that do not depend on each other are served
-// together, so looking up many keys at once waits about twice in all. That is
-// all this file does; without it the results are the same.
+// The state is far larger than the CPU cache, so each lookup stalls on memory twice: for the index
+// word and for the entry. The CPU overlaps independent reads, so a batch of lookups stalls only
+// about twice in total. This file is only an optimisation and does not affect results.
 
 // prefetchKeys is how many keys are looked up at once.
 const prefetchKeys = 64
 
-// Warm implements ledger.Warmer: it reads from the cache what Get needs of the
-// keys, so that they are close by then. It does not read the disk. Cost: a
-// fraction of Get's for each key.
+// Warm implements ledger.Warmer. It loads the keys' cache entries into the CPU cache, at a
+// fraction of the cost of Get. It does not read the disk.
 func (v *View) Warm(keys [][]byte) {
 	for len(keys) > 0 {
 		n := min(len(keys), prefetchKeys)
@@ -25,13 +22,12 @@ func (v *View) Warm(keys [][]byte) {
 // prefetch looks up at most prefetchKeys keys.
 func (c *cache) prefetch(keys [][]byte) {
 	var hashes [prefetchKeys]uint64
-	shards := uint64(0) // a bit for each that is needed
+	shards := uint64(0) // one bit for each shard that must be locked
 	for i, key := range keys {
 		hashes[i] = c.hash(key)
 		shards |= 1 << (hashes[i] % cacheShards)
 	}
-	// A lock is a fence: no read passes it. So all locks come first, in the
-	// order of the shards, as anybody must who takes several.
+	// Locking is a memory barrier, so take all locks before reading. Shard order prevents deadlock.
 	for rest := shards; rest != 0; rest &= rest - 1 {
 		c.shards[bits.TrailingZeros64(rest)].mu.RLock()
 	}
@@ -41,8 +37,8 @@ func (c *cache) prefetch(keys [][]byte) {
 	}
 }
 
-// touch reads the words of the index, and then the entries. The shards are
-// locked. The sum is of no use but that the reads are needed for it.
+// touch reads the index words and then the entries. The caller must lock the shards. The returned sum exists
+// only to keep the compiler from removing the reads.
 func (c *cache) touch(hashes []uint64) (sum uint64) {
 	for _, hash := range hashes {
 		sum += c.shard(hash).index.peek(hash)
@@ -56,9 +52,9 @@ func (c *cache) touch(hashes []uint64) (sum uint64) {
 	return sum
 }
 
-// touch reads an entry where it begins and where most entries end.
+// touch reads the first two cache lines of an entry, which cover most entries.
 func (sh *cacheShard) touch(place uint32) uint64 {
-	const apart = 64 // the bytes that processors read at once
+	const apart = 64 // the size of a CPU cache line
 	slab := sh.slabs[uint16(place>>16)-sh.first]
 	at := int(uint16(place))
 	return uint64(slab[at]) + uint64(slab[min(at+apart, len(slab)-1)])

@@ -10,14 +10,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Prove returns the value of key at height h with a proof of it, or a nil value
-// with a proof of its absence. smt.Verify checks both against RootAt(h), and so
-// does any ics23 library with its SmtSpec.
+// Prove returns the value of key at height h with a proof of it, or a nil value with a proof of its absence.
+// Either proof can be checked against RootAt(h) with smt.Verify, or with any ics23 library using SmtSpec.
 //
-// Heights that can be proved are those that Options say, of the heights
-// committed since the store was opened and the one it was opened at. Others are
-// ErrNotProvable while they can be read, and then ErrUnknownHeight. A state
-// without keys is smt.ErrEmptyTree; its root is 32 zero bytes.
+// Options determine which heights are provable. Heights before the one at which the store was opened are never
+// provable. Prove returns ErrNotProvable for a height that is readable but not provable, ErrUnknownHeight for
+// an unreadable height, and smt.ErrEmptyTree for an empty state, whose root is 32 zero bytes.
 func (s *Store) Prove(h ledger.Height, key []byte) (value []byte, proof *ics23.CommitmentProof, err error) {
 	v, err := s.At(h)
 	if err != nil {

@@ -11,16 +11,15 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Checkpoint makes the directory dir, which must be empty or absent, a store with the state of
-// now, while commits go on.
+// Checkpoint copies the current state to dir while commits continue. If dir already exists, it must be empty.
 func (s *Store) Checkpoint(dir string) error {
 	if !s.inUse.TryRLock() {
-		return s.past.Load().failed
+		return s.history.Load().failed
 	}
 	defer s.inUse.RUnlock()
 	db, can := s.db.(interface{ Checkpoint(dir string) error })
 	if !can {
-		return fmt.Errorf("store %s: its database %T makes no checkpoints", s.dir, s.db)
+		return fmt.Errorf("store %s: its database %T does not support checkpoints", s.dir, s.db)
 	}
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
@@ -32,10 +31,9 @@ func (s *Store) Checkpoint(dir string) error {
 	return nil
 }
 
-// Rollback brings the store in dir, which nobody may have open, back to an earlier height that
-// is in its history, whose block time is t. At that height already, it changes nothing. Each
-// height is undone by one synced batch, so that after a crash it can be called again. Whether
-// the state is the old one, Open says, by its root.
+// Rollback reverts the store in dir to a retained height. t is the block time of that height. The store must
+// not be open. Rollback undoes each height in one synced batch and is idempotent, so it can be repeated after a
+// crash. The next Open verifies the result against the root.
 func Rollback(dir string, o Options, to ledger.Height, t ledger.UnixTime) error {
 	unlock, err := Lock(dir)
 	if err != nil {
@@ -71,8 +69,8 @@ func rollBack(db dbm.DB, to ledger.Height, t ledger.UnixTime) error {
 	return nil
 }
 
-// undoHeight writes the state before a height, which is the latest one. t is the time in the
-// head record, which is right once the last height is undone.
+// undoHeight reverts the latest height. It writes t, the block time of the rollback's final height, to the head
+// record. The recorded time is therefore wrong at each intermediate height.
 func undoHeight(db dbm.DB, height ledger.Height, t ledger.UnixTime) error {
 	root, err := db.Get(heightKey(diskRoot, height-1))
 	if err == nil && root == nil {
@@ -93,7 +91,7 @@ func undoHeight(db dbm.DB, height ledger.Height, t ledger.UnixTime) error {
 		return err
 	}
 	batch := db.NewBatch()
-	defer func() { _ = batch.Close() }() // written, or of no use
+	defer func() { _ = batch.Close() }() // already written, or abandoned
 	for i := range changes.at {
 		key, old := changes.entry(i)
 		if err := setOrDelete(batch, tableKey(key), old); err != nil {

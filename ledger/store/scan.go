@@ -7,34 +7,31 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 )
 
-// Scan visits, ascending, the keys with the prefix that are strictly above
-// after, with their values as of the view's height, until visit returns false.
-// A nil after starts at the first key; an empty prefix means every key. visit
-// may keep what it gets, must not modify it, and may use the store, but not
-// close it.
+// Scan calls `visit` for each key that starts with the prefix and is greater than `after`, in ascending order,
+// until `visit` returns false. Values are those at the view's height. If `after` is nil, Scan starts at the
+// first key; an empty prefix matches every key. The callback may retain its arguments but must not modify them.
+// It may use the store but must not close it.
 //
-// The cost is a sequential read of the disk; the cache is not used. Below the
-// latest height it needs the undo records above the view's in memory, reads
-// those that are not there, and makes one comparison for each of them and key.
-// It holds none back: commits go on meanwhile.
+// Scan reads the disk sequentially, bypasses the cache and does not block commits. For an earlier
+// height, it loads all undo records above that height and compares each key against each record.
 func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) error {
 	s := v.store
 	if !s.inUse.TryRLock() {
-		return s.past.Load().failed
+		return s.history.Load().failed
 	}
 	defer s.inUse.RUnlock()
 	start, end := tableRange(prefix, after)
 	if v.height == 0 || bytes.Compare(start, end) >= 0 {
-		return s.past.Load().failed
+		return s.history.Load().failed
 	}
-	table, err := s.db.Iterator(start, end) // pebble's iterators see one moment
+	table, err := s.db.Iterator(start, end) // an iterator reads a snapshot
 	if err != nil {
 		return fmt.Errorf("store %s: scan: %w", s.dir, err)
 	}
 	defer table.Close()
 	m := merge{table: table, end: end[1:]}
 	m.readTable()
-	if err := m.addUndos(v, start[1:]); err != nil { // after the iterator: see View
+	if err := m.addUndos(v, start[1:]); err != nil { // must follow the creation of the iterator: see View
 		return err
 	}
 	for m.next() {
@@ -48,28 +45,28 @@ func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) er
 	return nil
 }
 
-// merge walks the table and undo records together, ascending by key. Of the
-// sources that have a key, the lowest undo record counts, and the table last.
+// merge iterates over the table and undo records in key order. If several sources have a key, the
+// undo record with the lowest height wins, and the table has the lowest priority.
 type merge struct {
 	table dbm.Iterator
 	row   []byte   // the table's current key; nil at its end
 	undos []cursor // ascending by height
-	end   []byte   // first key not walked; empty for none
+	end   []byte   // exclusive upper bound; empty if there is none
 
-	key, value []byte // the current one; value nil when it is absent
+	key, value []byte // the current entry; value is nil if the key is absent
 }
 
-// cursor is a place in an undo record.
+// cursor is a position in an undo record.
 type cursor struct {
 	undo *undo
 	i    int
 }
 
-// addUndos sets a cursor at the first key not below start in each undo record
-// above the view's height.
+// addUndos adds a cursor for each undo record above the view's height. Each cursor begins at the first key that
+// is at least `start`.
 func (m *merge) addUndos(v *View, start []byte) error {
 	s := v.store
-	p := s.past.Load()
+	p := s.history.Load()
 	if err := s.check(p, v.height); err != nil {
 		return err
 	}
@@ -79,7 +76,7 @@ func (m *merge) addUndos(v *View, start []byte) error {
 			return err
 		}
 		if u == nil {
-			return s.left(v.height)
+			return s.errExpired(v.height)
 		}
 		m.undos = append(m.undos, cursor{u, u.search(start)})
 	}
@@ -110,7 +107,7 @@ func (m *merge) next() bool {
 	return true
 }
 
-// skip moves every source that stands at the current key past it.
+// skip advances every source that is positioned at the current key.
 func (m *merge) skip() {
 	for i := range m.undos {
 		if bytes.Equal(m.undos[i].key(m.end), m.key) {
@@ -123,7 +120,7 @@ func (m *merge) skip() {
 	}
 }
 
-// readTable sets row to where the table's iterator stands.
+// readTable sets m.row to the table iterator's current key.
 func (m *merge) readTable() {
 	m.row = nil
 	if m.table.Valid() {
@@ -131,7 +128,7 @@ func (m *merge) readTable() {
 	}
 }
 
-// key returns the key at a cursor, or nil when it is at the end.
+// key returns the key at a cursor, or nil if the cursor has reached the end of the range.
 func (c *cursor) key(end []byte) []byte {
 	if c.i >= len(c.undo.at) {
 		return nil

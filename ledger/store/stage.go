@@ -13,9 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Staged is a computed, uncommitted next state: its root, and all that Commit
-// is going to write. It holds memory, about three times the changes' size,
-// until it is committed or discarded.
+// Staged is an uncommitted next state: its root and everything that Commit will write. It holds
+// about three times the changes' size in memory until it is committed or discarded.
 type Staged struct {
 	store *Store
 	base  ledger.Height // the state it was staged on
@@ -24,33 +23,32 @@ type Staged struct {
 	plan  *plan
 
 	mu   sync.Mutex
-	open bool // not yet committed or discarded; mu
+	open bool // not yet committed or discarded; guarded by mu
 }
 
-// plan is what a commit writes, prepared while the tree is hashed.
+// plan holds the data that a commit will write. It is prepared while the Merkle tree is being hashed.
 type plan struct {
 	batch   dbm.Batch // the changes of the table
 	undo    *undo
 	keys    filter
 	changes []ledger.Change
-	hashes  []uint64 // of the changes' keys
+	hashes  []uint64 // hashes of the changed keys
 }
 
-// Stage computes the state that changes make of the latest one, without
-// touching it. The changes are strictly ascending by key; keys are 1 to
-// smt.MaxKeyLength bytes, values nil to delete the key or at least one byte.
-// They must not be modified until the stage is committed or discarded. No
-// changes give the same root.
+// Stage computes the result of applying changes to the latest state, without modifying the store. The
+// changes must be strictly ascending by key, and each key must have 1 to smt.MaxKeyLength bytes. A nil
+// value deletes the key; other values must not be empty. The changes must not be modified until the stage
+// is committed or discarded. An empty list leaves the root unchanged.
 //
-// Several stages on one height may exist; one of them can be committed. The
-// caller discards the others. The cost is that of smt.Tree.Stage, and one read
-// of each key's old value, which Apply has just brought into the cache.
+// Several stages may exist on one height, but only one can be committed. The caller must discard the others.
+// The cost is that of smt.Tree.Stage, plus one read of each key's old value, which Apply has just brought into
+// the cache.
 func (s *Store) Stage(changes []ledger.Change) (*Staged, error) {
 	if !s.inUse.TryRLock() {
-		return nil, s.past.Load().failed
+		return nil, s.history.Load().failed
 	}
 	defer s.inUse.RUnlock()
-	p := s.past.Load()
+	p := s.history.Load()
 	if p.failed != nil {
 		return nil, p.failed
 	}
@@ -77,15 +75,15 @@ func (s *Store) Stage(changes []ledger.Change) (*Staged, error) {
 // Root returns the root that the state will have once st is committed.
 func (st *Staged) Root() [32]byte { return st.root }
 
-// Discard gives st up. It does nothing when st was committed or discarded.
+// Discard releases st. It does nothing if st was already committed or discarded.
 func (st *Staged) Discard() {
 	if st.take() {
 		st.release()
 	}
 }
 
-// take reports whether st was still open, and closes it: whoever took it
-// commits or releases it.
+// take claims st, and returns false if st was already committed or discarded. If take returns true, the caller
+// must commit or release st.
 func (st *Staged) take() bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -94,7 +92,7 @@ func (st *Staged) take() bool {
 	return was
 }
 
-// release gives back what st holds.
+// release frees the staged tree and batch.
 func (st *Staged) release() {
 	if st.tree != nil {
 		st.tree.Discard()
@@ -108,13 +106,13 @@ func (st *Staged) release() {
 func checkOrder(changes []ledger.Change) error {
 	for i := 1; i < len(changes); i++ {
 		if bytes.Compare(changes[i-1].Key, changes[i].Key) >= 0 {
-			return fmt.Errorf("changes do not ascend: key %q after %q", changes[i].Key, changes[i-1].Key)
+			return fmt.Errorf("changes are not in ascending order: key %q after %q", changes[i].Key, changes[i-1].Key)
 		}
 	}
 	return nil
 }
 
-// treeChanges are the same changes in the tree's type.
+// treeChanges converts ledger changes to smt.Change values.
 func treeChanges(changes []ledger.Change) []smt.Change {
 	out := make([]smt.Change, len(changes))
 	for i, c := range changes {
@@ -123,7 +121,7 @@ func treeChanges(changes []ledger.Change) []smt.Change {
 	return out
 }
 
-// plan prepares what a commit of the changes on base writes.
+// plan prepares the batch and undo record for committing changes on top of base.
 func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 	p := &plan{batch: s.db.NewBatch(), changes: changes, hashes: make([]uint64, len(changes)), keys: newFilter(len(changes))}
 	keyBytes, valueBytes := 0, 0
@@ -132,7 +130,7 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 		valueBytes += len(c.Value)
 	}
 	p.undo = newUndo(len(changes), keyBytes+valueBytes+8*len(changes))
-	disk := slices.Grow([]byte(nil), keyBytes) // the batch may keep what it is given
+	disk := slices.Grow([]byte(nil), keyBytes) // the batch may retain the slices passed to it
 	for i, c := range changes {
 		p.hashes[i] = s.cache.hash(c.Key)
 		old, err := base.get(p.hashes[i], c.Key)
@@ -147,7 +145,7 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 		p.keys.add(p.hashes[i])
 	}
 	if len(p.undo.raw) > maxUndoBytes {
-		return p, fmt.Errorf("undo record of %d bytes: at most %d", len(p.undo.raw), maxUndoBytes)
+		return p, fmt.Errorf("the undo record has %d bytes: the limit is %d", len(p.undo.raw), maxUndoBytes)
 	}
 	return p, nil
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -14,12 +15,12 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// The errors of this package, for errors.Is; each is returned wrapped with its
-// subject.
+// The errors of this package, for errors.Is; each is returned wrapped with context, such as the store's
+// directory or the height.
 var (
-	// ErrUnknownHeight: the height was never committed, or has left the history.
-	ErrUnknownHeight = errors.New("height is not held")
-	// ErrNotProvable: the height can be read, but its tree is no longer held.
+	// ErrUnknownHeight: the height was never committed, or is too old to be retained.
+	ErrUnknownHeight = errors.New("height is not available")
+	// ErrNotProvable: the height can be read, but its Merkle tree is no longer in memory.
 	ErrNotProvable = errors.New("height is no longer provable")
 	// ErrStale: the changes were not staged on the latest height.
 	ErrStale = errors.New("changes were not staged on the latest height")
@@ -27,11 +28,11 @@ var (
 	ErrClosed = errors.New("closed")
 	// ErrLocked: another process has the store open.
 	ErrLocked = errors.New("another process has the store open")
-	// ErrUnusable: a write failed, and nobody knows whether it was persisted.
-	ErrUnusable = errors.New("unusable after a failed write; opening it again decides")
+	// ErrUnusable: a write failed and may or may not have persisted.
+	ErrUnusable = errors.New("unusable after a failed write; reopen it to recover")
 )
 
-// HistoryHeights is how many heights, the latest included, can be read.
+// HistoryHeights is the number of recent heights that can be read, including the latest.
 const HistoryHeights = 128
 
 // Defaults of Options.
@@ -41,21 +42,18 @@ const (
 	DefaultProvablePeriod  = 30 * time.Second
 )
 
-// Options are the settings of a store. The zero value of a field is its
-// default.
+// Options are the settings of a store. A zero field selects the default.
 type Options struct {
-	// CacheBytes bounds the memory of the cache of recent values, roughly.
+	// CacheBytes is the approximate memory limit for the cache of recent values.
 	CacheBytes int64
-	// BufferBytes is what the database collects in memory before it writes a file.
+	// BufferBytes is the database's memtable size.
 	BufferBytes int64
-	// ProvableHeights and ProvablePeriod say which heights Prove serves: the
-	// latest ProvableHeights, and those that were latest, or became so, within
-	// ProvablePeriod before the last commit, whichever is more; never more than
-	// HistoryHeights. Each costs memory for what it does not share with the
-	// next: about 0.4 KiB for each change.
+	// Proofs are available for the latest ProvableHeights heights, and for any height that was current during
+	// the ProvablePeriod before the last commit. At most HistoryHeights heights are provable. Each height costs
+	// about 0.4 KiB of memory per changed key.
 	ProvableHeights int
 	ProvablePeriod  time.Duration
-	// Now tells the time, for ProvablePeriod alone. nil is time.Now.
+	// Now is the clock for ProvablePeriod. It defaults to time.Now.
 	Now func() time.Time
 	// Failed, if not nil, is called once with a *pebbledb.FailedError when the database finds
 	// corruption or fails in the background. It must not block or use the store.
@@ -64,17 +62,10 @@ type Options struct {
 	openDB func(dir string) (dbm.DB, error) // nil is pebble; tests inject failures
 }
 
-// withDefaults fills in what was left zero.
 func (o Options) withDefaults() Options {
-	if o.CacheBytes == 0 {
-		o.CacheBytes = DefaultCacheBytes
-	}
-	if o.ProvableHeights == 0 {
-		o.ProvableHeights = DefaultProvableHeights
-	}
-	if o.ProvablePeriod == 0 {
-		o.ProvablePeriod = DefaultProvablePeriod
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, DefaultCacheBytes)
+	o.ProvableHeights = cmp.Or(o.ProvableHeights, DefaultProvableHeights)
+	o.ProvablePeriod = cmp.Or(o.ProvablePeriod, DefaultProvablePeriod)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -85,41 +76,39 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Store is the committed state. Its methods may be called from any goroutines
-// at once; commits wait for each other and for nothing else.
+// Store is the committed state. It is safe for concurrent use. Commits wait only for each other.
 type Store struct {
 	dir  string
 	o    Options
 	lock *flock.Flock
 	db   dbm.DB
 
-	// inUse is read-locked around every use of db but Commit's, which commitMu
-	// covers. Close locks it for good. Users only try: one who is inside and asks
-	// again (a Get from within a Scan) would else wait for Close, and Close for it.
+	// inUse is read-locked around every use of db except in Commit, which holds commitMu. Close write-locks
+	// inUse permanently. Readers use TryRLock, because a nested read (a Get inside a Scan) would otherwise
+	// deadlock with Close.
 	inUse sync.RWMutex
 
 	cache *cache
 	tree  *smt.Tree
 	undos undoMemory
 
-	past     atomic.Pointer[past] // replaced under commitMu, read freely
-	commitMu sync.Mutex           // held through a commit and by Close
+	history  atomic.Pointer[history] // replaced under commitMu, read freely
+	commitMu sync.Mutex              // held through a commit and by Close
 }
 
 // Height returns the latest committed height; 0 before the first commit.
-func (s *Store) Height() ledger.Height { return s.past.Load().head.height }
+func (s *Store) Height() ledger.Height { return s.history.Load().head.height }
 
 // Time returns the block time of Height; 0 before the first commit.
-func (s *Store) Time() ledger.UnixTime { return s.past.Load().head.time }
+func (s *Store) Time() ledger.UnixTime { return s.history.Load().head.time }
 
 // Root returns the root at Height; 32 zero bytes before the first commit.
-func (s *Store) Root() [32]byte { return s.past.Load().head.root }
+func (s *Store) Root() [32]byte { return s.history.Load().head.root }
 
-// RootAt returns the root at one of the last HistoryHeights heights, also
-// those committed before the store was opened. Other heights are
-// ErrUnknownHeight; the text names the oldest and the newest held.
+// RootAt returns the state root at any readable height (see Store.At), including heights committed before the
+// store was opened.
 func (s *Store) RootAt(h ledger.Height) ([32]byte, error) {
-	p := s.past.Load()
+	p := s.history.Load()
 	if err := s.check(p, h); err != nil {
 		return [32]byte{}, err
 	}
@@ -129,9 +118,9 @@ func (s *Store) RootAt(h ledger.Height) ([32]byte, error) {
 	return p.record(h).root, nil
 }
 
-// check says why a height cannot be read, if it cannot. Height 0, the empty
-// state, can until the first commit.
-func (s *Store) check(p *past, h ledger.Height) error {
+// check returns an error if height h is not readable. Height 0, the empty state, is readable
+// until the first commit.
+func (s *Store) check(p *history, h ledger.Height) error {
 	if p.failed != nil {
 		return p.failed
 	}
@@ -147,13 +136,12 @@ func (s *Store) check(p *past, h ledger.Height) error {
 	return nil
 }
 
-// Close waits for the commit and the readers at work, Scan's visits included,
-// and releases the directory. From then on every method that can fails with
-// ErrClosed. Closing again does nothing. It must not be called from a visit.
+// Close waits for commits and reads in progress, then releases the directory. Later calls to other
+// methods return ErrClosed. Close is idempotent, and must not be called from a Scan callback.
 func (s *Store) Close() error {
 	s.commitMu.Lock()
 	defer s.commitMu.Unlock()
-	p := *s.past.Load()
+	p := *s.history.Load()
 	if p.closed {
 		return nil
 	}
@@ -161,7 +149,7 @@ func (s *Store) Close() error {
 	if p.failed == nil {
 		p.failed = fmt.Errorf("store %s: %w", s.dir, ErrClosed)
 	}
-	s.past.Store(&p)
+	s.history.Store(&p)
 	s.inUse.Lock()
 	err := errors.Join(s.db.Close(), s.lock.Unlock())
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"sort"
 )
 
-// undo is what turns the state of a height back into the state before it: the
-// old value of every key that the height changed.
+// undo holds the old value of every key that a height changed.
 //
 // Its bytes are the entries, strictly ascending by key, each
 //
@@ -16,7 +15,7 @@ import (
 //
 // where n is 0 when the key was absent, and else len(old value) + 1.
 //
-// An undo is immutable once made. What it returns are views of its bytes.
+// An undo is immutable once built. Returned slices alias its bytes.
 type undo struct {
 	raw []byte
 	at  []uint32 // where each entry starts
@@ -31,7 +30,8 @@ func newUndo(entries, bytesHint int) *undo {
 	return &undo{raw: make([]byte, 0, bytesHint), at: make([]uint32, 0, entries)}
 }
 
-// add appends an entry; old is nil when the key was absent. Keys ascend.
+// add appends a key and its old value, which is nil if the key was absent. Keys must be added in ascending
+// order.
 func (u *undo) add(key, old []byte) {
 	u.at = append(u.at, uint32(len(u.raw)))
 	u.raw = binary.AppendUvarint(u.raw, uint64(len(key)))
@@ -44,7 +44,7 @@ func (u *undo) add(key, old []byte) {
 	u.raw = append(u.raw, old...)
 }
 
-// decodeUndo checks the bytes of a record and takes them over.
+// decodeUndo validates an encoded undo record and takes ownership of the slice.
 func decodeUndo(raw []byte) (*undo, error) {
 	if len(raw) > maxUndoBytes {
 		return nil, errUndo
@@ -65,8 +65,8 @@ func decodeUndo(raw []byte) (*undo, error) {
 	return u, nil
 }
 
-// cutSized cuts a uvarint n and the n - bias bytes after it off raw. With bias
-// 1, n = 0 stands for nil.
+// cutSized reads a uvarint n from the start of raw, and returns the next n - bias bytes and the remainder.
+// If bias is 1, n = 0 encodes nil content.
 func cutSized(raw []byte, bias uint64) (content, rest []byte, ok bool) {
 	n, width := binary.Uvarint(raw)
 	if width <= 0 {
@@ -90,7 +90,7 @@ func (u *undo) entry(i int) (key, old []byte) {
 	return key, old
 }
 
-// search returns the first entry whose key is not below the one given.
+// search returns the index of the first entry whose key is at least the given key.
 func (u *undo) search(key []byte) int {
 	return sort.Search(len(u.at), func(i int) bool {
 		k, _, _ := cutSized(u.raw[u.at[i]:], 0)
@@ -98,7 +98,7 @@ func (u *undo) search(key []byte) int {
 	})
 }
 
-// find returns the old value of a key, and whether the height changed it.
+// find returns the old value of a key, and whether the key changed at this record's height.
 func (u *undo) find(key []byte) (old []byte, found bool) {
 	i := u.search(key)
 	if i == len(u.at) {
@@ -108,12 +108,11 @@ func (u *undo) find(key []byte) (old []byte, found bool) {
 	return old, bytes.Equal(k, key)
 }
 
-// sizeBytes is the memory that u takes.
+// sizeBytes returns the memory used by u.
 func (u *undo) sizeBytes() int { return cap(u.raw) + 4*cap(u.at) }
 
-// filter answers for a set of keys, by their hashes, either "maybe" or
-// "certainly not" (a Bloom filter): about one absent key in a hundred gets
-// "maybe". It spares readers of old heights nearly all the undo records.
+// filter is a Bloom filter of key hashes with about 1% false positives. It lets readers of
+// earlier heights skip nearly all undo records.
 type filter []uint64
 
 const (
@@ -123,7 +122,7 @@ const (
 
 func newFilter(keys int) filter { return make(filter, keys*filterBitsPerKey/64+1) }
 
-// probe returns the word and the bit of one probe.
+// probe returns the word index and the bit that the Bloom filter's i-th probe tests for the hash.
 func (f filter) probe(hash uint64, i uint32) (word uint64, bit uint64) {
 	n := uint64(uint32(hash) + i*(uint32(hash>>32)|1))
 	place := n * (uint64(len(f)) * 64) >> 32

@@ -6,44 +6,39 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// View is the committed state as of one height. It is a ledger.Reader. It
-// stays what it is while later heights are committed, until its own has left
-// the history; then its methods answer ErrUnknownHeight. It holds nothing open
-// and needs no closing. Its methods may be called from any goroutines at once.
+// View is a ledger.Reader of the committed state at one height. Later commits do not affect it
+// until its height expires from the history, after which its methods return ErrUnknownHeight.
+// It needs no closing and is safe for concurrent use.
 //
-// # Why a view is right while commits go on
+// # Consistency during commits
 //
-// A view at height h reads the table first and the undo records above h after.
-// A commit of height g publishes its undo record in memory before it writes to
-// the table. So:
+// A view at height h reads the table first and the undo records above h second.
+// A commit publishes its undo record in memory before it writes to the table. Therefore:
 //
-//   - Whatever the table gave was the key's value at some height g >= h, since
-//     h was committed when the view was made; and every undo record up to g
-//     was published before the table was read, so the view sees it.
-//   - If some height in h+1..g changed the key, the lowest such height's
-//     record has the key's value before it: the value at h.
-//   - If none did, the table's value is the value at h. The view may then meet
-//     the key in a record above g, made after the table was read; the lowest
-//     such record has the value before it, which is again the value at h.
+//   - The table returns the key's value at some height g >= h. All undo records up to g
+//     were published before that read, so the view sees them.
+//   - If a height in h+1..g changed the key, the record of the lowest such height holds the
+//     value at h.
+//   - Otherwise the table's value is the value at h. A record above g may also contain the
+//     key, but the lowest such record holds the same value.
 //
-// Read the other way round, undo first and table second, a commit could come
-// between: its record not yet there, its change already.
+// If the view read the undo records first, a commit between the two reads would expose a change without its
+// undo record.
 //
-// That different keys are read at different moments does no harm, as each is
-// brought back to h by itself. An undo record is gone only after the heights
-// below it have left the history, and the view checks that last of all.
+// Each key is reverted to h independently, so keys can be read at different times. An undo record is
+// deleted only after the heights below it have expired, and the view checks for expiry last.
 type View struct {
 	store  *Store
 	height ledger.Height
 }
 
-// Latest returns a view at Height: before the first commit, of the empty state.
+// Latest returns a view at the latest committed height. Before the first commit, it shows the empty state.
 func (s *Store) Latest() *View { return &View{s, s.Height()} }
 
-// At returns a view at one of the last HistoryHeights heights. Other heights
-// are ErrUnknownHeight; the text names the oldest and the newest held.
+// At returns a view at one of the last HistoryHeights heights. For other heights it returns
+// ErrUnknownHeight, with the available range in the message.
 func (s *Store) At(h ledger.Height) (*View, error) {
-	if err := s.check(s.past.Load(), h); err != nil {
+	if err := s.check(s.history.Load(), h); err != nil {
 		return nil, err
 	}
 	return &View{s, h}, nil
@@ -53,27 +48,25 @@ func (s *Store) At(h ledger.Height) (*View, error) {
 // commit.
 func (v *View) Height() ledger.Height { return v.height }
 
-// Get returns the value of a key, or nil when it is absent. The caller must not
-// modify it, and may keep it; keeping it can keep up to 64 KiB around it from
-// being freed. The errors are ErrUnknownHeight, ErrClosed, and failures of the
-// disk.
+// Get returns the value of a key, or nil if it is absent. The caller must not modify the value.
+// Retaining it can pin up to 64 KiB of cache memory. Errors are ErrUnknownHeight, ErrClosed and
+// disk failures.
 //
-// For the latest height and a cached key the cost is one lookup without
-// allocation; a key that is not cached costs a read from disk. A view n heights
-// below the latest costs about n filter probes more, and for changed keys a
-// binary search, after reading an undo record from disk if need be.
+// At the latest height, a cached key costs one lookup and no allocation, and an uncached key costs a disk
+// read. A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
+// then also needs a binary search in an undo record, which may have to be read from disk.
 func (v *View) Get(key []byte) ([]byte, error) {
 	return v.get(v.store.cache.hash(key), key)
 }
 
-// get is Get with the key's hash known.
+// get is like Get, but the caller supplies the key's hash.
 func (v *View) get(hash uint64, key []byte) ([]byte, error) {
 	s := v.store
 	value, err := s.tableGet(hash, key)
 	if err != nil {
 		return nil, err
 	}
-	p := s.past.Load() // not earlier: see View
+	p := s.history.Load() // must follow the table read: see View
 	if p.failed != nil {
 		return nil, p.failed
 	}
@@ -85,8 +78,8 @@ func (v *View) get(hash uint64, key []byte) ([]byte, error) {
 	return s.undone(p, v.height, hash, key, value)
 }
 
-// undone brings a value of the table back to the height of a view.
-func (s *Store) undone(p *past, h ledger.Height, hash uint64, key, value []byte) ([]byte, error) {
+// undone reverts a value from the table to its value at height h.
+func (s *Store) undone(p *history, h ledger.Height, hash uint64, key, value []byte) ([]byte, error) {
 	if h < p.oldest() {
 		return nil, s.check(p, h)
 	}
@@ -99,7 +92,7 @@ func (s *Store) undone(p *past, h ledger.Height, hash uint64, key, value []byte)
 			return nil, err
 		}
 		if u == nil {
-			return nil, s.left(h)
+			return nil, s.errExpired(h)
 		}
 		if old, found := u.find(key); found {
 			return old, nil
@@ -108,24 +101,23 @@ func (s *Store) undone(p *past, h ledger.Height, hash uint64, key, value []byte)
 	return value, nil
 }
 
-// left is the error for a view whose undo records are being deleted.
-func (s *Store) left(h ledger.Height) error {
-	if err := s.check(s.past.Load(), h); err != nil {
+// errExpired returns the error for a view whose undo records are being deleted.
+func (s *Store) errExpired(h ledger.Height) error {
+	if err := s.check(s.history.Load(), h); err != nil {
 		return err
 	}
-	return fmt.Errorf("store %s: height %d: %w: it is leaving the history now", s.dir, h, ErrUnknownHeight)
+	return fmt.Errorf("store %s: height %d: %w: it has just expired", s.dir, h, ErrUnknownHeight)
 }
 
-// tableGet returns the latest value of a key that was written, or is about to
-// be: between a commit's write and its end a cached key may still have the
-// value before it.
+// tableGet returns a key's latest value. Until a commit in progress finishes, the cache may still
+// return the previous value.
 func (s *Store) tableGet(hash uint64, key []byte) ([]byte, error) {
 	if value, known := s.cache.get(hash, key); known {
 		return value, nil
 	}
 	epoch := s.cache.epoch.Load() // before the disk is read: see cache
 	if !s.inUse.TryRLock() {
-		return nil, s.past.Load().failed
+		return nil, s.history.Load().failed
 	}
 	value, err := s.db.Get(tableKey(key))
 	s.inUse.RUnlock()

@@ -73,19 +73,19 @@ func TestViewsOverWholeHistory(t *testing.T) {
 	compareAll(t, mustOpen(t, dir, Options{}), contents)
 }
 
-// history is the model that concurrent readers compare with.
-type history struct {
+// modelHistory is the model that concurrent readers compare with.
+type modelHistory struct {
 	mu       sync.Mutex
 	contents []content
 }
 
-func (h *history) add(c content) {
+func (h *modelHistory) add(c content) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.contents = append(h.contents, c)
 }
 
-func (h *history) at(height ledger.Height) content {
+func (h *modelHistory) at(height ledger.Height) content {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.contents[height-1]
@@ -110,7 +110,7 @@ func readDuringCommits(t *testing.T, r *rand.Rand, s *Store) {
 	if testing.Short() {
 		commits = HistoryHeights + 20
 	}
-	var model history
+	var model modelHistory
 	var now content
 	var done atomic.Bool
 	var readers sync.WaitGroup
@@ -141,7 +141,7 @@ func readDuringCommits(t *testing.T, r *rand.Rand, s *Store) {
 }
 
 // readSome takes a view at a random height and reads it a few times.
-func readSome(r *rand.Rand, s *Store, model *history) error {
+func readSome(r *rand.Rand, s *Store, model *modelHistory) error {
 	newest := s.Height()
 	oldest := max(1, int(newest)-HistoryHeights+1)
 	h := ledger.Height(oldest + r.IntN(int(newest)-oldest+1))
@@ -194,7 +194,7 @@ func TestViewWhoseUndoRecordIsDeletedMeanwhile(t *testing.T) {
 	for n := range HistoryHeights {
 		commitNext(t, s, []ledger.Change{set("a", fmt.Sprint(n+1)), set("b", "x")})
 	}
-	stale := s.past.Load() // what the reader saw before it fell asleep
+	stale := s.history.Load() // what the reader saw before it fell asleep
 	for range 2 {
 		commitNext(t, s, []ledger.Change{set("a", "new")})
 	}

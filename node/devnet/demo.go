@@ -8,34 +8,35 @@ import (
 	"slices"
 	"time"
 
-	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
 	// demoPause is the mean time between two payments of the demo.
 	demoPause = 700 * time.Millisecond
-	// demoHolds and demoProposals are after how many payments there is one of them.
-	demoHolds     = 12
-	demoProposals = 60
-	demoBoards    = 10 // payments that two must sign
-	// demoWithin bounds the wait for what another transaction builds on.
-	demoWithin = 2 * time.Minute
+	// These are the intervals, counted in payments, at which the demo creates a hold, a proposal and a multisig
+	// payment.
+	holdEvery     = 12
+	proposalEvery = 60
+	multisigEvery = 10
+	// receiptTimeout limits the wait for a transaction that a later transaction depends on.
+	receiptTimeout = 2 * time.Minute
 )
 
-// demo is a small, steady load on a devnet, such as a few firms would make.
+// demo generates a small, steady load that resembles the traffic of a few firms.
 type demo struct {
 	node    *node.Node
 	log     *slog.Logger
 	random  *rand.Rand
 	keys    []*crypto.PrivateKey // of the funded accounts
 	admins  []*crypto.PrivateKey // of the members
-	firms   []*crypto.PrivateKey // of accounts that the members answer for
+	firms   []*crypto.PrivateKey // of the accounts that the members sponsor
 	nonces  map[crypto.Address]ledger.Nonce
 	payment int
 	pause   time.Duration // the mean time between two payments
@@ -46,49 +47,44 @@ func newDemo(n *node.Node, log *slog.Logger, mean time.Duration) *demo {
 	return &demo{node: n, log: log, pause: mean, random: rand.New(rand.NewPCG(now, now>>1)), nonces: map[crypto.Address]ledger.Nonce{}}
 }
 
-// run makes the load until ctx ends. What the node does not take is not tried again.
+// run sends transactions until ctx ends. It does not retry rejected transactions.
 func (d *demo) run(ctx context.Context) {
-	err := d.prepare()
+	err := d.deriveKeys()
 	if err == nil {
-		err = d.found(ctx)
+		err = d.createFirms(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
-		d.log.Error("the demo load cannot begin", "err", err)
+		d.log.Error("cannot start the demo load", "err", err)
 		return
 	}
-	for {
-		select {
-		case <-time.After(d.pause/2 + time.Duration(d.random.Int64N(int64(d.pause)))):
-		case <-ctx.Done():
-			return
-		}
+	for awake.Sleep(ctx, d.pause/2+time.Duration(d.random.Int64N(int64(d.pause)))) {
 		err := d.pay(ctx)
 		d.payment++
-		if err == nil && d.payment%demoBoards == demoBoards/2 {
-			err = d.payTogether(ctx)
+		if err == nil && d.payment%multisigEvery == multisigEvery/2 {
+			err = d.payMultisig(ctx)
 		}
-		if err == nil && d.payment%demoHolds == 0 {
+		if err == nil && d.payment%holdEvery == 0 {
 			err = d.hold(ctx)
 		}
-		if err == nil && d.payment%demoProposals == demoProposals/10 {
+		if err == nil && d.payment%proposalEvery == proposalEvery/10 {
 			err = d.govern(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			d.log.Warn("a transaction of the demo load was not taken", "err", err)
+			d.log.Warn("a demo transaction failed", "err", err)
 		}
 	}
 }
 
-// prepare derives the keys, which all the world knows.
-func (d *demo) prepare() (err error) {
+// deriveKeys derives the keys of the funded accounts, and the admin key of each validator's member.
+func (d *demo) deriveKeys() (err error) {
 	if d.keys, err = layout.Keys(); err != nil {
 		return err
 	}
-	members, err := d.members()
+	validators, err := d.node.Backend().Validators()
 	if err != nil {
 		return err
 	}
-	for i := range members {
+	for i := range validators.Items {
 		key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
 		if err != nil {
 			return err
@@ -98,17 +94,8 @@ func (d *demo) prepare() (err error) {
 	return nil
 }
 
-// members are how many organisations the devnet has: one for each validator.
-func (d *demo) members() ([]wire.Validator, error) {
-	v, err := d.node.Backend().Validators()
-	if err != nil {
-		return nil, err
-	}
-	return v.Items, nil
-}
-
-// demoWords are what firms write on payments.
-var demoWords = []struct{ reference, memo string }{
+// demoTexts are the formats of the payments' references and memos.
+var demoTexts = []struct{ reference, memo string }{
 	{"INV-%05d", "Invoice %d, thank you for your order"},
 	{"PO-%06d", "Purchase order %d, second delivery"},
 	{"RENT-%04d", "Rent of the warehouse, contract %d"},
@@ -121,7 +108,7 @@ var demoWords = []struct{ reference, memo string }{
 func (d *demo) pay(ctx context.Context) error {
 	from, to := d.pair()
 	asset := d.random.IntN(len(layout.Assets))
-	words := demoWords[d.random.IntN(len(demoWords))]
+	words := demoTexts[d.random.IntN(len(demoTexts))]
 	number := 1000 + d.payment
 	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset), Reference: fmt.Sprintf(words.reference, number)}
 	memo := words.memo
@@ -141,7 +128,7 @@ func (d *demo) asset(i int) crypto.Address {
 	return d.node.Network().AssetAddress(crypto.Address{}, ledger.Nonce(i))
 }
 
-// amount is 1.00 to 999.99 of an asset.
+// amount returns a random amount of an asset, from 1.00 to 999.99.
 func (d *demo) amount(asset int) ledger.Amount {
 	cents := ledger.NewAmount(uint64(100 + d.random.IntN(99_900)))
 	for range int(layout.Assets[asset].Decimals) - 2 {
@@ -158,27 +145,27 @@ func tenfold(a ledger.Amount) ledger.Amount {
 	return sum
 }
 
-// hold sets an amount aside; of every three one is paid, one is given back, and one
-// is left open. The first is asked for twice, so that there are refusals to see.
+// hold creates a hold. Of every three holds, one is captured, one is released and one stays open.
+// The capture is sent twice, so that the explorer has refused transactions to show.
 func (d *demo) hold(ctx context.Context) error {
 	from, to := d.pair()
 	h := ledger.CreateHold{From: from.Address(), To: to.Address(), Asset: d.asset(1), Amount: d.amount(1),
 		Expiry: ledger.UnixTime(time.Now().Add(time.Hour).Unix()), Reference: fmt.Sprintf("DEPOSIT-%04d", d.payment)}
-	r, err := d.done(ctx, from, &h, "Deposit until the goods have come")
+	r, err := d.sendAndWait(ctx, from, &h, "Deposit until the goods have come")
 	if err != nil || len(r.Events) == 0 {
 		return err
 	}
-	made := r.Events[0].Other
-	switch d.payment / demoHolds % 3 {
+	holdAddress := r.Events[0].Other
+	switch d.payment / holdEvery % 3 {
 	case 1:
-		err = d.twice(ctx, to, &ledger.CaptureHold{Hold: made, Amount: h.Amount, Reference: h.Reference}, "The goods have come")
+		err = d.sendTwice(ctx, to, &ledger.CaptureHold{Hold: holdAddress, Amount: h.Amount, Reference: h.Reference}, "The goods have come")
 	case 2:
-		_, err = d.send(ctx, to, &ledger.ReleaseHold{Hold: made}, "Cancelled: the deposit goes back")
+		_, err = d.send(ctx, to, &ledger.ReleaseHold{Hold: holdAddress}, "Cancelled: the deposit goes back")
 	}
 	return err
 }
 
-// demoResolutions are what members decide.
+// demoResolutions are the texts of the demo's proposals.
 var demoResolutions = []string{
 	"Publish the audit report of the last quarter",
 	"Move the yearly meeting of the members to October",
@@ -186,54 +173,54 @@ var demoResolutions = []string{
 	"Admit guests to the technical committee",
 }
 
-// govern lets a member propose something, and the others vote.
+// govern submits a proposal as one member, and then votes on it as each of the other members.
 func (d *demo) govern(ctx context.Context) error {
 	if len(d.admins) == 0 {
 		return nil
 	}
-	turn := d.payment / demoProposals
+	turn := d.payment / proposalEvery
 	propose := &ledger.Propose{VotingPeriod: 3600,
 		Actions: ledger.ActionList{&ledger.ResolutionAction{Text: demoResolutions[turn%len(demoResolutions)]}}}
-	r, err := d.done(ctx, d.admins[turn%len(d.admins)], propose, "")
+	r, err := d.sendAndWait(ctx, d.admins[turn%len(d.admins)], propose, "")
 	if err != nil || len(r.Events) == 0 {
 		return err
 	}
 	number := r.Events[0].Number
 	for i, admin := range d.admins {
 		if i == turn%len(d.admins) {
-			continue // who proposes has said yes by that
+			continue // proposing counts as a yes vote
 		}
 		choice := ledger.ChoiceYes
 		if i == (turn+1)%len(d.admins) && len(d.admins) > 1 {
 			choice = ledger.ChoiceNo
 		}
-		r, err := d.done(ctx, admin, &ledger.CastVote{Proposal: number, Choice: choice}, "")
-		if err != nil || slices.ContainsFunc(r.Events, decides) {
+		r, err := d.sendAndWait(ctx, admin, &ledger.CastVote{Proposal: number, Choice: choice}, "")
+		if err != nil || slices.ContainsFunc(r.Events, endsVoting) {
 			return err
 		}
 	}
 	return nil
 }
 
-// decides reports whether an event ends the voting on a proposal.
-func decides(e wire.Event) bool {
+// endsVoting reports whether an event ends the voting on a proposal.
+func endsVoting(e wire.Event) bool {
 	return e.Type == ledger.EventProposalEnded || e.Type == ledger.EventProposalPassed
 }
 
-// done sends an operation and waits for its receipt.
-func (d *demo) done(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) (*wire.Receipt, error) {
+// sendAndWait sends an operation and waits for its receipt.
+func (d *demo) sendAndWait(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) (*wire.Receipt, error) {
 	hash, err := d.send(ctx, key, op, memo)
 	if err != nil {
 		return nil, err
 	}
-	wait, cancel := context.WithTimeout(ctx, demoWithin)
+	wait, cancel := context.WithTimeout(ctx, receiptTimeout)
 	defer cancel()
 	return d.node.Backend().WaitReceipt(wait, hash)
 }
 
-// twice sends an operation that can be done once, and the same again under the next
-// nonce before it is: the ledger refuses the second.
-func (d *demo) twice(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) error {
+// sendTwice sends the same operation with two consecutive nonces. The operation must be able to
+// succeed only once, so that the ledger refuses the second transaction.
+func (d *demo) sendTwice(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) error {
 	first, err := d.sign(key, op, memo)
 	if err != nil {
 		return err
@@ -245,11 +232,11 @@ func (d *demo) twice(ctx context.Context, key *crypto.PrivateKey, op ledger.Oper
 	if err := d.submit(ctx, first); err != nil {
 		return err
 	}
-	_ = d.submit(ctx, again) // where the first is in a block by now, the node does not take it at all
+	_ = d.submit(ctx, again) // rejected at admission if the first is already in a block
 	return nil
 }
 
-// send signs an operation and hands it to the node.
+// send signs an operation and submits it.
 func (d *demo) send(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) (crypto.Hash, error) {
 	tx, err := d.sign(key, op, memo)
 	if err != nil {
@@ -258,19 +245,19 @@ func (d *demo) send(ctx context.Context, key *crypto.PrivateKey, op ledger.Opera
 	return tx.Hash, d.submit(ctx, tx)
 }
 
-// sign makes a transaction of a key's own account, under its next nonce.
+// sign builds a transaction from a key's own account.
 func (d *demo) sign(key *crypto.PrivateKey, op ledger.Operation, memo string) (*ledger.Tx, error) {
 	return d.signFor(key.Address(), op, memo, key)
 }
 
-// signFor makes a transaction of an account with the keys that act for it.
+// signFor builds a transaction with sender's next nonce, and signs it with keys.
 func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, keys ...*crypto.PrivateKey) (*ledger.Tx, error) {
 	account, err := d.account(sender)
 	if err != nil {
 		return nil, err
 	}
 	if account == nil {
-		return nil, fmt.Errorf("there is no account %s", sender)
+		return nil, fmt.Errorf("account %s does not exist", sender)
 	}
 	nonce := max(d.nonces[sender], ledger.Nonce(account.NextNonce))
 	tx, code := ledger.Sign(d.node.Network(), ledger.Body{Sender: sender, Nonce: nonce, Memo: memo, Op: op}, ledger.SchemeBodyHash, keys...)
@@ -281,11 +268,11 @@ func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, 
 	return tx, nil
 }
 
-// submit hands a transaction to the node.
+// submit sends a transaction to the node.
 func (d *demo) submit(ctx context.Context, tx *ledger.Tx) error {
 	verdict, err := d.node.Backend().Submit(ctx, tx.Raw)
 	if err != nil || verdict.Code != ledger.Applied {
-		d.nonces[tx.Sender] = tx.Nonce // it was not spent
+		d.nonces[tx.Sender] = tx.Nonce // the nonce was not spent
 	}
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
 // demoTest is a devnet with the demo's load, as who opens the explorer sees it.

@@ -1,6 +1,6 @@
-// Package devnet runs a whole network in one process, for development: its validators, a screen
-// that says how to use it (Description), and if asked a small load. What it keeps on disk is in
-// package layout.
+// Package devnet runs a development network in one process. It starts the validators, prints how to
+// connect to them (Description), and optionally generates demo traffic. Package layout defines the
+// network's files.
 package devnet
 
 import (
@@ -10,58 +10,51 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
-
-	"github.com/tallystick/tallystick/node"
-	"github.com/tallystick/tallystick/node/devnet/layout"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// heapHeadroom is how much garbage may pile up: a devnet shares a developer's machine.
+// heapHeadroom limits uncollected garbage, because a devnet shares a developer's machine.
 const heapHeadroom = 128 << 20
 
-// Options say what development network to run. A zero value stands for
-// the default.
+// Options configure a development network. Zero fields select the defaults.
 type Options struct {
 	layout.Network
-	// Demo makes a small, steady load, so that there is something to see.
+	// Demo generates a small, steady stream of example transactions.
 	Demo bool
-	// JSON prints one line for programs in place of the screen for people.
+	// JSON prints the Description as one line of JSON instead of the welcome screen.
 	JSON bool
-	// Out gets the screen or the line, once everything works; Log gets the log.
+	// Out receives the welcome screen or JSON line once the network is ready.
 	Out io.Writer
 	Log *slog.Logger
-	// Version is the program's.
+	// Version is the binary's release.
 	Version string
-	// Ready, if it is set, is called once everything works.
+	// Ready, if set, is called once the network is ready.
 	Ready func(Description)
 
-	demoPause time.Duration // the demo's mean pause, where a test cannot wait
+	demoPause time.Duration // lets tests shorten the demo's mean pause
 }
 
-func (o Options) withDefaults() (Options, error) {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+// Run runs the validators on the loopback interface until ctx ends or a validator fails. It returns nil if
+// ctx ends. The validators share only the process: each has its own home in Dir, from which the next run
+// resumes. The network is for development only: its keys are public, and any address can receive payments.
+func Run(ctx context.Context, o Options) error {
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Out == nil {
 		o.Out = io.Discard
 	}
-	err := o.Complete()
-	return o, err
-}
-
-// Run runs a network of validators in this process, on loopback, until
-// ctx ends (nil) or one of them fails. The validators share nothing but the
-// process: each has its own home in Dir, where the network goes on when it is
-// run again. Everything about it is for development: the accounts' keys are
-// known to all the world, and anybody may receive.
-func Run(ctx context.Context, o Options) error {
-	o, err := o.withDefaults()
-	if err != nil {
+	if err := o.Complete(); err != nil {
 		return err
 	}
 	files, err := layout.Open(&o.Network)
@@ -83,8 +76,8 @@ func Run(ctx context.Context, o Options) error {
 	return errors.Join(err, stop(nodes))
 }
 
-// start writes each validator's configuration and starts it. It returns
-// the nodes that it made even if not all of them started.
+// start writes each validator's configuration and starts the validator. It returns the nodes that it created,
+// even on error.
 func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, error) {
 	var nodes []*node.Node
 	for i := range o.Validators {
@@ -94,12 +87,13 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 			return nodes, err
 		}
 		if changed {
-			o.Log.Warn("somebody had changed a validator's configuration, and the devnet has written it anew: use its flags, or run the validator by itself with tally start",
+			o.Log.Warn("the devnet overwrote manual changes to a validator's configuration; use the devnet's flags, or run the validator separately with tally start",
 				"file", files.Home(i).ConfigFile())
 		}
-		n, err := node.New(c, string(files.Home(i)), node.Options{Logger: o.Log.With("node", i), Version: o.Version, LocalPages: true})
+		options := node.Options{Logger: o.Log.With("node", i), Version: o.Version, LocalPages: true, Reload: reloadKeys(ctx, c)}
+		n, err := node.New(c, string(files.Home(i)), options)
 		if outdated, is := errors.AsType[*app.OutdatedError](err); is && outdated.Needs.Height > outdated.Committed {
-			return nodes, fmt.Errorf("devnet: %w; here that is: tally devnet --skip-upgrades %d", err, outdated.Needs.Height)
+			return nodes, fmt.Errorf("devnet: %w; for a devnet, the command is: tally devnet --skip-upgrades %d", err, outdated.Needs.Height)
 		}
 		if err != nil {
 			return nodes, fmt.Errorf("devnet: validator %d: %w", i, err)
@@ -114,7 +108,19 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 	return nodes, nil
 }
 
-// serve says when everything works, and waits for the end.
+// reloadKeys makes a validator reread its API keys on SIGHUP, until ctx ends. A devnet without keys does not catch
+// the signal, so that it ends with its terminal.
+func reloadKeys(ctx context.Context, c config.Config) api.Reload {
+	if c.RPC.KeysFile == "" {
+		return api.Reload{}
+	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGHUP)
+	context.AfterFunc(ctx, func() { signal.Stop(signals) })
+	return api.Reload{When: signals, Read: func() (config.Config, error) { return c, nil }}
+}
+
+// serve announces the network once it is ready, and waits until ctx ends or a node fails.
 func serve(ctx context.Context, o Options, files *layout.Files, nodes []*node.Node) error {
 	failed, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -132,13 +138,7 @@ func serve(ctx context.Context, o Options, files *layout.Files, nodes []*node.No
 		o.Ready(description)
 	}
 	if o.Demo {
-		demo := newDemo(nodes[0], o.Log, cmp.Or(o.demoPause, demoPause))
-		ended := make(chan struct{})
-		go func() {
-			defer close(ended)
-			demo.run(failed)
-		}()
-		defer func() { <-ended }()
+		newDemo(nodes[0], o.Log, cmp.Or(o.demoPause, demoPause)).run(failed)
 	}
 	<-failed.Done()
 	if ctx.Err() != nil {
@@ -161,7 +161,7 @@ func stop(nodes []*node.Node) error {
 	return group.Wait()
 }
 
-// watch stops with the reason when one of the nodes fails.
+// watch calls `stop` with the error if any node fails.
 func watch[N interface {
 	Failed() <-chan struct{}
 	Wait() error

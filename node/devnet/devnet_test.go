@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
-	"github.com/tallystick/tallystick/node/devnet/layout"
-	"github.com/tallystick/tallystick/node/nodehome"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
@@ -77,7 +77,7 @@ func TestDevnet(t *testing.T) {
 	if err != nil || again.NetworkID != first.NetworkID {
 		t.Fatalf("run again it is network %s, was %s (%v)", again.NetworkID, first.NetworkID, err)
 	}
-	for _, line := range []string{again.RPC[0], again.Metrics[0], again.NetworkID, again.Accounts[0].PrivateKey, "public knowledge", "tally key import", "tally transfer", dir, "Ctrl-C", "--reset"} {
+	for _, line := range []string{again.RPC[0], again.Metrics[0], again.NetworkID, again.Accounts[0].PrivateKey, "public mnemonic", "tally key import", "tally transfer", dir, "Ctrl-C", "--reset"} {
 		if !strings.Contains(out.String(), line) {
 			t.Errorf("the screen does not show %q", line)
 		}
@@ -157,20 +157,20 @@ func checkDevnet(t *testing.T, d Description, validators int) {
 
 func TestDevnetRefuses(t *testing.T) {
 	t.Parallel()
-	made := filepath.Join(t.TempDir(), "made")
-	o := Options{Network: layout.Network{Dir: made, Validators: 1}}
+	holdAddress := filepath.Join(t.TempDir(), "made")
+	o := Options{Network: layout.Network{Dir: holdAddress, Validators: 1}}
 	files, err := layout.Open(&o.Network)
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := filepath.Join(made, layout.RecordFile)
+	record := filepath.Join(holdAddress, layout.RecordFile)
 	for _, c := range []struct {
 		name   string
 		change func(*testing.T, *Options)
 		want   string
 	}{
-		{"running already", func(*testing.T, *Options) {}, "another process runs it"},
-		{"no directory", func(_ *testing.T, o *Options) { o.Dir = "" }, "directory"},
+		{"running already", func(*testing.T, *Options) {}, "another process is running"},
+		{"a directory is required", func(_ *testing.T, o *Options) { o.Dir = "" }, "directory"},
 		{"too many", func(_ *testing.T, o *Options) { o.Validators = layout.MaxValidators + 1 }, "validators"},
 		{"negative", func(_ *testing.T, o *Options) { o.Validators = -1 }, "validators"},
 		{"port too high", func(_ *testing.T, o *Options) { o.BasePort = 65535 }, "base port"},
@@ -194,11 +194,11 @@ func TestDevnetRefuses(t *testing.T) {
 			})
 		}, "the node node0"},
 		{"a file", func(t *testing.T, o *Options) { o.Dir = record }, "devnet.json"},
-		{"made by a newer version", func(t *testing.T, _ *Options) {
+		{"created by a newer version", func(t *testing.T, _ *Options) {
 			files.Unlock()
 			devnettest.Replace(t, record, []byte(`{"format":3,"networkId":"x","validators":9,"more":true}`))
 		}, "newer version"},
-		{"made by an earlier version", func(t *testing.T, _ *Options) {
+		{"created by an earlier version", func(t *testing.T, _ *Options) {
 			devnettest.Replace(t, record, []byte(`{"format":1,"networkId":"x","validators":1}`))
 		}, "start over with --reset"},
 		{"damaged", func(t *testing.T, _ *Options) { devnettest.Replace(t, record, []byte(`{"format":1`)) }, "damaged"},
@@ -214,7 +214,7 @@ func TestDevnetRefuses(t *testing.T) {
 		}, "--base-port"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := Options{Network: layout.Network{Dir: made}, Out: &bytes.Buffer{}}
+			o := Options{Network: layout.Network{Dir: holdAddress}, Out: &bytes.Buffer{}}
 			c.change(t, &o)
 			ctx, cancel := context.WithTimeout(t.Context(), devnettest.Patience)
 			defer cancel()

@@ -4,57 +4,53 @@ import (
 	"context"
 	"slices"
 
-	"github.com/tallystick/tallystick/node/devnet/layout"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
 	// demoFirstFirm is the index of the first firm's key in the devnet's mnemonic.
 	demoFirstFirm uint32 = 200
-	// demoBoard is how many keys a firm with a board has, and demoQuorum how many of
-	// them must sign.
+	// The first firm is a multisig account: demoQuorum of its demoBoard keys must sign.
 	demoBoard, demoQuorum = 3, 2
 )
 
-// found lets every member admit a firm for which it answers, gives the firms
-// something to pay with, and puts the first of them under a board. The devnet's own
-// accounts have no member; these show who answers for whom. What an earlier run did
-// stays.
-func (d *demo) found(ctx context.Context) error {
+// createFirms admits one firm for each member, funds the firms, and makes the first firm a multisig account. The
+// firms demonstrate sponsorship, because the devnet's funded accounts have no member. Firms from an earlier run are
+// reused.
+func (d *demo) createFirms(ctx context.Context) error {
 	for i, admin := range d.admins {
 		firm, err := mnemonic.Derive(layout.Mnemonic, "", demoFirstFirm+uint32(i))
 		if err != nil {
 			return err
 		}
 		d.firms = append(d.firms, firm)
-		if account, err := d.account(firm.Address()); account != nil || err != nil {
-			if err != nil {
-				return err
-			}
+		if account, err := d.account(firm.Address()); err != nil {
+			return err
+		} else if account != nil {
 			continue
 		}
-		if _, err := d.done(ctx, admin, &ledger.AdmitAccount{Account: firm.Address()}, ""); err != nil {
+		if _, err := d.sendAndWait(ctx, admin, &ledger.AdmitAccount{Account: firm.Address()}, ""); err != nil {
 			return err
 		}
 		for asset := range layout.Assets {
 			leg := ledger.Leg{From: d.keys[0].Address(), To: firm.Address(), Asset: d.asset(asset), Amount: tenfold(tenfold(d.amount(asset))), Reference: "CAPITAL"}
-			if _, err := d.done(ctx, d.keys[0], &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Capital to begin with"); err != nil {
+			if _, err := d.sendAndWait(ctx, d.keys[0], &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Capital to begin with"); err != nil {
 				return err
 			}
 		}
 	}
-	if err := d.seatBoard(ctx); err != nil || len(d.firms) < 2 {
+	if err := d.setBoardKeys(ctx); err != nil || len(d.firms) < 2 {
 		return err
 	}
-	d.keys = append(d.keys, d.firms[1:]...) // they pay and are paid as the others are
+	d.keys = append(d.keys, d.firms[1:]...) // include them in random payments
 	return nil
 }
 
-// account is nil where the ledger has none.
+// account returns the account with the given address, or nil if that account does not exist.
 func (d *demo) account(a crypto.Address) (*wire.Account, error) {
 	backend := d.node.Backend()
 	view, err := backend.View(backend.Height())
@@ -64,7 +60,7 @@ func (d *demo) account(a crypto.Address) (*wire.Account, error) {
 	return view.Account(a)
 }
 
-// board are the keys of the first firm's board; nil where there are too few firms.
+// board returns the keys of the multisig account, or nil if there are too few firms.
 func (d *demo) board() []*crypto.PrivateKey {
 	if len(d.firms) < demoBoard {
 		return nil
@@ -74,9 +70,8 @@ func (d *demo) board() []*crypto.PrivateKey {
 	return keys
 }
 
-// seatBoard puts the first firm under its board, which is the first thing that the
-// firm does, and the last that its own key can do alone.
-func (d *demo) seatBoard(ctx context.Context) error {
+// setBoardKeys makes the first firm a multisig account, in that firm's first transaction.
+func (d *demo) setBoardKeys(ctx context.Context) error {
 	board := d.board()
 	if board == nil {
 		return nil
@@ -89,22 +84,22 @@ func (d *demo) seatBoard(ctx context.Context) error {
 	for _, key := range board {
 		op.Keys = append(op.Keys, ledger.Key{Address: key.Address(), Weight: 1})
 	}
-	_, err = d.done(ctx, d.firms[0], &op, "From now on two of the board sign")
+	_, err = d.sendAndWait(ctx, d.firms[0], &op, "From now on two of the board sign")
 	return err
 }
 
-// payTogether is a payment of the first firm, which two of its board sign. Another
-// account has paid the firm as much before: it would soon have nothing left.
-func (d *demo) payTogether(ctx context.Context) error {
+// payMultisig makes a payment from the multisig account. The multisig account first receives the
+// same amount from another account, so that it never runs out of funds.
+func (d *demo) payMultisig(ctx context.Context) error {
 	board := d.board()
 	if board == nil {
 		return nil
 	}
 	from, to := d.pair()
 	income := ledger.Leg{From: from.Address(), To: d.firms[0].Address(), Asset: d.asset(1), Amount: d.amount(1), Reference: "BOARD-1"}
-	r, err := d.done(ctx, from, &ledger.Transfer{Legs: []ledger.Leg{income}}, "Order for the board's firm")
+	r, err := d.sendAndWait(ctx, from, &ledger.Transfer{Legs: []ledger.Leg{income}}, "Order for the board's firm")
 	if err != nil || r.Code != uint32(ledger.Applied) {
-		return err // nor is there anything to pay out
+		return err // without the income, skip the payment
 	}
 	leg := ledger.Leg{From: income.To, To: to.Address(), Asset: income.Asset, Amount: income.Amount, Reference: income.Reference}
 	tx, err := d.signFor(leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Agreed by the board", board[:demoQuorum]...)

@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tallystick/tallystick/node/devnet/layout"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// Description is what a program needs to use a devnet, and the line that it prints
-// with Options.JSON.
+// Description has everything that a client needs to use a devnet. It is printed if Options.JSON is set.
 type Description struct {
 	NetworkID string    `json:"networkId"`
 	ChainID   uint64    `json:"chainId"`
@@ -30,14 +28,14 @@ type Account struct {
 	PrivateKey string         `json:"privateKey"` // 0x and 64 hexadecimal digits
 }
 
-// Asset is an asset of which every account has some.
+// Asset is an asset that every funded account holds.
 type Asset struct {
 	Asset    crypto.Address `json:"asset"`
 	Symbol   string         `json:"symbol"`
 	Decimals uint8          `json:"decimals"`
 }
 
-// describe gathers what there is to say.
+// describe builds the network's Description.
 func describe(o Options, network *ledger.Network) Description {
 	d := Description{NetworkID: network.ID, ChainID: network.ChainID, Explorer: "http://" + o.Address(0, layout.ExplorerPort)}
 	for i := range o.Validators {
@@ -46,7 +44,7 @@ func describe(o Options, network *ledger.Network) Description {
 	}
 	keys, err := layout.Keys()
 	if err != nil {
-		panic("node: the devnet's mnemonic, which worked before, no longer does: " + err.Error())
+		panic("devnet: cannot derive keys from the built-in mnemonic: " + err.Error())
 	}
 	for _, key := range keys {
 		d.Accounts = append(d.Accounts, Account{key.Address(), "0x" + hex.EncodeToString(key.Bytes())})
@@ -59,7 +57,7 @@ func describe(o Options, network *ledger.Network) Description {
 	return d
 }
 
-// print writes the line, or the screen.
+// print writes the JSON line or the welcome screen.
 func (d Description) print(o Options) error {
 	if o.JSON {
 		return json.NewEncoder(o.Out).Encode(d)
@@ -68,37 +66,37 @@ func (d Description) print(o Options) error {
 	return err
 }
 
-// screen says what the network is and what to do next. It fits a terminal of 24
-// lines of 80 columns, but for the directory's name, and ends with what to open.
+// screen returns the welcome screen, which ends with the explorer's URL. It fits an 80×24 terminal
+// unless the directory's path is long.
 func (d Description) screen(o Options) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Tallystick devnet: network %s, chain ID %d\nKept in %s\nIt goes on at the next start; --reset starts over. Ctrl-C stops.\n\n", d.NetworkID, d.ChainID, o.Dir)
+	fmt.Fprintf(&b, "Tallystick devnet: network %s, chain ID %d\nData directory: %s\nCtrl-C stops the network. The next start resumes it; --reset starts over.\n\n", d.NetworkID, d.ChainID, o.Dir)
 	fmt.Fprintf(&b, "JSON-RPC  %s%s\nMetrics   %s%s\n", d.RPC[0], o.ports(0), d.Metrics[0], o.ports(layout.MetricsPorts))
 	for _, a := range d.Assets {
 		fmt.Fprintf(&b, "Asset     %-6s %2d decimals  %s\n", a.Symbol, a.Decimals, a.Asset)
 	}
-	fmt.Fprintf(&b, "Accounts  %d, with a million of each asset. The first, and its private key:\n  %s\n  %s\n"+
-		"All come from words that are public knowledge. Never use them for real value.\n\n",
+	fmt.Fprintf(&b, "Accounts  %d, with a million of each asset. First address and private key:\n  %s\n  %s\n"+
+		"These keys come from a public mnemonic. Never use them for real value.\n\n",
 		len(d.Accounts), d.Accounts[0].Address, d.Accounts[0].PrivateKey)
-	fmt.Fprintf(&b, "Try it, from another terminal (in a clone tally is ./tally):\n  %s\n\n", strings.Join(d.examples(), "\n  "))
+	fmt.Fprintf(&b, "Try it in another terminal (use ./tally if you built it from source):\n  %s\n\n", strings.Join(d.examples(), "\n  "))
 	more := ""
 	if !o.Demo {
-		more = "  (with --demo there is more to see)"
+		more = "  (add --demo for example transactions)"
 	}
 	fmt.Fprintf(&b, "Explorer%s\n  %s\n", more, d.Explorer)
 	return b.String()
 }
 
-// ports are those on which the validators have a server, where there are several.
+// ports describes the port range of one kind of server, or returns "" for a single validator.
 func (o Options) ports(first int) string {
 	if o.Validators == 1 {
 		return ""
 	}
-	return fmt.Sprintf("  (validators at %d to %d)", o.BasePort+first, o.BasePort+first+o.Validators-1)
+	return fmt.Sprintf("  (ports %d to %d)", o.BasePort+first, o.BasePort+first+o.Validators-1)
 }
 
-// examples are commands to begin with: a transfer from the first account to the
-// second. They name the node, since $TALLY_RPC may name another.
+// examples returns commands for a transfer from the first account to the second. They pass --rpc because
+// $TALLY_RPC may point to another node.
 func (d Description) examples() []string {
 	return []string{
 		"echo " + layout.Mnemonic + " > words.txt",

@@ -6,7 +6,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
@@ -24,6 +26,11 @@ func with(old, new string) string {
 	return strings.Replace(good, old, new, 1)
 }
 
+const account = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+
+// bound returns a file of one key whose accounts field has the given value.
+func bound(accounts string) string { return with("", "") + "accounts = " + accounts + "\n" }
+
 func TestRefusedFiles(t *testing.T) {
 	secret := NewSecret()
 	for _, c := range []struct{ name, text, want string }{
@@ -33,7 +40,7 @@ func TestRefusedFiles(t *testing.T) {
 		{"an unknown table", "[keys]\n", "line 1"},
 		{"a setting of the node", "rpc.rate = 5\n", "line 1"},
 		{"a list within the list", "[[key.scopes]]\n", "line 1, column 3"},
-		{"a list that is no field", "[[key.more]]\n", "line 1, column 3: there is no such field"},
+		{"a list that is no field", "[[key.more]]\n", "line 1, column 3: unknown field"},
 		{"the secret as a key", secret + " = \"read\"\n" + secret + " = \"submit\"\n", "line 2"},
 		{"the secret below a field", with("sha256", "sha256."+secret), "line 4"},
 		{"no name", with(`name = "bank-a"`, ""), "name"},
@@ -59,9 +66,25 @@ func TestRefusedFiles(t *testing.T) {
 		{"a rate with a fraction", with("200", "0.5"), "line 5"},
 		{"burst without a rate", with("rate = 200", ""), "burst"},
 		{"burst 0", with("400", "0"), "burst = 0"},
-		{"a name twice", with("", "") + strings.Replace(with("", ""), hashA, hashB, 1), "name of key 1"},
-		{"a hash twice", with("", "") + with("bank-a", "bank-b"), "sha256 of key 1"},
-		{"a hash twice, once in capitals", with("", "") + strings.Replace(with("bank-a", "bank-b"), hashA, strings.ToUpper(hashA), 1), "sha256 of key 1"},
+		{"a name twice", with("", "") + strings.Replace(with("", ""), hashA, hashB, 1), "same name as key 1"},
+		{"a hash twice", with("", "") + with("bank-a", "bank-b"), "same sha256 as key 1"},
+		{"a hash twice, once in capitals", with("", "") + strings.Replace(with("bank-a", "bank-b"), hashA, strings.ToUpper(hashA), 1), "same sha256 as key 1"},
+		{"no accounts", with("rate = 200", "rate = 200\naccounts = []"), "accounts: the list is empty"},
+		{"an empty account", bound(`[""]`), "accounts: address 1"},
+		{"accounts as a string", bound(`""`), "line 7"},
+		{"accounts as a table", with("", "") + "[key.accounts]\n", "line 7"},
+		{"the zero address", bound(`["0x` + strings.Repeat("0", 40) + `"]`), "zero address"},
+		{"a bad checksum", bound(`["` + account + `", "` + strings.Replace(account, "C", "c", 1) + `"]`), "address 2: wrong EIP-55 checksum"},
+		{"the secret as an account", bound(`["` + secret + `"]`), "address 1"},
+		{"a private key as an account", bound(`["0x` + hashA + `"]`), "address 1"},
+		{"too many accounts", bound("[" + strings.Repeat(`"`+account+`",`, MaxAccounts+1) + "]"), "at most 100"},
+		{"a bound admin", strings.Replace(bound(`["`+account+`"]`), "submit", "admin", 1), "admin scope"},
+		{"the secret as a scope", with("submit", secret), "scope"},
+		{"an expiry without a time", with("", "") + "expires = 2027-01-31", "UTC offset"},
+		{"an expiry without an offset", with("", "") + "expires = 2027-01-31T12:00:00", "UTC offset"},
+		{"an empty expiry", with("", "") + `expires = ""`, "UTC offset"},
+		{"an expiry of 0", with("", "") + "expires = 0", "UTC offset"},
+		{"an expiry at the zero time", with("", "") + "expires = 0001-01-01T00:00:00Z", "year"},
 		{"too long", with("", "") + strings.Repeat("#", MaxFileBytes), "larger than"},
 		{"too many", strings.Repeat("[[key]]\n", MaxKeys+1), "at most"},
 	} {
@@ -88,7 +111,7 @@ func TestParse(t *testing.T) {
 	}
 	keys, err := Parse([]byte(with("", "") + "[[key]]\nname = \"ops\"\nscopes = [\"admin\"]\nsha256 = \"" + hashB + "\"\n"))
 	want := []Key{
-		{"bank-a", Read | Submit, HashOf("test"), 200, 400}, {"ops", Admin, HashOf("foo"), 0, 0},
+		{Name: "bank-a", Scopes: Read | Submit, Hash: HashOf("test"), Rate: 200, Burst: 400}, {Name: "ops", Scopes: Admin, Hash: HashOf("foo"), Rate: 0, Burst: 0},
 	}
 	if err != nil || !reflect.DeepEqual(keys, want) {
 		t.Errorf("%+v, %v", keys, err)
@@ -106,6 +129,9 @@ func TestEntry(t *testing.T) {
 		k := Key{Name: fmt.Sprintf("key.%d_x-Y", i), Scopes: Scopes(i%7 + 1), Hash: HashOf(NewSecret())}
 		if i%2 == 1 {
 			k.Rate, k.Burst = i, 2*i
+		}
+		if i%3 == 1 && !k.Scopes.Has(Admin) {
+			k.Binding, k.Expires = Bind(crypto.Address{0xab}, crypto.Address{1}), time.Date(2027, 1, 31, 12, 0, 0, i, time.UTC)
 		}
 		want = append(want, k)
 		text += "\n" + k.Entry()
@@ -132,6 +158,7 @@ func TestSecrets(t *testing.T) {
 func FuzzParse(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add([]byte(with("", "")))
+	f.Add([]byte(bound(`["`+account+`"]`) + "expires = 2027-01-31T13:00:00+01:00\n"))
 	f.Add([]byte("[[key]]\nname=\"a\"\nscopes=[\"admin\"]\nsha256=\"" + hashB + "\"\n[[key]]\n"))
 	f.Add([]byte("key = [{name = 'a', scopes = ['read'], sha256 = '" + hashA + "'}]"))
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -32,14 +32,13 @@ func RoundDown(net *ledger.Network, value *uint256.Int) *uint256.Int {
 // zeros.
 func quantity(v *uint256.Int) hexutil.U256 { return hexutil.U256(*v) }
 
-// The gas figures shown to wallets. They match Ethereum's for such
-// transactions, so that wallets' checks pass. Gas is neither metered nor
-// charged: its price is zero.
+// These gas amounts are shown to wallets. They match what similar transactions use on Ethereum, so that
+// wallets' checks pass. Gas is neither metered nor charged: its price is zero.
 const (
 	GasValue uint64 = 21_000 // a transaction without data
 	GasCall  uint64 = 65_000 // any other transaction
 	// GasLimit is the block gas limit. The real limits are on bytes, legs and
-	// signatures (docs/FORMATS.md), and keep a block far below it.
+	// signatures (docs/FORMATS.md), and they keep a block's gas far below GasLimit.
 	GasLimit uint64 = 1_000_000_000_000
 )
 

@@ -21,15 +21,14 @@ type Backend interface {
 	native.Pool
 	native.Peers
 
-	// Admitted returns the hashes of up to limit transactions that entered this
-	// node's mempool, from clients or peers, after the sequence number behind.
-	// upTo is the number of the last one returned. They may no longer be pending.
-	// Very old entries are skipped, and a number beyond the newest means the
-	// newest.
-	Admitted(behind uint64, limit int) (hashes []crypto.Hash, upTo uint64)
-	// AwaitAdmission waits until a transaction is admitted after the sequence
-	// number behind, or until ctx ends.
-	AwaitAdmission(ctx context.Context, behind uint64) error
+	// Admitted returns the hashes of up to limit transactions that entered this node's mempool, from clients
+	// or peers, after the given sequence number. upTo is the sequence number of the last one returned. The
+	// transactions may no longer be pending. Very old entries are skipped. The `after` argument is capped at
+	// the newest sequence number.
+	Admitted(after uint64, limit int) (hashes []crypto.Hash, upTo uint64)
+	// AwaitAdmission waits until a transaction is admitted after the given
+	// sequence number, or until ctx ends.
+	AwaitAdmission(ctx context.Context, after uint64) error
 }
 
 // API implements the Ethereum methods.
@@ -37,19 +36,25 @@ type API struct {
 	node        Backend
 	native      *native.API
 	blocks      *blockCache
-	filters     *polledFilters
-	patient     jsonrpc.Semaphore // calls that wait briefly for a pending transaction's receipt
+	filters     *filterStore
+	waiters     jsonrpc.Semaphore // calls that wait briefly for a pending transaction's receipt
 	startHeight ledger.Height     // the height when the node started serving
 	program     string            // the version of this binary
+
+	// Bound keys have their own cache and filters, so that they cannot displace those of unbound keys.
+	boundBlocks     *blockCache
+	boundFilters    *filterStore
+	genesisBalances balanceIndex
 }
 
-// New returns the Ethereum API, built on the native one. At most patient calls
+// New returns the Ethereum API, built on the native one. At most maxWaiters calls
 // wait for the receipts of pending transactions at a time. now is the clock for
 // filter expiry.
-func New(node Backend, native *native.API, version string, patient int, now func() time.Time) *API {
+func New(node Backend, native *native.API, version string, maxWaiters int, now func() time.Time) *API {
 	return &API{
-		node: node, native: native, blocks: newBlockCache(), filters: newPolledFilters(now),
-		patient: jsonrpc.NewSemaphore(patient), startHeight: node.Height(), program: version,
+		node: node, native: native, blocks: newBlockCache(), filters: newFilterStore(now),
+		boundBlocks: newBlockCache(), boundFilters: newFilterStore(now),
+		waiters: jsonrpc.NewSemaphore(maxWaiters), startHeight: node.Height(), program: version,
 	}
 }
 
@@ -61,7 +66,7 @@ func (a *API) chainId(_ context.Context, _ *jsonrpc.Request) (any, error) {
 type SyncProgress struct {
 	StartingBlock hexutil.Uint64 `json:"startingBlock"`
 	CurrentBlock  hexutil.Uint64 `json:"currentBlock"`
-	HighestBlock  hexutil.Uint64 `json:"highestBlock"` // the highest that a peer is known to have
+	HighestBlock  hexutil.Uint64 `json:"highestBlock"` // the highest block that any peer is known to have
 }
 
 func (a *API) syncing(ctx context.Context, _ *jsonrpc.Request) (any, error) {

@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// blockNamed returns the block that id identifies, or nil if it does not exist.
-func (a *API) blockNamed(id BlockID) (*Block, ledger.Height, error) {
+// findBlock returns the block that id identifies, or nil if it does not exist.
+func (a *API) findBlock(id BlockID) (*Block, ledger.Height, error) {
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
 		return nil, 0, err
@@ -22,7 +22,7 @@ func (a *API) blockNamed(id BlockID) (*Block, ledger.Height, error) {
 }
 
 func (a *API) getBlock(id BlockID, full bool) (any, error) {
-	b, height, err := a.blockNamed(id)
+	b, height, err := a.findBlock(id)
 	if err != nil || b == nil {
 		return nil, err
 	}
@@ -48,13 +48,13 @@ func (a *API) countUncles(id BlockID) (any, error) {
 	return a.count(id, func(*Block) int { return 0 })
 }
 
-// count returns a count for a block, or null if the block does not exist.
-func (a *API) count(id BlockID, what func(*Block) int) (any, error) {
-	b, _, err := a.blockNamed(id)
+// count calls the `measure` function on a block, and returns the result, or null if the block does not exist.
+func (a *API) count(id BlockID, measure func(*Block) int) (any, error) {
+	b, _, err := a.findBlock(id)
 	if err != nil || b == nil {
 		return nil, err
 	}
-	return hexutil.Uint64(what(b)), nil
+	return hexutil.Uint64(measure(b)), nil
 }
 
 func noUncle(BlockID, uint64) (any, error) { return nil, nil }
@@ -66,11 +66,7 @@ func (a *API) getTransactionByHash(ctx context.Context, _ *jsonrpc.Request, hash
 		return nil, err
 	}
 	if found == nil {
-		genesis, err := a.transactions(0)
-		if err != nil || genesis.Hash != hash {
-			return nil, err
-		}
-		return NewTransaction(net, genesis.Raw[0], hash, PlaceOf(genesis.Receipts[0])), nil
+		return a.genesisTransaction(hash)
 	}
 	if found.Height == 0 {
 		return NewTransaction(net, found.Raw, hash, nil), nil
@@ -80,6 +76,15 @@ func (a *API) getTransactionByHash(ctx context.Context, _ *jsonrpc.Request, hash
 		return nil, err
 	}
 	return NewTransaction(net, found.Raw, hash, PlaceOf(receipt)), nil
+}
+
+// genesisTransaction returns the synthetic transaction of block 0, or nil for any other hash.
+func (a *API) genesisTransaction(hash crypto.Hash) (*Transaction, error) {
+	genesis, err := a.transactions(0)
+	if err != nil || genesis.Hash != hash {
+		return nil, err
+	}
+	return NewTransaction(a.node.Network(), genesis.Raw[0], hash, PlaceOf(genesis.Receipts[0])), nil
 }
 
 func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
@@ -107,7 +112,7 @@ func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
 }
 
 func (a *API) getBlockReceipts(id BlockID) (any, error) {
-	b, height, err := a.blockNamed(id)
+	b, height, err := a.findBlock(id)
 	if err != nil || b == nil {
 		return nil, err
 	}
@@ -127,16 +132,12 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 // receiptsOf returns the receipts of an existing block, including the synthetic
 // receipt of block 0.
 func (a *API) receiptsOf(height ledger.Height) ([]*wire.Receipt, error) {
-	if height == 0 {
-		c, err := a.content(0)
-		if err != nil {
-			return nil, err
-		}
-		return c.Receipts, nil
-	}
 	done, err := a.node.BlockResults(height)
 	if err != nil || done == nil {
 		return nil, err
+	}
+	if height == 0 {
+		return Genesis(done.Hash, done.Time, done.Events).Receipts, nil
 	}
 	return done.Receipts, nil
 }

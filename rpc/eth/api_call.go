@@ -1,8 +1,6 @@
 package eth
 
 import (
-	"context"
-
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
 
@@ -15,8 +13,8 @@ import (
 
 // call implements eth_call. It runs an asset's read-only functions, or
 // simulates a transfer.
-func (a *API) call(_ context.Context, req *jsonrpc.Request) (any, error) {
-	c, height, err := a.callParams(req)
+func (a *API) call(c *Call, id BlockID) (any, error) {
+	height, err := a.needHeight(id)
 	if err != nil {
 		return nil, err
 	}
@@ -26,33 +24,22 @@ func (a *API) call(_ context.Context, req *jsonrpc.Request) (any, error) {
 
 // estimateGas implements eth_estimateGas. It returns a fixed figure if the
 // transaction would be applied.
-func (a *API) estimateGas(_ context.Context, req *jsonrpc.Request) (any, error) {
-	c, height, err := a.callParams(req)
+func (a *API) estimateGas(c *Call, id BlockID) (any, error) {
+	height, err := a.needHeight(id)
 	if err != nil {
 		return nil, err
 	}
-	if reason := a.noTransaction(c, height); reason != nil {
+	if reason := a.checkFunction(c, height); reason != nil {
 		return nil, reason
 	}
-	if err := a.estimable(c, height); err != nil {
+	if err := a.checkEstimate(c, height); err != nil {
 		return nil, err
 	}
 	return hexutil.Uint64(GasOf(c.Data)), nil
 }
 
-func (a *API) callParams(req *jsonrpc.Request) (*Call, ledger.Height, error) {
-	c, id := takeCall(req, a.node.Network()), takeBlockID(req)
-	takeNoOverrides(req)
-	takeNoOverrides(req)
-	if req.Err != nil {
-		return nil, 0, req.Err
-	}
-	height, err := a.needHeight(id)
-	return c, height, err
-}
-
-// tryCall executes a call. As on Ethereum, an address without code accepts any
-// call and does nothing, except that any value must be transferable.
+// tryCall executes a call. As on Ethereum, an address without code accepts any call and does nothing. If the
+// call has a nonzero `value` field, the transfer of that amount is simulated and must succeed.
 func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 	if c.To == nil {
 		return nil, reverted(ledger.CodeUnsupportedCall.Info().Meaning)
@@ -69,7 +56,7 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 		if c.Value.IsZero() {
 			return nil, nil
 		}
-		return nil, a.wouldMove(c, height)
+		return nil, a.simulateTransfer(c, height)
 	}
 	return a.callToken(token, c, height)
 }
@@ -77,7 +64,7 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 // callToken executes a call to an asset.
 func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, error) {
 	if !c.Value.IsZero() {
-		return nil, a.wouldMove(c, height) // always rejected; wouldMove supplies the reason
+		return nil, a.simulateTransfer(c, height) // always rejected; simulateTransfer supplies the reason
 	}
 	if reason := Refusal(c.Data); reason != "" {
 		return nil, reverted(reason)
@@ -91,17 +78,16 @@ func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, er
 	case reads:
 		return answer, nil
 	}
-	return True(), a.wouldMove(c, height)
+	return True(), a.simulateTransfer(c, height)
 }
 
-// estimable validates the transaction for which a wallet requests an estimate.
-// That is not always what the wallet sends. The amount is 0 until the user
-// types one, and MetaMask computes "Max" by asking about nine tenths of the
-// balance, which is rounded down here to the asset's precision. Any other
-// amount must be exact, so that the wallet can warn before signing.
-func (a *API) estimable(c *Call, height ledger.Height) error {
+// checkEstimate validates the transaction for which a wallet requests an estimate. It accepts two placeholder
+// amounts. The first is 0, which wallets send until the user types an amount. The second is nine tenths of the
+// balance, which MetaMask sends to compute "Max"; checkEstimate rounds it down to the asset's precision. Any
+// other amount must fit that precision, so that the wallet can warn before signing.
+func (a *API) checkEstimate(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) > 0 {
-		return a.wouldMove(c, height)
+		return a.simulateTransfer(c, height)
 	}
 	view, err := a.node.View(height)
 	if err != nil {
@@ -117,7 +103,7 @@ func (a *API) estimable(c *Call, height ledger.Height) error {
 		c.Value = RoundDown(net, c.Value)
 	}
 	if !c.Value.IsZero() {
-		return a.wouldMove(c, height)
+		return a.simulateTransfer(c, height)
 	}
 	asset, err := view.Asset(crypto.Address(*c.To))
 	if err != nil {
@@ -130,22 +116,23 @@ func (a *API) estimable(c *Call, height ledger.Height) error {
 	if err != nil {
 		return err
 	}
-	return a.checkRecipient(state, crypto.Address(*c.To))
+	return a.checkRecipient(c, state, crypto.Address(*c.To))
 }
 
-// checkRecipient reverts if admission would reject to as a keyless recipient.
-func (a *API) checkRecipient(state ledger.Reader, to crypto.Address) error {
+// checkRecipient returns a revert error if the node would reject a payment to the address because the address
+// is known to have no key.
+func (a *API) checkRecipient(c *Call, state ledger.Reader, to crypto.Address) error {
 	body := ledger.Body{Op: &ledger.Transfer{Legs: []ledger.Leg{{To: to}}}}
-	code, _, err := ledger.CheckRecipients(a.node.Network(), state, &body, native.HoldHistory(a.node))
+	code, _, err := a.native.CheckRecipients(c.binding, state, &body)
 	if err != nil || code == ledger.Applied {
 		return err
 	}
 	return reverted(code.Info().Meaning)
 }
 
-// noTransaction returns an error if a call to an asset names an unsupported
-// function. Its message is more specific than the ledger's code would be.
-func (a *API) noTransaction(c *Call, height ledger.Height) error {
+// checkFunction returns an error if a call to an asset names an unsupported
+// function. This error is more specific than the ledger's result code.
+func (a *API) checkFunction(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) == 0 || IsTransfer(c.Data) {
 		return nil
 	}
@@ -163,9 +150,9 @@ func (a *API) noTransaction(c *Call, height ledger.Height) error {
 	return nil
 }
 
-// wouldMove simulates a call as a transaction under the ledger's rules. It
+// simulateTransfer simulates a call as a transaction under the ledger's rules. It
 // returns nil if the transaction would be applied.
-func (a *API) wouldMove(c *Call, height ledger.Height) error {
+func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 	net := a.node.Network()
 	leg, code := ledger.EthereumLeg(net, (*crypto.Address)(c.To), c.Value, c.Data)
 	coin := code == ledger.CodeAmountOutOfRange && len(c.Data) == 0 // more than any account can hold
@@ -173,7 +160,7 @@ func (a *API) wouldMove(c *Call, height ledger.Height) error {
 		return reverted(code.Info().Meaning)
 	}
 	leg.From = crypto.Address(c.From)
-	if leg.From.IsZero() { // omitted, which go-ethereum sends as the zero address
+	if leg.From.IsZero() { // go-ethereum sends an omitted sender as the zero address
 		return reverted(ledger.CodeUnknownSender.Info().Meaning)
 	}
 	state, time, err := a.node.StateAt(height)
@@ -181,9 +168,9 @@ func (a *API) wouldMove(c *Call, height ledger.Height) error {
 		return err
 	}
 	if coin {
-		return a.shortOf(code, c, leg.From, state)
+		return a.shortfallError(code, c, leg.From, state)
 	}
-	next, err := nextOf(state, leg.From)
+	next, err := nextNonceIn(state, leg.From)
 	if err != nil {
 		return err
 	}
@@ -199,13 +186,13 @@ func (a *API) wouldMove(c *Call, height ledger.Height) error {
 		return err
 	}
 	if result.Code == ledger.Applied {
-		return a.checkRecipient(state, leg.To)
+		return a.checkRecipient(c, state, leg.To)
 	}
 	return a.refusedCall(result.Code, c, leg, state)
 }
 
-// nextOf returns an account's next nonce, or 0 if the account does not exist.
-func nextOf(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
+// nextNonceIn returns an account's next nonce, or 0 if the account does not exist.
+func nextNonceIn(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
 	raw, err := state.Get(ledger.KeyAccount(address))
 	if err != nil || raw == nil {
 		return 0, err
@@ -214,20 +201,21 @@ func nextOf(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
 	return account.Window.Next, err
 }
 
-// refusedCall reports a refusal to a wallet as a revert with a reason. The
-// exception is insufficient native coin, for which wallets recognise
-// go-ethereum's message.
+// refusedCall reports a refusal to a wallet as a revert with a reason. If the sender lacks native coin, it uses
+// go-ethereum's error message instead, because wallets recognise that message.
 func (a *API) refusedCall(code ledger.Code, c *Call, leg ledger.Leg, state ledger.Reader) error {
 	if !c.Value.IsZero() && leg.Asset == a.node.Network().Settlement && (code == ledger.CodeInsufficientBalance || code == ledger.CodeUnknownSender) {
-		return a.shortOf(code, c, leg.From, state)
+		return a.shortfallError(code, c, leg.From, state)
+	}
+	if e := native.PayeeRefusal(code, ledger.Location{}); e != nil && c.binding != nil {
+		return reverted(e.Message)
 	}
 	return reverted(code.Info().Meaning)
 }
 
-// shortOf returns the error for native coin that the sender cannot send:
-// go-ethereum's if the total balance is too low, and the ledger's if part of it
-// is held.
-func (a *API) shortOf(code ledger.Code, c *Call, from crypto.Address, state ledger.Reader) error {
+// shortfallError returns the error for a sender that lacks native coin. It uses go-ethereum's message if the
+// total balance is too low, and the ledger's message if part of the balance is held.
+func (a *API) shortfallError(code ledger.Code, c *Call, from crypto.Address, state ledger.Reader) error {
 	net := a.node.Network()
 	sum, err := holdingIn(state, from, net.Settlement)
 	if err != nil {

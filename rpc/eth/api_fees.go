@@ -6,8 +6,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// No fees are charged. docs/decisions/0019-ethereum-facade.md explains why the
-// base fee is reported as zero instead of omitted.
+// No fees are charged. docs/decisions/0019-ethereum-facade.md explains why the base fee is reported as zero
+// instead of omitted.
 
 // FeeHistory is the result of eth_feeHistory.
 type FeeHistory struct {

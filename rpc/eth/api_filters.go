@@ -12,17 +12,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/native"
 )
 
-// Filter limits. A filter stores only its criteria and its position, never its
-// results.
-const (
-	MaxFilters      = 10_000
-	MaxFilterWords  = 200_000         // addresses and topics of all filters and subscriptions together
-	FilterPatience  = 5 * time.Minute // a filter that is not polled for this long expires
-	FilterBlocks    = 1000            // blocks scanned per poll
-	filterSweepRest = 10 * time.Second
-)
+// FilterBlocks is the number of blocks that one poll of a filter scans.
+const FilterBlocks = 1000
 
-// polledFilter is a filter that clients poll with eth_getFilterChanges.
+// polledFilter is a filter that clients poll with eth_getFilterChanges. It stores only its criteria and its
+// position, never its results.
 type polledFilter struct {
 	logs    *Filter // nil unless it is a log filter
 	pending bool    // it reports pending transactions instead of blocks
@@ -33,134 +27,45 @@ type polledFilter struct {
 	height ledger.Height // the next block to report
 	number uint64        // sequence number of the last admission reported
 
-	asked time.Time // guarded by polledFilters.mu
+	polled time.Time // guarded by filterStore.mu
 }
 
-// polledFilters holds the filters of all clients.
-type polledFilters struct {
-	mu    sync.Mutex // guards the fields below
-	byID  map[string]*polledFilter
-	words int
-	swept time.Time
-	now   func() time.Time
-}
-
-func newPolledFilters(now func() time.Time) *polledFilters {
-	return &polledFilters{byID: map[string]*polledFilter{}, now: now}
-}
-
-// add stores a filter and returns its id.
-func (f *polledFilters) add(filter *polledFilter) (id string, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.sweep()
-	if len(f.byID) >= MaxFilters || f.words+filter.words > MaxFilterWords {
-		return "", jsonrpc.KindFilters.Plain()
-	}
-	id = jsonrpc.NewID()
-	filter.asked = f.now()
-	f.byID[id] = filter
-	f.words += filter.words
-	return id, nil
-}
-
-// lend reserves capacity for a subscription's filter. Call giveBack when the
-// subscription ends.
-func (f *polledFilters) lend(words int) (giveBack func(), err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.sweep()
-	if words > 0 && f.words+words > MaxFilterWords {
-		return nil, jsonrpc.KindFilters.Plain()
-	}
-	f.words += words
-	return func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.words -= words
-	}, nil
-}
-
-// sweep removes expired filters. The caller holds mu.
-func (f *polledFilters) sweep() {
-	now := f.now()
-	if now.Sub(f.swept) < filterSweepRest {
-		return
-	}
-	f.swept = now
-	for id, filter := range f.byID {
-		if now.Sub(filter.asked) > FilterPatience {
-			f.drop(id)
-		}
-	}
-}
-
-// drop removes a filter, and returns false if it does not exist. The caller
-// holds mu.
-func (f *polledFilters) drop(id string) bool {
-	filter := f.byID[id]
-	if filter == nil {
-		return false
-	}
-	delete(f.byID, id)
-	f.words -= filter.words
-	return true
-}
-
-// ask returns the filter to poll, and resets its expiry.
-func (f *polledFilters) ask(id string) (*polledFilter, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	filter, now := f.byID[id], f.now()
-	if filter != nil && now.Sub(filter.asked) > FilterPatience {
-		f.drop(id)
-		filter = nil
-	}
-	if filter == nil {
-		return nil, jsonrpc.KindNoFilter.Plain()
-	}
-	filter.asked = now
-	return filter, nil
-}
-
-func (f *polledFilters) remove(id string) (found bool, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.drop(id), nil
-}
-
-func (a *API) newFilter(f *Filter) (id string, err error) {
-	made := &polledFilter{logs: f, height: a.node.Height() + 1, words: f.Words()}
+func (a *API) newFilter(_ context.Context, req *jsonrpc.Request, f *Filter) (id string, err error) {
+	filter := &polledFilter{logs: f, height: a.node.Height() + 1, words: f.Words()}
 	if f.FromGiven && !f.From.Latest {
-		made.height = max(made.height, f.From.Height)
+		filter.height = max(filter.height, f.From.Height)
 	}
-	return a.filters.add(made)
+	return a.filtersOf(req).add(filter)
 }
 
-func (a *API) newBlockFilter(_ context.Context, _ *jsonrpc.Request) (any, error) {
-	return a.filters.add(&polledFilter{height: a.node.Height() + 1})
+func (a *API) newBlockFilter(_ context.Context, req *jsonrpc.Request) (any, error) {
+	return a.filtersOf(req).add(&polledFilter{height: a.node.Height() + 1})
 }
 
-func (a *API) newPendingTransactionFilter(full bool) (id string, err error) {
+func (a *API) newPendingTransactionFilter(_ context.Context, req *jsonrpc.Request, full bool) (id string, err error) {
 	_, newest := a.node.Admitted(math.MaxUint64, 1)
-	return a.filters.add(&polledFilter{pending: true, full: full, number: newest})
+	return a.filtersOf(req).add(&polledFilter{pending: true, full: full, number: newest})
 }
 
-func (a *API) getFilterChanges(ctx context.Context, _ *jsonrpc.Request, id string) (any, error) {
-	filter, err := a.filters.ask(id)
-	if err != nil {
-		return nil, err
+// takePolledFilter takes the ID of one of the caller's filters, and returns the filter.
+func (a *API) takePolledFilter(req *jsonrpc.Request) *polledFilter {
+	id := native.TakeID(req)
+	if req.Err != nil {
+		return nil
 	}
-	return a.changes(ctx, filter)
+	filter := a.filtersOf(req).poll(id)
+	if filter == nil {
+		req.Err = jsonrpc.KindNoFilter.Plain()
+	}
+	return filter
 }
 
-// changes returns the results since the last poll, and advances the filter past
-// them.
-func (a *API) changes(ctx context.Context, f *polledFilter) (any, error) {
+// getFilterChanges returns the results since the last poll, and advances the filter past them.
+func (a *API) getFilterChanges(ctx context.Context, _ *jsonrpc.Request, f *polledFilter) (any, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.pending {
-		hashes, upTo := a.node.Admitted(f.number, pendingBunch)
+		hashes, upTo := a.node.Admitted(f.number, pendingBatch)
 		texts, err := a.pendingTexts(hashes, f.full)
 		if err == nil {
 			f.number = upTo
@@ -196,13 +101,18 @@ func (a *API) changes(ctx context.Context, f *polledFilter) (any, error) {
 	return logs, nil
 }
 
-func (a *API) getFilterLogs(ctx context.Context, _ *jsonrpc.Request, id string) (any, error) {
-	filter, err := a.filters.ask(id)
-	if err == nil && filter.logs == nil {
-		err = jsonrpc.KindNoFilter.With("filter not found: this one is not of logs")
+// takeLogFilter is like takePolledFilter, but requires a log filter and returns its criteria.
+func (a *API) takeLogFilter(req *jsonrpc.Request) *Filter {
+	filter := a.takePolledFilter(req)
+	switch {
+	case filter == nil:
+		return nil
+	case filter.logs == nil:
+		req.Err = jsonrpc.KindNoFilter.With("filter not found: this filter is not a log filter")
 	}
-	if err != nil {
-		return nil, err
-	}
-	return a.logs(ctx, filter.logs)
+	return filter.logs
+}
+
+func (a *API) uninstallFilter(_ context.Context, req *jsonrpc.Request, id string) (found bool, err error) {
+	return a.filtersOf(req).remove(id), nil
 }

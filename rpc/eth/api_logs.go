@@ -22,12 +22,8 @@ const (
 	placesAtOnce   = 1_000   // index entries per query
 )
 
-func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, error) {
-	return a.logs(ctx, f)
-}
-
-// logs returns the logs that match a filter, in chain order.
-func (a *API) logs(ctx context.Context, f *Filter) ([]*Log, error) {
+// getLogs returns the logs that match a filter, in chain order.
+func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) ([]*Log, error) {
 	from, to, err := a.logRange(f)
 	if err != nil || f.Never() {
 		return []*Log{}, err
@@ -37,17 +33,16 @@ func (a *API) logs(ctx context.Context, f *Filter) ([]*Log, error) {
 	switch {
 	case err != nil:
 	case indexed:
-		err = search.lookAt(ctx, slices.Values(heights))
+		err = search.collect(ctx, slices.Values(heights))
 	default:
-		err = search.lookAt(ctx, search.every)
+		err = search.collect(ctx, search.every)
 	}
 	return search.found, err
 }
 
-// logRange resolves a filter's range of heights. A block above the latest is an
-// error, worded as in Ethereum's execution-apis. Otherwise a client that got
-// the height from a more advanced node would conclude that the block has no
-// logs.
+// logRange resolves a filter's range of heights. A height above the latest block is an error, worded as in
+// Ethereum's execution-apis. An empty result would mislead a client that got the height from a node that is
+// further ahead.
 func (a *API) logRange(f *Filter) (from, to ledger.Height, err error) {
 	if f.Block != nil {
 		from, err = a.needHeight(BlockID{Hash: f.Block})
@@ -63,10 +58,10 @@ func (a *API) logRange(f *Filter) (from, to ledger.Height, err error) {
 	from, to = place(f.From), place(f.To)
 	switch {
 	case from > to && !f.To.Latest:
-		return 0, 0, jsonrpc.KindParams.With("invalid block range params: fromBlock %#x lies above toBlock %#x", from, to)
+		return 0, 0, jsonrpc.KindParams.With("invalid block range params: fromBlock %#x is greater than toBlock %#x", from, to)
 	case from > top || to > top:
 		e := jsonrpc.KindParams.With("block range extends beyond current head block")
-		e.Data.Hint = fmt.Sprintf("the newest block of this node is %d: ask again when eth_blockNumber has come so far", top)
+		e.Data.Hint = fmt.Sprintf("this node's latest block is %d: retry when eth_blockNumber reaches the requested block", top)
 		return 0, 0, e
 	}
 	return from, to, nil
@@ -81,19 +76,18 @@ type logSearch struct {
 	receipts int // receipts scanned so far
 }
 
-// every calls look with each height of the range, in order.
-func (l *logSearch) every(look func(ledger.Height) bool) {
+// logSearch.every calls yield with each height in the search range, in order.
+func (l *logSearch) every(yield func(ledger.Height) bool) {
 	for h := l.from; h <= l.to; h++ {
-		if !look(h) {
+		if !yield(h) {
 			return
 		}
 	}
 }
 
-// candidates returns, in ascending order, the heights with activity for the
-// assets or holders that the filter names. ok is false if it names none or too
-// many, or covers a single block; every block in the range must then be
-// scanned.
+// candidates returns, in ascending order, the heights with activity for the assets or holders that the filter
+// names. ok is false if the filter names no assets or holders, names too many, or covers a single block. The
+// caller must then scan every block in the range.
 func (l *logSearch) candidates() (heights []ledger.Height, ok bool, err error) {
 	if l.from == l.to {
 		return nil, false, nil
@@ -140,11 +134,11 @@ func (l *logSearch) heightsOf(q native.PlaceQuery) (heights []ledger.Height, err
 		}
 		q.From = places[len(places)-1].Next()
 	}
-	return nil, l.tooMany(heights[len(heights)-1])
+	return nil, tooManyLogs(l.from, heights[len(heights)-1])
 }
 
-// lookAt collects the matching logs from blocks at ascending heights.
-func (l *logSearch) lookAt(ctx context.Context, heights iter.Seq[ledger.Height]) error {
+// collect collects the matching logs from blocks at ascending heights.
+func (l *logSearch) collect(ctx context.Context, heights iter.Seq[ledger.Height]) error {
 	blocks := 0
 	for height := range heights {
 		if err := ctx.Err(); err != nil {
@@ -160,21 +154,20 @@ func (l *logSearch) lookAt(ctx context.Context, heights iter.Seq[ledger.Height])
 				l.found = append(l.found, log)
 			}
 		}
-		// The limits do not apply to a single block, because no smaller range can
-		// be requested.
+		// The limits do not apply if the range is a single block, because no smaller range can be requested.
 		if l.from < l.to && (len(l.found) > maxLogs || height < l.to && (blocks >= maxLogBlocks || l.receipts >= maxLogReceipts)) {
 			if len(l.found) <= maxLogs {
 				height++ // this block was still within the limits
 			}
-			return l.tooMany(height)
+			return tooManyLogs(l.from, height)
 		}
 	}
 	return nil
 }
 
-// tooMany returns an error that suggests a smaller range. first is the first
-// height that exceeded the limits.
-func (l *logSearch) tooMany(first ledger.Height) *jsonrpc.Error {
-	last := max(first-1, l.from)
-	return jsonrpc.KindManyLogs.With("query returned more than %d results, or looks through more blocks than one answer covers. Try with this block range [%#x, %#x].", maxLogs, uint64(l.from), uint64(last))
+// tooManyLogs returns an error that suggests a smaller range for a search that starts at `from`. first is the
+// first height that exceeded the limits.
+func tooManyLogs(from, first ledger.Height) *jsonrpc.Error {
+	last := max(first-1, from)
+	return jsonrpc.KindManyLogs.With("query returned more than %d results, or spans too many blocks. Try with this block range [%#x, %#x].", maxLogs, uint64(from), uint64(last))
 }

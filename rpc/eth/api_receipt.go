@@ -10,20 +10,19 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// ReceiptPatience is how long eth_getTransactionReceipt waits before responding
+// ReceiptDelay is how long eth_getTransactionReceipt waits before responding
 // if the transaction is pending on this node. The calls of a batch share one
-// such wait. It accommodates two behaviours of libraries designed for slower
+// such wait. The delay accommodates two behaviours of Ethereum libraries designed for slower
 // chains.
 //
-// First, they check for a receipt once, and then on each new block. If they
-// just miss the block with the transaction, an idle network produces no other
-// until its heartbeat, many seconds later.
+// First, these libraries check for a receipt once, and then on each new block. If they just miss the block
+// with the transaction, they must wait for the next one, which on an idle network is a heartbeat block many
+// seconds later.
 //
-// Second, ethers caches reads for 250 ms, including the sender's nonce, which
-// it read before sending. That entry must expire before wait() returns, or the
-// next transaction reuses the nonce. The full delay therefore applies even if
-// the receipt arrives sooner.
-const ReceiptPatience = 250 * time.Millisecond
+// Second, ethers caches reads for 250 ms, including the sender's nonce, which ethers reads before it sends a
+// transaction. The cached nonce must expire before wait() returns, or the next transaction reuses the nonce.
+// The full delay therefore applies even if the receipt arrives sooner.
+const ReceiptDelay = 250 * time.Millisecond
 
 func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	if receipt, err := a.receipt(ctx, req, hash); receipt != nil || err != nil {
@@ -35,23 +34,27 @@ func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, h
 	return a.receipt(ctx, req, hash)
 }
 
-// awaitPending waits for ReceiptPatience if the transaction is pending on this
-// node. It returns immediately for any other transaction, or if half of the
-// concurrency slots are already used by such waits.
+// awaitPending waits for ReceiptDelay if the transaction is pending on this node.
 func (a *API) awaitPending(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) error {
 	known, err := a.native.FindTransaction(ctx, hash)
-	if err != nil || known == nil || known.Height != 0 || !a.patient.TryAcquire() {
-		return err
+	if known != nil && known.Height == 0 {
+		a.delay(ctx, req)
 	}
-	defer a.patient.Release()
-	timer := time.NewTimer(time.Until(req.Began().Add(ReceiptPatience)))
-	defer timer.Stop()
+	return err
+}
+
+// delay waits until ReceiptDelay has passed since the call began. It returns immediately if half of the
+// concurrency slots are already used by such waits.
+func (a *API) delay(ctx context.Context, req *jsonrpc.Request) {
+	if !a.waiters.TryAcquire() {
+		return
+	}
+	defer a.waiters.Release()
 	select {
-	case <-timer.C:
+	case <-time.After(time.Until(req.Began().Add(ReceiptDelay))):
 	case <-ctx.Done():
 	case <-a.native.Stopping.Done():
 	}
-	return nil
 }
 
 // receipt returns a transaction's receipt, or nil if it is not in the chain.
@@ -74,9 +77,8 @@ func (a *API) receipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Has
 	return shown, nil
 }
 
-// genesisReceipt returns the receipt of block 0's transaction, or nil for any
-// other hash. It has a log for every genesis balance, so it is built and
-// encoded while holding a heavy-call slot.
+// genesisReceipt returns the receipt of block 0's transaction, or nil for any other hash. That receipt has a
+// log for every genesis balance, so it is built and encoded while holding a heavy-call slot.
 func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
 	done, err := a.node.BlockResults(0)
 	if err != nil || done.Hash != hash {

@@ -34,8 +34,8 @@ func (a *API) getBalance(address crypto.Address, id BlockID) (balance hexutil.U2
 	return hexutil.U256(*Wei(net, has)), err
 }
 
-// holding returns an account's available plus held balance of an asset. The sum
-// cannot overflow, because an asset's whole supply fits in an Amount.
+// The `holding` function returns an account's available plus held balance of an asset. The sum cannot overflow,
+// because an asset's whole supply fits in an Amount.
 func holding(view native.View, account, asset crypto.Address) (ledger.Amount, error) {
 	b, err := view.Balance(account, asset)
 	if err != nil {
@@ -57,9 +57,8 @@ func holdingIn(state ledger.Reader, account, asset crypto.Address) (ledger.Amoun
 }
 
 // getTransactionCount implements eth_getTransactionCount, which returns the
-// next nonce that a wallet should use. Nonces can be spent in any order, so
-// this is one above the highest spent. With "pending", it also skips the nonces
-// of transactions pending on this node.
+// next nonce that a wallet should use. Nonces can be spent in any order, so the result is the highest spent
+// nonce plus one. With "pending", it also skips the nonces of transactions pending on this node.
 func (a *API) getTransactionCount(ctx context.Context, _ *jsonrpc.Request, address crypto.Address, id BlockID) (any, error) {
 	height, err := a.needHeight(id)
 	if err != nil {
@@ -73,15 +72,15 @@ func (a *API) getTransactionCount(ctx context.Context, _ *jsonrpc.Request, addre
 	return hexutil.Uint64(next), err
 }
 
-// nextNonce returns one above an account's highest spent nonce. For the latest
-// state it avoids loading the account's balances.
+// nextNonce returns an account's highest spent nonce plus one. For the latest state it avoids loading the
+// account's balances.
 func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID) (uint64, error) {
 	if id.Latest && height > 0 {
 		state, err := a.node.State()
 		if err != nil {
 			return 0, err
 		}
-		next, err := nextOf(state, address)
+		next, err := nextNonceIn(state, address)
 		return uint64(next), err
 	}
 	view, err := a.node.View(height)
@@ -95,15 +94,15 @@ func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID
 	return account.NextNonce, nil
 }
 
-// mostPending bounds the number of pending transactions of one account: it is
+// maxPendingPerAccount bounds the number of pending transactions of one account: it is
 // the size of the nonce window.
-const mostPending = ledger.WindowAbove + ledger.WindowBelow
+const maxPendingPerAccount = ledger.WindowAbove + ledger.WindowBelow
 
-// nextUnused returns the first nonce above an account's highest spent one that
-// no pending transaction on this node uses. It reads the mempool before the
-// state, so that a transaction committed in between is never missed.
+// nextUnused returns the first nonce that is above the account's highest spent nonce and is not used by a
+// pending transaction on this node. It reads the mempool before the state, so that a transaction committed in
+// between is never missed.
 func (a *API) nextUnused(ctx context.Context, sender crypto.Address) (uint64, error) {
-	waiting, err := a.node.Pending(native.PendingQuery{Sender: &sender, Limit: mostPending})
+	waiting, err := a.node.Pending(native.PendingQuery{Sender: &sender, Limit: maxPendingPerAccount})
 	if err != nil {
 		return 0, err
 	}
@@ -140,7 +139,7 @@ func (a *API) getStorageAt(_ crypto.Address, _ string, id BlockID) (word crypto.
 	return word, err
 }
 
-// erc20 presents an asset in a view as an ERC-20 token.
+// erc20 presents an asset as an ERC-20 token, reading from one view of the state.
 type erc20 struct {
 	*wire.Asset
 	view native.View

@@ -26,24 +26,29 @@ func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw 
 	case known != nil && known.Height == 0:
 		return nil, alreadyKnown(hash)
 	case known != nil:
-		return nil, a.spentBySame(hash, raw, known.Height)
+		return nil, a.alreadyCommitted(hash, raw, known.Height)
 	}
 	return hash, a.submit(ctx, req, raw)
 }
 
-// sendRawTransactionSync implements eth_sendRawTransactionSync (EIP-7966). If
-// the bytes are already pending or committed, it waits for their receipt, so it
-// is safe to retry.
+// sendRawTransactionSync implements eth_sendRawTransactionSync (EIP-7966). If the same transaction is already
+// pending or committed, the call waits for its receipt, so retrying is safe.
 func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (any, error) {
-	if err := a.submit(ctx, req, raw); err != nil {
+	hash, err := a.submitAndWait(ctx, req, raw, timeout)
+	if err != nil {
 		return nil, err
 	}
-	return a.awaitReceipt(ctx, req, crypto.Keccak256(raw), timeout)
+	return a.receipt(ctx, req, hash)
 }
 
-// submit passes raw to admission, and words any rejection as go-ethereum would.
+// submit offers a raw transaction to the mempool. It reports a rejection with go-ethereum's wording.
 func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) error {
 	verdict, err := a.native.Admit(ctx, req, raw)
+	if e, ok := errors.AsType[*jsonrpc.Error](err); ok && e.Code == wire.CodeRejected { // a rejection for a bound key
+		recoded := *e
+		recoded.Code = wire.CodeInvalidInput
+		return &recoded
+	}
 	if err != nil {
 		return err
 	}
@@ -52,13 +57,13 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 		return nil
 	}
 	net := a.node.Network()
-	tx, next, err := a.lookAt(verdict, raw)
+	tx, next, err := a.decodeRejected(verdict, raw)
 	if err != nil {
 		return err
 	}
 	e := sendRefusal(verdict, tx, net, next)
 	if verdict.Code == ledger.CodeInsufficientBalance {
-		unavailable, err := a.seesEnough(tx)
+		unavailable, err := a.walletBalanceCovers(tx)
 		if err != nil {
 			return err
 		}
@@ -69,10 +74,10 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 	return e
 }
 
-// seesEnough reports whether the balance that a wallet shows, which includes
-// unavailable funds, covers a payment in the settlement asset. "Insufficient
-// funds" would then contradict what the sender sees.
-func (a *API) seesEnough(tx *ledger.Tx) (bool, error) {
+// walletBalanceCovers reports whether the balance that a wallet shows is enough for a payment in the settlement
+// asset. That balance includes unavailable funds. If that balance covers the payment, the message
+// "insufficient funds" would contradict what the sender sees.
+func (a *API) walletBalanceCovers(tx *ledger.Tx) (bool, error) {
 	settlement := a.node.Network().Settlement
 	t, ok := tx.Op.(*ledger.Transfer)
 	if !ok || len(t.Legs) != 1 || t.Legs[0].Asset != settlement {
@@ -86,9 +91,9 @@ func (a *API) seesEnough(tx *ledger.Tx) (bool, error) {
 	return sum.Cmp(t.Legs[0].Amount) >= 0, err
 }
 
-// lookAt decodes as much of a rejected transaction as its error message needs.
+// decodeRejected decodes as much of a rejected transaction as its error message needs.
 // For nonce errors it also returns the sender's next nonce.
-func (a *API) lookAt(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, err error) {
+func (a *API) decodeRejected(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, err error) {
 	tx, _ = ledger.DecodeHashed(a.node.Network(), raw, v.Hash)
 	switch v.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeNonceTooHigh:
@@ -100,10 +105,10 @@ func (a *API) lookAt(v native.Verdict, raw []byte) (tx *ledger.Tx, next uint64, 
 	return tx, next, err
 }
 
-// spentBySame returns the error for bytes that are already committed.
-func (a *API) spentBySame(hash crypto.Hash, raw []byte, height ledger.Height) error {
+// alreadyCommitted returns the error for a resubmitted transaction that is already in a block.
+func (a *API) alreadyCommitted(hash crypto.Hash, raw []byte, height ledger.Height) error {
 	v := native.Verdict{Hash: hash, Code: ledger.CodeNonceSpent, HolderHash: &hash}
-	tx, next, err := a.lookAt(v, raw)
+	tx, next, err := a.decodeRejected(v, raw)
 	if err != nil {
 		return err
 	}
@@ -126,18 +131,18 @@ func wrongNetwork(raw []byte, net *ledger.Network, meaning string) string {
 	return fmt.Sprintf("invalid chain id for signer: have %s want %d: %s", tx.ChainId(), net.ChainID, meaning)
 }
 
-// awaitReceipt waits for a receipt. On a timeout, the error has the code and
+// submitAndWait submits a transaction and waits until it is committed. On a timeout, the error has the code and
 // data that EIP-7966 specifies.
-func (a *API) awaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
+func (a *API) submitAndWait(ctx context.Context, req *jsonrpc.Request, raw []byte, timeout time.Duration) (crypto.Hash, error) {
+	hash := crypto.Keccak256(raw)
+	if err := a.submit(ctx, req, raw); err != nil {
+		return hash, err
+	}
 	_, err := a.native.AwaitReceipt(ctx, hash, timeout)
-	var e *jsonrpc.Error
-	if errors.As(err, &e) && e.Data.Name == jsonrpc.KindTimeout.Name {
+	if e, ok := errors.AsType[*jsonrpc.Error](err); ok && e.Data.Name == jsonrpc.KindTimeout.Name {
 		late := jsonrpc.KindSyncTimeout.With("no receipt within %d ms; the transaction was accepted and may still be committed", timeout.Milliseconds())
 		late.PlainData = hash.String()
-		return nil, late
+		return hash, late
 	}
-	if err != nil {
-		return nil, err
-	}
-	return a.receipt(ctx, req, hash)
+	return hash, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -22,8 +23,19 @@ const (
 	FollowPending = "newPendingTransactions"
 )
 
-func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) {
-	kind := req.OneOf(FollowHeads, FollowLogs, FollowPending)
+func takeKind(req *jsonrpc.Request) string { return req.OneOf(FollowHeads, FollowLogs, FollowPending) }
+
+// notifier encodes a block's notifications. API does so for unbound keys, and boundNotifier for a bound key.
+type notifier interface {
+	headJSON(b *feed.Block) ([]byte, error)
+	logItems(b *feed.Block, f *Filter) ([]feed.Item, error)
+}
+
+func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request, kind string) (any, error) {
+	return a.startSubscription(ctx, req, kind, a)
+}
+
+func (a *API) startSubscription(ctx context.Context, req *jsonrpc.Request, kind string, n notifier) (any, error) {
 	what := jsonrpc.Subscription{Kind: kind, Method: "eth_subscription"}
 	var pick feed.Pick
 	var filter *Filter
@@ -32,15 +44,15 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 		if filter = takeLiveFilter(req); filter == nil {
 			filter = &Filter{From: Latest, To: Latest}
 		}
-		pick = func(b *feed.Block, after int64) ([]feed.Item, error) { return a.pickLogs(b, filter, after) }
+		pick = pickLogs(n, filter)
 	case FollowHeads:
-		pick = a.pickHead
+		pick = pickHead(n)
 	case FollowPending:
 		full := takeFlag(req)
-		// Read the position before responding, so that the client is notified of
-		// everything after the response.
+		// Record the subscription's starting point before responding, so that the client is notified of
+		// everything that happens after the response.
 		_, newest := a.node.Admitted(math.MaxUint64, 1)
-		what.Run = func(ctx context.Context, to *jsonrpc.Subscriber) error { return a.tellPending(ctx, newest, full, to) }
+		what.Run = func(ctx context.Context, to *jsonrpc.Subscriber) error { return a.notifyPending(ctx, newest, full, to) }
 	}
 	if req.Err != nil {
 		return nil, req.Err
@@ -56,26 +68,20 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 		what.Run = a.native.Items(pick, behind)
 	}
 	if filter != nil {
-		if what.Release, err = a.filters.lend(filter.Words()); err != nil {
+		if what.Release, err = a.filtersOf(req).reserve(filter.Words()); err != nil {
 			return nil, err
 		}
 	}
 	return req.Subscribe(what)
 }
 
-// takeLiveFilter takes a filter for future logs, which must not have a
-// blockHash.
+// takeLiveFilter parses a filter for future logs. The filter must not have a blockHash.
 func takeLiveFilter(req *jsonrpc.Request) *Filter {
 	f := takeFilter(req)
 	if f != nil && f.Block != nil {
-		req.Fail("has a blockHash: one block's logs do not change, eth_getLogs has them")
+		req.Fail("cannot have a blockHash: use eth_getLogs for the logs of one block")
 	}
 	return f
-}
-
-func takeID(req *jsonrpc.Request) string {
-	id, _ := req.Text()
-	return id
 }
 
 func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (any, error) {
@@ -87,21 +93,26 @@ func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (a
 }
 
 // pickHead selects a block's header.
-func (a *API) pickHead(b *feed.Block, after int64) ([]feed.Item, error) {
-	if b.Height == 0 || after >= b.End().Index {
-		return nil, nil
-	}
-	return []feed.Item{{Cursor: b.End(), JSON: func() ([]byte, error) {
-		head, err := b.Memo("newHeads", func() (any, error) { return a.headJSON(b.Height) })
-		if err != nil {
-			return nil, err
+func pickHead(n notifier) feed.Pick {
+	return func(b *feed.Block, after int64) ([]feed.Item, error) {
+		if b.Height == 0 || after >= b.End().Index {
+			return nil, nil
 		}
-		return head.([]byte), nil
-	}}}, nil
+		return []feed.Item{{Cursor: b.End(), JSON: func() ([]byte, error) { return n.headJSON(b) }}}, nil
+	}
 }
 
-func (a *API) headJSON(height ledger.Height) ([]byte, error) {
-	block, err := a.block(height)
+// headJSON returns a block's header, which is encoded once per block.
+func (a *API) headJSON(b *feed.Block) ([]byte, error) {
+	head, err := b.Memo("newHeads", func() (any, error) { return encodeHeader(a.block(b.Height)) })
+	if err != nil {
+		return nil, err
+	}
+	return head.([]byte), nil
+}
+
+// encodeHeader encodes the result of looking up a committed block, which is nil if the block has been pruned.
+func encodeHeader(block *Block, err error) ([]byte, error) {
 	if err == nil && block == nil {
 		err = feed.ErrNotKept
 	}
@@ -120,7 +131,7 @@ type blockLogs struct {
 
 // logsOfBlock returns a block's logs, which are computed once per block.
 func logsOfBlock(b *feed.Block) (*blockLogs, error) {
-	made, err := b.Memo("logs", func() (any, error) {
+	result, err := b.Memo("logs", func() (any, error) {
 		l := &blockLogs{of: map[common.Address]bool{}}
 		l.logs = NewLogs(&b.BlockResults)
 		l.texts = make([]feed.Fragment, len(l.logs))
@@ -132,18 +143,12 @@ func logsOfBlock(b *feed.Block) (*blockLogs, error) {
 	if err != nil {
 		return nil, err
 	}
-	return made.(*blockLogs), nil
+	return result.(*blockLogs), nil
 }
 
 func (l *blockLogs) matching(f *Filter) (out []int) {
-	if len(f.Addresses) > 0 {
-		some := false
-		for _, a := range f.Addresses {
-			some = some || l.of[a]
-		}
-		if !some {
-			return nil
-		}
+	if len(f.Addresses) > 0 && !slices.ContainsFunc(f.Addresses, func(a common.Address) bool { return l.of[a] }) {
+		return nil
 	}
 	for i, log := range l.logs {
 		if f.Matches(log) {
@@ -153,10 +158,17 @@ func (l *blockLogs) matching(f *Filter) (out []int) {
 	return out
 }
 
-func (a *API) pickLogs(b *feed.Block, f *Filter, after int64) ([]feed.Item, error) {
-	if f.Never() || outside(f, b.Height) || after >= b.End().Index && after != wire.IndexBlockBegin {
-		return nil, nil
+// pickLogs selects a block's logs that match a filter.
+func pickLogs(n notifier, f *Filter) feed.Pick {
+	return func(b *feed.Block, after int64) ([]feed.Item, error) {
+		if f.Never() || outside(f, b.Height) || after >= b.End().Index && after != wire.IndexBlockBegin {
+			return nil, nil
+		}
+		return n.logItems(b, f)
 	}
+}
+
+func (a *API) logItems(b *feed.Block, f *Filter) ([]feed.Item, error) {
 	l, err := logsOfBlock(b)
 	if err != nil {
 		return nil, err
@@ -180,16 +192,15 @@ func above(f *Filter, height ledger.Height) bool {
 	return f.ToGiven && !f.To.Latest && height > f.To.Height
 }
 
-// Pending transactions are reported in batches, so that each one does not wake
-// every subscriber.
+// Pending transactions are reported in batches, so that subscribers are not woken once per transaction.
 const (
 	pendingPause = 50 * time.Millisecond
-	pendingBunch = 1000
+	pendingBatch = 1000
 )
 
-// tellPending sends a notification for each transaction that this node admits
-// after the sequence number.
-func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jsonrpc.Subscriber) error {
+// notifyPending sends a notification for each transaction that this node admits to its mempool after the given
+// sequence number.
+func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *jsonrpc.Subscriber) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(a.native.Stopping, cancel)()
@@ -198,7 +209,7 @@ func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jso
 			return err
 		}
 		var hashes []crypto.Hash
-		hashes, number = a.node.Admitted(number, pendingBunch)
+		hashes, number = a.node.Admitted(number, pendingBatch)
 		texts, err := a.pendingTexts(hashes, full)
 		if err != nil {
 			return err
@@ -209,7 +220,7 @@ func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jso
 			}
 		}
 		pause := max(pendingPause, to.Pause())
-		if len(hashes) == pendingBunch { // use the shortest pause, or the subscription would fall behind
+		if len(hashes) == pendingBatch { // use the shortest pause, or the subscription would fall behind
 			pause = pendingPause
 		}
 		select {
@@ -220,8 +231,7 @@ func (a *API) tellPending(ctx context.Context, number uint64, full bool, to *jso
 	}
 }
 
-// pendingTexts encodes the hashes as JSON, or the whole transactions if full is
-// set.
+// pendingTexts encodes the hashes as JSON, or encodes the whole transactions if `full` is true.
 func (a *API) pendingTexts(hashes []crypto.Hash, full bool) ([]json.RawMessage, error) {
 	out := make([]json.RawMessage, 0, len(hashes))
 	for _, hash := range hashes {

@@ -30,6 +30,7 @@ type Header struct {
 	MixHash          common.Hash      `json:"mixHash"`
 	Nonce            types.BlockNonce `json:"nonce"`
 	Sha3Uncles       common.Hash      `json:"sha3Uncles"`
+	Partial          bool             `json:"partial,omitempty"` // the block has only a bound key's transactions
 }
 
 // Block is the cacheable part of a block: its header, its transaction hashes,
@@ -42,11 +43,12 @@ type Block struct {
 	places []place
 }
 
-// place holds the data that a receipt needs from its block and transaction.
+// A place holds the data that a receipt needs from its block and transaction.
 type place struct {
 	cumulative uint64 // gas used up to and including this transaction
 	firstLog   uint32
 	kind       byte
+	partial    bool
 	to         *common.Address
 }
 
@@ -65,16 +67,20 @@ func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
+	return assembleBlock(c, func(i int) *fields { return fieldsOf(net, c.Raw[i], c.Receipts[i].Hash) }), nil
+}
+
+// assembleBlock implements NewBlock. fieldsAt returns what is shown of the transaction at an index.
+func assembleBlock(c *Content, fieldsAt func(i int) *fields) *Block {
 	b := &Block{Size: c.SizeBytes, Hashes: make([]common.Hash, len(c.Raw)), places: make([]place, len(c.Raw))}
 	own := NewLogs(&feed.BlockResults{Height: c.Height, Hash: c.Hash, Events: c.Events})
 	bloom, logs, gas := bloomOf(own), uint32(len(own)), uint64(0)
 	receipts := make(types.Receipts, len(c.Raw))
-	for i, raw := range c.Raw {
-		r := c.Receipts[i]
-		f := fieldsOf(net, raw, r.Hash)
+	for i, r := range c.Receipts {
+		f := fieldsAt(i)
 		gas += f.used
 		b.Hashes[i] = common.Hash(r.Hash)
-		b.places[i] = place{gas, logs, f.kind, f.to}
+		b.places[i] = place{gas, logs, f.kind, f.partial, f.to}
 		receipts[i] = consensusReceipt(&b.places[i], r)
 		orBloom(&bloom, &receipts[i].Bloom)
 		logs += movements(r.Events)
@@ -87,7 +93,15 @@ func NewBlock(net *ledger.Network, c *Content) (*Block, error) {
 		LogsBloom:        bloom, GasLimit: hexutil.Uint64(GasLimit), GasUsed: hexutil.Uint64(gas),
 		ExtraData: hexutil.Bytes{}, Sha3Uncles: types.EmptyUncleHash,
 	}
-	return b, nil
+	return b
+}
+
+// gasUsed returns the gas of the transaction at an index.
+func (b *Block) gasUsed(index uint32) uint64 {
+	if index == 0 {
+		return b.places[0].cumulative
+	}
+	return b.places[index].cumulative - b.places[index-1].cumulative
 }
 
 // WithHashes returns the block with its transaction hashes.

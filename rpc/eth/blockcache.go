@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
@@ -24,7 +25,7 @@ func (a *API) content(height ledger.Height) (*Content, error) {
 	c := &Content{BlockResults: *done}
 	block, err := a.node.Block(height)
 	if err == nil && block == nil {
-		err = fmt.Errorf("block %d is done and not there", height)
+		err = fmt.Errorf("block %d is committed but missing", height)
 	}
 	if err != nil {
 		return nil, err
@@ -41,7 +42,7 @@ func (a *API) content(height ledger.Height) (*Content, error) {
 	return c, err
 }
 
-// transactions is like content, for callers that need only the transactions. It
+// transactions is like the content method, for callers that need only the transactions. It
 // omits the events of block 0, which may cover a million accounts.
 func (a *API) transactions(height ledger.Height) (*Content, error) {
 	if height > 0 {
@@ -57,31 +58,17 @@ func (a *API) transactions(height ledger.Height) (*Content, error) {
 // block returns a block in Ethereum's form, or nil if height is above the
 // latest. Recently requested blocks are cached.
 func (a *API) block(height ledger.Height) (*Block, error) {
-	if b := a.blocks.get(height); b != nil {
-		return b, nil
-	}
-	made, err, _ := a.blocks.making.Do(fmt.Sprint(height), func() (any, error) {
-		if b := a.blocks.get(height); b != nil {
-			return b, nil // cached since the check above
-		}
+	return a.blocks.load(blockKey{height: height}, func() (*Block, error) {
 		c, err := a.content(height)
 		if err != nil || c == nil {
-			return (*Block)(nil), err
+			return nil, err
 		}
-		b, err := NewBlock(a.node.Network(), c)
-		if err == nil {
-			a.blocks.put(height, b)
-		}
-		return b, err
+		return NewBlock(a.node.Network(), c)
 	})
-	if err != nil {
-		return nil, err
-	}
-	return made.(*Block), nil
 }
 
-// The cache is limited by the number of blocks and their total number of
-// transactions, to about 10 MB.
+// The cache limits both its number of blocks and their total number of transactions, so it uses about 10 MB at
+// most.
 const (
 	maxCachedBlocks       = 256
 	maxCachedTransactions = 100_000
@@ -89,35 +76,62 @@ const (
 
 // blockCache is an LRU cache of converted blocks, which are immutable.
 type blockCache struct {
-	making singleflight.Group // deduplicates concurrent conversions of a block
+	converting singleflight.Group // deduplicates concurrent conversions of a block
 
 	mu           sync.Mutex
-	blocks       lru.BasicLRU[ledger.Height, *Block] // guarded by mu
-	transactions int                                 // total of all cached blocks; guarded by mu
+	blocks       lru.BasicLRU[blockKey, *Block] // guarded by mu
+	transactions int                            // total of all cached blocks; guarded by mu
+}
+
+// blockKey identifies a block as one binding sees it.
+type blockKey struct {
+	binding *apikey.Binding // nil for the whole block
+	height  ledger.Height
 }
 
 func newBlockCache() *blockCache {
-	return &blockCache{blocks: lru.NewBasicLRU[ledger.Height, *Block](maxCachedBlocks)}
+	return &blockCache{blocks: lru.NewBasicLRU[blockKey, *Block](maxCachedBlocks)}
 }
 
-func (c *blockCache) get(height ledger.Height) *Block {
+// load returns a cached block, or calls convert and caches the result. convert returns nil if there is no block.
+func (c *blockCache) load(key blockKey, convert func() (*Block, error)) (*Block, error) {
+	if b := c.get(key); b != nil {
+		return b, nil
+	}
+	result, err, _ := c.converting.Do(fmt.Sprintf("%p %d", key.binding, key.height), func() (any, error) {
+		if b := c.get(key); b != nil {
+			return b, nil // cached since the check above
+		}
+		b, err := convert()
+		if err == nil && b != nil {
+			c.put(key, b)
+		}
+		return b, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return result.(*Block), nil
+}
+
+func (c *blockCache) get(key blockKey) *Block {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b, _ := c.blocks.Get(height)
+	b, _ := c.blocks.Get(key)
 	return b
 }
 
-func (c *blockCache) put(height ledger.Height, b *Block) {
+func (c *blockCache) put(key blockKey, b *Block) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.blocks.Contains(height) {
+	if c.blocks.Contains(key) {
 		return
 	}
 	for c.blocks.Len() >= maxCachedBlocks || c.blocks.Len() > 0 && c.transactions+len(b.Hashes) > maxCachedTransactions {
 		_, oldest, _ := c.blocks.RemoveOldest()
 		c.transactions -= len(oldest.Hashes)
 	}
-	c.blocks.Add(height, b)
+	c.blocks.Add(key, b)
 	c.transactions += len(b.Hashes)
 }
 
@@ -161,5 +175,5 @@ func (a *API) needHeight(id BlockID) (ledger.Height, error) {
 	case id.Hash != nil:
 		return 0, jsonrpc.KindUnknownHeight.With("header not found: no block has the hash %s", *id.Hash)
 	}
-	return 0, jsonrpc.KindUnknownHeight.With("header not found: there is no block %d yet, the newest is %d", id.Height, a.node.Height())
+	return 0, jsonrpc.KindUnknownHeight.With("header not found: block %d does not exist yet; the latest is %d", id.Height, a.node.Height())
 }

@@ -52,17 +52,16 @@ func blockOfText(text string) (BlockID, error) {
 	if len(text) == 2+2*crypto.HashSize {
 		b, err := hexutil.Decode(text)
 		if err != nil {
-			return BlockID{}, errors.New("is as long as a block hash and not one: 0x and 64 hex digits")
+			return BlockID{}, errors.New("is not a valid block hash: expected 0x and 64 hex digits")
 		}
-		h := crypto.Hash(b)
-		return BlockID{Hash: &h}, nil
+		return BlockID{Hash: new(crypto.Hash(b))}, nil
 	}
 	n, err := hexutil.DecodeUint64(text)
 	switch {
 	case errors.Is(err, hexutil.ErrLeadingZero):
 		return BlockID{}, errors.New("has a number with leading zeros")
 	case err != nil || n > math.MaxInt64:
-		return BlockID{}, fmt.Errorf("is %s, which is neither a tag nor a number below 2^63 in hex nor a block hash", jsonrpc.Quote(text))
+		return BlockID{}, fmt.Errorf("is %s, which is not a tag, a hex number below 2^63 or a block hash", jsonrpc.Quote(text))
 	}
 	return BlockID{Height: ledger.Height(n)}, nil
 }
@@ -75,11 +74,11 @@ func parseBlockObject(raw []byte) (BlockID, error) {
 		Hash   *string `json:"blockHash"`
 	}
 	if err := json.Unmarshal(raw, &given); err != nil {
-		return BlockID{}, errors.New("is an object whose blockNumber or blockHash is no string")
+		return BlockID{}, errors.New("is an object whose blockNumber or blockHash is not a string")
 	}
 	switch {
 	case (given.Number == nil) == (given.Hash == nil):
-		return BlockID{}, errors.New("is an object without exactly one of blockNumber and blockHash")
+		return BlockID{}, errors.New("must have exactly one of blockNumber and blockHash")
 	case given.Number != nil:
 		id, err := blockOfText(*given.Number)
 		if err == nil && id.Hash != nil {
@@ -89,7 +88,7 @@ func parseBlockObject(raw []byte) (BlockID, error) {
 	}
 	id, err := blockOfText(*given.Hash)
 	if err == nil && id.Hash == nil {
-		err = errors.New("has no hash as its blockHash")
+		err = errors.New("has a blockHash that is not a hash")
 	}
 	return id, err
 }

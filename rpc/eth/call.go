@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // Call is the transaction parameter of eth_call and eth_estimateGas. Gas and
@@ -18,11 +20,13 @@ type Call struct {
 	To    *common.Address // nil means contract creation
 	Value *uint256.Int
 	Data  []byte
+
+	binding *apikey.Binding // of the caller's key; nil if the key is unbound
 }
 
 // ParseCall parses a transaction object. Like go-ethereum, it ignores unknown
 // fields. It rejects fields that describe a transaction that the ledger does
-// not support. An error completes the sentence "the call …".
+// not support. Its error messages have no subject, so the caller must prepend one, such as "the call".
 func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 	var given struct {
 		From     *json.RawMessage  `json:"from"`
@@ -45,13 +49,13 @@ func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 	}
 	switch {
 	case given.Data != nil && given.Input != nil && !bytes.Equal(*given.Data, *given.Input):
-		return nil, errors.New("has data and input that are not the same")
+		return nil, errors.New("has different values for data and input")
 	case given.ChainID != nil && (!given.ChainID.ToInt().IsUint64() || given.ChainID.ToInt().Uint64() != chainID):
-		return nil, fmt.Errorf("is for chain %s, and this is chain %d", given.ChainID.ToInt(), chainID)
+		return nil, fmt.Errorf("is for chain %s, but this is chain %d", given.ChainID.ToInt(), chainID)
 	case len(given.Blobs) > 0 || len(given.SetCode) > 0:
-		return nil, errors.New("has blobs or authorizations, which no transaction here can have")
+		return nil, errors.New("has blobs or authorizations, which this ledger does not support")
 	case given.GasPrice != nil && (given.FeeCap != nil || given.Tip != nil):
-		return nil, errors.New("has gasPrice beside maxFeePerGas or maxPriorityFeePerGas")
+		return nil, errors.New("has both gasPrice and maxFeePerGas or maxPriorityFeePerGas")
 	}
 	c := &Call{Value: new(uint256.Int)}
 	if given.Input != nil {
@@ -87,9 +91,8 @@ func (c *Call) parse(from, to, value *json.RawMessage) (err error) {
 }
 
 func fieldOf(err error) string {
-	var wrong *json.UnmarshalTypeError
-	if errors.As(err, &wrong) && wrong.Field != "" {
-		return fmt.Sprintf("field %q is not hex with 0x", wrong.Field)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
+		return fmt.Sprintf("field %q is not 0x-prefixed hex", wrong.Field)
 	}
-	return "a field is not hex with 0x, or not of the form that Ethereum gives it"
+	return "a field is not 0x-prefixed hex, or is not in Ethereum's format"
 }

@@ -29,18 +29,17 @@ func (c *Content) check() error {
 	}
 	for i, r := range c.Receipts {
 		if int(r.Index) != i {
-			return fmt.Errorf("block %d: receipt %d stands where %d must", c.Height, r.Index, i)
+			return fmt.Errorf("block %d: receipt %d is at index %d", c.Height, r.Index, i)
 		}
 	}
 	return nil
 }
 
-// Block 0 has logs for the genesis balances, but no real transaction created
-// them, and indexers fail on a log whose transaction is missing. Block 0 is
-// therefore shown with a synthetic transaction: unsigned, from and to the zero
-// address, and with the block's hash as its hash.
+// Block 0 has logs for the genesis balances, but no real transaction created them, and indexers fail on a log
+// whose transaction is missing. Block 0 is therefore shown with a synthetic transaction: unsigned, from and
+// to the zero address, and with the same hash as the block.
 
-// genesisTx is that transaction, and genesisRaw its bytes, which no ledger accepts.
+// genesisTx is the synthetic transaction of block 0, and genesisRaw is its encoding, which no ledger accepts.
 var (
 	genesisTx  = types.NewTx(&types.LegacyTx{To: new(common.Address), Gas: GasValue})
 	genesisRaw = func() []byte {

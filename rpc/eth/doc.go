@@ -25,5 +25,12 @@
 //
 // Gas is reported because wallets require it, but is never charged; see GasOf.
 //
+// # Bound keys
+//
+// The handlers for API keys that are bound to accounts are in bound*.go. Such a
+// key sees a chain whose blocks contain only the transactions that involve its
+// accounts. Transaction and log indexes, gas, blooms and roots are computed from
+// those transactions alone. Package visible decides how much of each is shown.
+//
 // docs/ETHEREUM.md describes this mapping for users, method by method.
 package eth

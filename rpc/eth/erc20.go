@@ -11,9 +11,9 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Code is the contract code reported at every asset's address: PUSH1 0, DUP1,
-// REVERT. It makes wallets treat the address as a contract, and only reverts if
-// executed, because ledger rules, not code, define an asset's behaviour.
+// Code is the contract code reported at every asset's address: PUSH1 0, DUP1, REVERT. It makes wallets treat
+// the address as a contract, and does nothing but revert: the ledger's rules, not code, define an asset's
+// behaviour.
 var Code = []byte{0x60, 0x00, 0x80, 0xfd}
 
 // selector is the first four bytes of call data, taken from the Keccak-256 of a
@@ -64,10 +64,9 @@ var functions = func() map[selector]*function {
 // interfaces lists the IDs that supportsInterface accepts: ERC-165 and ERC-20.
 var interfaces = []selector{{0x01, 0xff, 0xc9, 0xa7}, {0x36, 0x37, 0x2b, 0x07}}
 
-// refused maps well-known token functions that assets do not support to the
-// reason.
+// The `refused` map lists the well-known token functions that assets do not support, each with the reason.
 var refused = func() map[selector]string {
-	const allowances = "an asset knows no allowances: the holder signs each movement; a ledger_* transfer or hold serves where somebody else is to begin it"
+	const allowances = "assets have no allowances, so the holder must sign each transfer; to let someone else start a payment, use a ledger_* transfer or hold"
 	out := map[selector]string{}
 	for _, signature := range []string{
 		"approve(address,uint256)", "transferFrom(address,address,uint256)", "increaseAllowance(address,uint256)",
@@ -88,14 +87,14 @@ func True() []byte { return abiBool(true) }
 // calls, or "" if they do.
 func Refusal(data []byte) string {
 	if len(data) < len(selector{}) {
-		return fmt.Sprintf("an asset takes no call of %d bytes: a function begins with a selector of 4", len(data))
+		return fmt.Sprintf("the call data has %d bytes, but must start with a 4-byte function selector", len(data))
 	}
 	s := selector(data)
 	if reason, ok := refused[s]; ok {
 		return reason
 	}
 	if functions[s] == nil && s != selectorTransfer {
-		return fmt.Sprintf("an asset has no function 0x%x: it has those of ERC-20 and supportsInterface, and no more", s)
+		return fmt.Sprintf("an asset has no function 0x%x: only the ERC-20 functions and supportsInterface are supported", s)
 	}
 	return ""
 }
@@ -115,21 +114,12 @@ func Read(t *erc20, data []byte) (answer []byte, reason string, ok bool, err err
 		return nil, fmt.Sprintf("%s is called with %d bytes of parameters instead of %d", f.signature, len(args), 32*f.words), true, nil
 	}
 	for i := range f.addresses {
-		if !zero(args[32*i : 32*i+12]) {
+		if [12]byte(args[32*i:]) != [12]byte{} {
 			return nil, f.signature + " is called with a parameter that is not an address", true, nil
 		}
 	}
 	answer, err = f.answer(t, args)
 	return answer, "", true, err
-}
-
-func zero(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
 }
 
 // Revert returns the ABI encoding of Error(reason), which is what a contract

@@ -13,16 +13,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// reverted reports a refusal as a contract revert with a reason, which every
-// wallet and library displays.
+// The `reverted` function reports a refusal as a contract revert with a reason, which every wallet and library
+// displays.
 func reverted(reason string) *jsonrpc.Error {
 	e := jsonrpc.KindReverted.With("execution reverted: %s", reason)
 	e.PlainData = hexutil.Encode(Revert(reason))
 	return e
 }
 
-// refusalOf reports the ledger's refusal with go-ethereum's error code and a
-// message that its clients recognise.
+// refusalOf converts the ledger's refusal to an error with go-ethereum's code and a message that Ethereum
+// clients recognise.
 func refusalOf(code ledger.Code, format string, args ...any) *jsonrpc.Error {
 	e := native.Refusal(code)
 	e.Code, e.Message = wire.CodeInvalidInput, fmt.Sprintf(format, args...)
@@ -60,7 +60,7 @@ func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint
 		e.Message += fmt.Sprintf(" (transaction %s)", *v.HolderHash)
 		e.Data.Hash, e.Data.BodyHash = v.HolderHash, v.HolderBodyHash
 	case v.Code == ledger.CodeNonceSpent || v.Code == ledger.CodeNonceTooLow:
-		// For these codes data.hash is the transaction that spent the nonce, which is unknown.
+		// Omit data.hash: for these codes it names the transaction that spent the nonce, which is unknown here.
 		e.Message += "; this transaction may have been paid earlier, so check its outcome before paying again"
 	default:
 		e.Data.Hash = &v.Hash

@@ -15,8 +15,8 @@ import (
 
 // Limits on a filter's size, as in go-ethereum.
 const (
-	maxTopics       = 4    // positions; a log here has three
-	maxAlternatives = 1000 // addresses, and topics at one position
+	maxTopics       = 4    // topic positions in a filter; every log on this ledger has three
+	maxAlternatives = 1000 // addresses in a filter, and topics at any one position
 )
 
 // Filter selects logs.
@@ -30,7 +30,7 @@ type Filter struct {
 }
 
 // ParseFilter parses the filter object of eth_getLogs, eth_newFilter and the
-// logs subscription. An error completes the sentence "the filter …".
+// logs subscription. Its error messages have no subject, so the caller must prepend one, such as "the filter".
 func ParseFilter(raw []byte) (*Filter, error) {
 	var given struct {
 		BlockHash *json.RawMessage   `json:"blockHash"`
@@ -47,7 +47,7 @@ func ParseFilter(raw []byte) (*Filter, error) {
 	}
 	f := &Filter{From: Latest, To: Latest}
 	if given.BlockHash != nil && (given.From != nil || given.To != nil) {
-		return nil, errors.New("has blockHash and fromBlock or toBlock, and can have only the one or the others")
+		return nil, errors.New("cannot combine blockHash with fromBlock or toBlock")
 	}
 	if given.BlockHash != nil {
 		id, err := ParseBlockID(*given.BlockHash)
@@ -114,7 +114,7 @@ func (f *Filter) parseAddresses(raw *json.RawMessage) error {
 	for i, item := range list {
 		a, err := ParseAddress(item)
 		if err != nil {
-			return fmt.Errorf("has at index %d of address what %w", i, err)
+			return fmt.Errorf("has an address at index %d that %w", i, err)
 		}
 		f.Addresses = append(f.Addresses, a)
 	}
@@ -126,26 +126,26 @@ func (f *Filter) parseTopics(given []*json.RawMessage) error {
 		return fmt.Errorf("has %d topics, more than %d", len(given), maxTopics)
 	}
 	for at, raw := range given {
-		var any []common.Hash
+		var topics []common.Hash
 		if raw != nil {
 			list, err := oneOrMany(*raw)
 			if err != nil {
-				return fmt.Errorf("has at index %d of topics what %w", at, err)
+				return fmt.Errorf("has a topic at index %d that %w", at, err)
 			}
 			for _, item := range list {
 				if string(item) == "null" {
-					any = nil // null matches any topic
+					topics = nil // null matches any topic
 					break
 				}
 				text, err := stringOf(item)
 				h, bad := hexutil.Decode(text)
 				if err != nil || bad != nil || len(h) != common.HashLength {
-					return fmt.Errorf("has at index %d of topics what is not 0x and 64 hex digits", at)
+					return fmt.Errorf("has a topic at index %d that is not 0x and 64 hex digits", at)
 				}
-				any = append(any, common.Hash(h))
+				topics = append(topics, common.Hash(h))
 			}
 		}
-		f.Topics = append(f.Topics, any)
+		f.Topics = append(f.Topics, topics)
 	}
 	return nil
 }
@@ -159,13 +159,13 @@ func oneOrMany(raw []byte) (list []json.RawMessage, err error) {
 		return nil, errors.New("cannot be read")
 	}
 	if len(list) > maxAlternatives {
-		return nil, fmt.Errorf("is a list of %d, more than %d", len(list), maxAlternatives)
+		return nil, fmt.Errorf("is a list of %d items, more than %d", len(list), maxAlternatives)
 	}
 	return list, nil
 }
 
-// ParseAddress parses a JSON address: 0x and 40 hex digits in any case, because
-// Ethereum nodes do not verify the checksum. An error completes a sentence.
+// ParseAddress parses a JSON address: 0x and 40 hex digits in any case, because Ethereum nodes do not verify
+// the checksum. Its error messages start with "is", so the caller must prepend the name of the value.
 func ParseAddress(raw []byte) (common.Address, error) {
 	text, err := stringOf(raw)
 	if err != nil {
@@ -184,27 +184,25 @@ func (f *Filter) Matches(l *Log) bool {
 	if _, found := slices.BinarySearchFunc(f.Addresses, l.Address, common.Address.Cmp); !found && len(f.Addresses) > 0 {
 		return false
 	}
-	for at, any := range f.Topics {
+	for at, topics := range f.Topics {
 		if at >= len(l.Topics) {
 			return false // the log has no topic here, so even a wildcard fails
 		}
-		if _, found := slices.BinarySearchFunc(any, l.Topics[at], common.Hash.Cmp); !found && len(any) > 0 {
+		if _, found := slices.BinarySearchFunc(topics, l.Topics[at], common.Hash.Cmp); !found && len(topics) > 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// Never reports whether the filter can never match, given that every log is a
-// Transfer with three topics.
+// Filter.Never reports whether no log can match the filter. Every log is a Transfer with three topics.
 func (f *Filter) Never() bool {
 	return len(f.Topics) > 3 || len(f.Topics) > 0 && len(f.Topics[0]) > 0 && !slices.Contains(f.Topics[0], TransferTopic)
 }
 
 // Parties returns the holders that the filter names at topic 1 or 2; every
-// matching log involves one of them. ok is false if it names none. A position
-// that includes the zero address is ignored, because that address is not a
-// holder.
+// matching log involves one of them. ok is false if the filter names no holders. Parties ignores a topic that
+// lists the zero address, which marks an issue or redemption and is not a holder.
 func (f *Filter) Parties() (parties []crypto.Address, ok bool) {
 	for at := 1; at < min(len(f.Topics), 3); at++ {
 		n := len(f.Topics[at])

@@ -29,24 +29,6 @@ type Log struct {
 	Removed          bool           `json:"removed"`  // always false: blocks are final
 }
 
-// Movement is an amount of an asset that changes owner. From is zero for an
-// issue, and To is zero for a redemption.
-type Movement struct {
-	Asset, From, To crypto.Address
-	Amount          ledger.Amount
-}
-
-// MovementOf returns the movement that an event represents; ok is false if
-// there is none. Creating or releasing a hold is not a movement, because held
-// funds still belong to the payer.
-func MovementOf(e *ledger.Event) (m Movement, ok bool) {
-	switch e.Type {
-	case ledger.EventTransfer, ledger.EventIssue, ledger.EventRedeem, ledger.EventClawback, ledger.EventHoldCaptured:
-		return Movement{e.Asset, e.From, e.To, e.Amount}, true
-	}
-	return Movement{}, false
-}
-
 // logPosition holds the log fields that depend on the transaction.
 type logPosition struct {
 	height ledger.Height
@@ -56,10 +38,12 @@ type logPosition struct {
 	index  uint32
 }
 
-func (w *logPosition) log(m Movement, logIndex uint32) *Log {
-	amount := m.Amount.Bytes32()
+// log builds the log for an event that moves an amount to a new owner. From is zero for an issue, and To is
+// zero for a redemption.
+func (w *logPosition) log(e *ledger.Event, logIndex uint32) *Log {
+	amount := e.Amount.Bytes32()
 	return &Log{
-		Address: common.Address(m.Asset), Topics: []common.Hash{TransferTopic, topicOf(m.From), topicOf(m.To)},
+		Address: common.Address(e.Asset), Topics: []common.Hash{TransferTopic, topicOf(e.From), topicOf(e.To)},
 		Data: amount[:], BlockNumber: hexutil.Uint64(w.height), TransactionHash: common.Hash(w.hash),
 		TransactionIndex: hexutil.Uint64(w.index), BlockHash: common.Hash(w.block),
 		BlockTimestamp: hexutil.Uint64(w.time), LogIndex: hexutil.Uint64(logIndex),
@@ -79,8 +63,8 @@ func NewLogs(c *feed.BlockResults) []*Log {
 	logs := []*Log{}
 	own := logPosition{c.Height, c.Hash, uint64(c.Time), c.Hash, 0}
 	for i := range c.Events {
-		if m, ok := MovementOf(&c.Events[i]); ok {
-			logs = append(logs, own.log(m, uint32(len(logs))))
+		if e := &c.Events[i]; e.Type.Movement().ChangesOwner() {
+			logs = append(logs, own.log(e, uint32(len(logs))))
 		}
 	}
 	for _, r := range c.Receipts {
@@ -94,8 +78,8 @@ func logsOf(r *wire.Receipt, first uint32) []*Log {
 	logs := []*Log{}
 	at := logPosition{ledger.Height(r.Height), r.BlockHash, r.BlockTime, r.Hash, r.Index}
 	for i := range r.Events {
-		if m, ok := MovementOf(&r.Events[i].Event); ok {
-			logs = append(logs, at.log(m, first+uint32(len(logs))))
+		if e := &r.Events[i].Event; e.Type.Movement().ChangesOwner() {
+			logs = append(logs, at.log(e, first+uint32(len(logs))))
 		}
 	}
 	return logs
@@ -104,7 +88,7 @@ func logsOf(r *wire.Receipt, first uint32) []*Log {
 // movements returns the number of logs that events produce.
 func movements(events []wire.Event) (n uint32) {
 	for i := range events {
-		if _, ok := MovementOf(&events[i].Event); ok {
+		if events[i].Type.Movement().ChangesOwner() {
 			n++
 		}
 	}

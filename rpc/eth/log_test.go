@@ -2,12 +2,14 @@ package eth
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/feed"
 )
 
 // Logs stand in the order of the block, under the transaction that made them, and
@@ -88,5 +90,18 @@ func TestReceiptOutOfPlace(t *testing.T) {
 func TestTransferTopic(t *testing.T) {
 	if TransferTopic != common.HexToHash("0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef") {
 		t.Error(TransferTopic)
+	}
+}
+
+// Wallets compute balances from logs, so a change to this list changes what they show.
+func TestEventsThatAreLogs(t *testing.T) {
+	var got []string
+	for _, kind := range ledger.EventTypes() {
+		if len(NewLogs(&feed.BlockResults{Events: []ledger.Event{{Type: kind}}})) > 0 {
+			got = append(got, kind.Name())
+		}
+	}
+	if want := []string{"transfer", "issue", "redeem", "clawback", "holdCaptured"}; !slices.Equal(got, want) {
+		t.Errorf("the events %v produce logs, want %v", got, want)
 	}
 }

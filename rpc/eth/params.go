@@ -11,7 +11,6 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 )
@@ -19,8 +18,9 @@ import (
 // The parameters of eth_* methods use Ethereum's formats, and are parsed as
 // leniently as in go-ethereum.
 
-// taking builds a parameter reader from a JSON parser, whose error must
-// complete a sentence. The reader returns absent if the parameter is omitted.
+// `taking` builds a parameter reader from a JSON parser. The parser's error messages must have no subject,
+// because the parameter's name is prepended. If the parameter is omitted, the reader returns the `absent`
+// argument.
 func taking[T any](absent T, parse func(raw []byte) (T, error)) func(*jsonrpc.Request) T {
 	return func(req *jsonrpc.Request) T {
 		raw := req.Take()
@@ -53,12 +53,10 @@ func takeNumberedBlock(req *jsonrpc.Request) BlockID {
 }
 
 func takeHashedBlock(req *jsonrpc.Request) BlockID {
-	hash := req.Hash()
-	return BlockID{Hash: &hash}
+	return BlockID{Hash: new(req.Hash())}
 }
 
-// takeQuantity takes a number below 2^63 in hex, or, as some clients send them, in
-// decimal.
+// takeQuantity parses a hex number below 2^63. It also accepts a decimal number, which some clients send.
 func takeQuantity(req *jsonrpc.Request) uint64 {
 	raw := req.Take()
 	if raw == nil {
@@ -84,13 +82,21 @@ func takeFlag(req *jsonrpc.Request) (set bool) {
 	return set
 }
 
-func takeCall(req *jsonrpc.Request, net *ledger.Network) *Call {
-	return taking(nil, func(raw []byte) (*Call, error) { return ParseCall(raw, net.ChainID) })(req)
+func (a *API) takeCall(req *jsonrpc.Request) *Call {
+	return taking(nil, func(raw []byte) (*Call, error) { return ParseCall(raw, a.node.Network().ChainID) })(req)
+}
+
+// takeCallBlock takes the parameters that follow a call: the block, and the state and block overrides.
+func takeCallBlock(req *jsonrpc.Request) BlockID {
+	id := takeBlockID(req)
+	takeNoOverrides(req)
+	takeNoOverrides(req)
+	return id
 }
 
 // takeNoOverrides takes go-ethereum's state or block override object. It
-// rejects a non-empty one, because ignoring it would answer a different
-// question.
+// rejects a non-empty one, because ignoring it would give a misleading
+// result.
 func takeNoOverrides(req *jsonrpc.Request) {
 	raw := req.Take()
 	if raw == nil {
@@ -100,12 +106,12 @@ func takeNoOverrides(req *jsonrpc.Request) {
 	if json.Unmarshal(raw, &given) != nil {
 		req.Fail("is %s", jsonrpc.TypeName(raw))
 	} else if len(given) > 0 {
-		req.Fail("changes what the call sees, which this node does not do")
+		req.Fail("has overrides, which this node does not support")
 	}
 }
 
-// takeTimeout takes milliseconds, as a number or in hex (EIP-7966). If it is
-// omitted or 0, the node's default applies.
+// takeTimeout parses a timeout in milliseconds, given as a number or in hex (EIP-7966). If it is omitted or 0,
+// the node's default applies.
 func takeTimeout(req *jsonrpc.Request) time.Duration {
 	ms := takeQuantity(req)
 	if ms == 0 {
@@ -138,7 +144,7 @@ func takePercentiles(req *jsonrpc.Request) (list []float64) {
 	}
 	for i, v := range list {
 		if v < 0 || v > 100 || i > 0 && v <= list[i-1] {
-			req.Fail("has the percentile %g out of order or out of range", v)
+			req.Fail("has the percentile %g, which is out of order or out of range", v)
 		}
 	}
 	return list

@@ -28,6 +28,7 @@ type Receipt struct {
 	ContractAddress   *common.Address `json:"contractAddress"`   // always null
 	Logs              []*Log          `json:"logs"`
 	LogsBloom         types.Bloom     `json:"logsBloom"`
+	Partial           bool            `json:"partial,omitempty"` // a bound key is shown only its part of the transaction
 }
 
 // Receipt converts r, which must be one of this block's receipts. ok is false
@@ -37,17 +38,13 @@ func (b *Block) Receipt(r *wire.Receipt) (out *Receipt, ok bool) {
 		return nil, false
 	}
 	at := &b.places[r.Index]
-	used := at.cumulative
-	if r.Index > 0 {
-		used -= b.places[r.Index-1].cumulative
-	}
 	logs := logsOf(r, at.firstLog)
 	out = &Receipt{
 		BlockHash: common.Hash(r.BlockHash), BlockNumber: hexutil.Uint64(r.Height),
 		TransactionHash: common.Hash(r.Hash), TransactionIndex: hexutil.Uint64(r.Index),
 		Type: hexutil.Uint64(at.kind), From: common.Address(r.Sender), To: at.to,
-		GasUsed: hexutil.Uint64(used), CumulativeGasUsed: hexutil.Uint64(at.cumulative),
-		Logs: logs, LogsBloom: bloomOf(logs),
+		GasUsed: hexutil.Uint64(b.gasUsed(r.Index)), CumulativeGasUsed: hexutil.Uint64(at.cumulative),
+		Logs: logs, LogsBloom: bloomOf(logs), Partial: at.partial,
 	}
 	if ledger.Code(r.Code) == ledger.Applied {
 		out.Status = hexutil.Uint64(types.ReceiptStatusSuccessful)
@@ -55,19 +52,17 @@ func (b *Block) Receipt(r *wire.Receipt) (out *Receipt, ok bool) {
 	return out, true
 }
 
-// The transaction and receipt roots are derived as in Ethereum, from the data
-// that this package presents, with the native envelope treated as an EIP-2718
-// typed transaction. A block therefore has the empty root exactly if it is
-// empty. Validators do not sign these roots.
+// The transaction and receipt roots are computed as in Ethereum, from the data that this package returns. A
+// native envelope is treated as an EIP-2718 typed transaction. A block therefore has the empty-trie root if and
+// only if it has no transactions. Validators do not sign these roots.
 
 // rawList adapts a block's raw transactions for types.DeriveSha.
 type rawList [][]byte
 
 func (l rawList) Len() int { return len(l) }
 
-// EncodeIndex implements types.DerivableList. A trie cannot hold empty values,
-// so empty bytes are handled here, although only dishonest validators could
-// include them in a block.
+// EncodeIndex implements types.DerivableList. A zero-length transaction needs special handling, because a trie
+// cannot hold empty values. Only dishonest validators could include such a transaction in a block.
 func (l rawList) EncodeIndex(i int, w *bytes.Buffer) {
 	if len(l[i]) == 0 {
 		w.WriteByte(0x80) // the empty string in RLP

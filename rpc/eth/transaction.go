@@ -37,6 +37,7 @@ type Transaction struct {
 	R                    hexutil.U256      `json:"r"`
 	S                    hexutil.U256      `json:"s"`
 	YParity              *hexutil.Uint64   `json:"yParity,omitempty"`
+	Partial              bool              `json:"partial,omitempty"` // a bound key is shown only its part of the transaction
 }
 
 // Place is a transaction's position in the chain.
@@ -45,37 +46,42 @@ type Place struct {
 	Block  crypto.Hash
 	Time   ledger.UnixTime
 	Index  uint32
-	Sender crypto.Address // from the receipt, which avoids signature recovery
+	Sender crypto.Address // taken from the receipt, so that no signature has to be recovered
 }
 
-// NewTransaction converts the transaction with these bytes and this hash. at is
-// nil for a pending transaction, whose signers are then recovered (30 to 120 µs
-// each).
+// NewTransaction converts a raw transaction to Ethereum's form. For a pending transaction, `at` is
+// nil, and NewTransaction recovers the signers (30 to 120 µs each).
 //
 // An Ethereum envelope is shown exactly as it was signed. A native transaction
 // is shown as a legacy transaction with v, r and s all zero: go-ethereum,
 // ethers, viem and web3.js accept that without verifying the signature, and
 // take the sender from "from". A single-leg transfer from the sender is shown
-// as a wallet would have sent it: as value, or as a call to transfer. Every
+// as a wallet would have sent it: in the value field, or as an ERC-20 transfer call. Every
 // other operation is shown as a call to the network's address (from the EIP-712
 // domain), with the whole envelope as input.
 func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place) *Transaction {
 	f := fieldsOf(net, raw, hash)
+	if at != nil {
+		return f.transaction(net, hash, at.Sender, at)
+	}
+	f.tx.RecoverSigners() // on failure the sender stays unknown
+	return f.transaction(net, hash, f.tx.Sender, nil)
+}
+
+func (f *fields) transaction(net *ledger.Network, hash crypto.Hash, sender crypto.Address, at *Place) *Transaction {
 	out := &Transaction{
 		Hash: common.Hash(hash), Type: hexutil.Uint64(f.kind), To: f.to, Nonce: hexutil.Uint64(f.nonce),
 		Value: quantity(f.value), Input: f.input, Gas: hexutil.Uint64(f.gas), ChainID: hexutil.Uint64(net.ChainID),
+		From: common.Address(sender), Partial: f.partial,
 	}
 	if f.signed != nil {
 		out.addSigned(f.signed)
 	}
 	if at == nil {
-		f.tx.RecoverSigners() // on failure the sender stays unknown
-		out.From = common.Address(f.tx.Sender)
 		return out
 	}
-	block, height, time, index := common.Hash(at.Block), hexutil.Uint64(at.Height), hexutil.Uint64(at.Time), hexutil.Uint64(at.Index)
-	out.BlockHash, out.BlockNumber, out.BlockTimestamp, out.TransactionIndex = &block, &height, &time, &index
-	out.From = common.Address(at.Sender)
+	out.BlockHash, out.BlockNumber = new(common.Hash(at.Block)), new(hexutil.Uint64(at.Height))
+	out.BlockTimestamp, out.TransactionIndex = new(hexutil.Uint64(at.Time)), new(hexutil.Uint64(at.Index))
 	return out
 }
 
@@ -87,9 +93,8 @@ func (t *Transaction) addSigned(signed *types.Transaction) {
 		t.GasPrice = bigQuantity(signed.GasPrice())
 		return
 	}
-	most, tip := bigQuantity(signed.GasFeeCap()), bigQuantity(signed.GasTipCap())
-	parity, list := hexutil.Uint64(v.Uint64()), types.AccessList{}
-	t.MaxFeePerGas, t.MaxPriorityFeePerGas, t.YParity, t.AccessList = &most, &tip, &parity, &list
+	t.MaxFeePerGas, t.MaxPriorityFeePerGas = new(bigQuantity(signed.GasFeeCap())), new(bigQuantity(signed.GasTipCap()))
+	t.YParity, t.AccessList = new(hexutil.Uint64(v.Uint64())), &types.AccessList{}
 }
 
 func bigQuantity(v *big.Int) hexutil.U256 {
@@ -100,15 +105,16 @@ func bigQuantity(v *big.Int) hexutil.U256 {
 // fields holds the transaction data that blocks, transactions and receipts
 // display.
 type fields struct {
-	tx     *ledger.Tx
-	signed *types.Transaction // nil for a native envelope
-	kind   byte               // the type shown
-	nonce  uint64
-	to     *common.Address
-	value  *uint256.Int
-	input  []byte
-	gas    uint64 // the limit
-	used   uint64
+	tx      *ledger.Tx
+	signed  *types.Transaction // nil for a native envelope
+	kind    byte               // the type shown
+	nonce   uint64
+	to      *common.Address
+	value   *uint256.Int
+	input   []byte
+	gas     uint64 // the limit
+	used    uint64
+	partial bool // see excerpt
 }
 
 // fieldsOf decodes raw. It recovers no signers.

@@ -42,23 +42,23 @@ type Block struct {
 	memos map[string]any // see Memo
 }
 
-// Memo returns the value cached in the block under name, calling make to
-// compute it on first use.
+// Memo returns the value cached in the block under name, calling the `make` argument to compute the value on
+// first use.
 func (b *Block) Memo(name string, make func() (any, error)) (any, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if made, ok := b.memos[name]; ok {
-		return made, nil
+	if value, ok := b.memos[name]; ok {
+		return value, nil
 	}
-	made, err := make()
+	value, err := make()
 	if err == nil {
-		b.memos[name] = made
+		b.memos[name] = value
 	}
-	return made, err
+	return value, err
 }
 
-// Fragment is a piece of JSON that is rendered on first use. Concurrent first
-// users may each render it, to the same bytes.
+// Fragment is a piece of JSON that is rendered on first use. Concurrent callers may each render it, but they
+// all produce the same bytes.
 type Fragment struct{ text atomic.Pointer[[]byte] }
 
 // Get returns the cached JSON, calling render if there is none.
@@ -101,9 +101,9 @@ type Item struct {
 	JSON   func() ([]byte, error)
 }
 
-// Notices returns, in order, the block-level events and receipts that match
-// filter and follow the index after. Once the first filtered reader has indexed
-// the block, a filter that matches nothing costs O(1).
+// Notices returns, in order, the block-level events and receipts that match filter and have an index greater
+// than `after`. The first call with a filter builds a lookup table for the block. From then on, a filter that
+// matches nothing costs O(1).
 func (b *Block) Notices(filter *Filter, after int64) ([]Item, error) {
 	if filter.everything() {
 		return b.everyNotice(after), nil
@@ -154,7 +154,7 @@ func (b *Block) receiptItem(i int) Item {
 	})
 }
 
-// Whole returns the notice for the block itself. The genesis has none.
+// Whole returns the notice for the block itself. The genesis block has no such notice.
 func (b *Block) Whole(after int64) ([]Item, error) {
 	end := b.End()
 	if b.Height == 0 || after >= end.Index {
@@ -163,13 +163,22 @@ func (b *Block) Whole(after int64) ([]Item, error) {
 	return []Item{{end, func() ([]byte, error) { return b.whole.Get(b.wholeNotice) }}}, nil
 }
 
-func (b *Block) wholeNotice() ([]byte, error) {
+// header loads the block's header and transaction hashes.
+func (b *Block) header() (*wire.Block, error) {
 	block, err := b.source.Block(b.Height)
 	if err == nil && block == nil {
 		err = ErrNotKept
 	}
 	if err != nil {
 		return nil, fmt.Errorf("block %d: %w", b.Height, err)
+	}
+	return block, nil
+}
+
+func (b *Block) wholeNotice() ([]byte, error) {
+	block, err := b.header()
+	if err != nil {
+		return nil, err
 	}
 	n := wire.Notice{Cursor: b.End(), Block: block}
 	if len(b.Events) > 0 {
@@ -195,15 +204,11 @@ func (b *Block) receiptNotice(i int) ([]byte, error) {
 	return append(out, '}'), err
 }
 
-// ownNotice encodes the notice with the block-level events at the indexes in
-// chosen, or with all of them if chosen is nil.
+// ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include; nil
+// includes all events.
 func (b *Block) ownNotice(chosen []int) ([]byte, error) {
 	out := appendCursor(nil, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
-	hash, err := b.Hash.MarshalText()
-	if err != nil {
-		return nil, err
-	}
-	out = fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, hash, b.Time)
+	out = fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, b.Hash, b.Time)
 	count := len(chosen)
 	if chosen == nil {
 		count = len(b.Events)
@@ -247,7 +252,7 @@ func (p places) with(place int32) places {
 	return append(p, place)
 }
 
-// mentions indexes the block's receipts by party, asset and reference.
+// The mentions type indexes the block's receipts by party, asset and reference.
 type mentions struct {
 	parties, assets map[crypto.Address]places
 	references      map[string]places
@@ -277,7 +282,7 @@ func (t *mentions) event(place int32, e *ledger.Event) {
 	}
 }
 
-// members indexes the block's accounts by sponsoring member.
+// The members type indexes the block's accounts by sponsoring member.
 type members struct {
 	of map[crypto.Address]crypto.Address // the member of each account that has one
 	at map[crypto.Address]places         // the receipts that involve each member
@@ -290,7 +295,7 @@ func (b *Block) findMembers() (*members, error) {
 		m.at[party] = append(m.at[party], at...) // the party may itself be a member
 		member, err := b.source.Member(b.Height, party)
 		if err != nil {
-			return nil, fmt.Errorf("the member of account %s at height %d: %w", party, b.Height, err)
+			return nil, fmt.Errorf("look up the member of account %s at height %d: %w", party, b.Height, err)
 		}
 		if !member.IsZero() && member != party {
 			m.of[party] = member
@@ -304,8 +309,9 @@ func (b *Block) findMembers() (*members, error) {
 	return m, nil
 }
 
-// places returns the receipts that meet all of the filter's conditions. It
-// includes ownPlace if each condition is met by at least one block-level event.
+// places returns the indexes of the receipts that meet all of the filter's conditions. If each condition is
+// met by at least one block-level event, the list also includes ownPlace, the index that represents those
+// events.
 func (b *Block) places(f *Filter) (places, error) {
 	var lists []places
 	t := b.mentions()
@@ -347,8 +353,7 @@ func intersect(a, b places) places {
 	return out
 }
 
-// chosen returns the indexes of the block-level events that meet all of the
-// filter's conditions.
+// Block.chosen returns the indexes of the block-level events that meet all of the filter's conditions.
 func (b *Block) chosen(f *Filter) ([]int, error) {
 	var m *members
 	if f.Member != nil {
@@ -367,4 +372,4 @@ func (b *Block) chosen(f *Filter) ([]int, error) {
 }
 
 // ErrNotKept means that the node has pruned the block.
-var ErrNotKept = errors.New("the node no longer keeps this block")
+var ErrNotKept = errors.New("the node has pruned this block")

@@ -3,20 +3,18 @@
 //
 // # The stream
 //
-// The stream consists of the blocks in order. Each block contributes its
-// block-level events (for whatever fell due; at height 0, the genesis state),
-// and then its transactions' receipts in order. A position in the stream is a
-// wire.Cursor, (height, index). The stream is the same on every node and never
-// changes, so a reader that resumes from its last cursor, on any node, misses
-// nothing and sees nothing twice. A filter omits items without changing
-// cursors.
+// The stream consists of the blocks in order. Each block contributes its block-level events (such as expired
+// holds or, at height 0, the genesis state), and then its transactions' receipts in order. A position in the
+// stream is a wire.Cursor, (height, index). The stream is the same on every node and never changes, so a
+// reader that resumes from its last cursor, on any node, misses nothing and sees nothing twice. A filter
+// omits items without changing cursors.
 //
 // # Pull
 //
 // Nothing is pushed to or queued for a reader. Each Reader has a cursor and
 // reads blocks at its own pace. One goroutine waits for new blocks and wakes
-// the readers a few at a time, so that consensus is never scheduled behind a
-// thousand of them. A slow reader costs only the memory for its cursor.
+// the readers a few at a time, so that consensus never has to wait for a thousand readers to run. A slow reader
+// costs only the memory for its cursor.
 //
 // Recently read blocks are cached, up to a size limit (Feed.Block). Data that
 // many readers need, such as a block's JSON and the accounts and assets that it

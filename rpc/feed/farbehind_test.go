@@ -80,8 +80,8 @@ func fewLook(t *testing.T) {
 		})
 	}
 	wait.Wait()
-	if most := int(s.most.Load()); most == 0 || most > cap(f.looking) {
-		t.Errorf("%d looked at once, at most %d may", most, cap(f.looking))
+	if most := int(s.most.Load()); most == 0 || most > cap(f.lagging) {
+		t.Errorf("%d looked at once, at most %d may", most, cap(f.lagging))
 	}
 }
 

@@ -24,12 +24,10 @@ type Source interface {
 	BlockResults(height ledger.Height) (*BlockResults, error)
 	// Block returns the block itself, or nil if it is pruned.
 	Block(height ledger.Height) (*wire.Block, error)
-	// Member returns the member that sponsors an account after the block at
-	// height, or zero if there is none.
+	// Member returns an account's sponsor as of the end of the block at height, or zero if it has none.
 	Member(height ledger.Height, account crypto.Address) (crypto.Address, error)
-	// Seek returns the first height, starting at from, that may match filter. It
-	// returns from if that is unknown, and any height above Height if nothing
-	// matches yet.
+	// Seek returns the lowest height >= `from` whose block may match filter. If the source cannot tell, Seek
+	// returns `from`. If nothing matches yet, it returns any height above Height.
 	Seek(filter *Filter, from ledger.Height) (ledger.Height, error)
 }
 
@@ -39,7 +37,7 @@ type Feed struct {
 	ctx     context.Context // cancels all waits
 	reading chan struct{}   // semaphore for loading older blocks
 	newest  chan struct{}   // semaphore for loading the newest blocks, so that they never wait for older ones
-	looking chan struct{}   // semaphore for readers that are far behind
+	lagging chan struct{}   // semaphore for readers that are far behind
 
 	mu        sync.Mutex // guards the fields below
 	waiting   map[*waiter]struct{}
@@ -52,9 +50,9 @@ type Feed struct {
 
 // Limits on the cache and on concurrency.
 const (
-	maxKept     = 128      // blocks
-	maxWeight   = 64 << 20 // approximate bytes; one block is always cached, however large
-	wakenAtOnce = 8        // readers
+	maxKept   = 128      // blocks
+	maxWeight = 64 << 20 // approximate bytes; one block is always cached, however large
+	wakeBatch = 8        // readers
 )
 
 // New returns a feed of source. All waits end when ctx ends.
@@ -62,7 +60,7 @@ func New(ctx context.Context, source Source) *Feed {
 	some := max(1, runtime.GOMAXPROCS(0)/2)
 	return &Feed{
 		source: source, ctx: ctx,
-		reading: make(chan struct{}, some), newest: make(chan struct{}, some), looking: make(chan struct{}, some),
+		reading: make(chan struct{}, some), newest: make(chan struct{}, some), lagging: make(chan struct{}, some),
 		waiting: map[*waiter]struct{}{}, kept: map[ledger.Height]*list.Element{}, order: list.New(),
 	}
 }
@@ -171,7 +169,7 @@ func (f *Feed) ready(top ledger.Height) []*waiter {
 // runnable goroutines, such as consensus, go first.
 func (f *Feed) wake(ready []*waiter) {
 	for i, w := range ready {
-		if i%wakenAtOnce == wakenAtOnce-1 {
+		if i%wakeBatch == wakeBatch-1 {
 			runtime.Gosched()
 		}
 		close(w.ready)
@@ -221,7 +219,7 @@ func (f *Feed) Block(ctx context.Context, height ledger.Height) (*Block, error) 
 	}
 }
 
-// read loads an entry's block, and evicts others to stay within the limits.
+// read loads an entry's block, and evicts other entries to stay within the limits.
 func (f *Feed) read(element *list.Element) {
 	e := element.Value.(*entry)
 	places := f.reading
@@ -257,10 +255,10 @@ func (f *Feed) read(element *list.Element) {
 	}
 }
 
-// oldest returns the least recently used loaded entry, excluding but.
-func (f *Feed) oldest(but *list.Element) *list.Element {
+// oldest returns the loaded entry that was used least recently, ignoring the entry `except`.
+func (f *Feed) oldest(except *list.Element) *list.Element {
 	for e := f.order.Back(); e != nil; e = e.Prev() {
-		if e != but && e.Value.(*entry).weight > 0 {
+		if e != except && e.Value.(*entry).weight > 0 {
 			return e
 		}
 	}

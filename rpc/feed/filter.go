@@ -6,9 +6,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Filter selects receipts and block-level events. A nil condition matches
-// everything, and all other conditions must match. The zero Filter selects
-// everything.
+// Filter selects receipts and block-level events. Every condition that is set must match; nil conditions are
+// ignored. The zero Filter selects everything.
 //
 // Within a receipt, the conditions match independently: one event may name the
 // account and another the asset. A block-level event must meet all conditions
@@ -19,8 +18,8 @@ type Filter struct {
 	Account *crypto.Address
 	// Asset matches the asset of an event.
 	Asset *crypto.Address
-	// Member matches a party that is this member, or an account that this member
-	// sponsors after the block.
+	// Member matches if the member itself is involved, or if it sponsors an involved account as of the block's
+	// end.
 	Member *crypto.Address
 	// Reference matches the sender-supplied reference of an event
 	// (wire.SameReference).
@@ -28,9 +27,7 @@ type Filter struct {
 }
 
 // everything reports whether the filter has no conditions.
-func (f *Filter) everything() bool {
-	return f.Account == nil && f.Asset == nil && f.Member == nil && f.Reference == nil
-}
+func (f *Filter) everything() bool { return *f == Filter{} }
 
 // partiesOf calls yield with the accounts, members and holds that an event
 // involves, possibly with duplicates.
@@ -42,8 +39,8 @@ func partiesOf(e *ledger.Event, yield func(crypto.Address)) {
 	}
 }
 
-// chooses reports whether one event matches. m is required if the filter names
-// a member.
+// Filter.chooses reports whether one event matches the filter. The argument m is required if the filter names a
+// member.
 func (f *Filter) chooses(e *ledger.Event, m *members) bool {
 	var account, member bool
 	partiesOf(e, func(a crypto.Address) {

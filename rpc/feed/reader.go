@@ -7,55 +7,56 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Pick selects the items of a block that a reader receives, starting after an
-// index (see Block.Notices and Block.Whole).
+// Pick selects which of a block's items a reader receives. It considers only the items after a given index (see
+// Block.Notices and Block.Whole).
 type Pick func(b *Block, after int64) ([]Item, error)
 
 // Reader reads the stream from a cursor. It is not safe for concurrent use.
 type Reader struct {
 	feed   *Feed
 	pick   Pick
-	filter *Filter       // nil: no blocks are skipped
-	height ledger.Height // the next block to read
-	after  int64         // the index in that block after which to start
-	seen   wire.Cursor   // everything up to here has been returned
+	seeks  []*Filter                // a block that matches none of these can be skipped; nil: no blocks are skipped
+	end    func(*Block) wire.Cursor // returns the cursor after a block
+	height ledger.Height            // the next block to read
+	after  int64                    // the index in that block after which to start
+	seen   wire.Cursor              // everything up to here has been returned
 }
 
 // Read returns a reader that starts after a cursor.
 func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
-	r := &Reader{feed: f, pick: pick, height: ledger.Height(behind.Height), after: behind.Index, seen: behind}
+	r := &Reader{feed: f, pick: pick, end: (*Block).End, height: ledger.Height(behind.Height), after: behind.Index, seen: behind}
 	if behind.Index >= wire.IndexBlockEnd {
 		r.height, r.after = r.height+1, wire.IndexBlockBegin
 	}
 	return r
 }
 
-// ReadNotices returns a reader of the notices that match filter. While it is
-// far behind, it skips blocks without matches instead of loading them.
+// ReadNotices returns a reader of the notices that match filter. While the reader is far behind, it skips
+// blocks without matches instead of loading them.
 func (f *Feed) ReadNotices(filter *Filter, behind wire.Cursor) *Reader {
 	r := f.Read(func(b *Block, after int64) ([]Item, error) { return b.Notices(filter, after) }, behind)
-	r.filter = filter
+	r.seeks = []*Filter{filter}
 	return r
 }
 
-// farBehind is the lag, in blocks, above which a reader seeks to the next
-// matching block; for a smaller lag, scanning is cheaper. Such readers also
-// share a concurrency limit, so that they never delay readers of the latest
-// block, however many there are and however little they match.
+// farBehind is the lag, in blocks, above which a reader skips to the next matching block instead of scanning
+// every block. Readers that lag this far also share a concurrency limit, so that any number of them cannot
+// delay readers of the latest block.
 const farBehind = 16
 
 // FarBehind reports whether the reader lags enough to be subject to the
 // concurrency limit for lagging readers.
 func (r *Reader) FarBehind() bool { return r.Behind() > farBehind }
 
-// place waits for the reader's turn to read a block. Call leave afterwards.
+// Reader.place waits until the concurrency limit allows the reader to read a block. Call the returned function
+// after reading.
 func (r *Reader) place(ctx context.Context) (leave func(), err error) {
 	if !r.FarBehind() {
 		return func() {}, nil
 	}
 	select {
-	case r.feed.looking <- struct{}{}:
-		return func() { <-r.feed.looking }, nil
+	case r.feed.lagging <- struct{}{}:
+		return func() { <-r.feed.lagging }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-r.feed.ctx.Done():
@@ -63,19 +64,25 @@ func (r *Reader) place(ctx context.Context) (leave func(), err error) {
 	}
 }
 
-// seek advances to the next block that may match, or else to the latest.
+// seek advances to the next block that may match a filter, or to the latest block if none does.
 func (r *Reader) seek() error {
-	if r.filter == nil || r.after != wire.IndexBlockBegin || !r.FarBehind() {
+	if r.seeks == nil || r.after != wire.IndexBlockBegin || !r.FarBehind() {
 		return nil
 	}
-	top := r.feed.Height()
-	next, err := r.feed.source.Seek(r.filter, r.height)
-	r.height = max(r.height, min(next, top))
-	return err
+	first := r.feed.Height()
+	for _, filter := range r.seeks {
+		next, err := r.feed.source.Seek(filter, r.height)
+		if err != nil {
+			return err
+		}
+		first = min(first, next)
+	}
+	r.height = max(r.height, first)
+	return nil
 }
 
-// Next waits for the next block, and returns the reader's items from it and the
-// cursor after it. items may be empty.
+// Next waits for the next block, and returns the items selected from that block and the cursor at the block's
+// end. items may be empty.
 func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err error) {
 	if err := r.feed.Wait(ctx, r.height); err != nil {
 		return nil, r.seen, err
@@ -96,16 +103,16 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 		return nil, r.seen, err
 	}
 	r.height, r.after = r.height+1, wire.IndexBlockBegin
-	if end = block.End(); r.seen.Compare(end) > 0 {
+	if end = r.end(block); r.seen.Compare(end) > 0 {
 		end = r.seen // the starting cursor was beyond the block's last item
 	}
 	r.seen = end
 	return items, end, nil
 }
 
-// Return rewinds the reader to a cursor that it returned, so that the items
-// after it are returned again. A caller that cannot handle all items at once
-// therefore need not retain them or their block.
+// Return rewinds the reader to a cursor from an earlier call of Next, so that the items after that cursor are
+// read again. This lets a caller discard the items that it cannot handle yet, instead of keeping them and their
+// block in memory.
 func (r *Reader) Return(to wire.Cursor) {
 	r.height, r.after, r.seen = ledger.Height(to.Height), to.Index, to
 }

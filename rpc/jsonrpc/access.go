@@ -13,9 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// Access defines who may call a server, which methods, and how often. The zero
-// value allows every call without a key or rate limit, except calls from web
-// pages.
+// Access defines who may call a server, which methods they may call, and how often. The zero value allows every
+// call without a key or rate limit, except calls from web pages.
 type Access struct {
 	// AllowedOrigins lists the origins (scheme://host[:port], or "*" for all)
 	// whose scripts may call the node from a browser. It does not apply to
@@ -27,10 +26,9 @@ type Access struct {
 	// KeysRequired makes every call require one of Keys.
 	KeysRequired bool
 	Keys         []apikey.Key
-	// Rate is the number of calls per second allowed per address, or 0 for no
-	// limit. Burst is the maximum burst, and defaults to Rate. A key with its own
-	// rate is subject only to that rate, and a key with the admin scope to
-	// neither. An IPv6 /64 counts as one address.
+	// Rate is the number of calls per second allowed per address, or 0 for no limit. Burst is the maximum
+	// burst, and defaults to Rate. A key with its own rate is subject only to that rate, and a key with the
+	// admin scope has no rate limit. An IPv6 /64 counts as one address.
 	Rate, Burst int
 	// TrustedProxies lists the networks whose X-Forwarded-For header is trusted.
 	TrustedProxies []netip.Prefix
@@ -39,6 +37,7 @@ type Access struct {
 // access is an Access prepared for lookups. It is immutable, except for the
 // state of its rate limiters.
 type access struct {
+	version   uint64 // differs after each SetAccess
 	origins   origins
 	keys      map[apikey.Hash]*keyHolder // nil: no key is required
 	addresses *ratelimit.Limits          // nil: no limit
@@ -52,12 +51,13 @@ type keyHolder struct {
 	limit *rate.Limiter // nil: calls count against the address's limit
 }
 
-// SetAccess replaces the access rules, starting with the next call. A WebSocket
-// whose peer has lost any permission that it had when it connected is closed
-// (status 1008). Rate limiters whose settings are unchanged keep their state.
+// SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
+// key's accounts have changed, its WebSockets are closed (status 1008) and its running calls return no result.
+// Rate limiters whose settings are unchanged keep their state.
 func (s *Server) SetAccess(a Access) {
 	before := s.access.Load()
 	after := &access{origins: newOrigins(a.AllowedOrigins, a.LocalPages), proxies: a.TrustedProxies, now: s.options.Now}
+	after.version = s.accessVersion.Add(1)
 	if a.KeysRequired {
 		after.keys = make(map[apikey.Hash]*keyHolder, len(a.Keys))
 		for _, k := range a.Keys {
@@ -72,9 +72,7 @@ func (s *Server) SetAccess(a Access) {
 	}
 	s.access.Store(after)
 	for _, c := range s.connections() {
-		if !c.entitled(after) {
-			s.workers.run(c.dismiss)
-		}
+		c.review()
 	}
 }
 
@@ -103,13 +101,15 @@ type sender struct {
 
 // caller is an authenticated sender with its permissions and rate limit.
 type caller struct {
-	scopes  apikey.Scopes
-	limit   *rate.Limiter     // the key's limiter, or nil
-	shared  *ratelimit.Limits // per-address limiters, used if limit is nil; nil for no limit
-	address netip.Addr
-	now     func() time.Time
-	socket  bool // the call comes over a WebSocket
+	grant
+	limit  *rate.Limiter     // the key's limiter, or nil
+	shared *ratelimit.Limits // per-address limiters, used if limit is nil; nil for no limit
+	now    func() time.Time
+	socket bool // the call comes over a WebSocket
 }
+
+// noKey stands for the key of every caller if the server requires none.
+var noKey = &apikey.Key{Scopes: apikey.All}
 
 func (a *access) identify(r *http.Request) sender {
 	id := sender{address: ratelimit.AddressOf(r, a.proxies), origin: r.Header.Get("Origin")}
@@ -120,13 +120,12 @@ func (a *access) identify(r *http.Request) sender {
 }
 
 // admit returns a sender's current permissions, or an error if its key is
-// missing or unknown.
+// missing, unknown or expired.
 //
-// The lookup time may depend on the hash, but an attacker cannot control how it
-// depends on the secret: trying secrets reveals at most something about the
-// hashes of the guesses.
+// The lookup is not constant-time, but its timing depends only on the secret's hash. An attacker who times
+// guesses can learn only about the hashes of those guesses, which does not help to find a secret.
 func (a *access) admit(id sender) (caller, *Error) {
-	who := caller{scopes: apikey.All, shared: a.addresses, address: id.address, now: a.now}
+	who := caller{grant: grant{peer: id, key: noKey, version: a.version}, shared: a.addresses, now: a.now}
 	if a.keys == nil {
 		return who, nil
 	}
@@ -137,7 +136,12 @@ func (a *access) admit(id sender) (caller, *Error) {
 	if h == nil {
 		return caller{}, KindUnknownKey.Plain()
 	}
-	who.scopes, who.limit = h.Scopes, h.limit
+	if a.expired(&h.Key) {
+		e := KindUnknownKey.With("the API key expired at %s", h.Expires.UTC().Format(time.RFC3339))
+		e.Data.Hint = "ask the node's operator for a new key"
+		return caller{}, e
+	}
+	who.key, who.limit = &h.Key, h.limit
 	if h.limit != nil || h.Scopes.Has(apikey.Admin) {
 		who.shared = nil
 	}
@@ -147,32 +151,34 @@ func (a *access) admit(id sender) (caller, *Error) {
 	return who, nil
 }
 
-// may returns an error if the caller lacks the scope that the method needs.
+// caller.may returns an error if the method is denied to the caller's binding, or needs a scope that the caller lacks.
 func (c caller) may(m *Method) *Error {
-	if c.scopes.Has(m.NeededScope()) {
+	if m.handlerFor(c.key.Binding) == nil {
+		return KindBound.With("%s is not available to an API key that is bound to accounts", m.Name)
+	}
+	if c.key.Scopes.Has(m.NeededScope()) {
 		return nil
 	}
-	return KindScope.With("%s needs an API key with the scope %s; this one has %s", m.Name, m.NeededScope(), c.scopes)
+	return KindScope.With("%s needs an API key with the scope %s; this key has %s", m.Name, m.NeededScope(), c.key.Scopes)
 }
 
 func (c caller) limited() bool { return c.limit != nil || c.shared != nil }
 
-// charge counts a group of calls against the rate limit, and rejects all of
-// them if they exceed it.
+// charge counts a group of calls against the rate limit, and rejects the whole group if it exceeds the limit.
 func (c caller) charge(calls int) *Error {
 	if !c.limited() {
 		return nil
 	}
 	now := c.now()
-	limit, of := c.limit, "with this key"
+	limit, of := c.limit, "for this API key"
 	if limit == nil {
-		limit, of = c.shared.Of(c.address), "from this address"
+		limit, of = c.shared.Of(c.peer.address), "for this address"
 	}
 	wait := ratelimit.TakeAll(limit, calls, now)
 	if wait == 0 {
 		return nil
 	}
-	e := KindRate.With("more calls came %s than the %g a second, %d at once, that may", of, float64(limit.Limit()), limit.Burst())
+	e := KindRate.With("rate limit exceeded %s: the limit is %g calls per second, with bursts of %d", of, float64(limit.Limit()), limit.Burst())
 	e.Data.RetryAfterMs = uint64((wait + time.Millisecond - 1) / time.Millisecond)
 	return e
 }
@@ -180,26 +186,26 @@ func (c caller) charge(calls int) *Error {
 // refuse rejects a message that is not a valid call. It still counts as one
 // call, so that invalid messages cannot bypass the rate limit.
 func (c caller) refuse(e *Error) *message {
-	if late := c.charge(1); late != nil {
-		e = late
+	if rateErr := c.charge(1); rateErr != nil {
+		e = rateErr
 	}
 	return refusal(e)
 }
 
-// worded gives a rate limit error the code that callers of the method expect.
-func (e *Error) worded(method string) *Error {
+// forMethod sets the code of a rate limit error to the code that callers of the method expect.
+func (e *Error) forMethod(method string) *Error {
 	if IsEthereum(method) {
 		e.Code = KindEthRate.Code
 	}
 	return e
 }
 
-// refuseKey responds to a request with a missing or unknown key. It uses status
-// 401, which no client retries.
+// refuseKey responds to a request with a missing, unknown or expired key. It uses
+// status 401, which no client retries.
 func (s *Server) refuseKey(w http.ResponseWriter, r *http.Request, problem *Error) {
 	w.Header().Set("WWW-Authenticate", "Bearer")
-	// http.Server drains an unread body, so that read needs a deadline. Only test
-	// writers lack deadlines.
+	// Set a read deadline, because http.Server drains the unread body. This fails only for the ResponseWriters
+	// that tests use.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
 	s.refuseHTTP(w, r, http.StatusUnauthorized, problem)
 }
@@ -214,11 +220,11 @@ func served(path string) bool {
 	return path == "/" || path == "" || is && key != "" && !strings.Contains(key, "/")
 }
 
-// secretOf returns the request's API key from the Authorization header or else
-// the path, or "" if it has none. A malformed key is treated as an unknown one.
+// secretOf returns the request's API key, or "" if there is none. It checks the Authorization header first,
+// then the path. A malformed key is treated as unknown.
 func secretOf(r *http.Request) string {
-	secret, _ := strings.CutPrefix(r.URL.Path, keyPath)
-	if !strings.HasPrefix(r.URL.Path, keyPath) {
+	secret, inPath := strings.CutPrefix(r.URL.Path, keyPath)
+	if !inPath {
 		secret = ""
 	}
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") && strings.TrimSpace(token) != "" {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -87,7 +88,7 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (result json.Raw
 			result, e = nil, KindInternal.Plain()
 		}
 	}()
-	value, err := method.Handle(ctx, &Request{server: s, message: m, method: method, args: c.args})
+	value, err := s.handle(ctx, m, c)
 	if err == nil {
 		result, err = render(value)
 	}
@@ -98,13 +99,28 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (result json.Raw
 		return nil, KindResponse.Plain()
 	}
 	if !s.countUnsent(m, len(result)) {
-		return nil, KindBusy.With("the node holds as many answers as it may that their clients do not take")
+		return nil, KindBusy.With("the node has too many responses that clients have not read yet")
 	}
 	return result, nil
 }
 
-// Began returns the time at which the first call of this call's message
-// started.
+// handle runs a call's handler, provided that the sender's grant is still valid. It checks the grant after
+// the handler, which may have waited for a receipt. In a batch, whose earlier calls can take long, it also checks first.
+func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
+	if m.batch && s.ended(&m.grant) {
+		return nil, grantEnded()
+	}
+	key := m.grant.key
+	value, err := c.method.handlerFor(key.Binding)(ctx, &Request{server: s, message: m, method: c.method, caller: key, args: c.args})
+	// The result of a plain submission is kept, because a wallet would report an error as a failed payment.
+	submitted := c.method.Scope == apikey.Submit && !c.method.Waits
+	if !submitted && s.ended(&m.grant) {
+		return nil, grantEnded()
+	}
+	return value, err
+}
+
+// Began returns the time at which this call started or, in a batch, the time at which the first call started.
 func (req *Request) Began() time.Time { return req.message.began }
 
 // AcquireSearch acquires a heavy-call slot for a call that turns out to be
@@ -112,30 +128,29 @@ func (req *Request) Began() time.Time { return req.message.began }
 func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error) {
 	s := req.server
 	if !s.Searches.AcquireWithin(ctx, s.options.Timeouts.Queue) {
-		return nil, KindBusy.With(noHeavyPlace)
+		return nil, KindBusy.With(tooManySearches)
 	}
 	return s.Searches.Release, nil
 }
 
-const noHeavyPlace = "the node is searching its history for as many calls as it may"
+const tooManySearches = "the node is running too many history searches"
 
-// acquire acquires a concurrency slot for a call. Call leave when it is done.
-// History searches have a separate, small pool, because at the limit for
-// ordinary calls they would starve everything else of CPU. A call that already
-// holds an admission slot needs no other, unless it waits for a receipt:
-// admission slots are few, and all ordinary slots may be held by calls that are
-// waiting for one.
+// acquire acquires a concurrency slot for a call. Call the returned function when the call is done. History
+// searches have a separate, small pool of slots, because under the ordinary limit they could use all the CPU. A
+// call that holds a transaction admission slot (see Admit) needs no other slot, unless it waits for a receipt.
+// The few admission slots already limit such calls. Requiring an ordinary slot too could deadlock, because all
+// ordinary slots may be held by calls that are waiting for admission slots.
 func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave func(), e *Error) {
 	switch {
 	case method.Waits:
 		if !s.WaitingCalls.TryAcquire() {
-			return nil, KindBusy.With("the node has as many waiting calls as it may")
+			return nil, KindBusy.With("the node has too many calls waiting for receipts")
 		}
 		return s.WaitingCalls.Release, nil
 	case m.admitting:
 		return func() {}, nil
 	case method.Heavy && !s.Searches.AcquireWithin(ctx, s.options.Timeouts.Queue):
-		return nil, KindBusy.With(noHeavyPlace)
+		return nil, KindBusy.With(tooManySearches)
 	case method.Heavy:
 		return s.Searches.Release, nil
 	case !s.RunningCalls.AcquireWithin(ctx, s.options.Timeouts.Queue):
@@ -173,16 +188,14 @@ func (s *Server) explain(method string, err error) *Error {
 	return KindInternal.Plain()
 }
 
-// Responses stay in memory until clients read them, which a client can delay
-// until the write times out. These limits bound their total size, regardless of
-// the number of connections.
+// A response stays in memory until the client reads it or the write times out. These limits bound the total
+// size of such responses, regardless of the number of connections.
 const (
-	// maxUnsentBytes is the maximum total size of unsent results. Writing them
-	// uses up to three times as much memory.
+	// maxUnsentBytes is the maximum total size of unsent results. Sending those results uses up to three times
+	// as much memory.
 	maxUnsentBytes = 256 << 20
-	// alwaysSentBytes is the size up to which a result is exempt from that limit.
-	// It covers what wallets depend on: balances, headers, hashes and
-	// single-transfer receipts.
+	// alwaysSentBytes is the size up to which a result is exempt from maxUnsentBytes. It is large enough for
+	// the results that wallets depend on: balances, headers, hashes and single-transfer receipts.
 	alwaysSentBytes = 4 << 10
 )
 
@@ -201,11 +214,10 @@ func (s *Server) countUnsent(m *message, bytes int) bool {
 // release removes a message's results from the unsent total.
 func (s *Server) release(m *message) { s.unsent.Add(-m.unsent) }
 
-// Admitting a transaction takes tens of microseconds of CPU, and a client can
-// send any number of them. Admission is therefore limited to half of the
-// processors (at least one), so that it cannot starve consensus. A WebSocket is
-// not read while its message waits for an admission slot, so connections take
-// turns, and a client that sends too much experiences backpressure.
+// Admitting a transaction takes tens of microseconds of CPU, and a client can send any number of
+// transactions. Admission is therefore limited to half of the processors (at least one), so that it cannot
+// starve consensus. A WebSocket is not read while its message waits for an admission slot, so connections
+// take turns, and a client that sends too much experiences backpressure.
 
 // Admit waits for an admission slot and then runs submit, which passes a
 // transaction to the node.

@@ -1,7 +1,7 @@
 // Package jsonrpc serves JSON-RPC 2.0, both single calls and batches, over HTTP
 // POST and WebSocket on the same address. The caller supplies a table of
-// methods with their handlers. The package knows nothing about the ledger
-// except error names, so that all errors are in one table.
+// methods with their handlers. The package is independent of the ledger, except that it defines the ledger's
+// error names to keep all errors in one table.
 //
 // # How a message is answered
 //
@@ -11,7 +11,7 @@
 //     finds its permissions. A request that lacks a required key ends here.
 //  3. The envelope is validated (message.go): UTF-8, syntax, batch length, version,
 //     id, method, the caller's rate limit and scopes, and number of parameters. An
-//     error is recorded in the call that it concerns, which keeps its batch position.
+//     invalid call records its error and keeps its position in the batch.
 //  4. The calls of the message run in order, and their responses are written
 //     (call.go). A WebSocket processes many messages concurrently.
 //  5. Each call waits for a concurrency slot. Its handler then parses the parameters
@@ -20,6 +20,12 @@
 //
 // A call may start a subscription (subscription.go), whose notifications follow
 // the call's response on the same WebSocket.
+//
+// # Bound keys and revocation
+//
+// Each method declares what a key that is bound to accounts gets (bound.go), and
+// an undeclared method is denied to such a key. If a key is revoked, expires or
+// changes its accounts, its calls and WebSockets deliver nothing more (grant.go).
 //
 // # Errors
 //

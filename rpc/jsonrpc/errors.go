@@ -22,8 +22,8 @@ type Error struct {
 	Message string
 	Data    wire.ErrorData
 
-	// PlainData, if set, is sent as data instead of an object, because Ethereum
-	// tools expect hex there. Data still holds the name, for metrics.
+	// PlainData, if set, replaces the object in the error's JSON `data` field, in which Ethereum tools expect a
+	// hex string. Data still holds the error's name, for metrics.
 	PlainData string
 
 	// bare omits the data object; see Method.NoErrorData.
@@ -46,7 +46,7 @@ func (e *Error) json() []byte {
 	}
 	out, err := json.Marshal(member)
 	if err != nil {
-		panic("rpc: an error does not marshal: " + err.Error())
+		panic("rpc: cannot marshal an error: " + err.Error())
 	}
 	return out
 }
@@ -59,44 +59,51 @@ type ErrorKind struct {
 	Hint    string
 }
 
-// The errors of the server and the methods. For wire.CodeRejected, the names
-// and meanings come from ledger.Codes.
+// These are the errors that the server and the methods return. Other errors with the code wire.CodeRejected
+// take their names and meanings from ledger.Codes.
 var (
-	KindParse         = ErrorKind{"parseError", CodeParseError, "the message is not JSON, or not UTF-8", "send one JSON-RPC 2.0 request object, or an array of them, in UTF-8"}
-	KindRequest       = ErrorKind{"invalidRequest", CodeInvalidRequest, "the message is JSON but not a JSON-RPC 2.0 request, or the HTTP request is not one that carries it", `send {"jsonrpc":"2.0","id":1,"method":"ledger_status","params":[]} by POST with content-type application/json`}
-	KindBatchTooLarge = ErrorKind{"batchTooLarge", CodeInvalidRequest, "the batch has more calls than the node takes", "send several smaller batches"}
-	KindTooLarge      = ErrorKind{"requestTooLarge", CodeInvalidRequest, "the message is longer than the node takes", "send a shorter message"}
-	KindMethod        = ErrorKind{"methodNotFound", CodeMethodNotFound, "there is no such method", "rpc.discover lists the methods"}
-	KindParams        = ErrorKind{"invalidParams", CodeInvalidParams, "a parameter is missing, superfluous or not of the expected form; the message names it", ""}
-	KindBatchWaits    = ErrorKind{"tooManyWaitingInBatch", wire.CodeInvalidInput, "the batch has more waiting calls than one batch may, because its calls run one after another", "send waiting calls singly; over one WebSocket many wait at the same time"}
-	KindResponse      = ErrorKind{"responseTooLarge", wire.CodeInvalidInput, "the answers of this batch are longer together than the node sends at once", "ask for this in another request"}
-	KindNoKey         = ErrorKind{"keyMissing", wire.CodeInvalidInput, "this node asks for an API key, and the request has none", "ask the node's operator for a key, and send it as authorization: Bearer KEY, or in the path: /key/KEY"}
-	KindUnknownKey    = ErrorKind{"keyUnknown", wire.CodeInvalidInput, "this node does not know the API key: it is mistyped, of another node, or revoked", "compare it with the key that the node's operator gave you, or ask for a new one"}
-	KindScope         = ErrorKind{"scopeMissing", wire.CodeInvalidInput, "the API key has not the scope that the method needs; the message names it", "ask the node's operator for a key with that scope"}
-	KindRate          = ErrorKind{"rateLimited", wire.CodeUnavailable, "as many calls came lately with this key, or from this address, as may; the call was not looked at", "make the call again after data.retryAfterMs milliseconds, and fewer calls at a time"}
-	KindWebSocketOnly = ErrorKind{"webSocketOnly", wire.CodeInvalidInput, "a subscription needs a WebSocket, where it is a call of its own and in no batch", "open a WebSocket to the same address (ws:// or wss://) and send the call there singly"}
-	KindSubscriptions = ErrorKind{"tooManySubscriptions", wire.CodeUnavailable, "the connection, or the node, has as many subscriptions as it may", "end some, or follow more with one of them; or ask another node"}
+	KindParse         = ErrorKind{"parseError", CodeParseError, "the message is not valid JSON or UTF-8", "send one JSON-RPC 2.0 request object, or an array of them, in UTF-8"}
+	KindRequest       = ErrorKind{"invalidRequest", CodeInvalidRequest, "the message is not a valid JSON-RPC 2.0 request, or the HTTP request is invalid", `send {"jsonrpc":"2.0","id":1,"method":"ledger_status","params":[]} by POST with content-type application/json`}
+	KindBatchTooLarge = ErrorKind{"batchTooLarge", CodeInvalidRequest, "the batch has more calls than the node allows", "send several smaller batches"}
+	KindTooLarge      = ErrorKind{"requestTooLarge", CodeInvalidRequest, "the message exceeds the node's size limit", "send a shorter message"}
+	KindMethod        = ErrorKind{"methodNotFound", CodeMethodNotFound, "the method does not exist", "rpc.discover lists the methods"}
+	KindParams        = ErrorKind{"invalidParams", CodeInvalidParams, "a parameter is missing, unexpected or malformed; the message names it", ""}
+	KindBatchWaits    = ErrorKind{"tooManyWaitingInBatch", wire.CodeInvalidInput, "the batch has too many calls that wait for a receipt; the calls of a batch run one at a time", "send these calls separately; on a WebSocket, many can wait concurrently"}
+	KindResponse      = ErrorKind{"responseTooLarge", wire.CodeInvalidInput, "the responses to this batch exceed the node's size limit", "send this call in a separate request"}
+	KindNoKey         = ErrorKind{"keyMissing", wire.CodeInvalidInput, "this node requires an API key", "ask the node's operator for a key, and send it as authorization: Bearer KEY, or in the path: /key/KEY"}
+	KindUnknownKey    = ErrorKind{"keyUnknown", wire.CodeInvalidInput, "this node does not know the API key: it may be mistyped, revoked, expired, not loaded yet or meant for another node", "compare it with the key that the node's operator gave you, or ask for a new one"}
+	KindScope         = ErrorKind{"scopeMissing", wire.CodeInvalidInput, "the API key lacks the scope that the method requires; the message names the scope", "ask the node's operator for a key with that scope"}
+	KindBound         = ErrorKind{"notPermitted", wire.CodeInvalidInput, "the API key is bound to accounts, and the call concerns other accounts or the whole ledger", "use one of the key's accounts, or ask the node's operator for another key"}
+	KindRate          = ErrorKind{"rateLimited", wire.CodeUnavailable, "the rate limit for this API key or address was exceeded; the call was not processed", "retry after data.retryAfterMs milliseconds, and send calls more slowly"}
+	KindWebSocketOnly = ErrorKind{"webSocketOnly", wire.CodeInvalidInput, "subscriptions require a WebSocket and cannot be part of a batch", "open a WebSocket to the same address (ws:// or wss://) and send the call outside a batch"}
+	KindSubscriptions = ErrorKind{"tooManySubscriptions", wire.CodeUnavailable, "the connection or the node has reached its subscription limit", "end some subscriptions, use fewer with broader filters, or try another node"}
 	KindLagging       = ErrorKind{"lagging", wire.CodeUnavailable, "the subscription fell too far behind and was ended", "subscribe again from the cursor"}
-	KindNotKept       = ErrorKind{"notKept", wire.CodeNotFound, "the node does not have the blocks that are asked for, or that are behind this cursor", "ask a node that has them, or begin later"}
-	KindUnknownHeight = ErrorKind{"unknownHeight", wire.CodeNotFound, "the height is above the chain's, or its state or block is no longer kept", `ledger_status has the newest height; leave the height out for the newest state`}
-	KindNoSuchAsset   = ErrorKind{"noSuchAsset", wire.CodeNotFound, "no asset has this symbol", "ledger_listAssets has the assets and their symbols"}
-	KindTimeout       = ErrorKind{"timeout", wire.CodeUnavailable, "the receipt did not come in time; data.hash is the transaction", "ledger_waitReceipt waits on; sending the same bytes again does no harm"}
-	KindBusy          = ErrorKind{"busy", wire.CodeUnavailable, "the node is serving as many calls as it may", "try again shortly, or ask another node"}
-	KindPoolFull      = ErrorKind{"poolFull", wire.CodeUnavailable, "the pool of pending transactions is full", "send the same bytes again shortly, or to another node"}
-	KindAccountQuota  = ErrorKind{"accountQuota", wire.CodeUnavailable, "as many transactions of the sender are pending as one account may have", "send the same bytes again when some of the account's pending transactions have their receipts, or to another node"}
-	KindMemberQuota   = ErrorKind{"memberQuota", wire.CodeUnavailable, "as many transactions of the accounts of the sender's member, or of accounts of no member, are pending as these may have together", "send the same bytes again shortly, or to another node"}
-	KindCatchingUp    = ErrorKind{"catchingUp", wire.CodeUnavailable, "the node is catching up with the network", "try again when ledger_status says catchingUp false, or ask another node"}
-	KindHalted        = ErrorKind{"halted", wire.CodeUnavailable, "the node runs no further block, because the next one follows rules that its program does not know; the message says more", "ask another node; if all say so, their operators must act"}
+	KindNotKept       = ErrorKind{"notKept", wire.CodeNotFound, "the node does not retain the requested blocks, or the blocks after this cursor", "use a node that retains them, or start from a later block"}
+	KindUnknownHeight = ErrorKind{"unknownHeight", wire.CodeNotFound, "the height is above the latest block, or its state or block has been pruned", "ledger_status returns the latest height; omit the height to read the latest state"}
+	KindNoSuchAsset   = ErrorKind{"noSuchAsset", wire.CodeNotFound, "no asset has this symbol", "ledger_listAssets lists the assets and their symbols"}
+	KindTimeout       = ErrorKind{"timeout", wire.CodeUnavailable, "timed out waiting for the receipt; data.hash is the transaction hash", "call ledger_waitReceipt to keep waiting; resending the same bytes is safe"}
+	KindBusy          = ErrorKind{"busy", wire.CodeUnavailable, "the node is serving too many calls", "try again shortly, or use another node"}
+	KindPoolFull      = ErrorKind{"poolFull", wire.CodeUnavailable, "the mempool is full", "resend the same bytes shortly, or send them to another node"}
+	KindAccountQuota  = ErrorKind{"accountQuota", wire.CodeUnavailable, "the sender has reached its quota of pending transactions", "resend the same bytes after some of the account's transactions are committed, or send them to another node"}
+	KindMemberQuota   = ErrorKind{"memberQuota", wire.CodeUnavailable, "the sender's member has reached its quota of pending transactions (accounts without a member share one quota)", "resend the same bytes shortly, or send them to another node"}
+	KindCatchingUp    = ErrorKind{"catchingUp", wire.CodeUnavailable, "the node is catching up with the network", "try again when ledger_status reports catchingUp false, or use another node"}
+	KindHalted        = ErrorKind{"halted", wire.CodeUnavailable, "the node has halted, because its release does not support the next block's protocol version; the message has details", "use another node; if all nodes have halted, contact their operators"}
 	KindBodyTimeout   = ErrorKind{"requestTimeout", wire.CodeUnavailable, "the rest of the request did not arrive in time", "send the request again"}
-	KindShuttingDown  = ErrorKind{"shuttingDown", wire.CodeUnavailable, "the node is shutting down", "ask another node, or this one after its restart"}
-	KindCancelled     = ErrorKind{"cancelled", wire.CodeUnavailable, "the caller went away before the answer", "send the request again"}
-	KindInternal      = ErrorKind{"internal", wire.CodeUnavailable, "the node failed to answer; the reason is in its log", "try again, or ask another node; tell the operator if it stays"}
+	KindShuttingDown  = ErrorKind{"shuttingDown", wire.CodeUnavailable, "the node is shutting down", "use another node, or try again after this node restarts"}
+	KindCancelled     = ErrorKind{"cancelled", wire.CodeUnavailable, "the client disconnected or lost a permission before the response was ready", "send the request again"}
+	KindInternal      = ErrorKind{"internal", wire.CodeUnavailable, "internal error; the node's log has the cause", "try again, or use another node; if the error persists, contact the operator"}
 )
 
 var (
-	KindNotProvable = ErrorKind{"notYetProvable", wire.CodeUnavailable, "the receipt is there, but not yet the next block, whose header commits to it", "ask again after the next block: an idle network makes one at its heartbeat"}
-	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node no longer keeps the block that has the transaction, or the one after it", "ask a node that keeps all blocks"}
+	KindNotProvable = ErrorKind{"notYetProvable", wire.CodeUnavailable, "the receipt exists, but its proof needs the header of the next block", "try again after the next block; an idle network produces one every heartbeat interval"}
+	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node has pruned the transaction's block or the block after it", "use a node that retains all blocks"}
 )
+
+// KindWithheld replaces a rejection that could reveal another account's state to a bound key. It has no ledger
+// code, so that no client takes it as proof that the payment failed.
+var KindWithheld = ErrorKind{"reasonWithheld", wire.CodeRejected,
+	"the ledger rejects the transaction in its current state; the reason is withheld because it may concern another account",
+	"check your own balances and holds, and ask the other parties to check theirs; sign under a new nonce only if ledger_getOutcome says failed"}
 
 // Error codes that Ethereum tools recognise.
 const (
@@ -106,23 +113,24 @@ const (
 )
 
 var (
-	KindEthRate        = ErrorKind{KindRate.Name, CodeLimitExceeded, "the same of eth_*, net_* and web3_*, in the code and with the HTTP status (429) for which libraries wait and make the call again", KindRate.Hint}
-	KindReverted       = ErrorKind{"executionReverted", CodeReverted, "eth_call, eth_estimateGas: the transaction would be refused; the message says why, and data is the ABI's Error(string) with the reason", "what the message says; ledger_simulate tells the ledger's code"}
-	KindSyncTimeout    = ErrorKind{"transactionTimeout", CodeSyncTimeout, "eth_sendRawTransactionSync: the receipt did not come in time; data is the transaction's hash", "ask eth_getTransactionReceipt; the transaction may still be committed"}
-	KindAlreadyKnown   = ErrorKind{"alreadyKnown", wire.CodeInvalidInput, "eth_sendRawTransaction: these very bytes are waiting on the node; data.hash is the transaction", "ask eth_getTransactionReceipt"}
-	KindNoSubscription = ErrorKind{"subscriptionNotFound", wire.CodeInvalidInput, "subscription not found", "subscriptions end with their WebSocket"}
-	KindNoFilter       = ErrorKind{"filterNotFound", wire.CodeInvalidInput, "filter not found", "make a filter: one that nobody asks for five minutes ends, and all end with the node"}
-	KindFilters        = ErrorKind{"tooManyFilters", wire.CodeUnavailable, "the node has as many filters as it may", "end those that you do not need, or follow with eth_subscribe"}
-	KindManyLogs       = ErrorKind{"tooManyLogs", wire.CodeInvalidInput, "eth_getLogs: more logs, or more blocks to look through, than one answer covers; the message has a range that it does", "ask for the range that the message has, and go on from there"}
+	KindEthRate        = ErrorKind{KindRate.Name, CodeLimitExceeded, "eth_*, net_*, web3_*: the rate limit was exceeded; Ethereum libraries retry on this code and its HTTP status, 429", KindRate.Hint}
+	KindReverted       = ErrorKind{"executionReverted", CodeReverted, "eth_call, eth_estimateGas: the transaction would be refused; the message gives the reason, and data encodes it as the ABI's Error(string)", "fix the problem in the message; ledger_simulate returns the ledger's result code"}
+	KindSyncTimeout    = ErrorKind{"transactionTimeout", CodeSyncTimeout, "eth_sendRawTransactionSync: timed out waiting for the receipt; data is the transaction hash", "call eth_getTransactionReceipt; the transaction may still be committed"}
+	KindAlreadyKnown   = ErrorKind{"alreadyKnown", wire.CodeInvalidInput, "eth_sendRawTransaction: the same transaction is already pending; data.hash is its hash", "call eth_getTransactionReceipt"}
+	KindNoSubscription = ErrorKind{"subscriptionNotFound", wire.CodeInvalidInput, "subscription not found", "a subscription ends when its WebSocket closes"}
+	KindNoFilter       = ErrorKind{"filterNotFound", wire.CodeInvalidInput, "filter not found", "create a new filter; filters expire after five minutes without polling, and when the node restarts"}
+	KindFilters        = ErrorKind{"tooManyFilters", wire.CodeUnavailable, "the node has reached its filter limit", "uninstall unused filters, or use eth_subscribe"}
+	KindManyLogs       = ErrorKind{"tooManyLogs", wire.CodeInvalidInput, "eth_getLogs: the query covers too many logs or blocks; the message suggests a smaller range", "query the suggested range, then continue from its end"}
 )
 
 // ErrorKinds lists all kinds in the order used in the documentation.
 var ErrorKinds = []ErrorKind{
 	KindParse, KindRequest, KindBatchTooLarge, KindTooLarge, KindMethod, KindParams,
 	KindReverted, KindSyncTimeout, KindAlreadyKnown, KindManyLogs, KindNoSubscription, KindNoFilter, KindFilters,
-	KindBatchWaits, KindResponse, KindWebSocketOnly, KindNoKey, KindUnknownKey, KindScope, KindUnknownHeight, KindNoSuchAsset, KindNotKept, KindBlockPruned,
+	KindBatchWaits, KindResponse, KindWebSocketOnly, KindNoKey, KindUnknownKey, KindScope, KindBound, KindUnknownHeight, KindNoSuchAsset, KindNotKept, KindBlockPruned,
 	KindSubscriptions, KindLagging, KindTimeout, KindBusy, KindRate, KindEthRate, KindPoolFull,
 	KindAccountQuota, KindMemberQuota, KindCatchingUp, KindHalted, KindNotProvable, KindBodyTimeout, KindShuttingDown, KindCancelled, KindInternal,
+	KindWithheld,
 }
 
 // With returns an error of this kind with a custom message.

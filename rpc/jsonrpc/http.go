@@ -27,12 +27,15 @@ The method rpc.discover returns the description of every method (OpenRPC).
 // opens a connection, and GET returns a short usage text.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !served(r.URL.Path) {
-		s.refuseHTTP(w, r, http.StatusNotFound, KindRequest.With("JSON-RPC is served on the path / (with an API key in it: /key/KEY), not on this one"))
+		s.refuseHTTP(w, r, http.StatusNotFound, KindRequest.With("JSON-RPC is served only on the path /, or /key/KEY with an API key"))
 		return
 	}
 	access := s.access.Load()
+	if access.keys != nil { // responses depend on the key, which may be part of the URL
+		w.Header().Set("Cache-Control", "private, no-store")
+	}
 	if !access.origins.admit(w, r) {
-		s.refuseHTTP(w, r, http.StatusBadRequest, KindRequest.With("scripts of %s may not use this node from a browser: its operator has to allow that origin", Quote(r.Header.Get("Origin"))))
+		s.refuseHTTP(w, r, http.StatusBadRequest, KindRequest.With("the origin %s is not allowed: ask the node's operator to add it to rpc.allowed_origins", Quote(r.Header.Get("Origin"))))
 		return
 	}
 	switch {
@@ -48,7 +51,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 	default:
 		w.Header().Set("Allow", allowedMethods)
-		s.refuseHTTP(w, r, http.StatusMethodNotAllowed, KindRequest.With("HTTP method %s is not served: POST a JSON-RPC request", Quote(r.Method)))
+		s.refuseHTTP(w, r, http.StatusMethodNotAllowed, KindRequest.With("HTTP method %s is not supported: POST a JSON-RPC request", Quote(r.Method)))
 	}
 }
 
@@ -86,18 +89,18 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, access *acces
 	defer s.release(m)
 	status := http.StatusOK
 	if m.rateLimited && len(answer) > 0 {
-		// Retry-After is omitted, because ethers 6 reads its seconds as
-		// milliseconds and gives up too early.
+		// Retry-After is omitted, because ethers 6 misreads the header's value as milliseconds instead of
+		// seconds, and gives up too early.
 		status = http.StatusTooManyRequests
 	}
 	s.respond(w, status, answer)
 }
 
-// checkMediaType requires a JSON content type. Browsers send that across
-// origins only after a CORS preflight, which keeps untrusted web pages out.
+// checkMediaType requires a JSON content type. Browsers send a cross-origin request with that type only after a
+// CORS preflight, which keeps untrusted web pages out.
 func checkMediaType(h http.Header) *Error {
 	if encoding := h.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return KindRequest.With("content-encoding %s is not read: send the body as it is", Quote(encoding))
+		return KindRequest.With("content-encoding %s is not supported: send the body uncompressed", Quote(encoding))
 	}
 	given := h.Get("Content-Type")
 	media, _, err := mime.ParseMediaType(given)
@@ -112,12 +115,13 @@ func checkMediaType(h http.Header) *Error {
 // writing when the response arrives.
 func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Error) {
 	limit := int64(s.options.MaxBodyBytes)
-	tooLarge := KindTooLarge.With("the body is longer than the %d bytes that this node takes", limit)
+	tooLarge := KindTooLarge.With("the body exceeds this node's limit of %d bytes", limit)
 	if r.ContentLength > DrainFactor*limit {
 		return nil, tooLarge
 	}
 	control := http.NewResponseController(w)
-	// Test and proxy writers may not support deadlines; the read then has none.
+	// The ResponseWriter of a test or proxy may not support deadlines. The body is then read without a
+	// deadline.
 	_ = control.SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
 	buffer := bytes.NewBuffer(make([]byte, 0, bodyCapacity(r.ContentLength)))
 	_, err := buffer.ReadFrom(io.LimitReader(r.Body, limit+1))
@@ -131,20 +135,20 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request) ([]byte, *Erro
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, KindBodyTimeout.With("the body did not arrive within %s", s.options.ReadTimeout)
 	case err != nil:
-		return nil, KindRequest.With("the body broke off after %d bytes", buffer.Len())
+		return nil, KindRequest.With("the body was cut off after %d bytes", buffer.Len())
 	}
-	// Clear the deadline only on success. After an incomplete body, http.Server
-	// reads the rest following the response, and that read needs a deadline too.
+	// Clear the deadline only on success. If the body was not fully read, http.Server drains it after sending
+	// the response, and still needs the deadline.
 	_ = control.SetReadDeadline(time.Time{})
 	return buffer.Bytes(), nil
 }
 
 // bodyCapacity returns the initial buffer size for a declared Content-Length,
-// which is -1 if absent. The size is capped, because thousands of clients could
-// declare the maximum and send nothing.
-func bodyCapacity(promised int64) int64 {
+// which is -1 if absent. The size is capped, because thousands of clients could otherwise exhaust memory by
+// declaring large bodies and sending nothing.
+func bodyCapacity(declared int64) int64 {
 	const least, most = 512, 64 << 10
-	return min(max(promised, least), most) + bytes.MinRead
+	return min(max(declared, least), most) + bytes.MinRead
 }
 
 func (s *Server) refuseHTTP(w http.ResponseWriter, r *http.Request, status int, problem *Error) {

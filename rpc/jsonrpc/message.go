@@ -12,20 +12,21 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// message is a single call or a batch of calls. parse has validated it, and
-// recorded any error in the call that it concerns.
+// message is a single call or a batch of calls. Server.parse has validated the message, and stored each error
+// in the affected call.
 type message struct {
 	calls       []call
 	batch       bool
 	rateLimited bool // the whole message is an Ethereum request over the rate limit; the HTTP status is 429
 
+	grant     grant      // the sender's permissions; unset if every call is refused
 	conn      *webSocket // the connection that it arrived on; nil for HTTP
 	began     time.Time  // when its first call started
 	bytesLeft int64      // remaining bytes for the results of a batch
 	unsent    int64      // bytes of unsent results, as counted in Server.unsent
 	admitting bool       // it holds an admission slot
 
-	subscribed, unsubscribed *Subscriber // the subscription that its only call started or ended
+	subscribed, unsubscribed *Subscriber // set if the message's only call started or ended a subscription
 }
 
 // call is one call of a message.
@@ -41,7 +42,7 @@ type call struct {
 var null = json.RawMessage("null")
 
 // parse parses a message's envelope and checks the caller's permissions and
-// rate limit. It makes three passes over raw.
+// rate limit. It scans raw three times.
 func (s *Server) parse(raw []byte, who caller) *message {
 	raw = bytes.TrimSpace(raw)
 	switch {
@@ -54,12 +55,12 @@ func (s *Server) parse(raw []byte, who caller) *message {
 	case raw[0] == '[':
 		return s.parseBatch(raw, who)
 	}
-	m := &message{calls: []call{s.parseCall(raw)}}
+	m := &message{calls: []call{s.parseCall(raw)}, grant: who.grant}
 	c := &m.calls[0]
-	if late := who.charge(1); late != nil {
-		c.refuse(late.worded(c.name))
+	if rateErr := who.charge(1); rateErr != nil {
+		c.refuse(rateErr.forMethod(c.name))
 		if !who.socket {
-			late.bare = false // keep the data object; the HTTP status already identifies the error
+			rateErr.bare = false // keep the data object; the HTTP status already identifies the error
 		}
 		m.rateLimited = IsEthereum(c.name)
 	} else {
@@ -77,11 +78,12 @@ func (s *Server) parseBatch(raw []byte, who caller) *message {
 		return s.refuseLargeBatch(elements, who)
 	}
 	m := s.newBatch(elements)
+	m.grant = who.grant
 	if who.limited() && !slices.ContainsFunc(m.calls, func(c call) bool { return !IsEthereum(c.name) }) {
-		// Ethereum libraries batch unrelated calls and retry the whole batch, so
-		// either all of it passes the rate limit or none of it runs.
-		if late := who.charge(len(m.calls)); late != nil {
-			m.refuse(late.worded(m.calls[0].name))
+		// Ethereum libraries batch unrelated calls and retry the whole batch, so the rate limit accepts or
+		// rejects the batch as a whole.
+		if rateErr := who.charge(len(m.calls)); rateErr != nil {
+			m.refuse(rateErr.forMethod(m.calls[0].name))
 			m.rateLimited = true
 			return m
 		}
@@ -90,8 +92,8 @@ func (s *Server) parseBatch(raw []byte, who caller) *message {
 	waits := 0
 	for i := range m.calls {
 		c := &m.calls[i]
-		if late := who.charge(1); late != nil {
-			c.refuse(late.worded(c.name))
+		if rateErr := who.charge(1); rateErr != nil {
+			c.refuse(rateErr.forMethod(c.name))
 		} else {
 			c.check(who, &waits)
 		}
@@ -111,12 +113,12 @@ func (s *Server) newBatch(elements [][]byte) *message {
 // because clients expect an array of responses. If that array would exceed the
 // message size limit, it returns a single error instead.
 func (s *Server) refuseLargeBatch(elements [][]byte, who caller) *message {
-	e := KindBatchTooLarge.With("the batch has %d calls; this node takes at most %d", len(elements), s.options.MaxBatch)
+	e := KindBatchTooLarge.With("the batch has %d calls; this node allows at most %d", len(elements), s.options.MaxBatch)
 	if len(elements)*len(e.json()) > s.options.MaxBodyBytes {
 		return who.refuse(e)
 	}
-	if late := who.charge(1); late != nil {
-		return refusal(late)
+	if rateErr := who.charge(1); rateErr != nil {
+		return refusal(rateErr)
 	}
 	m := s.newBatch(elements)
 	m.refuse(e)
@@ -140,8 +142,8 @@ func (c *call) refuse(e *Error) {
 	c.refused = e
 }
 
-// parseCall parses the envelope of a call. If it is invalid, refused is set,
-// along with whichever other fields are usable.
+// parseCall parses the envelope of a call. If the envelope is invalid, parseCall sets the call's refused field,
+// and still fills in the fields that it could parse.
 func (s *Server) parseCall(raw []byte) call {
 	c, problem := readEnvelope(raw)
 	if c.refused = problem; problem != nil && c.id == nil {
@@ -153,7 +155,7 @@ func (s *Server) parseCall(raw []byte) call {
 
 func readEnvelope(raw []byte) (c call, problem *Error) {
 	if raw[0] != '{' {
-		return c, KindRequest.With("a call is a JSON object, not %s", TypeName(raw))
+		return c, KindRequest.With("a call must be a JSON object, not %s", TypeName(raw))
 	}
 	var version, method json.RawMessage
 	for m := range members(raw) {
@@ -171,7 +173,7 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 			continue
 		}
 		if *field != nil {
-			return call{}, KindRequest.With("the call has the member %q twice", m.name())
+			return call{}, KindRequest.With("the call has the field %q twice", m.name())
 		}
 		*field = m.value
 	}
@@ -180,17 +182,17 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 		c.id = nil
 		return c, KindRequest.With("id must be a string, a number or null")
 	case string(version) != `"2.0"`:
-		return c, KindRequest.With(`the member "jsonrpc" must be "2.0"`)
+		return c, KindRequest.With(`the field "jsonrpc" must be "2.0"`)
 	case method == nil:
-		return c, KindRequest.With(`the member "method" is missing`)
+		return c, KindRequest.With(`the field "method" is missing`)
 	case method[0] != '"' || json.Unmarshal(method, &c.name) != nil || c.name == "":
-		return c, KindRequest.With(`the member "method" must be a method's name`)
+		return c, KindRequest.With(`the field "method" must be a method's name`)
 	}
 	return c, nil
 }
 
 // check validates the method, the caller's scope and the number of parameters.
-// waits counts the batch's waiting calls so far; it is nil outside a batch.
+// `waits` counts the batch's calls so far that wait for a receipt; it is nil outside a batch.
 func (c *call) check(who caller, waits *int) {
 	if c.refused != nil {
 		return
@@ -203,13 +205,13 @@ func (c *call) check(who caller, waits *int) {
 func (c *call) problem(who caller, waits *int) *Error {
 	m := c.method
 	if m == nil {
-		return KindMethod.With("there is no method %s", Quote(c.name))
+		return KindMethod.With("the method %s does not exist", Quote(c.name))
 	}
 	if problem := who.may(m); problem != nil {
 		return problem
 	}
 	if m.WebSocketOnly && (waits != nil || c.id == nil) {
-		return KindWebSocketOnly.With("%s is in no batch: send it as a call of its own, over a WebSocket", m.Name)
+		return KindWebSocketOnly.With("%s must be sent over a WebSocket, with an id and outside a batch", m.Name)
 	}
 	if m.Waits && waits != nil {
 		if *waits++; *waits > MaxBatchWaits {
@@ -250,11 +252,11 @@ func (m *message) submits() bool {
 
 // Quote quotes and truncates untrusted text for an error message.
 func Quote(s string) string {
-	const most = 80
-	if len(s) <= most {
+	const limit = 80
+	if len(s) <= limit {
 		return fmt.Sprintf("%q", s)
 	}
-	return fmt.Sprintf("%q… (%d bytes)", s[:most], len(s))
+	return fmt.Sprintf("%q… (%d bytes)", s[:limit], len(s))
 }
 
 // TypeName returns the name of a valid JSON value's type, for error messages.

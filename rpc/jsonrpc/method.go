@@ -1,6 +1,7 @@
 package jsonrpc
 
 import (
+	"cmp"
 	"context"
 	"reflect"
 	"strings"
@@ -23,14 +24,15 @@ type Method struct {
 	WebSocketOnly bool          // not available over HTTP or in a batch
 	NoErrorData   bool          // errors omit the data object
 	Handle        Handler
+	Bound         Bound // what a key that is bound to accounts gets
 }
 
 // Handler handles a call. Its result is encoded as JSON. An error that is not
 // an *Error is treated as an internal failure.
 type Handler func(ctx context.Context, req *Request) (any, error)
 
-// With1 returns the handler for a method with one parameter, which take parses.
-// It calls answer only if the parameter is valid.
+// With1 returns the handler for a method with one parameter. The handler parses the parameter with `take`, and
+// calls `answer` only if the parameter is valid.
 func With1[A, R any](take func(*Request) A, answer func(context.Context, *Request, A) (R, error)) Handler {
 	return func(ctx context.Context, req *Request) (any, error) {
 		a := take(req)
@@ -121,8 +123,7 @@ type Result struct {
 // Returns describes a result that is never null.
 func Returns(name string, s Schema) Result { return Result{name, "", s} }
 
-// ReturnsOrNull describes a result that is null under the condition in
-// nullable.
+// ReturnsOrNull describes a result that can be null. The nullable argument explains when it is null.
 func ReturnsOrNull(name, nullable string, s Schema) Result { return Result{name, nullable, s} }
 
 // MethodIndex returns a map from name to method.
@@ -136,18 +137,10 @@ func MethodIndex(table []*Method) map[string]*Method {
 }
 
 // NeededScope returns the scope that a key needs to call the method.
-func (m *Method) NeededScope() apikey.Scopes {
-	if m.Scope == 0 {
-		return apikey.Read
-	}
-	return m.Scope
-}
+func (m *Method) NeededScope() apikey.Scopes { return cmp.Or(m.Scope, apikey.Read) }
 
 // Signature formats the parameter names for error messages.
 func (m *Method) Signature() string {
-	if len(m.Params) == 0 {
-		return "[]"
-	}
 	names := make([]string, len(m.Params))
 	for i, p := range m.Params {
 		names[i] = p.Name

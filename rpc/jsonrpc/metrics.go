@@ -32,21 +32,21 @@ func newMetrics(r prometheus.Registerer, s *Server) (*metrics, error) {
 		errors: counter("errors_total", "Calls answered with an error, by method, code and name.", "method", "code", "name"),
 		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "call_seconds",
-			Help:    "Time to answer a call, waiting for receipts included, by method.",
+			Help:    "Time to answer a call by method, including waits for receipts.",
 			Buckets: []float64{.0001, .0005, .001, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, []string{"method"}),
-		notices: counter("notices_total", "Messages sent to subscriptions, by what they follow.", "kind"),
-		ended: counter("subscriptions_ended_total", "Subscriptions that have ended, by why: lagging, blocked (the peer did not take a message), "+
-			"closed (by the peer), or an error's name.", "why"),
+		notices: counter("notices_total", "Notifications sent, by kind of subscription.", "kind"),
+		ended: counter("subscriptions_ended_total", "Ended subscriptions, by reason: lagging, blocked (the client stopped reading), "+
+			"closed (by the client), or an error name.", "why"),
 	}
 	if r == nil {
 		return m, nil
 	}
 	for _, c := range []prometheus.Collector{
 		m.calls, m.errors, m.seconds, m.notices, m.ended,
-		gauge("subscriptions", "Subscriptions over WebSocket.", s.Subscriptions),
-		gauge("waiting_calls", "Calls that wait for a receipt.", s.WaitingCalls),
-		gauge("running_calls", "Other calls that are running.", s.RunningCalls),
+		gauge("subscriptions", "Active WebSocket subscriptions.", s.Subscriptions),
+		gauge("waiting_calls", "Calls that are waiting for a receipt.", s.WaitingCalls),
+		gauge("running_calls", "Calls in progress, excluding those waiting for a receipt.", s.RunningCalls),
 		gauge("websockets", "Open WebSockets.", s.WebSockets),
 	} {
 		if err := r.Register(c); err != nil {

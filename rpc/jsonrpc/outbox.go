@@ -8,9 +8,9 @@ import (
 	"sync"
 )
 
-// outbox tracks the unsent responses of a WebSocket. A client can pipeline
-// thousands of calls, so responses are produced only as fast as it reads them.
-// Producing all of them at once could exceed the memory limit for all clients.
+// outbox tracks the unsent responses of a WebSocket. A client can pipeline thousands of calls, so responses
+// are produced only as fast as the client reads them. Producing all of them at once could exceed the memory
+// limit for all clients.
 type outbox struct {
 	mu    sync.Mutex    // guards the fields below
 	bytes int           // size of the unsent responses
@@ -20,8 +20,7 @@ type outbox struct {
 // maxOutbox is the size in bytes above which no more responses are produced.
 const maxOutbox = 16 << 20
 
-// add adds the size of a response. A negative size removes one that has been
-// sent.
+// add adds a response's size to the unsent total. Pass a negative size once the response has been sent.
 func (o *outbox) add(bytes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -52,9 +51,9 @@ func (o *outbox) wait(ctx context.Context) {
 	}
 }
 
-// writeBuffer writes through immediately or, while hold is on, coalesces a
-// write with the next one. One block can deliver receipts to hundreds of calls
-// on a WebSocket at once, and each would otherwise need a system call.
+// writeBuffer normally passes each write straight to the connection. After hold(true), it buffers the write
+// and sends it together with the next one. One block can deliver receipts to hundreds of calls on a WebSocket
+// at once, and without buffering each receipt would need a system call.
 type writeBuffer struct {
 	net.Conn
 
@@ -66,7 +65,7 @@ type writeBuffer struct {
 // maxBuffered is the maximum number of bytes buffered.
 const maxBuffered = 32 << 10
 
-// hold sets whether another write is imminent. The last hold(true) must be
+// hold turns buffering on or off. Turn it on when another write is about to follow. The last hold(true) must be
 // followed by hold(false) and a write, which flushes the buffer.
 func (c *writeBuffer) hold(on bool) {
 	c.mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -21,24 +22,21 @@ type Request struct {
 	server  *Server
 	message *message
 	method  *Method
+	caller  *apikey.Key
 	args    [][]byte // one per parameter of the method; nil if omitted
 	next    int
 	Err     *Error
 }
 
-// Take returns the next parameter, or nil if it is omitted or an earlier one
-// was invalid.
+// Take returns the next parameter. It returns nil if that parameter is omitted or an earlier one was invalid.
 func (req *Request) Take() []byte {
 	i := req.next
 	req.next++
 	if req.Err != nil {
 		return nil
 	}
-	if req.args[i] == nil {
-		if req.method.Params[i].Required {
-			req.Fail("is missing")
-		}
-		return nil
+	if req.args[i] == nil && req.method.Params[i].Required {
+		req.Fail("is missing")
 	}
 	return req.args[i]
 }
@@ -72,7 +70,7 @@ func (req *Request) TextOf(raw []byte) (s string, ok bool) {
 		return string(raw[1 : len(raw)-1]), true
 	}
 	if err := json.Unmarshal(raw, &s); err != nil {
-		req.Fail("cannot be read: %s", err)
+		req.Fail("is invalid: %s", err)
 		return "", false
 	}
 	return s, true
@@ -103,9 +101,9 @@ func (req *Request) NumberOf(raw []byte) (n uint64, ok bool) {
 
 // Clip truncates untrusted JSON for an error message.
 func Clip(raw []byte) string {
-	const most = 40
-	if len(raw) > most {
-		return string(raw[:most]) + "…"
+	const limit = 40
+	if len(raw) > limit {
+		return string(raw[:limit]) + "…"
 	}
 	return string(raw)
 }
@@ -158,12 +156,12 @@ func (req *Request) Bytes() (b wire.Bytes) {
 	return b
 }
 
-// Wait caps a requested timeout at the server's WaitTimeout.
+// Wait returns the requested timeout, capped at the server's WaitTimeout.
 func (req *Request) Wait(asked time.Duration) time.Duration {
 	return min(asked, req.server.options.WaitTimeout)
 }
 
-// OneOf takes a string parameter that must be one of words.
+// OneOf takes a string parameter that must equal one of the given words.
 func (req *Request) OneOf(words ...string) string {
 	s, ok := req.Text()
 	if ok && !slices.Contains(words, s) {
@@ -172,8 +170,8 @@ func (req *Request) OneOf(words ...string) string {
 	return s
 }
 
-// Object decodes a JSON object strictly: it may have only the fields of into, each once and in
-// the same letter case. See jsonfile.SchemaOf for which are required.
+// Object decodes a JSON object into a struct. It rejects unknown and duplicate fields, and field names are
+// case-sensitive. jsonfile.SchemaOf defines which fields are required.
 func (req *Request) Object(raw []byte, into any) bool {
 	if raw[0] != '{' {
 		req.Fail("is %s", TypeName(raw))
@@ -184,7 +182,7 @@ func (req *Request) Object(raw []byte, into any) bool {
 		e.Line = 0 // the line is relative to the parameter, not the request
 	}
 	if err != nil {
-		req.Fail("cannot be read: %s", err)
+		req.Fail("is invalid: %s", err)
 	}
 	return err == nil
 }

@@ -28,8 +28,8 @@ func (g Semaphore) TryAcquire() bool {
 	}
 }
 
-// AcquireWithin waits up to d for a slot. At most four callers per slot may
-// wait. It returns false if it got no slot or ctx ended.
+// AcquireWithin waits up to d for a slot. The queue is limited to four times the number of slots. It returns
+// false if it got no slot or ctx ended.
 func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 	if g.TryAcquire() {
 		return true
@@ -39,12 +39,10 @@ func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 	defer g.waiting.Add(-1)
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
 	case g.slots <- struct{}{}:
 		return true
-	case <-timer.C:
+	case <-time.After(d):
 	case <-ctx.Done():
 	}
 	return false
@@ -121,8 +119,8 @@ type workers struct {
 	jobs chan func()
 }
 
-// workerRest is how long an idle worker waits for a job before it exits.
-const workerRest = 5 * time.Second
+// workerIdleTimeout is how long an idle worker waits for a job before it exits.
+const workerIdleTimeout = 5 * time.Second
 
 func newWorkers() workers { return workers{make(chan func())} }
 
@@ -136,11 +134,11 @@ func (w workers) run(job func()) {
 }
 
 func (w workers) work(job func()) {
-	timer := time.NewTimer(workerRest)
+	timer := time.NewTimer(workerIdleTimeout)
 	defer timer.Stop()
 	for {
 		job()
-		timer.Reset(workerRest)
+		timer.Reset(workerIdleTimeout)
 		select {
 		case job = <-w.jobs:
 		case <-timer.C:

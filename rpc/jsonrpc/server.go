@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,9 +38,9 @@ type Options struct {
 
 	Timeouts Timeouts
 
-	Now     func() time.Time      // the clock for rate limits and filter expiry; nil: time.Now
+	Now     func() time.Time      // the clock for rate limits and the expiry of keys and filters; nil: time.Now
 	Logger  *slog.Logger          // nil: slog.Default
-	Metrics prometheus.Registerer // nil: counted, but not registered
+	Metrics prometheus.Registerer // nil: metrics are collected but not registered
 	Version string                // the node's version, shown in the OpenRPC document; "dev"
 }
 
@@ -46,7 +48,7 @@ type Options struct {
 const (
 	MaxBatchWaits    = 4        // waiting calls in one batch
 	MaxBatchResponse = 32 << 20 // bytes of all results of one batch
-	heavyAtOnce      = 4        // concurrent history searches per processor
+	searchesPerCPU   = 4        // concurrent history searches per processor
 	DrainFactor      = 8        // an oversized message is drained up to this multiple of the limit
 )
 
@@ -63,11 +65,9 @@ func (o Options) withDefaults() (Options, error) {
 		{"MaxConnectionSubscriptions", &o.MaxConnectionSubscriptions, 1024},
 	} {
 		if *limit.value < 0 {
-			return o, fmt.Errorf("rpc: %s %d: must be above 0, or 0 for %d", limit.name, *limit.value, limit.fallback)
+			return o, fmt.Errorf("rpc: %s %d: must be above 0, or 0 for the default of %d", limit.name, *limit.value, limit.fallback)
 		}
-		if *limit.value == 0 {
-			*limit.value = limit.fallback
-		}
+		*limit.value = cmp.Or(*limit.value, limit.fallback)
 	}
 	if o.WaitTimeout < 0 || o.ReadTimeout < 0 {
 		return o, errors.New("rpc: WaitTimeout and ReadTimeout must not be negative")
@@ -87,7 +87,7 @@ type Timeouts struct {
 	Queue   time.Duration // waiting for a concurrency slot; 2 s
 	Write   time.Duration // writing one response; 30 s
 	Ping    time.Duration // between two pings of a WebSocket; 30 s
-	Silence time.Duration // until a silent peer is considered disconnected; 75 s
+	Silence time.Duration // how long a peer can be silent before it counts as disconnected; 75 s
 	Goodbye time.Duration // writing a WebSocket's close message; 1 s
 	Notice  time.Duration // writing one notification; 10 s
 	Rest    time.Duration // pause after a round of notifications, per active subscription (see Subscriber.Pause); 600 µs
@@ -115,11 +115,12 @@ type Server struct {
 	Subscriptions Semaphore
 	requests      Semaphore // HTTP requests, from their headers to their response
 
-	options  Options
-	methods  map[string]*Method
-	metrics  *metrics
-	access   atomic.Pointer[access]
-	upgrader websocket.Upgrader
+	options       Options
+	methods       map[string]*Method
+	metrics       *metrics
+	access        atomic.Pointer[access]
+	accessVersion atomic.Uint64 // counts the calls of SetAccess
+	upgrader      websocket.Upgrader
 
 	unsent atomic.Int64 // bytes of unsent results
 
@@ -146,7 +147,7 @@ func NewServer(o Options) (*Server, error) {
 		upgrader:      websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}, // ServeHTTP has checked the origin
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),
-		Searches:      NewSemaphore(min(heavyAtOnce*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
+		Searches:      NewSemaphore(min(searchesPerCPU*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
 		requests:      NewSemaphore(o.MaxWaiting + 4*o.MaxConcurrent),
 		WebSockets:    NewSemaphore(o.MaxConnections),
 		Admissions:    NewSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
@@ -160,6 +161,17 @@ func NewServer(o Options) (*Server, error) {
 
 // Handle sets the methods to serve. Call it once, before the first request.
 func (s *Server) Handle(methods []*Method) { s.methods = MethodIndex(methods) }
+
+// Methods returns the methods that the server serves, sorted by name and without aliases.
+func (s *Server) Methods() []*Method {
+	var methods []*Method
+	for _, name := range slices.Sorted(maps.Keys(s.methods)) {
+		if m := s.methods[name]; m != nil && m.Name == name {
+			methods = append(methods, m)
+		}
+	}
+	return methods
+}
 
 // Options returns the server's options, with defaults applied.
 func (s *Server) Options() Options { return s.options }
@@ -195,9 +207,5 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) connections() []*webSocket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := make([]*webSocket, 0, len(s.conns))
-	for _, c := range s.conns {
-		out = append(out, c)
-	}
-	return out
+	return slices.Collect(maps.Values(s.conns))
 }

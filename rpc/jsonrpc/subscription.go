@@ -12,16 +12,15 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// Subscription describes a stream of notifications to a peer; see
-// Request.Subscribe.
+// Subscription describes a stream of notifications to a client; see Request.Subscribe.
 type Subscription struct {
 	Kind   string // for metrics
 	Method string // the method name in notifications
 
 	// Run sends notifications until ctx ends or an error occurs. On an error the
-	// connection is closed, unless TellsError is set.
-	Run        func(ctx context.Context, to *Subscriber) error
-	TellsError bool // Run reports errors to the peer itself
+	// connection is closed, unless ReportsError is set.
+	Run          func(ctx context.Context, to *Subscriber) error
+	ReportsError bool // Run reports errors to the peer itself
 
 	Release func() // called when the subscription ends or fails to start; may be nil
 }
@@ -59,14 +58,14 @@ func (req *Request) Subscribe(what Subscription) (id string, err error) {
 	conn := req.message.conn
 	s := conn.server
 	if !s.Subscriptions.TryAcquire() {
-		return "", KindSubscriptions.With("the node has as many subscriptions as it may, %d", s.options.MaxSubscriptions)
+		return "", KindSubscriptions.With("the node has reached its limit of %d subscriptions", s.options.MaxSubscriptions)
 	}
 	sub := &Subscriber{what: what, id: NewID(), conn: conn, begin: make(chan struct{}), ended: make(chan struct{})}
 	conn.subscribersMu.Lock()
 	defer conn.subscribersMu.Unlock()
 	if len(conn.subscribers) >= s.options.MaxConnectionSubscriptions {
 		s.Subscriptions.Release()
-		return "", KindSubscriptions.With("this WebSocket has as many subscriptions as one may, %d", s.options.MaxConnectionSubscriptions)
+		return "", KindSubscriptions.With("this WebSocket has reached its limit of %d subscriptions", s.options.MaxConnectionSubscriptions)
 	}
 	sub.ctx, sub.cancel = context.WithCancel(conn.ctx)
 	conn.subscribers[sub.id] = sub
@@ -76,9 +75,8 @@ func (req *Request) Subscribe(what Subscription) (id string, err error) {
 	return sub.id, nil
 }
 
-// NewID returns an id for a subscription or filter. It is random, so that a
-// message for one cannot be mistaken for another's. As in Ethereum, it is a hex
-// quantity with no leading zeros.
+// NewID returns an id for a subscription or filter. It is random, so that one subscription's messages cannot
+// be mistaken for another's. As in Ethereum, it is a hex quantity with no leading zeros.
 func NewID() string {
 	var id [16]byte
 	rand.Read(id[:])
@@ -124,13 +122,13 @@ func (s *Subscriber) run() {
 	case <-s.ctx.Done():
 		return
 	}
-	err := s.tell()
+	err := s.deliver()
 	server.metrics.ended.WithLabelValues(endOf(err)).Inc()
 }
 
-// tell runs the subscription. A panic closes its connection but does not crash
+// deliver runs the subscription. A panic closes its connection but does not crash
 // the node.
-func (s *Subscriber) tell() (err error) {
+func (s *Subscriber) deliver() (err error) {
 	server := s.conn.server
 	defer func() {
 		if crash := recover(); crash != nil {
@@ -140,7 +138,7 @@ func (s *Subscriber) tell() (err error) {
 		}
 	}()
 	err = s.what.Run(s.ctx, s)
-	if s.ctx.Err() != nil || s.what.TellsError || server.stopping.Err() != nil {
+	if s.ctx.Err() != nil || s.what.ReportsError || server.stopping.Err() != nil {
 		return err
 	}
 	e := s.Explain(err)
@@ -164,8 +162,8 @@ func endOf(err error) string {
 	return "closed"
 }
 
-// Send sends a notification with a JSON result. A peer that does not read it in
-// time is disconnected. Set more if another result follows immediately.
+// Send sends a notification with a JSON result. A client that does not read it in time is disconnected. Set
+// `more` if another result follows immediately.
 func (s *Subscriber) Send(result []byte, more bool) error {
 	message := make([]byte, 0, 128+len(result))
 	message = append(append(append(message, `{"jsonrpc":"2.0","method":"`...), s.what.Method...), `","params":{"subscription":"`...)
@@ -184,18 +182,17 @@ func (s *Subscriber) Send(result []byte, more bool) error {
 // Pause returns how long a subscription should sleep after a round of messages,
 // so that all subscriptions together use only a small part of one processor.
 //
-// A message costs the node about 12 µs, almost all of it in the system call,
-// and as much again if the reader is on the same machine. With a pause fifty
-// times as long, any number of subscribers slow consensus by less than 5%
-// (BenchmarkFollowers in internal/network). A thousand subscribers are notified
-// after 0.3 s on average, of several blocks at once; ten are notified after 3
-// ms.
+// A message costs the node about 12 µs, almost all of it in the system call, or twice that if the reader is on
+// the same machine. The pause is 50 times the cost of a message, multiplied by the number of active
+// subscriptions. Subscribers therefore slow consensus by less than 5%, however many there are
+// (BenchmarkFollowers in internal/network). The average delay is 3 ms with ten subscribers, and 0.3 s with a
+// thousand. With such delays, subscribers receive several blocks at once.
 func (s *Subscriber) Pause() time.Duration {
 	server := s.conn.server
-	return min(time.Duration(server.Subscriptions.InUse())*server.options.Timeouts.Rest, longestRest)
+	return min(time.Duration(server.Subscriptions.InUse())*server.options.Timeouts.Rest, maxPause)
 }
 
-const longestRest = time.Second
+const maxPause = time.Second
 
 // Exclusive runs f while holding a lock shared by all subscriptions of the
 // connection.
@@ -211,10 +208,8 @@ func (s *Subscriber) Exclusive(ctx context.Context, f func() error) error {
 
 // closeWith closes the connection with a status and a reason.
 func (c *webSocket) closeWith(status int, why string) {
-	const most = 120 // a control frame holds at most 125 bytes
-	if len(why) > most {
-		why = why[:most]
-	}
-	c.buffer.hold(false) // an announced message will not follow
-	c.goodbye(status, why)
+	const limit = 120 // a control frame holds at most 125 bytes
+	why = why[:min(len(why), limit)]
+	c.buffer.hold(false) // stop buffering, even if a sender announced another message
+	c.sendClose(status, why)
 }

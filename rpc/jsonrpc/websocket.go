@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"strconv"
 	"sync"
@@ -12,15 +13,13 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
-
-	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // webSocket is one WebSocket connection. Its messages are read in order and
 // answered as they complete.
 //
-// Calls run concurrently up to the server's limits. Beyond them, the connection
-// is not read until responses have been sent.
+// Calls run concurrently up to the server's limits. Once a limit is reached, the connection is not read until
+// responses have been sent.
 type webSocket struct {
 	server *Server
 	socket *websocket.Conn
@@ -28,8 +27,9 @@ type webSocket struct {
 	id     string          // the peer's address and a number, unique in the process
 	ctx    context.Context // ends when either side disconnects
 	cancel context.CancelFunc
-	peer   sender        // the identity that opened it
-	scopes apikey.Scopes // the peer's scopes when it connected
+
+	grant      grant       // the peer's identity and permissions when it connected
+	nextReview *time.Timer // calls review
 
 	unanswered Semaphore      // one slot per unanswered message
 	running    sync.WaitGroup // messages that are being answered, and subscriptions
@@ -48,19 +48,18 @@ type webSocket struct {
 var wsCount atomic.Uint64
 
 func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, access *access) {
-	peer := access.identify(r)
-	who, problem := access.admit(peer)
+	who, problem := access.admit(access.identify(r))
 	if problem != nil {
 		s.refuseKey(w, r, problem)
 		return
 	}
-	if late := who.charge(1); late != nil {
-		w.Header().Set("Retry-After", strconv.FormatUint((late.Data.RetryAfterMs+999)/1000, 10))
-		s.refuseHTTP(w, r, http.StatusTooManyRequests, late)
+	if rateErr := who.charge(1); rateErr != nil {
+		w.Header().Set("Retry-After", strconv.FormatUint((rateErr.Data.RetryAfterMs+999)/1000, 10))
+		s.refuseHTTP(w, r, http.StatusTooManyRequests, rateErr)
 		return
 	}
 	if !s.WebSockets.TryAcquire() {
-		s.refuseHTTP(w, r, http.StatusServiceUnavailable, KindBusy.With("the node has as many WebSockets open as it may"))
+		s.refuseHTTP(w, r, http.StatusServiceUnavailable, KindBusy.With("the node has too many open WebSockets"))
 		return
 	}
 	defer s.WebSockets.Release()
@@ -74,24 +73,23 @@ func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, access *
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	c := s.newConn(socket, h.conn, peer, who.scopes)
+	c := s.newConn(socket, h.conn, who.grant)
 	defer c.close()
-	if !c.entitled(s.access.Load()) { // the access rules may have changed in the meantime
-		c.dismiss()
-	}
+	c.review()                   // the access rules may have changed in the meantime
 	if s.stopping.Err() != nil { // Shutdown may have listed the connections before this one was added
 		c.finish()
 	}
 	c.serve()
 }
 
-func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, peer sender, scopes apikey.Scopes) *webSocket {
+func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *webSocket {
 	c := &webSocket{
-		server: s, socket: socket, buffer: under, peer: peer, scopes: scopes,
+		server: s, socket: socket, buffer: under, grant: g,
 		id:         fmt.Sprintf("%s#%d", socket.RemoteAddr(), wsCount.Add(1)),
 		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: make(chan struct{}, 1), subscribers: map[string]*Subscriber{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.nextReview = time.AfterFunc(math.MaxInt64, c.review) // review sets the actual time
 	// A moderately oversized message gets an error response; a much larger one
 	// closes the connection (status 1009).
 	socket.SetReadLimit(DrainFactor * int64(s.options.MaxBodyBytes))
@@ -120,20 +118,20 @@ func (c *webSocket) serve() {
 }
 
 // take dispatches a message; raw is nil for an oversized one. It blocks until a
-// slot is free, which stops further reads from the peer.
+// slot is free, which stops further reads from the client.
 func (c *webSocket) take(raw []byte) {
 	if !c.unanswered.Acquire(c.ctx) {
 		return
 	}
 	s := c.server
 	var m *message
-	who, problem := s.access.Load().admit(c.peer)
+	who, problem := s.access.Load().admit(c.grant.peer)
 	who.socket = true
 	switch {
 	case problem != nil:
 		m = refusal(problem)
 	case raw == nil:
-		m = who.refuse(KindTooLarge.With("the message is longer than the %d bytes that this node takes", s.options.MaxBodyBytes))
+		m = who.refuse(KindTooLarge.With("the message exceeds this node's limit of %d bytes", s.options.MaxBodyBytes))
 	default:
 		m = s.parse(raw, who)
 	}
@@ -197,7 +195,7 @@ func (c *webSocket) next() ([]byte, error) {
 
 var errEnding = errors.New("the connection is ending")
 
-// ending reports whether finish was called.
+// webSocket.ending reports whether webSocket.finish was called.
 func (c *webSocket) ending() bool {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
@@ -214,7 +212,7 @@ func (s *Server) Backlog() (unanswered, unsent int) {
 	return unanswered, unsent
 }
 
-// expectMore extends the deadline for the peer's next message or pong.
+// expectMore extends the deadline for the client's next message or pong.
 func (c *webSocket) expectMore() error {
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
@@ -232,23 +230,9 @@ func (c *webSocket) finish() {
 	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is already closed
 }
 
-// entitled reports whether the peer still has every permission that it had when
-// it connected.
-func (c *webSocket) entitled(a *access) bool {
-	who, problem := a.admit(c.peer)
-	return problem == nil && who.scopes.Has(c.scopes) && a.origins.allow(c.peer.origin)
-}
-
-// dismiss disconnects a peer that has lost a permission, so that work started
-// under that permission does not continue.
-func (c *webSocket) dismiss() {
-	c.cancel()
-	c.goodbye(websocket.ClosePolicyViolation, "what you may do on this node has changed")
-}
-
-// goodbye closes the connection with a status and a reason. The peer may
-// already be gone or not reading.
-func (c *webSocket) goodbye(status int, why string) {
+// sendClose closes the connection with a status and a reason. The client may have disconnected or stopped
+// reading.
+func (c *webSocket) sendClose(status int, why string) {
 	_ = c.socket.WriteControl(websocket.CloseMessage, websocket.FormatCloseMessage(status, why), time.Now().Add(c.server.options.Timeouts.Goodbye))
 	c.cut()
 }
@@ -258,16 +242,19 @@ func (c *webSocket) cut() {
 	_ = c.socket.Close() // a failure to close cannot be handled
 }
 
-// send sends a message. A peer that does not read it in time is disconnected.
-// If more is set, another message follows immediately, and this one may be
-// buffered until then.
+// send sends a message. A client that does not read it in time is disconnected. If `more` is set, another
+// message follows immediately, and the two may be written together.
 func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error {
 	c.writers.Add(1)
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
-	// If another writer is waiting for writeMu, it flushes this message with its
-	// own.
-	c.buffer.hold(c.writers.Add(-1) > 0 || more)
+	// If another writer is waiting for writeMu, that writer flushes both messages together.
+	more = c.writers.Add(-1) > 0 || more
+	if c.server.ended(&c.grant) { // a message can be ready before the next review
+		c.dismiss()
+		return errEnding
+	}
+	c.buffer.hold(more)
 	err := c.socket.SetWriteDeadline(time.Now().Add(timeout))
 	if err == nil {
 		err = c.socket.WriteMessage(websocket.TextMessage, message)
@@ -278,7 +265,7 @@ func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error
 	return err
 }
 
-// ping pings the peer periodically.
+// ping pings the client periodically.
 func (c *webSocket) ping() {
 	ticker := time.NewTicker(c.server.options.Timeouts.Ping)
 	defer ticker.Stop()
@@ -301,7 +288,8 @@ func (c *webSocket) close() {
 	if c.server.stopping.Err() != nil {
 		status = websocket.CloseGoingAway
 	}
-	c.goodbye(status, "")
+	c.sendClose(status, "")
+	c.nextReview.Stop()
 	c.server.mu.Lock()
 	delete(c.server.conns, c.id)
 	c.server.mu.Unlock()

@@ -17,8 +17,8 @@ type API struct {
 	*Follower
 }
 
-// New returns the API for a node. f must be a feed of the same chain. Waiting
-// calls end when stopping does.
+// New returns the API for a node. f must be a feed of the same chain. Waiting calls end when the stopping
+// context is cancelled.
 func New(stopping context.Context, node Backend, f *feed.Feed) *API {
 	return &API{node, &Follower{Feed: f, MaxBehind: 512, Progress: 10 * time.Second, Stopping: stopping}}
 }
@@ -31,9 +31,8 @@ func (a *API) getTransaction(ctx context.Context, _ *jsonrpc.Request, hash crypt
 	return describe(a.node.Network(), found), nil
 }
 
-// FindTransaction returns a committed or pending transaction, or nil for any
-// other. It also finds a transaction that is moving from the mempool into a
-// block.
+// FindTransaction returns a committed or pending transaction, or nil if the transaction is neither. It also
+// finds a transaction that is moving from the mempool into a block.
 func (a *API) FindTransaction(ctx context.Context, hash crypto.Hash) (*Transaction, error) {
 	found, err := a.node.Transaction(hash)
 	if found != nil || err != nil {
@@ -62,14 +61,13 @@ func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 		}
 	}
 	if found.Height != 0 {
-		height, index, block := uint64(found.Height), found.Index, found.BlockHash
-		out.Height, out.Index, out.BlockHash = &height, &index, &block
+		out.Height, out.Index, out.BlockHash = new(uint64(found.Height)), new(found.Index), new(found.BlockHash)
 	}
 	return out
 }
 
-// getBlock returns a block by hash or height. An unknown hash gives nil, and an
-// unknown height an error.
+// getBlock returns a block by hash or height. It returns nil for an unknown hash, and an error for an unknown
+// height.
 func (a *API) getBlock(which blockName) (*wire.Block, error) {
 	if which.hash != nil {
 		return a.node.BlockByHash(*which.hash)
@@ -80,17 +78,17 @@ func (a *API) getBlock(which blockName) (*wire.Block, error) {
 	}
 	found, err := a.node.Block(height)
 	if err == nil && found == nil {
-		err = jsonrpc.KindUnknownHeight.With("there is no block %d here: the chain begins with block 1, and this node may keep later ones only", height)
+		err = jsonrpc.KindUnknownHeight.With("block %d is not available: the chain starts at block 1, and this node may have pruned early blocks", height)
 	}
 	return found, err
 }
 
 func unknownHeight(height, top ledger.Height) *jsonrpc.Error {
-	return jsonrpc.KindUnknownHeight.With("there is no height %d yet: the newest is %d", height, top)
+	return jsonrpc.KindUnknownHeight.With("height %d does not exist yet: the latest height is %d", height, top)
 }
 
-// reached returns the requested height, or the latest if asked is nil. A height
-// above the latest is an error.
+// reached returns the requested height, or the latest height if `asked` is nil. A height above the latest is an
+// error.
 func (a *API) reached(asked *ledger.Height) (ledger.Height, error) {
 	top := a.node.Height()
 	if asked == nil {
@@ -102,7 +100,7 @@ func (a *API) reached(asked *ledger.Height) (ledger.Height, error) {
 	return *asked, nil
 }
 
-// view opens the state at a height, or the latest state if asked is nil.
+// view opens the state at the height `asked`, or the latest state if `asked` is nil.
 func (a *API) view(asked *ledger.Height) (View, error) {
 	height, err := a.reached(asked)
 	if err != nil {
@@ -155,8 +153,7 @@ func (a *API) listAssets(p page[crypto.Address]) (*wire.AssetPage, error) {
 	out := &wire.AssetPage{Items: items}
 	if len(items) > p.limit {
 		out.Items = items[:p.limit]
-		next := items[p.limit-1].Asset.String()
-		out.Next = &next
+		out.Next = new(items[p.limit-1].Asset.String())
 	}
 	return out, nil
 }

@@ -3,6 +3,7 @@ package native
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -15,10 +16,9 @@ import (
 // because the Ethereum methods use only some of them.
 //
 // Methods must be safe for concurrent use. Any method may return a
-// *NotKeptError; any other undocumented error is an internal failure. Neither
-// side modifies a returned value afterwards. Lists in results (events,
-// balances, transactions) are never nil, so that they encode as [] instead of
-// null.
+// *NotKeptError; any other undocumented error is an internal failure. Neither the node nor the caller may
+// modify a value once it has been returned. Lists in results (events, balances, transactions) are never nil, so
+// that they encode as [] instead of null.
 //
 // All results reflect one height, Height, which advances only after the state,
 // receipts and history of that height are all readable. A partly processed
@@ -46,20 +46,18 @@ type Chain interface {
 	// block-level events at one position. It returns nil if there is nothing
 	// there.
 	ResultsAt(at ledger.Place) (*feed.BlockResults, error)
-	// Raw returns the bytes of a block's transactions in order, or nil for height
-	// 0 and above Height.
+	// Raw returns the bytes of a block's transactions in order, or nil if height is 0 or greater than Height.
 	Raw(height ledger.Height) ([][]byte, error)
-	// Places returns up to q.Limit positions that involve a subject, in chain
-	// order or in reverse. The cost is proportional to the number of results,
-	// regardless of where they are.
+	// Places returns up to q.Limit chain positions that involve the query's account, asset or reference, in
+	// chain order or in reverse. The cost depends on the number of results, not on their heights.
 	Places(q PlaceQuery) ([]ledger.Place, error)
 }
 
 // State reads the ledger's state after a block.
 type State interface {
-	// State returns the committed state at Height, valid for the duration of one
-	// call. It returns ErrCatchingUp before block 1, and while that state is too
-	// old to be read.
+	// State returns the committed state at Height, which stays valid for one RPC call. It returns ErrCatchingUp
+	// before block 1. It also returns ErrCatchingUp if Height lags the last committed block so far that the
+	// state at Height has been discarded.
 	State() (ledger.Reader, error)
 	// StateAt returns the committed state after the block at height, and that
 	// block's time. It returns ErrUnknownHeight above Height, or if the state is
@@ -74,9 +72,8 @@ type State interface {
 type Pool interface {
 	// Pending lists pending transactions.
 	Pending(q PendingQuery) (*Pending, error)
-	// Follow waits briefly until Height covers every transaction that a block has
-	// removed from the mempool. For a moment, such a transaction is visible in
-	// neither.
+	// Follow waits briefly until Height covers every transaction that a block has removed from the mempool.
+	// Until then, such a transaction is visible neither in the mempool nor in the chain.
 	Follow(ctx context.Context)
 }
 
@@ -95,10 +92,9 @@ type Backend interface {
 	Pool
 	Peers
 
-	// Submit passes raw to admission. It returns when the transaction has entered
-	// the mempool or was found there or in the chain (Verdict.Code is Applied),
-	// or when it is rejected. Errors: ErrPoolFull, ErrAccountQuota,
-	// ErrMemberQuota, ErrCatchingUp, *HaltedError.
+	// Submit offers a raw transaction to the mempool, and returns once it is accepted or rejected. Verdict.Code
+	// is Applied if the transaction entered the mempool, was already pending, or was already committed. Errors:
+	// ErrPoolFull, ErrAccountQuota, ErrMemberQuota, ErrCatchingUp, *HaltedError.
 	Submit(ctx context.Context, raw []byte) (Verdict, error)
 	// WaitReceipt waits for the receipt, or until ctx ends.
 	WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error)
@@ -108,12 +104,12 @@ type Backend interface {
 	// Header returns a block with empty lists of events and transactions, or nil
 	// above Height. Height 0 is the genesis. The caller owns the result.
 	Header(height ledger.Height) (*wire.BlockContents, error)
-	// SignedBlock returns a whole block with the votes for it, or nil for height
-	// 0 and above Height. The caller owns the result.
+	// SignedBlock returns a whole block with the votes for it, or nil if height is 0 or greater than Height.
+	// The caller owns the result.
 	SignedBlock(height ledger.Height) (*wire.SignedBlock, error)
-	// Prove returns a value, or its absence, with a proof. It uses the latest
-	// state whose root is in a header up to Height, and returns ErrCatchingUp
-	// while there is none.
+	// Prove returns a state value with its proof, or a proof that the value is absent. It uses the latest state
+	// whose root appears in a block header at or below Height. If no such state exists yet, it returns
+	// ErrCatchingUp.
 	Prove(key []byte) (*wire.StateProof, error)
 	// ReceiptProof returns a transaction and its outcome with a proof that can be
 	// verified without the node, or nil if the chain up to Height does not
@@ -124,8 +120,8 @@ type Backend interface {
 	// validators to the genesis.
 	FullReceiptProof(hash crypto.Hash) (*wire.FullReceiptProof, error)
 	// Validators returns the validators of the block after Height, in descending
-	// order of power, with their participation in recent commits. Members and
-	// targets are left empty.
+	// order of power, with their participation in recent commits. The member and target power fields are left
+	// empty.
 	Validators() (*wire.Validators, error)
 }
 
@@ -141,7 +137,7 @@ type View interface {
 	// Asset and AssetBySymbol return nil if the asset does not exist.
 	Asset(asset crypto.Address) (*wire.Asset, error)
 	AssetBySymbol(symbol string) (*wire.Asset, error)
-	// Assets lists up to limit assets whose address is above after.
+	// Assets lists up to limit assets, starting with the first whose address is greater than `after`.
 	Assets(after crypto.Address, limit int) ([]wire.Asset, error)
 }
 
@@ -158,16 +154,22 @@ type Verdict struct {
 	Hash crypto.Hash
 	Code ledger.Code // Applied: it is pending or committed
 
-	// HolderHash and HolderBodyHash identify the transaction that has the nonce,
-	// if known, for CodeNonceSpent and CodeDuplicateNonce.
+	// For CodeNonceSpent and CodeDuplicateNonce, HolderHash and HolderBodyHash identify the transaction that
+	// already uses the nonce, if that transaction is known.
 	HolderHash, HolderBodyHash *crypto.Hash
 
 	// Location is the leg and address that caused a rejection. API.Admit sets it.
 	Location ledger.Location
 }
 
-// Temporary errors: a retry can succeed later, or immediately on another node.
-// They are sent to the client unchanged.
+// accepted reports whether the transaction is pending or committed. The transaction that uses the nonce can be
+// this same one, and resending the same bytes is not an error.
+func (v *Verdict) accepted() bool {
+	return v.Code == ledger.Applied || v.HolderHash != nil && *v.HolderHash == v.Hash
+}
+
+// These errors are temporary: a retry can succeed later, or immediately on another node. The client receives
+// them unchanged.
 var (
 	ErrPoolFull     error = jsonrpc.KindPoolFull.Plain()
 	ErrAccountQuota error = jsonrpc.KindAccountQuota.Plain()
@@ -182,7 +184,7 @@ type NotKeptError struct {
 
 // Error implements error.
 func (e *NotKeptError) Error() string {
-	return fmt.Sprintf("this node has the blocks from %d on, and what was before is not in its answers", e.From)
+	return fmt.Sprintf("this node retains only the blocks from height %d onwards", e.From)
 }
 
 // Unwrap returns the errors that the client and the feed receive.
@@ -190,7 +192,7 @@ func (e *NotKeptError) Unwrap() []error {
 	return []error{jsonrpc.KindNotKept.With("%s", e.Error()), feed.ErrNotKept}
 }
 
-// ErrUnknownHeight means that the height is above the chain's, or pruned.
+// ErrUnknownHeight means that the height has not been reached yet, or has been pruned.
 var ErrUnknownHeight error = jsonrpc.KindUnknownHeight.Plain()
 
 // HaltedError means that the node executes no more blocks and accepts no
@@ -205,8 +207,8 @@ func (e *HaltedError) Error() string { return e.Reason }
 // Unwrap returns the error that the client receives.
 func (e *HaltedError) Unwrap() error { return jsonrpc.KindHalted.With("%s", e.Reason) }
 
-// PlaceQuery is a history query: a subject and a range. Exactly one of Account,
-// Asset and Reference is set.
+// PlaceQuery requests the history of an account, asset or reference within a range of chain positions. Exactly
+// one of Account, Asset and Reference is set.
 type PlaceQuery struct {
 	// Account matches an account, member or hold that is a transaction's sender
 	// or appears in an event.
@@ -221,16 +223,12 @@ type PlaceQuery struct {
 	Limit      int          // at least 1
 }
 
-// Concerns reports whether an event involves the query's subject.
+// Concerns reports whether an event involves the query's account, asset or reference.
 func (q *PlaceQuery) Concerns(e *ledger.Event) bool {
 	switch {
 	case q.Account != nil:
-		for _, party := range e.Parties() {
-			if party == *q.Account && !party.IsZero() {
-				return true
-			}
-		}
-		return false
+		parties := e.Parties()
+		return !q.Account.IsZero() && slices.Contains(parties[:], *q.Account)
 	case q.Asset != nil:
 		return e.Asset == *q.Asset && !e.Asset.IsZero()
 	}

@@ -7,16 +7,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Limits on one part of a block's contents. The largest transaction with its
-// events is about 4 MiB of JSON.
+// A block's contents are returned in parts, and these constants limit the size of each part. The largest
+// transaction with its events is about 4 MiB of JSON.
 const (
 	contentsBytes  = 2 << 20 // size at which no more transactions are added to a part
-	ContentsEvents = 2000    // number of events at which a part is likewise full
+	ContentsEvents = 2000    // number of events at which no more are added to a part
 	signedBytes    = 1 << 20 // bytes of a signed block per part; each is two hex characters
 	maxStateKey    = 256
 )
 
-// contents returns the part of a block that starts at item from.
+// contents returns the part of a block that starts at the item with index `from`.
 func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	height := ledger.Height(number)
 	out, err := a.node.Header(height)
@@ -48,8 +48,8 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	return out, nil
 }
 
-// addTransactions adds transactions, starting at index from, until the part is
-// full. It returns the number added.
+// addTransactions adds transactions, starting at index `from`, until the part is full. It returns the number
+// added.
 func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]byte, from uint64) (added uint64) {
 	size, events := 0, len(out.Events)
 	for i := from; i < uint64(len(done.Receipts)) && i < uint64(len(raw)) && size < contentsBytes && events < ContentsEvents; i++ {
@@ -60,8 +60,7 @@ func addTransactions(out *wire.BlockContents, done *feed.BlockResults, raw [][]b
 	return added
 }
 
-// signedBlock returns the part of a signed block that starts at byte offset
-// from.
+// signedBlock returns the part of a signed block that starts at byte offset `from`.
 func (a *API) signedBlock(number, from uint64) (*wire.SignedBlock, error) {
 	out, err := a.node.SignedBlock(ledger.Height(number))
 	if err == nil && out == nil {

@@ -6,6 +6,6 @@
 // subject. They query the node through Backend and return a value from package
 // wire. Subscriptions follow the chain through package feed (follow.go).
 //
-// The Ethereum methods in package eth are built on these, and submit and wait
-// in the same way.
+// The Ethereum methods in package eth are built on the native methods, and use the same code to submit
+// transactions and wait for receipts.
 package native

@@ -11,12 +11,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// A chain subscription is a goroutine with a cursor, which reads blocks from
-// the feed at its peer's pace. Nothing is queued for it: it holds only the few
-// messages that it is writing, and no block. A peer that does not read a
-// message in time is disconnected. A subscription that had caught up and then
-// falls too far behind is ended with its cursor. Neither happens merely because
-// a subscription started far back.
+// A chain subscription is a goroutine with a cursor, which reads blocks from the feed at its client's pace. A
+// subscription has no queue: it holds only the few messages that it is writing, and no block. A client that
+// does not read a message in time is disconnected. The node ends a subscription that falls too far behind after
+// having caught up; the last notice has the cursor to resume from. A subscription that is still catching up
+// from an old cursor is never ended for lagging.
 
 // Follower runs subscriptions to the chain.
 type Follower struct {
@@ -24,15 +23,15 @@ type Follower struct {
 	// MaxBehind is how many blocks a subscription may fall behind once it has
 	// caught up.
 	MaxBehind uint64
-	// Progress is how long a notice subscription stays silent before it sends a
-	// notice with only a cursor.
+	// Progress is how long a ledger_subscribe subscription stays silent before it sends a notice with only a
+	// cursor.
 	Progress time.Duration
 
 	Stopping context.Context // ends when the server does
 }
 
 const (
-	roundItems  = 64 // items after which a round reads no further block
+	roundItems  = 64 // a round stops reading blocks once it has this many items
 	roundBlocks = 16
 	roundBytes  = 64 << 10 // rendered bytes per round, unless a single message is larger
 )
@@ -42,29 +41,33 @@ type chainSubscription struct {
 	*Follower
 	reader  *feed.Reader
 	to      *jsonrpc.Subscriber
-	notices bool        // it sends wire.Notice values: the first immediately, and the last with the reason for ending
-	told    wire.Cursor // everything up to here has been sent
+	notices bool        // it sends wire.Notice values: one immediately, and a last one that says why it ended
+	sent    wire.Cursor // everything up to here has been sent
 	live    bool        // it has caught up with the latest block
 }
 
-// Items returns a Subscription.Run function that sends the items that pick
-// selects from each block after a cursor.
+// Items returns a Subscription.Run function that reads the blocks after a cursor, and sends the items that
+// `pick` selects from each block.
 func (f *Follower) Items(pick feed.Pick, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
-		return (&chainSubscription{Follower: f, reader: f.Feed.Read(pick, behind), to: to, told: behind}).run(ctx)
+		return (&chainSubscription{Follower: f, reader: f.Feed.Read(pick, behind), to: to, sent: behind}).run(ctx)
 	}
 }
 
-// Notices returns a Subscription.Run function that sends a wire.Notice for
-// everything after a cursor that matches filter, or for whole blocks if filter
-// is nil. The last notice gives the reason for ending.
+// Notices returns a Subscription.Run function that starts after a cursor and sends a wire.Notice for each item
+// that matches filter. If filter is nil, it sends one notice per block. The last notice says why the
+// subscription ended.
 func (f *Follower) Notices(filter *feed.Filter, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
+	if filter == nil {
+		return f.notices(f.Feed.Read((*feed.Block).Whole, behind), behind)
+	}
+	return f.notices(f.Feed.ReadNotices(filter, behind), behind)
+}
+
+// notices implements Notices for a reader that starts after the cursor.
+func (f *Follower) notices(reader *feed.Reader, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
-		reader := f.Feed.Read((*feed.Block).Whole, behind)
-		if filter != nil {
-			reader = f.Feed.ReadNotices(filter, behind)
-		}
-		s := &chainSubscription{Follower: f, reader: reader, to: to, notices: true, told: behind}
+		s := &chainSubscription{Follower: f, reader: reader, to: to, notices: true, sent: behind}
 		if err := to.Send(feed.Progress(behind), false); err != nil {
 			return err
 		}
@@ -72,7 +75,7 @@ func (f *Follower) Notices(filter *feed.Filter, behind wire.Cursor) func(context
 		if ctx.Err() != nil {
 			return err
 		}
-		return s.tellEnd(err)
+		return s.sendEnd(err)
 	}
 }
 
@@ -92,32 +95,30 @@ func (s *chainSubscription) run(ctx context.Context) error {
 				return err
 			}
 			if len(items) > 0 && s.notices {
-				// Reread the rest later, so that a slow peer does not pin a block in
-				// memory.
-				s.reader.Return(s.told)
-				items, end, whole = nil, s.told, false
+				// Reread the unsent items later, so that a slow client does not pin a block in memory.
+				s.reader.Return(s.sent)
+				items, end, whole = nil, s.sent, false
 			}
 			if err := s.send(texts, len(items) > 0); err != nil {
 				return err
 			}
 			last = time.Now()
 		}
-		if s.notices && end != s.told && time.Since(last) >= s.Progress {
+		if s.notices && end != s.sent && time.Since(last) >= s.Progress {
 			if err := s.to.Send(feed.Progress(end), false); err != nil {
 				return err
 			}
 			last = time.Now()
 		}
-		s.told = end // advance even if there was nothing to send
+		s.sent = end // advance even if there was nothing to send
 		if s.live && whole {
 			s.rest(ctx)
 		}
 	}
 }
 
-// next reads the next items. Lagging subscriptions on one connection read one
-// at a time, so that a peer with many cannot take most of the node's slots for
-// lagging readers.
+// next reads the next items. On each connection, only one lagging subscription may read at a time, so that a
+// client with many subscriptions cannot take most of the node's slots for lagging readers.
 func (s *chainSubscription) next(ctx context.Context) (items []feed.Item, end wire.Cursor, err error) {
 	if !s.reader.FarBehind() {
 		return s.read(ctx)
@@ -151,8 +152,8 @@ func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor,
 	return items, end, nil
 }
 
-// render encodes the first items, at least one and up to roundBytes, and
-// returns the messages and the remaining items.
+// render encodes items until their size reaches roundBytes, and always encodes at least one. It returns the
+// encoded messages and the remaining items.
 func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, error) {
 	var texts [][]byte
 	for size := 0; len(items) > 0 && size < roundBytes; items = items[1:] {
@@ -163,12 +164,12 @@ func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, er
 		if err != nil {
 			break // the next round reports the error
 		}
-		texts, s.told, size = append(texts, text), items[0].Cursor, size+len(text)
+		texts, s.sent, size = append(texts, text), items[0].Cursor, size+len(text)
 	}
 	return texts, items, nil
 }
 
-// send sends messages. Set more if others follow immediately.
+// send sends messages. Set `more` if further messages follow immediately.
 func (s *chainSubscription) send(texts [][]byte, more bool) error {
 	for i, text := range texts {
 		if err := s.to.Send(text, more || i < len(texts)-1); err != nil {
@@ -179,27 +180,25 @@ func (s *chainSubscription) send(texts [][]byte, more bool) error {
 	return nil
 }
 
-// rest pauses to leave CPU for other work when there are many subscriptions. A
-// subscription that is more than roundBlocks behind does not pause.
+// chainSubscription.rest pauses to leave CPU for other work when there are many subscriptions. A subscription
+// that is more than roundBlocks behind does not pause.
 func (s *chainSubscription) rest(ctx context.Context) {
 	rest := s.to.Pause()
 	if rest < time.Millisecond || s.reader.Behind() > roundBlocks {
 		return
 	}
-	timer := time.NewTimer(rest)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(rest):
 	case <-ctx.Done():
 	case <-s.Stopping.Done():
 	}
 }
 
-// tellEnd sends the reason why the subscription ends, and the cursor to resume
+// sendEnd sends the reason why the subscription ends, and the cursor to resume
 // from.
-func (s *chainSubscription) tellEnd(err error) error {
+func (s *chainSubscription) sendEnd(err error) error {
 	e := s.to.Explain(err)
-	text, failed := json.Marshal(wire.Notice{Cursor: s.told, Error: &wire.NoticeError{Code: e.Code, Message: e.Message, Data: e.Data}})
+	text, failed := json.Marshal(wire.Notice{Cursor: s.sent, Error: &wire.NoticeError{Code: e.Code, Message: e.Message, Data: e.Data}})
 	if failed == nil {
 		failed = s.to.Send(text, false)
 	}
@@ -212,7 +211,7 @@ func (s *chainSubscription) tellEnd(err error) error {
 // PrunedError converts the error for a pruned block to the one that clients
 // receive.
 func PrunedError(err error) error {
-	if _, told := errors.AsType[*NotKeptError](err); !told && errors.Is(err, feed.ErrNotKept) {
+	if _, detailed := errors.AsType[*NotKeptError](err); !detailed && errors.Is(err, feed.ErrNotKept) {
 		return jsonrpc.KindNotKept.Plain()
 	}
 	return err

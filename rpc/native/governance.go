@@ -11,8 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// reading returns a handler that calls read with the latest state and the
-// call's parameter.
+// The `reading` function returns a handler that calls its `read` argument with the latest state and the call's
+// parameter.
 func reading[P, R any](a *API, take func(*jsonrpc.Request) P, read func(ledger.Reader, P) (R, error)) jsonrpc.Handler {
 	return func(_ context.Context, req *jsonrpc.Request) (any, error) {
 		state, err := a.node.State()
@@ -44,8 +44,7 @@ func listMembers(r ledger.Reader, p page[crypto.Address]) (*wire.MemberPage, err
 	out := &wire.MemberPage{Items: []wire.Member{}}
 	for _, address := range addresses[at:] {
 		if len(out.Items) == p.limit {
-			next := out.Items[p.limit-1].Member.String()
-			out.Next = &next
+			out.Next = new(out.Items[p.limit-1].Member.String())
 			break
 		}
 		m, err := readMember(r, address)
@@ -112,8 +111,7 @@ func listProposals(r ledger.Reader, p page[uint64]) (*wire.ProposalPage, error) 
 	standings := ledger.NewStandings(r)
 	for id := below - 1; id > 0; id-- {
 		if len(out.Items) == p.limit {
-			next := strconv.FormatUint(uint64(id)+1, 10)
-			out.Next = &next
+			out.Next = new(strconv.FormatUint(uint64(id)+1, 10))
 			break
 		}
 		proposal, err := readProposal(r, standings, id)
@@ -173,10 +171,16 @@ func readParams(r ledger.Reader, _ none) (*wire.Params, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &wire.Params{Protocol: protocol}
+	out := ParamsOf(protocol, &p)
 	if scheduled {
 		out.Upgrade = &wire.Upgrade{Version: next.Version, Height: uint64(next.Height), Name: next.Name}
 	}
+	return out, nil
+}
+
+// ParamsOf returns the parameters in their wire format, without a scheduled upgrade.
+func ParamsOf(protocol uint64, p *ledger.Params) *wire.Params {
+	out := &wire.Params{Protocol: protocol}
 	for _, n := range p.List() {
 		out.Parameters = append(out.Parameters, wire.Parameter(n))
 	}
@@ -185,5 +189,5 @@ func readParams(r ledger.Reader, _ none) (*wire.Params, error) {
 			Action: ledger.ActionKind(i + 1).String(), Numerator: t.Numerator, Denominator: t.Denominator,
 		})
 	}
-	return out, nil
+	return out
 }

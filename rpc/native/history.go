@@ -3,13 +3,14 @@ package native
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -41,19 +42,19 @@ func (a *API) getHistory(of subject, p page[*historyCursor]) (any, error) {
 		}
 		of.Asset = &asset.Asset
 	}
-	return a.history(of.PlaceQuery, p.limit, p.after)
+	return a.history(nil, of.PlaceQuery, p.limit, p.after)
 }
 
-// historyCursor marks the end of a history page. Everything up to and including
-// place has been returned, unless events is not 0: then only that many of the
-// block-level events at place have been.
+// historyCursor marks the end of a history page. The place field is the last chain position on the page. The
+// events field is 0 if that position was returned in full. Otherwise the page ended partway through the
+// position's block-level events, and the field counts the events returned so far.
 type historyCursor struct {
 	place  ledger.Place
 	events int
 }
 
-// String formats the cursor as height.order or height.0.events. As in
-// histories, order is 0 for block-level events and index + 1 for a transaction.
+// String formats the cursor as "HEIGHT.ORDER", or as "HEIGHT.0.EVENTS" if the page ended partway through
+// block-level events. ORDER is 0 for block-level events, and a transaction's ORDER is its index plus one.
 func (c historyCursor) String() string {
 	text := fmt.Sprintf("%d.%d", c.place.Height, c.place.Order())
 	if c.events > 0 {
@@ -84,8 +85,8 @@ func parseHistoryCursor(text string) (c historyCursor, ok bool) {
 	return c, c.String() == text
 }
 
-// rest returns the newest position that has not been fully returned. ok is
-// false if there is none.
+// historyCursor.rest returns the newest position that has not been fully returned. ok is false if there is
+// none.
 func (c historyCursor) rest() (last ledger.Place, ok bool) {
 	if c.events > 0 {
 		return c.place, true
@@ -93,9 +94,9 @@ func (c historyCursor) rest() (last ledger.Place, ok bool) {
 	return c.place.Previous()
 }
 
-// history returns a page of up to limit items that continues at from, or starts
-// with the newest if from is nil.
-func (a *API) history(q PlaceQuery, limit int, from *historyCursor) (jsonrpc.RawResult, error) {
+// history returns a page of up to limit items that follow the cursor `from`. If `from` is nil, the page starts
+// with the newest item. Receipts are reduced to the part that a key with the binding sees.
+func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyCursor) (jsonrpc.RawResult, error) {
 	top := a.node.Height()
 	q.From, q.To, q.Descending, q.Limit = ledger.FirstPlace(0), ledger.LastPlace(top), true, limit+1
 	page, skip := newHistoryPage(limit), 0
@@ -127,10 +128,10 @@ func (a *API) history(q PlaceQuery, limit int, from *historyCursor) (jsonrpc.Raw
 		}
 		done, err := a.node.ResultsAt(at)
 		if err == nil && done == nil {
-			err = fmt.Errorf("a history names block %d, index %d, where nothing is", at.Height, at.Index)
+			err = fmt.Errorf("the history index refers to block %d, index %d, which does not exist", at.Height, at.Index)
 		}
 		if err == nil {
-			err = page.add(&q, at, done, skip)
+			err = page.add(b, &q, at, done, skip)
 		}
 		if err != nil {
 			return nil, err
@@ -164,17 +165,22 @@ func (h *historyPage) json() jsonrpc.RawResult {
 	return append(h.out, `],"next":"`+h.last.String()+`"}`...)
 }
 
-// add appends the results at a position. For block-level events, it omits the
-// first skip of those that match the query.
-func (h *historyPage) add(q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
+// add appends the results at a position. For block-level events, skip is the number of matching events to
+// omit at the start.
+func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
 	if len(done.Receipts) > 0 {
-		receipt := done.Receipts[0]
+		receipt := visible.Receipt(b, done.Receipts[0])
 		return h.write(historyCursor{place: at}, &wire.HistoryItem{
 			Height: uint64(at.Height), Index: &receipt.Index, Hash: &receipt.Hash,
 			BlockHash: done.Hash, BlockTime: uint64(done.Time), Receipt: receipt, Events: []wire.Event{},
 		})
 	}
-	events := slices.DeleteFunc(slices.Clone(done.Events), func(e ledger.Event) bool { return !q.Concerns(&e) })
+	var events []ledger.Event // block 0 has events for every account, so only the matches are copied
+	for i := range done.Events {
+		if q.Concerns(&done.Events[i]) {
+			events = append(events, done.Events[i])
+		}
+	}
 	for skip < len(events) {
 		if h.full() {
 			h.more = true

@@ -7,9 +7,9 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// HoldHistory recognises the IDs of ended holds in the history that chain
-// retains, at the cost of one index seek per address. History that is pruned or
-// unreadable counts as empty, so that it cannot block payments to new accounts.
+// HoldHistory checks whether an address is the ID of a hold that has ended, by searching the node's retained
+// history. Each address costs one index seek. History that is pruned or unreadable counts as empty, so that
+// missing history cannot block payments to new accounts.
 func HoldHistory(chain Chain) ledger.HoldHistory {
 	return func(addresses []crypto.Address) int {
 		holds, loaded := map[crypto.Address]bool{}, map[ledger.Place]bool{}
@@ -17,7 +17,7 @@ func HoldHistory(chain Chain) ledger.HoldHistory {
 			last, err := chain.Places(PlaceQuery{
 				Account: &address, From: ledger.FirstPlace(0), To: ledger.LastPlace(chain.Height()), Descending: true, Limit: 1,
 			})
-			// History also mentions arbiters and signing keys, so the events decide.
+			// Arbiters and signing keys also have a history, so check whether the events name a hold.
 			if err == nil && len(last) > 0 && !loaded[last[0]] {
 				loaded[last[0]] = true
 				collectHoldIDs(chain, last[0], holds)
@@ -27,15 +27,14 @@ func HoldHistory(chain Chain) ledger.HoldHistory {
 	}
 }
 
-// collectHoldIDs adds the holds named by the events at a place to holds.
+// collectHoldIDs reads the events at a chain position, and adds the hold IDs that they name to `holds`.
 func collectHoldIDs(chain Chain, at ledger.Place, holds map[crypto.Address]bool) {
 	results, err := chain.ResultsAt(at)
 	if err != nil || results == nil {
 		return
 	}
 	add := func(e *ledger.Event) {
-		switch e.Type {
-		case ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased:
+		if e.Type.Movement().UsesHold() {
 			holds[e.Other] = true
 		}
 	}

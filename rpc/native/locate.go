@@ -8,10 +8,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// locate finds the leg and address for which admission rejected raw. It checks
-// the transaction a second time, so that accepted transactions pay nothing for
-// diagnostics. The result is empty if the state is unavailable or a newer block
-// has removed the cause; the rejection is reported either way.
+// locate finds the transfer leg and the address that caused the mempool to reject a raw transaction. It does so
+// by checking the rejected transaction again, so that accepted transactions incur no cost for diagnostics. The
+// result is empty if the state is unavailable or a newer block has removed the cause; the rejection is reported
+// either way.
 func (a *API) locate(ctx context.Context, raw []byte, v Verdict) ledger.Location {
 	net := a.node.Network()
 	tx, code := ledger.DecodeHashed(net, raw, v.Hash)
@@ -53,7 +53,7 @@ func describeRejection(code ledger.Code, at ledger.Location) (message string, le
 	return message, leg, address
 }
 
-// RefusalAt is Refusal with the leg and address that caused it.
+// RefusalAt is like Refusal, but adds the leg and address that caused the rejection.
 func RefusalAt(code ledger.Code, at ledger.Location) *jsonrpc.Error {
 	e := Refusal(code)
 	e.Message, e.Data.Leg, e.Data.Address = describeRejection(code, at)

@@ -9,9 +9,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// getOutcome reports whether a transaction body was paid, can never be paid, or is
-// undecided on this node. It is one call because a client that combined several
-// could get each answer from a different node behind a load balancer.
+const expiredMessage = "the transaction expired before a block included it"
+
+// getOutcome reports whether a transaction body was paid, can never be paid, or is undecided on this node. It
+// is one call because a client that combined several calls could get each answer from a different node behind
+// a load balancer.
 func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 	net := a.node.Network()
 	if code := ledger.CheckBody(net, &body); code != ledger.Applied {
@@ -33,12 +35,12 @@ func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 	}
 	o := &wire.Outcome{Outcome: wire.OutcomeUnknown, BodyHash: bodyHash, Height: uint64(height)}
 	nonce := window.Usable(body.Nonce)
-	// The state proves that a nonce is unspent however little history the node has.
+	// The state alone can prove that a nonce is unspent, even if the node has pruned its history.
 	unspent := nonce == ledger.Applied || nonce == ledger.CodeNonceTooHigh
 	switch {
 	case unspent && body.ValidUntil != 0 && body.ValidUntil < blockTime:
 		o.Outcome = wire.OutcomeFailed
-		o.Reason, o.Message = wire.ReasonExpired, "the transaction expired before a block included it"
+		o.Reason, o.Message = wire.ReasonExpired, expiredMessage
 	case unspent:
 		o.Reason, o.Message = wire.ReasonOpen, fmt.Sprintf("the transaction was not paid up to block %d, and a later block can include it", height)
 	case pruned:
@@ -52,7 +54,7 @@ func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 	return o, nil
 }
 
-// nonceWindow returns an account's spent nonces after a block, and that block's time.
+// nonceWindow returns an account's spent nonces as of the end of a block, and that block's time.
 func (a *API) nonceWindow(address crypto.Address, height ledger.Height) (ledger.Window, ledger.UnixTime, error) {
 	state, blockTime, err := a.node.StateAt(height)
 	if err != nil {

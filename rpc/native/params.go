@@ -55,8 +55,7 @@ func takeBlock(req *jsonrpc.Request) (name blockName) {
 	}
 	if raw[0] == '"' {
 		if s, ok := req.TextOf(raw); ok {
-			hash := req.HashOf(s)
-			name.hash = &hash
+			name.hash = new(req.HashOf(s))
 		}
 		return name
 	}
@@ -86,13 +85,13 @@ func assetOf(req *jsonrpc.Request, s string) (name assetName) {
 	case ledger.ValidSymbol(text):
 		name.symbol = text
 	default:
-		req.Fail("names %s, neither an address nor a symbol", jsonrpc.Quote(s))
+		req.Fail("names %s, which is neither an address nor a symbol", jsonrpc.Quote(s))
 	}
 	return name
 }
 
-// page requests the part of a list after a cursor, which clients pass back
-// unchanged. The zero cursor starts the list.
+// A page is a request for the part of a list after a cursor. Clients pass cursors back unchanged. The zero
+// cursor starts the list.
 type page[C any] struct {
 	limit int
 	after C
@@ -138,7 +137,7 @@ func takePage[C any](req *jsonrpc.Request, parse func(cursor string) (after C, o
 	if given.Cursor != nil && *given.Cursor != "" {
 		ok := false
 		if p.after, ok = parse(*given.Cursor); !ok {
-			req.Fail("has a cursor that this method did not give")
+			req.Fail("has a cursor that this method did not return")
 		}
 	}
 	return p
@@ -182,7 +181,7 @@ func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignat
 		return body, nil
 	}
 	if given.Tx == nil || given.Signatures == nil {
-		req.Fail("has no field \"tx\" or no field \"signatures\"")
+		req.Fail("lacks the field \"tx\" or \"signatures\"")
 		return body, nil
 	}
 	for i, s := range given.Signatures {
@@ -208,8 +207,8 @@ func takeWholeNumber(req *jsonrpc.Request) uint64 {
 	return n
 }
 
-// subject is the subject of a history request. symbol is set if the asset's
-// address has yet to be looked up.
+// subject is the account, asset or reference whose history is requested. The symbol field is set if an asset
+// was given by symbol and its address has not been looked up yet.
 type subject struct {
 	PlaceQuery
 	symbol string
@@ -222,7 +221,7 @@ func takeSubject(req *jsonrpc.Request) (of subject) {
 	}
 	if raw[0] == '"' {
 		if text, ok := req.TextOf(raw); ok {
-			of.Account = addressPointer(req, text)
+			of.Account = new(req.AddressOf(text))
 		}
 		return of
 	}
@@ -242,9 +241,9 @@ func takeSubject(req *jsonrpc.Request) (of subject) {
 	}
 	switch {
 	case count != 1:
-		req.Fail("names %d subjects and not one", count)
+		req.Fail("names %d subjects instead of one", count)
 	case given.Account != nil:
-		of.Account = addressPointer(req, *given.Account)
+		of.Account = new(req.AddressOf(*given.Account))
 	case given.Asset != nil:
 		if name := assetOf(req, *given.Asset); name.symbol != "" {
 			of.symbol = name.symbol
@@ -259,11 +258,6 @@ func takeSubject(req *jsonrpc.Request) (of subject) {
 	return of
 }
 
-func addressPointer(req *jsonrpc.Request, text string) *crypto.Address {
-	a := req.AddressOf(text)
-	return &a
-}
-
 // takePendingFilter takes {account}. It returns nil for all accounts.
 func takePendingFilter(req *jsonrpc.Request) *crypto.Address {
 	raw := req.Take()
@@ -276,10 +270,11 @@ func takePendingFilter(req *jsonrpc.Request) *crypto.Address {
 	if !req.Object(raw, &given) || given.Account == nil {
 		return nil
 	}
-	return addressPointer(req, *given.Account)
+	return new(req.AddressOf(*given.Account))
 }
 
-func takeID(req *jsonrpc.Request) string {
+// TakeID takes the id of a subscription or filter.
+func TakeID(req *jsonrpc.Request) string {
 	id, _ := req.Text()
 	return id
 }

@@ -35,7 +35,7 @@ type PendingTx struct {
 	Reason string     // why it is not in a block yet: one of wire.PendingReasons
 }
 
-func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Address, part page[uint64]) (any, error) {
+func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Address, part page[uint64]) (*wire.PendingPage, error) {
 	page, err := a.pendingPage(PendingQuery{Sender: sender, After: part.after, Limit: part.limit + 1})
 	if err != nil {
 		return nil, err
@@ -59,8 +59,7 @@ func (a *API) pendingPage(q PendingQuery) (*wire.PendingPage, error) {
 	page := &wire.PendingPage{Total: found.Total, Items: []wire.PendingItem{}}
 	for i := range found.Items {
 		if len(page.Items) == q.Limit-1 {
-			next := strconv.FormatUint(found.Items[i-1].Seq, 10)
-			page.Next = &next
+			page.Next = new(strconv.FormatUint(found.Items[i-1].Seq, 10))
 			break
 		}
 		page.Items = append(page.Items, pendingItem(&found.Items[i]))

@@ -9,16 +9,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// NotYetProvableError means that the receipt exists, but the block whose header
-// commits to it does not yet.
+// NotYetProvableError means that the receipt exists, but cannot be proved until the next block is committed.
 type NotYetProvableError struct{ Height uint64 }
 
 func (e *NotYetProvableError) Error() string {
-	return fmt.Sprintf("the receipt is there, but cannot be proved before block %d, whose header will commit to it", e.Height+1)
+	return fmt.Sprintf("the receipt exists, but cannot be proved before block %d, whose header will commit to it", e.Height+1)
 }
 
 // ErrBlockPruned means that a block needed for the proof has been pruned.
-var ErrBlockPruned = errors.New("the block that has the transaction, or the one after it, is no longer kept")
+var ErrBlockPruned = errors.New("the transaction's block or the block after it has been pruned")
 
 func (a *API) receiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 	return proved(hash, a.node.ReceiptProof)
@@ -28,7 +27,7 @@ func (a *API) fullReceiptProof(hash crypto.Hash) (*wire.FullReceiptProof, error)
 	return proved(hash, a.node.FullReceiptProof)
 }
 
-// proved calls prove and converts its errors to the ones that clients receive.
+// The `proved` function calls the given proof function, and converts its errors to JSON-RPC errors.
 func proved[T any](hash crypto.Hash, prove func(crypto.Hash) (*T, error)) (*T, error) {
 	proof, err := prove(hash)
 	var early *NotYetProvableError

@@ -2,23 +2,31 @@ package native
 
 import (
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// simulate reports what a body would do after the block at a height.
+// simulate reports what an unsigned transaction would do if it ran on the state at a given height.
 func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
 	height, err := a.reached(asked)
 	if err != nil {
 		return nil, err
 	}
-	net := a.node.Network()
 	state, time, err := a.node.StateAt(height)
 	if err != nil {
 		return nil, err
 	}
-	result, at, err := a.dryRun(state, time, &body)
+	out, _, err := a.simulateOn(nil, state, height, time, &body)
+	return out, err
+}
+
+// simulateOn implements simulate on the given state. It also returns the location of a rejection.
+func (a *API) simulateOn(b *apikey.Binding, state ledger.Reader, height ledger.Height, time ledger.UnixTime,
+	body *ledger.Body) (*wire.Simulation, ledger.Location, error) {
+	net := a.node.Network()
+	result, at, err := a.dryRun(b, state, time, body)
 	if err != nil {
-		return nil, err
+		return nil, at, err
 	}
 	out := &wire.Simulation{
 		Height: uint64(height), Code: uint32(result.Code), Status: statusOf(result.Code), Events: make([]wire.Event, len(result.Events)),
@@ -30,16 +38,17 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 	for i, e := range result.Events {
 		out.Events[i] = wire.Event{Event: e}
 	}
-	if ledger.CheckBody(net, &body) != ledger.Applied {
-		return out, nil // an invalid body has no hash or authorisers to report
+	if ledger.CheckBody(net, body) != ledger.Applied {
+		return out, at, nil // an invalid body has no hash or authorisers to report
 	}
-	out.BodyHash = net.BodyHash(&body)
-	out.Authorisers, err = authorisersOf(state, &body)
-	return out, err
+	out.BodyHash = net.BodyHash(body)
+	out.Authorisers, err = authorisersOf(state, body)
+	return out, at, err
 }
 
-// dryRun applies the checks of admission to an unsigned body.
-func (a *API) dryRun(state ledger.Reader, time ledger.UnixTime, body *ledger.Body) (result ledger.TxResult, at ledger.Location, err error) {
+// dryRun runs the mempool's admission checks on an unsigned transaction.
+func (a *API) dryRun(b *apikey.Binding, state ledger.Reader, time ledger.UnixTime,
+	body *ledger.Body) (result ledger.TxResult, at ledger.Location, err error) {
 	net := a.node.Network()
 	if result, err = ledger.SimulateBody(net, time, state, body, nil); err != nil {
 		return result, at, err
@@ -48,7 +57,7 @@ func (a *API) dryRun(state ledger.Reader, time ledger.UnixTime, body *ledger.Bod
 		at, err = ledger.Locate(net, time, state, body, nil, result.Code)
 		return result, at, err
 	}
-	if result.Code, at, err = ledger.CheckRecipients(net, state, body, HoldHistory(a.node)); result.Code != ledger.Applied {
+	if result.Code, at, err = a.CheckRecipients(b, state, body); result.Code != ledger.Applied {
 		result.Events = nil
 	}
 	return result, at, err

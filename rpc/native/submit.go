@@ -80,34 +80,42 @@ func encodeSigned(net *ledger.Network, body *ledger.Body, sent []sentSignature) 
 	return tx.Raw, nil
 }
 
-// submit passes raw to admission and returns its hash.
+// submit offers a raw transaction to the mempool and returns the transaction's hash.
 func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (crypto.Hash, error) {
 	verdict, err := a.Admit(ctx, req, raw)
 	if err != nil {
 		return crypto.Hash{}, err
 	}
-	// The nonce may belong to this same transaction. Resending the same bytes is
-	// not an error.
-	own := verdict.HolderHash != nil && *verdict.HolderHash == verdict.Hash
-	if verdict.Code != ledger.Applied && !own {
+	if !verdict.accepted() {
 		return crypto.Hash{}, refusalOf(verdict)
 	}
 	return verdict.Hash, nil
 }
 
-// Admit passes raw to admission and returns the verdict.
+// Admit offers a raw transaction to the mempool and returns the verdict. For a bound key, a rejection that
+// involves another account is returned as an error, so the caller can describe any verdict in full.
 func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verdict Verdict, err error) {
 	err = req.Admit(ctx, func() (err error) {
-		verdict, err = a.node.Submit(ctx, raw)
-		if err == nil && verdict.Code != ledger.Applied {
-			verdict.Location = a.locate(ctx, raw, verdict)
+		if b := req.Binding(); b != nil {
+			verdict, err = a.boundOffer(ctx, b, raw)
+		} else {
+			verdict, err = a.offer(ctx, raw)
 		}
 		return err
 	})
 	return verdict, err
 }
 
-func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (any, error) {
+// offer offers a raw transaction to the mempool, and locates the cause of a rejection.
+func (a *API) offer(ctx context.Context, raw []byte) (Verdict, error) {
+	verdict, err := a.node.Submit(ctx, raw)
+	if err == nil && verdict.Code != ledger.Applied {
+		verdict.Location = a.locate(ctx, raw, verdict)
+	}
+	return verdict, err
+}
+
+func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (*wire.Receipt, error) {
 	hash, err := a.submit(ctx, req, raw)
 	if err != nil {
 		return nil, err
@@ -120,13 +128,18 @@ func (a *API) waitReceipt(ctx context.Context, _ *jsonrpc.Request, hash crypto.H
 }
 
 // AwaitReceipt waits until the receipt arrives, the timeout expires, the caller
-// disconnects or the server stops. Every error except an internal failure
-// carries the hash.
+// disconnects or the server stops. Every error except an internal failure includes the transaction's hash.
 func (a *API) AwaitReceipt(ctx context.Context, hash crypto.Hash, timeout time.Duration) (*wire.Receipt, error) {
+	return a.await(ctx, hash, timeout, a.node.WaitReceipt)
+}
+
+// await implements AwaitReceipt with the given function for waiting.
+func (a *API) await(ctx context.Context, hash crypto.Hash, timeout time.Duration,
+	wait func(context.Context, crypto.Hash) (*wire.Receipt, error)) (*wire.Receipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	defer context.AfterFunc(a.Stopping, cancel)()
-	receipt, err := a.node.WaitReceipt(ctx, hash)
+	receipt, err := wait(ctx, hash)
 	switch {
 	case err == nil && receipt != nil:
 		return receipt, nil
@@ -149,7 +162,7 @@ func Refusal(code ledger.Code) *jsonrpc.Error {
 	}}
 }
 
-// refusalOf is RefusalAt plus the transaction that has the nonce, if known.
+// refusalOf is like RefusalAt, but also names the transaction that already uses the nonce, if known.
 func refusalOf(v Verdict) *jsonrpc.Error {
 	e := RefusalAt(v.Code, v.Location)
 	if v.HolderHash != nil {

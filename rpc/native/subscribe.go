@@ -18,13 +18,17 @@ const (
 	FollowReceipts = "receipts"
 )
 
-// MaxAhead is how many blocks a cursor may be ahead of the node, because the
-// client may have read them from another node. Beyond that, this node is
-// considered to be catching up.
+var subscriptionKinds = []string{FollowBlocks, FollowReceipts}
+
+// noticeMethod is the method name in notifications.
+const noticeMethod = "ledger_subscription"
+
+// MaxAhead is how many blocks a client's cursor may be ahead of this node. The client may have read those
+// blocks from another node. If the cursor is further ahead, this node reports that it is catching up.
 const MaxAhead = 1024
 
 func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) {
-	kind := req.OneOf(FollowBlocks, FollowReceipts)
+	kind := req.OneOf(subscriptionKinds...)
 	filter, cursor := takeSubscribeOptions(req, kind)
 	if req.Err != nil {
 		return nil, req.Err
@@ -36,7 +40,7 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	what := jsonrpc.Subscription{Kind: kind, Method: "ledger_subscription", TellsError: true, Run: a.Notices(nil, behind)}
+	what := jsonrpc.Subscription{Kind: kind, Method: noticeMethod, ReportsError: true, Run: a.Notices(nil, behind)}
 	if kind == FollowReceipts {
 		what.Run = a.Notices(&filter, behind)
 	}
@@ -47,8 +51,8 @@ func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (a
 	return req.Unsubscribe(id)
 }
 
-// CursorOf returns the cursor after which a subscription starts: given, if this
-// node can resume from it, or the end of the latest block if given is nil.
+// CursorOf returns the cursor after which a subscription starts. If `given` is nil, that is the end of the
+// latest block. Otherwise CursorOf checks that this node can resume from `given`, and returns it.
 func (a *API) CursorOf(ctx context.Context, given *wire.Cursor) (wire.Cursor, error) {
 	top := a.node.Height()
 	if given == nil {
@@ -59,7 +63,7 @@ func (a *API) CursorOf(ctx context.Context, given *wire.Cursor) (wire.Cursor, er
 		return block.End(), nil
 	}
 	if given.Height > uint64(top)+MaxAhead {
-		return wire.Cursor{}, jsonrpc.KindCatchingUp.With("the cursor is at height %d and this node only at %d: it is behind the network, or the cursor is another network's", given.Height, top)
+		return wire.Cursor{}, jsonrpc.KindCatchingUp.With("the cursor is at height %d, but this node is at %d: the node is lagging, or the cursor belongs to another network", given.Height, top)
 	}
 	first := ledger.Height(given.Height)
 	if given.Index >= wire.IndexBlockEnd {
@@ -87,7 +91,7 @@ type sentCursor struct {
 	Index  *json.RawMessage `json:"index"`
 }
 
-// takeSubscribeOptions takes the options of a kind of subscription.
+// takeSubscribeOptions parses the options parameter for the given kind of subscription.
 func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter, cursor *wire.Cursor) {
 	raw := req.Take()
 	var given sentOptions
@@ -96,10 +100,10 @@ func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter
 	}
 	filter = feed.Filter{Account: given.Account, Asset: given.Asset, Member: given.Member, Reference: given.Reference}
 	if kind == FollowBlocks && filter != (feed.Filter{}) {
-		req.Fail("has conditions, which newBlocks does not take")
+		req.Fail("has filters, which newBlocks does not support")
 	}
 	if r := given.Reference; r != nil && !wire.PossibleReference(*r) {
-		req.Fail("has a reference of %d bytes; one has 1 to %d", len(*r), ledger.MaxReferenceBytes)
+		req.Fail("has a reference of %d bytes, but the length must be 1 to %d", len(*r), ledger.MaxReferenceBytes)
 	}
 	if given.Cursor == nil {
 		return filter, nil
@@ -124,7 +128,7 @@ func cursorIndex(req *jsonrpc.Request, raw *json.RawMessage) int64 {
 	}
 	n, ok := req.NumberOf(*raw)
 	if ok && n > wire.IndexBlockEnd {
-		req.Fail("has the cursor's index %d, which no block has", n)
+		req.Fail("has the cursor index %d, which is out of range", n)
 	}
 	return int64(min(n, wire.IndexBlockEnd))
 }

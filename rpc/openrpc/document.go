@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
@@ -17,7 +18,7 @@ import (
 // openRPCVersion is the version of the specification that the document follows.
 const openRPCVersion = "1.3.2"
 
-// errorComponent is one error in the document. OpenRPC has one per code.
+// errorComponent is an error's entry in the document. OpenRPC allows one entry per error code.
 type errorComponent struct {
 	key     string
 	code    int
@@ -25,20 +26,32 @@ type errorComponent struct {
 }
 
 var (
-	errorInvalidParams = errorComponent{"InvalidParams", jsonrpc.CodeInvalidParams, "a parameter is missing, superfluous or not of the expected form"}
-	errorInvalidInput  = errorComponent{"InvalidInput", wire.CodeInvalidInput, "what is asked for cannot be done at once, or not with this API key; of eth_* methods also: the ledger's rules are against the transaction"}
-	errorNotFound      = errorComponent{"NotFound", wire.CodeNotFound, "the height or the asset is not there, or no longer kept"}
-	errorUnavailable   = errorComponent{"Unavailable", wire.CodeUnavailable, "not now: the same call later, or on another node, may succeed"}
-	errorRejected      = errorComponent{"Rejected", wire.CodeRejected, "the ledger's rules are against the transaction"}
+	errorInvalidParams = errorComponent{"InvalidParams", jsonrpc.CodeInvalidParams, "a parameter is missing, unexpected or in the wrong format"}
+	errorInvalidInput  = errorComponent{"InvalidInput", wire.CodeInvalidInput, "the request is too large or not allowed with this API key; for eth_* methods, also: the ledger rejected the transaction"}
+	errorNotFound      = errorComponent{"NotFound", wire.CodeNotFound, "the height or asset does not exist, or has been pruned"}
+	errorUnavailable   = errorComponent{"Unavailable", wire.CodeUnavailable, "temporarily unavailable: retry later or on another node"}
+	errorRejected      = errorComponent{"Rejected", wire.CodeRejected, "the ledger rejected the transaction"}
 
 	// Only for Ethereum methods.
 	errorReverted    = errorComponent{"Reverted", jsonrpc.CodeReverted, "execution reverted: the transaction would be refused; data is the ABI's Error(string)"}
-	errorSyncTimeout = errorComponent{"SyncTimeout", jsonrpc.CodeSyncTimeout, "the receipt did not come in time; data is the transaction's hash"}
+	errorSyncTimeout = errorComponent{"SyncTimeout", jsonrpc.CodeSyncTimeout, "timed out waiting for the receipt; data is the transaction's hash"}
 
-	errorLimitExceeded = errorComponent{"LimitExceeded", jsonrpc.CodeLimitExceeded, "as many calls came lately as may: the same call later"}
+	errorLimitExceeded = errorComponent{"LimitExceeded", jsonrpc.CodeLimitExceeded, "rate limit exceeded: retry later"}
 
 	errorsOfAll = []errorComponent{errorInvalidParams, errorInvalidInput, errorUnavailable}
 )
+
+// Lazy returns a function that generates the document as compact JSON on its first call. Most nodes are never
+// asked for the document, so it does not delay their start.
+func Lazy(methodTable []*jsonrpc.Method, version string) func() ([]byte, error) {
+	return sync.OnceValues(func() ([]byte, error) {
+		text, err := Document(methodTable, version)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(json.RawMessage(text))
+	})
+}
 
 // Document generates the OpenRPC document from the method table and the Go
 // types of the methods' parameters and results.
@@ -68,14 +81,14 @@ func Document(methodTable []*jsonrpc.Method, version string) ([]byte, error) {
 		{"openrpc", openRPCVersion},
 		{"info", schema{
 			{"title", "Tallystick"}, {"version", version},
-			{"description", "The JSON-RPC of a Tallystick node: its native methods, and Ethereum's. Parameters are positional. What follows is about the native methods; Ethereum's have Ethereum's forms. Hashes, addresses and raw bytes are 0x hex; amounts are decimal strings in the asset's smallest unit; heights and times (Unix seconds) are numbers."},
+			{"description", "The JSON-RPC API of a Tallystick node, with native and Ethereum methods. Parameters are positional. Ethereum methods use Ethereum's formats. In native methods, hashes, addresses and raw bytes are 0x hex; amounts are decimal strings in the asset's smallest unit; heights and times (Unix seconds) are numbers."},
 			{"license", schema{{"name", "Apache-2.0"}}},
 		}},
 		{"methods", methods},
 		{"components", schema{{"schemas", components}, {"errors", errors}}},
 	}, "", "  ")
 	if err != nil {
-		return nil, fmt.Errorf("rpc: make the OpenRPC document: %w", err)
+		return nil, fmt.Errorf("rpc: build the OpenRPC document: %w", err)
 	}
 	return out, nil
 }
@@ -121,7 +134,8 @@ func describe(m *jsonrpc.Method, g *schemas) schema {
 		out = append(out, member{"description", m.Description})
 	}
 	return append(out, member{"paramStructure", "by-position"}, member{"params", params},
-		member{"result", result}, member{"errors", errors}, member{"x-scope", m.NeededScope().String()})
+		member{"result", result}, member{"errors", errors}, member{"x-scope", m.NeededScope().String()},
+		member{"x-bound-key", m.Bound.Policy().String()})
 }
 
 // namesOf lists the names that an error with this code may have.
@@ -146,7 +160,8 @@ func namesOf(code int) []string {
 func ErrorNames() []string {
 	var names []string
 	for _, k := range jsonrpc.ErrorKinds {
-		if k != jsonrpc.KindEthRate { // it shares KindRate's name
+		// KindEthRate shares KindRate's name, and namesOf adds the rejections.
+		if k != jsonrpc.KindEthRate && k.Code != wire.CodeRejected {
 			names = append(names, k.Name)
 		}
 	}

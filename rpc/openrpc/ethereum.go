@@ -51,8 +51,8 @@ func addEthereum() {
 	leafSchemas["Quantity"] = fixed(pattern("A number in hex, without leading zeros", "^0x(0|[1-9a-f][0-9a-f]*)$"))
 	leafSchemas["Flag"] = fixed(schema{{"type", "boolean"}})
 	leafSchemas["Text"] = fixed(schema{{"type", "string"}})
-	leafSchemas["Slot"] = fixed(pattern("A place in storage", "^0x[0-9a-fA-F]{1,64}$"))
-	leafSchemas["Bloom"] = fixed(pattern("A filter of 2048 bits, in which addresses and topics of logs can be looked up", "^0x[0-9a-f]{512}$"))
+	leafSchemas["Slot"] = fixed(pattern("A storage slot", "^0x[0-9a-fA-F]{1,64}$"))
+	leafSchemas["Bloom"] = fixed(pattern("A 2048-bit Bloom filter of the logs' addresses and topics", "^0x[0-9a-f]{512}$"))
 	leafSchemas["BlockNonce"] = fixed(pattern("8 bytes of zeros", "^0x0{16}$"))
 	leafSchemas["NoAccessList"] = fixed(emptyList(schema{{"type", "object"}}))
 	leafSchemas["NoAccounts"] = func(g *schemas) schema { return emptyList(refTo[crypto.Address](g)) }
@@ -64,7 +64,7 @@ func addEthereum() {
 	leafSchemas["EthTimeout"] = func(g *schemas) schema {
 		return schema{{"oneOf", []schema{named("TimeoutMs")(g), named("Quantity")(g)}}}
 	}
-	leafSchemas["EthBlockNumber"] = fixed(schema{{"oneOf", []schema{pattern("A tag; all but earliest are the newest block", tagPattern), pattern("A height", numberPattern)}}})
+	leafSchemas["EthBlockNumber"] = fixed(schema{{"oneOf", []schema{pattern("A tag; every tag except earliest means the latest block", tagPattern), pattern("A height", numberPattern)}}})
 	leafSchemas["EthBlockID"] = func(g *schemas) schema {
 		byNumber := schema{{"type", "object"}, {"properties", schema{{"blockNumber", named("EthBlockNumber")(g)}}}, {"required", []string{"blockNumber"}}}
 		byHash := schema{{"type", "object"}, {"properties", schema{{"blockHash", named("Hash")(g)}, {"requireCanonical", named("Flag")(g)}}}, {"required", []string{"blockHash"}}}
@@ -84,7 +84,7 @@ func addEthereum() {
 func ethCallSchema(g *schemas) schema {
 	quantity, data := named("Quantity")(g), named("Bytes")(g)
 	address := refTo[crypto.Address](g)
-	return schema{{"type", "object"}, {"description", "A transaction that is tried and not sent. Other fields of Ethereum's are passed over."}, {"properties", schema{
+	return schema{{"type", "object"}, {"description", "A transaction to simulate. Other Ethereum fields are ignored."}, {"properties", schema{
 		{"from", address}, {"to", nullable(address)}, {"value", quantity}, {"data", data}, {"input", data},
 	}}}
 }
@@ -93,7 +93,7 @@ func ethFilterSchema(g *schemas) schema {
 	hash, block := named("Hash")(g), named("EthBlockNumber")(g)
 	some := func(one schema) schema { return schema{{"type", "array"}, {"items", one}, {"maxItems", 1000}} }
 	address := refTo[crypto.Address](g)
-	return schema{{"type", "object"}, {"description", "Which logs: of one block or of a range, of any of the addresses, with at each position any of the topics."}, {"properties", schema{
+	return schema{{"type", "object"}, {"description", "A filter for the logs of one block or a range. A log must match one of the addresses, and one of the topics at each position."}, {"properties", schema{
 		{"fromBlock", block}, {"toBlock", block}, {"blockHash", hash},
 		{"address", schema{{"anyOf", []schema{address, some(address)}}}},
 		{"topics", schema{{"type", "array"}, {"items", schema{{"anyOf", []schema{{{"type", "null"}}, hash, some(nullable(hash))}}}}, {"maxItems", 4}}},

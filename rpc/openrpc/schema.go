@@ -2,6 +2,7 @@ package openrpc
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -67,7 +68,7 @@ const componentPath = "#/components/schemas/"
 // refTo refers to the schema of a Go type.
 func refTo[T any](g *schemas) schema { return g.of(reflect.TypeFor[T]()) }
 
-// named refers to a schema that has no dedicated Go type.
+// `named` returns a function that builds a reference to a schema that has no dedicated Go type.
 func named(name string) func(*schemas) schema {
 	return func(g *schemas) schema { return g.ref(name, leafSchemas[name]) }
 }
@@ -88,20 +89,17 @@ var typeNames = map[reflect.Type]string{
 	reflect.TypeFor[ledger.TypedData](): "TypedData",
 }
 
-// read reports whether t is an input type, for which the server rejects unknown
+// isInput reports whether t is an input type, for which the server rejects unknown
 // fields.
-func read(t reflect.Type) bool {
+func isInput(t reflect.Type) bool {
 	return slices.Contains(native.OperationTypes, t) || slices.Contains(native.ActionTypes, t) ||
 		slices.Contains([]string{"Page", "PendingFilter", "Leg", "Key", "Capture", "Hold"}, t.Name())
 }
 
-// of returns the schema of a Go type as encoding/json encodes it.
+// schemas.of returns the schema of a Go type's JSON encoding.
 func (g *schemas) of(t reflect.Type) schema {
 	if name, ok := ethereumTypes[t]; ok {
-		if leaf, ok := leafSchemas[name]; ok {
-			return g.ref(name, leaf)
-		}
-		return g.ref(name, func(g *schemas) schema { return g.structure(name, t) })
+		return g.component(name, t)
 	}
 	switch t.Kind() {
 	case reflect.Pointer:
@@ -124,10 +122,11 @@ func (g *schemas) of(t reflect.Type) schema {
 	case reflect.Int, reflect.Uint64:
 		return integer(0, ledger.MaxJSONInteger)
 	}
-	name := t.Name()
-	if other, ok := typeNames[t]; ok {
-		name = other
-	}
+	return g.component(cmp.Or(typeNames[t], t.Name()), t)
+}
+
+// component returns a reference to the named schema of t: a predefined one, or one derived from its fields.
+func (g *schemas) component(name string, t reflect.Type) schema {
 	if leaf, ok := leafSchemas[name]; ok {
 		return g.ref(name, leaf)
 	}
@@ -165,7 +164,7 @@ func (g *schemas) structure(name string, t reflect.Type) schema {
 		s = append(s, member{"description", text})
 	}
 	s = append(s, member{"properties", properties}, member{"required", required})
-	if read(t) {
+	if isInput(t) {
 		s = append(s, member{"additionalProperties", false})
 	}
 	return s

@@ -16,11 +16,11 @@ const nullTitle = "Null"
 type titles map[string]bool
 
 // addTitles gives every schema in methods and components a title, in place. Code generators
-// use titles as type names and merge schemas with the same title, so each must be unique.
+// use titles as type names and merge schemas with the same title, so each title must be unique.
 //
 // A component is titled with its name, and an inline schema with its path: ReceiptStatus,
-// LedgerGetReceiptResult. A name that is taken gets the suffix "Type": the component EthCall
-// becomes EthCallType, because generators call the signature of eth_call EthCall.
+// LedgerGetReceiptResult. A name that is taken gets the suffix "Type": the component EthCall becomes
+// EthCallType, because generators already use the name EthCall for the signature of eth_call.
 func addTitles(methods []schema, components map[string]schema) {
 	t := titles{}
 	for _, name := range reservedTitles {
@@ -29,7 +29,7 @@ func addTitles(methods []schema, components map[string]schema) {
 	for _, m := range methods {
 		t[typeName(m)] = true
 	}
-	// Components claim their names first, so that a new field cannot rename one.
+	// Components claim their names first, so that adding a field cannot change a component's title.
 	names := slices.Sorted(maps.Keys(components))
 	claimed := make([]string, len(names))
 	for i, name := range names {
@@ -55,7 +55,7 @@ func (t titles) claim(name string) string {
 	return name
 }
 
-// descriptor titles the schema of a parameter or result, in place.
+// titles.descriptor adds a title to the schema of a parameter or result, in place.
 func (t titles) descriptor(d schema, name string) {
 	for i, m := range d {
 		if m.key == "schema" {
@@ -64,7 +64,7 @@ func (t titles) descriptor(d schema, name string) {
 	}
 }
 
-// inline titles a schema that is not a component.
+// titles.inline adds a title to a schema that is not a component.
 func (t titles) inline(s schema, name string) schema {
 	switch {
 	case s.get("$ref") != nil:
@@ -75,8 +75,8 @@ func (t titles) inline(s schema, name string) schema {
 	return t.titled(s, t.claim(name))
 }
 
-// titled returns s with titles on itself and its subschemas. It copies s, which other
-// fields and documents may share.
+// titled returns s with titles on itself and its subschemas. It works on a copy, because other fields and
+// documents may share s.
 func (t titles) titled(s schema, title string) schema {
 	out := schema{{"title", title}}
 	for _, m := range s {
@@ -103,7 +103,8 @@ func (t titles) titled(s schema, title string) schema {
 	return out
 }
 
-// variantName names an alternative after its only required property, or else its position.
+// variantName names one alternative of a union after that alternative's only required property. If there is no
+// such property, the name is based on the alternative's index.
 func variantName(s schema, index int) string {
 	if required, _ := s.get("required").([]string); len(required) == 1 {
 		return "With" + pascalCase(required[0])

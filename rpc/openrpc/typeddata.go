@@ -27,8 +27,8 @@ func messageSchema(g *schemas) schema {
 	return schema{{"description", "The message of the operation that primaryType names."}, {"anyOf", one}}
 }
 
-// typedPropose returns the properties of a proposal's message: one array per
-// kind of action, and the kinds in the order of the action list.
+// typedPropose returns the properties of a proposal's EIP-712 message. There is one array for each kind of
+// action, and a further property that lists each action's kind in order.
 func typedPropose(g *schemas) (properties schema) {
 	for i, name := range native.ActionNames() {
 		properties = append(properties, member{name, schema{{"type", "array"}, {"items", typedItem(g, native.ActionTypes[i])}, {"maxItems", ledger.MaxActions}}})

@@ -14,15 +14,15 @@ import (
 // leafSchemas are the schemas that do not come from a struct's fields.
 var leafSchemas map[string]func(*schemas) schema
 
-// fieldSchemas holds the schemas of fields that are narrower than their Go
-// type, keyed by owner and JSON name. The owner * matches any type.
+// fieldSchemas holds the schemas of fields that accept fewer values than their Go type. Each key consists of
+// the containing type and the field's JSON name; * matches any containing type.
 var fieldSchemas map[string]func(*schemas) schema
 
 func init() { // in init, because the maps refer to themselves through named
 	leafSchemas = map[string]func(*schemas) schema{
-		"Hash":           fixed(pattern("32 bytes, 0x hex; written in lower case", "^0x[0-9a-fA-F]{64}$")),
-		"Address":        fixed(pattern("20 bytes, 0x hex; written in EIP-55, read in EIP-55 or all in one case", "^0x[0-9a-fA-F]{40}$")),
-		"Bytes":          fixed(pattern("Raw bytes, 0x hex; written in lower case", "^0x([0-9a-fA-F]{2})*$")),
+		"Hash":           fixed(pattern("32 bytes, 0x hex; returned in lower case", "^0x[0-9a-fA-F]{64}$")),
+		"Address":        fixed(pattern("20 bytes, 0x hex; results have an EIP-55 checksum; parameters must have that checksum or be all in one case", "^0x[0-9a-fA-F]{40}$")),
+		"Bytes":          fixed(pattern("Raw bytes, 0x hex; returned in lower case", "^0x([0-9a-fA-F]{2})*$")),
 		"Amount":         fixed(pattern("A whole number of the asset's smallest unit, decimal, below 2^128", "^(0|[1-9][0-9]{0,38})$")),
 		"DecimalUint64":  fixed(pattern("A whole number below 2^64, decimal", "^(0|[1-9][0-9]{0,19})$")),
 		"Symbol":         fixed(pattern("An asset's symbol", "^[A-Z0-9]{1,12}$")),
@@ -55,7 +55,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"Status.nodeId":           fixed(pattern("CometBFT's node ID: 40 hex digits without 0x", "^[0-9a-f]{40}$")),
 		"Status.validatorAddress": bytesOf(20, "The address of the node's consensus key, 20 bytes"),
 		"Block.proposer":          bytesOf(20, "The address of the proposer's consensus key, 20 bytes"),
-		"*.signature":             bytesOf(65, "r ‖ s ‖ v, 65 bytes; v is 0 or 1 (27 and 28 are read too)"),
+		"*.signature":             bytesOf(65, "r ‖ s ‖ v, 65 bytes; v is 0 or 1 (27 and 28 are also accepted)"),
 		"*.scheme":                fixed(schema{{"type", "integer"}, {"enum", []int{0, 1}}}),
 		"*.decimals":              fixed(integer(0, ledger.MaxDecimals)),
 		"*.symbol":                named("Symbol"),
@@ -87,7 +87,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"Settle.legs":     upTo[ledger.Leg],
 		"Settle.holds":    upTo[ledger.Hold],
 		"*.expiry": fixed(schema{{"type", "integer"}, {"minimum", 0}, {"maximum", ledger.MaxJSONInteger},
-			{"description", "The block time (Unix seconds) from which on a hold is due; at most 366 days ahead"}}),
+			{"description", "The block time (Unix seconds) at which the hold expires; at most 366 days ahead"}}),
 		"Event.cause":     fixed(oneOf(ledger.HoldReleased.String(), ledger.HoldExpired.String())),
 		"SetMetadata.uri": fixed(textSchema(0, ledger.MaxURIBytes)),
 		"Clawback.reason": fixed(integer(1, 1<<16-1)),
@@ -95,6 +95,7 @@ func init() { // in init, because the maps refer to themselves through named
 			return schema{{"type", "array"}, {"items", refTo[ledger.Leg](g)}, {"minItems", 1}, {"maxItems", ledger.MaxLegs}}
 		},
 	}
+	fieldSchemas["ProofValidator.signature"] = fixed(pattern("Ed25519, 64 bytes; 0x if the vote is missing", "^0x([0-9a-fA-F]{128})?$"))
 	addGovernance()
 	addHistory()
 	addSubscriptions()
@@ -138,7 +139,7 @@ func bodySchema(g *schemas) schema {
 	properties := schema{
 		{"sender", refTo[crypto.Address](g)}, {"nonce", named("Nonce")(g)},
 		{"validUntil", schema{{"type", "integer"}, {"minimum", 0}, {"maximum", ledger.MaxJSONInteger},
-			{"description", "The last block time (Unix seconds) at which it may be included; 0 is no limit"}}},
+			{"description", "The last block time (Unix seconds) at which the transaction may be included; 0 means no limit"}}},
 		{"memo", g.field("Body", "memo", nil)},
 	}
 	var one []schema
@@ -147,7 +148,7 @@ func bodySchema(g *schemas) schema {
 		one = append(one, schema{{"required", []string{name}}})
 	}
 	return schema{
-		{"type", "object"}, {"description", "An unsigned transaction: exactly one operation under its name."},
+		{"type", "object"}, {"description", "An unsigned transaction, with exactly one operation keyed by its name."},
 		{"properties", properties}, {"required", []string{"sender", "nonce"}},
 		{"oneOf", one}, {"additionalProperties", false},
 	}
@@ -220,15 +221,15 @@ func eventField(g *schemas, key string) schema {
 	case "text":
 		return textSchema(1, ledger.MaxResolutionBytes)
 	case "keys":
-		return pattern("The new keys, ascending: address=weight, joined by commas; empty for the account's own key", "^(0x[0-9a-f]{40}=[1-9][0-9]{0,9}(,|$))*$")
+		return pattern("The new keys as comma-separated address=weight pairs, in ascending order; empty if the account has returned to its own key", "^(0x[0-9a-f]{40}=[1-9][0-9]{0,9}(,|$))*$")
 	case "key":
 		return pattern("The Ed25519 key of the member's validator; empty for none", "^(0x[0-9a-f]{64})?$")
 	case "validator":
-		return pattern("CometBFT's address of the consensus key that signed twice", "^[0-9A-F]{40}$")
+		return pattern("CometBFT's address of the consensus key that double-signed", "^[0-9A-F]{40}$")
 	case "nodes":
-		return pattern("The IDs of the member's nodes, ascending, joined by commas", "^([0-9a-f]{40}(,|$))*$")
+		return pattern("The member's node IDs, comma-separated, in ascending order", "^([0-9a-f]{40}(,|$))*$")
 	case "actions":
-		return pattern("What the proposal does: the actions as the transaction's payload has them", "^0x([0-9a-f]{2})+$")
+		return pattern("The proposal's actions, encoded as in the transaction's payload", "^0x([0-9a-f]{2})+$")
 	}
 	return g.field("Event", key, reflect.TypeFor[string]())
 }
@@ -247,7 +248,7 @@ func addGovernance() {
 	leafSchemas["ActionList"] = actionListSchema
 	leafSchemas["ConsensusKey"] = fixed(pattern("An Ed25519 public key, 32 bytes, 0x hex; empty for none", "^(0x[0-9a-fA-F]{64})?$"))
 	leafSchemas["NodeIDs"] = fixed(schema{{"type", "array"}, {"maxItems", ledger.MaxNodes},
-		{"items", pattern("A node ID: 40 hex digits without 0x; they ascend", "^[0-9a-f]{40}$")}})
+		{"items", pattern("A node ID: 40 hex digits without 0x; the list is in ascending order", "^[0-9a-f]{40}$")}})
 	period := func(low, high uint64) func(*schemas) schema { return fixed(integer(low, high)) }
 	power := fixed(integer(0, ledger.MaxPower))
 	for name, field := range map[string]func(*schemas) schema{
@@ -293,7 +294,7 @@ func addHistory() {
 			return schema{{"type", "object"}, {"properties", schema{{key, of}}}, {"required", []string{key}}, {"additionalProperties", false}}
 		}
 		return schema{
-			{"description", "Whose history: an account (or a member, or a hold), an asset by address or symbol, or a reference by its letters, in whatever form Unicode has them"},
+			{"description", "Selects the history of an account, member, hold, asset or reference. An asset is given by address or symbol. A reference can be in any Unicode normalisation form"},
 			{"oneOf", []schema{
 				refTo[crypto.Address](g), one("account", refTo[crypto.Address](g)), one("asset", named("AssetSelector")(g)),
 				one("reference", textSchema(1, ledger.MaxReferenceBytes)),
@@ -303,26 +304,26 @@ func addHistory() {
 	fieldSchemas["PendingItem.kind"] = fixed(oneOf(ledger.KindNames()...))
 	fieldSchemas["Peer.direction"] = fixed(oneOf("in", "out"))
 	var reasons []string
-	words := "What it waits for:"
+	words := "Why the transaction is pending."
 	for _, r := range wire.PendingReasons {
 		reasons = append(reasons, r.Name)
-		words += " " + r.Name + ": " + r.Meaning + ";"
+		words += " `" + r.Name + "`: " + r.Meaning + "."
 	}
 	fieldSchemas["PendingItem.reason"] = fixed(schema{{"type", "string"}, {"description", words[:len(words)-1]}, {"enum", reasons}})
 }
 
 func addSubscriptions() {
 	index := schema{{"type", "integer"}, {"minimum", wire.IndexBlockBegin}, {"maximum", wire.IndexBlockEnd},
-		{"description", "The receipt's index in the block; -1 are the block's own events, which come before its receipts; -2 is before both"}}
+		{"description", "The receipt's index in the block. Index -1 refers to the block-level events, which precede the receipts. Index -2 refers to the start of the block"}}
 	maps.Copy(leafSchemas, map[string]func(*schemas) schema{
 		"SubscriptionKind": fixed(oneOf(native.FollowBlocks, native.FollowReceipts)),
-		"SubscriptionID":   fixed(pattern("A subscription's id", "^0x[1-9a-f][0-9a-f]*$")),
+		"SubscriptionID":   fixed(pattern("A subscription ID", "^0x[1-9a-f][0-9a-f]*$")),
 		"SentCursor": func(g *schemas) schema {
 			return schema{{"type", "object"}, {"description", typeTexts["SentCursor"]},
 				{"properties", schema{{"height", named("Height")(g)}, {"index", index}}}, {"required", []string{"height"}}, {"additionalProperties", false}}
 		},
 		"SubscribeOptions": func(g *schemas) schema {
-			text := schema{{"type", "string"}, {"description", "A reference that an event has, 1 to 35 bytes of UTF-8"}, {"minLength", 1}, {"maxLength", ledger.MaxReferenceBytes}}
+			text := schema{{"type", "string"}, {"description", "An event's reference, 1 to 35 bytes of UTF-8"}, {"minLength", 1}, {"maxLength", ledger.MaxReferenceBytes}}
 			address := refTo[crypto.Address](g)
 			return schema{{"type", "object"}, {"description", typeTexts["SubscribeOptions"]},
 				{"properties", schema{{"account", address}, {"asset", address}, {"member", address}, {"reference", text}, {"cursor", named("SentCursor")(g)}}},
@@ -333,9 +334,9 @@ func addSubscriptions() {
 	leafSchemas["EthSubscriptionChoice"] = func(g *schemas) schema {
 		return schema{{"oneOf", []schema{named("EthFilter")(g), named("Flag")(g)}}}
 	}
-	leafSchemas["EthID"] = fixed(schema{{"type", "string"}, {"description", "The id of a subscription or a filter"}})
+	leafSchemas["EthID"] = fixed(schema{{"type", "string"}, {"description", "A subscription or filter ID"}})
 	leafSchemas["EthChanges"] = func(g *schemas) schema {
-		return schema{{"description", "Logs; or hashes of blocks; or hashes of transactions, or these whole"},
+		return schema{{"description", "Logs, block hashes, transaction hashes or full transactions"},
 			{"anyOf", []schema{listOf[eth.Log](g), listOf[crypto.Hash](g), listOf[eth.Transaction](g)}}}
 	}
 	fieldSchemas["Cursor.index"] = fixed(index)

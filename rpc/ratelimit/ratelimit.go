@@ -4,8 +4,11 @@
 package ratelimit
 
 import (
+	"cmp"
+	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,9 +18,9 @@ import (
 )
 
 const (
-	// maxAddresses is the number of addresses whose limiters are kept, about 4
-	// MiB. Beyond it, the least recently seen address is evicted and gets a fresh
-	// burst. Exploiting that requires maxAddresses addresses.
+	// maxAddresses is the number of addresses whose limiters are kept, in about 4 MiB. Beyond that number, the
+	// least recently seen address is evicted, which resets its limit. To force such a reset, an attacker would
+	// need maxAddresses addresses.
 	maxAddresses = 16_384
 	// clientBits is the length of the IPv6 prefix that identifies a client, which
 	// usually has a whole /64.
@@ -37,22 +40,19 @@ type Limits struct {
 // NewLimits allows each address perSecond calls per second, in bursts of up to
 // burst calls. perSecond must be positive; a burst of 0 defaults to perSecond.
 func NewLimits(perSecond, burst int) *Limits {
-	if burst == 0 {
-		burst = perSecond
-	}
 	table, err := simplelru.NewLRU[netip.Addr, *rate.Limiter](maxAddresses, nil)
 	if err != nil {
 		panic("ratelimit: " + err.Error()) // happens only if the size is not positive
 	}
-	return &Limits{rate: perSecond, burst: burst, table: table}
+	return &Limits{rate: perSecond, burst: cmp.Or(burst, perSecond), table: table}
 }
 
-// Same reports whether l and other have the same rate and burst. l may be nil.
+// Same reports whether l and `other` have the same rate and burst. l may be nil.
 func (l *Limits) Same(other *Limits) bool {
 	return l != nil && l.rate == other.rate && l.burst == other.burst
 }
 
-// Of returns the limiter for an address, creating it if necessary.
+// Limits.Of returns the limiter for an address, creating it if necessary.
 func (l *Limits) Of(address netip.Addr) *rate.Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,13 +69,13 @@ func NewLimiter(perSecond, burst int) *rate.Limiter {
 	return rate.NewLimiter(rate.Limit(perSecond), burst)
 }
 
-// Take consumes one call and returns 0, or returns how long to wait until one
-// is available.
+// Take charges one call to the rate limit and returns 0. If the limit is exhausted, it returns how long to wait
+// before the next call.
 func Take(limit *rate.Limiter, now time.Time) time.Duration { return TakeAll(limit, 1, now) }
 
-// TakeAll consumes a group of calls, either all or none. It returns 0 on
+// TakeAll charges a group of calls to the rate limit, either all of them or none. It returns 0 on
 // success, and otherwise how long to wait. A group larger than the burst is
-// allowed once the bucket is full. It is charged in full, so later calls wait
+// allowed once the bucket is full. Such a group is charged in full, so later calls wait
 // longer.
 func TakeAll(limit *rate.Limiter, calls int, now time.Time) time.Duration {
 	some := min(calls, limit.Burst())
@@ -107,7 +107,18 @@ func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	return clientOf(address)
 }
 
-// forwarded walks X-Forwarded-For backwards to the first untrusted address.
+// PeerOf returns the address that a connection counts against, and whether its
+// peer is a trusted proxy.
+func PeerOf(c net.Conn, proxies []netip.Prefix) (address netip.Addr, isProxy bool) {
+	peer, err := netip.ParseAddrPort(c.RemoteAddr().String())
+	if err != nil {
+		return netip.Addr{}, false // all unidentifiable clients share one limit
+	}
+	address = plain(peer.Addr())
+	return clientOf(address), trusted(address, proxies)
+}
+
+// The `forwarded` function walks X-Forwarded-For backwards to the first untrusted address.
 func forwarded(headers []string, last netip.Addr, proxies []netip.Prefix) netip.Addr {
 	list := strings.Join(headers, ",")
 	for range maxHops {
@@ -134,7 +145,7 @@ func parseHop(text string) (netip.Addr, bool) {
 	return with.Addr(), err == nil
 }
 
-// plain returns the canonical form of an address.
+// The `plain` function returns the canonical form of an address.
 func plain(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
 // clientOf reduces an address to the part that identifies a client.
@@ -150,17 +161,11 @@ func clientOf(a netip.Addr) netip.Addr {
 }
 
 func trusted(a netip.Addr, proxies []netip.Prefix) bool {
-	for _, p := range proxies {
-		if p.Contains(a) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-// Connections caps a server's connection limit, most, at a quarter of the open
-// file limit. Each connection uses a file descriptor, and a process that runs
-// out of them cannot write its databases.
+// Connections returns a server's connection limit: `most`, capped at a quarter of the open file limit. Each
+// connection uses a file descriptor, and a process that runs out of them cannot write its databases.
 func Connections(most int) int { return connections(most, openFiles()) }
 
 func connections(most, files int) int {

@@ -27,6 +27,9 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Partial {
+		out = append(out, `,"partial":true`...)
+	}
 	return append(out, '}'), nil
 }
 
@@ -47,11 +50,11 @@ func appendEvents(out []byte, events []Event) (_ []byte, err error) {
 	return append(out, ']'), nil
 }
 
-// numbers is the set of event fields that are encoded as JSON numbers.
+// The `numbers` set lists the event fields that are encoded as JSON numbers.
 var numbers = setOf("decimals", "flags", "threshold", "roles", "power", "expiry", "reason",
 	"proposal", "delay", "choice", "code", "failedAction", "effect", "value", "version", "height", "numerator", "denominator")
 
-// addresses is the set of event fields that are encoded as EIP-55 addresses.
+// The `addresses` set lists the event fields that are encoded as EIP-55 addresses.
 var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter")
 
 func setOf(names ...string) map[string]bool {
@@ -62,8 +65,8 @@ func setOf(names ...string) map[string]bool {
 	return set
 }
 
-// appendJSON writes the event's type, then its fields in outcome order. Fields listed
-// in numbers are JSON numbers, and all others are strings.
+// appendJSON writes the event's type, then its fields in the same order as in the ledger's outcome encoding.
+// Fields in the `numbers` set are JSON numbers, and all others are strings.
 func (e *Event) appendJSON(out []byte) ([]byte, error) {
 	out = appendString(append(out, `{"type":`...), e.Type.Name())
 	for _, a := range e.Attributes() {

@@ -29,6 +29,7 @@ func TestAppendReceipt(t *testing.T) {
 			Index: rapid.Uint32().Draw(r, "index"), BlockHash: hash("block"), BlockTime: rapid.Uint64().Draw(r, "time"),
 			Sender: address("sender"), Nonce: rapid.Uint64().Draw(r, "nonce"), Kind: text.Draw(r, "kind"),
 			Code: rapid.Uint32().Draw(r, "code"), Status: text.Draw(r, "status"), Message: text.Draw(r, "message"),
+			Partial: rapid.Bool().Draw(r, "partial"),
 		}
 		if rapid.Bool().Draw(r, "events") {
 			receipt.Events = []Event{}

@@ -3,11 +3,10 @@ package wire
 import "github.com/tallystick/tallystick/crypto"
 
 // BlockContents is the result of ledger_getBlockContents: a block with its transactions
-// and events, or one page of them. Every page has the same block, millis, votes and
-// params.
+// and events, or one page of them. Every page repeats the `block`, `millis`, `votes` and `params` fields.
 type BlockContents struct {
 	Block        Block              `json:"block"`        // without its transaction list; at height 0, only the hash and time are set
-	Millis       uint64             `json:"millis"`       // milliseconds that the block's time omits
+	Millis       uint64             `json:"millis"`       // the millisecond part of the block time; Block has whole seconds
 	Votes        []CommitVote       `json:"votes"`        // votes for the previous block, in validator set order
 	Params       *Params            `json:"params"`       // the genesis parameters; null above height 0
 	Events       []Event            `json:"events"`       // block-level events; at height 0, the genesis events

@@ -37,9 +37,9 @@ type BlockEvents struct {
 	Events    []Event     `json:"events"`
 }
 
-// Notice is a notification from a subscription or webhook. It contains a receipt, a
-// block or block-level events; or an error, which ends the subscription; or only a
-// cursor, which means that there is nothing more to report up to that position.
+// Notice is a notification from a subscription or webhook. It normally contains a receipt, a block or
+// block-level events. A notice with an error ends the subscription. A notice with only a cursor means that
+// there is nothing more to report up to that position.
 type Notice struct {
 	Cursor  Cursor       `json:"cursor"`
 	Block   *Block       `json:"block,omitempty"`   // newBlocks subscriptions

@@ -20,7 +20,7 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	name := fields["type"]
 	blank, ok := eventOfType(name)
 	if !ok {
-		return fmt.Errorf("event of the unknown type %q: a newer version may know it", name)
+		return fmt.Errorf("unknown event type %q: a newer version may be needed", name)
 	}
 	attributes := blank.Attributes()
 	if len(fields) != len(attributes)+1 {
@@ -38,7 +38,7 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	}
 	event, ok := ledger.ParseEvent(name, attributes)
 	if !ok {
-		return fmt.Errorf("event %s: a field has a value that no such event has", name)
+		return fmt.Errorf("event %s: a field has an invalid value", name)
 	}
 	e.Event = event
 	return nil
@@ -53,8 +53,7 @@ func eventFields(data []byte) (map[string]string, error) {
 	}
 	fields := make(map[string]string, len(raw))
 	for key, value := range raw {
-		isNumber := numbers[key]
-		if isNumber {
+		if numbers[key] {
 			value = bytes.TrimSpace(value)
 			if len(value) == 0 || value[0] < '0' || value[0] > '9' {
 				return nil, fmt.Errorf("event: field %q is not a number", key)

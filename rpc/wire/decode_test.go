@@ -100,9 +100,9 @@ func TestEventRefused(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"not an object":     {`[]`, "event"},
 		"null field":        {`{"type":null}`, "not a string"},
-		"no type":           {`{"account":"x"}`, "unknown type"},
-		"unknown type":      {`{"type":"burned"}`, `unknown type "burned"`},
-		"type unknown":      {`{"type":"unknown"}`, "unknown type"},
+		"no type":           {`{"account":"x"}`, "unknown event type"},
+		"unknown type":      {`{"type":"burned"}`, `unknown event type "burned"`},
+		"type unknown":      {`{"type":"unknown"}`, "unknown event type"},
 		"field missing":     {`{"type":"accountCreated"}`, "1 fields, want 2"},
 		"field too many":    {strings.Replace(good, "}", `,"memo":"x"}`, 1), "3 fields, want 2"},
 		"field of another":  {`{"type":"assetPaused","account":"0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed"}`, `"asset" is missing`},

@@ -8,7 +8,7 @@ type ErrorData struct {
 	Code uint32 `json:"code,omitempty"` // for CodeRejected: the ledger's code
 	Hint string `json:"hint,omitempty"` // what to do next
 
-	Hash     *crypto.Hash `json:"hash,omitempty"`     // timeout: the awaited transaction; nonceSpent, duplicateNonce: the one with that nonce
+	Hash     *crypto.Hash `json:"hash,omitempty"`     // the transaction that timed out, or that already uses the nonce
 	BodyHash *crypto.Hash `json:"bodyHash,omitempty"` // nonceSpent, duplicateNonce: the transaction with that nonce
 
 	Leg     *int            `json:"leg,omitempty"`     // index in the operation's legs, from 0, of the leg that was rejected

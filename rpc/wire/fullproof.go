@@ -26,8 +26,8 @@ type ProofLink struct {
 	Validators []ProofValidator `json:"validators"` // Header's validators, in validator set order
 }
 
-// MarshalJSON implements json.Marshaler. It fixes the encoding to that of json.Marshal,
-// even if the calling encoder escapes fewer characters.
+// MarshalJSON implements json.Marshaler. It always produces the same output as json.Marshal, even if the
+// calling encoder escapes fewer characters.
 func (p FullReceiptProof) MarshalJSON() ([]byte, error) {
 	type fields FullReceiptProof
 	return json.Marshal(fields(p))

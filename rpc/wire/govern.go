@@ -14,7 +14,7 @@ type Member struct {
 	ConsensusKey     *ledger.ConsensusKey `json:"consensusKey"`     // null for none
 	ConsensusAddress Bytes                `json:"consensusAddress"` // 20 bytes, derived from that key; 0x if none
 	Power            uint64               `json:"power"`            // its validator's current voting power
-	Target           uint64               `json:"target"`           // the power towards which it moves, over several blocks
+	Target           uint64               `json:"target"`           // the value that Power moves towards, over several blocks
 	NodeIDs          ledger.NodeIDs       `json:"nodeIds"`          // the nodes that may connect
 	RotatedAt        uint64               `json:"rotatedAt"`        // when it last rotated its consensus key; 0 if never
 	OpenProposals    uint64               `json:"openProposals"`
@@ -26,14 +26,14 @@ type MemberPage struct {
 	Next  *string  `json:"next"`
 }
 
-// Validator is a member of the validator set for the next block.
+// Validator is an entry in the next block's validator set.
 type Validator struct {
 	ConsensusAddress Bytes           `json:"consensusAddress"` // 20 bytes
 	ConsensusKey     Bytes           `json:"consensusKey"`     // Ed25519, 32 bytes
 	Power            uint64          `json:"power"`            // voting power
 	Member           *crypto.Address `json:"member"`           // null on a network without members
 	Name             string          `json:"name"`             // the member's name; empty if there is no member
-	Target           uint64          `json:"target"`           // the power towards which it moves
+	Target           uint64          `json:"target"`           // the value that Power moves towards
 	Signed           uint64          `json:"signed"`           // number of commits in the window that it signed
 	LastSigned       *uint64         `json:"lastSigned"`       // height of the latest such commit; null if none
 }
@@ -55,7 +55,7 @@ type Proposal struct {
 	Status    string            `json:"status"`
 	Actions   ledger.ActionList `json:"actions"`
 	Created   uint64            `json:"created"` // block time
-	Due       uint64            `json:"due"`     // open: when it expires; waiting: when it takes effect; else when it ended
+	Due       uint64            `json:"due"`     // expiry time if open; time it takes effect if waiting; otherwise time it ended
 	Delay     uint64            `json:"delay"`   // minimum seconds between passing and taking effect
 	Votes     []ProposalVote    `json:"votes"`   // in the order in which they were cast
 	Tally     Tally             `json:"tally"`   // counts only currently active members
@@ -80,7 +80,7 @@ type Tally struct {
 	Needed uint64 `json:"needed"` // yes votes needed to pass it, or vetoes needed to stop it
 }
 
-// ProposalThreshold is the fraction of the active members that the votes must exceed.
+// ProposalThreshold is a voting threshold: more than this fraction of the active members must vote in favour.
 type ProposalThreshold struct {
 	Numerator   uint64 `json:"numerator"`
 	Denominator uint64 `json:"denominator"`

@@ -60,8 +60,8 @@ func (h *HistoryItem) AppendJSON(out []byte) (_ []byte, err error) {
 	return append(out, '}'), nil
 }
 
-// Reasons that ledger_pending reports for why a transaction is not yet in a block, as
-// far as the node can tell. PendingReasons describes them.
+// ledger_pending reports one of these reasons to explain why a transaction is not yet in a block, as far as the
+// node can tell. PendingReasons describes them.
 const (
 	PendingNext       = "nextBlock"
 	PendingQueued     = "queued"
@@ -78,14 +78,14 @@ type PendingReason struct{ Name, Meaning string }
 
 // PendingReasons lists all reasons in order of precedence.
 var PendingReasons = []PendingReason{
-	{PendingHalted, "the node runs no further block: the next one follows rules that its program does not know"},
-	{PendingCatchingUp, "the network may have newer blocks than the node, which proposes none until it has them"},
-	{PendingNoBlocks, "the network has made no block for some time: a third of the validators' power or more may be out of reach"},
-	{PendingDoubted, "it could not stand in a block that the node made, and is judged again after the next block"},
-	{PendingNext, "nothing on the node is in its way: it has its turn in the next block"},
-	{PendingPaced, "the node keeps its blocks small for now, for members that send little, and others have their turn before"},
-	{PendingNew, "it came a moment ago, and more waits than a block takes: whose turn is when is worked out again shortly"},
-	{PendingQueued, "more waits than a block takes, and others have their turn before"},
+	{PendingHalted, "the node has halted: its release does not support the next block's protocol version"},
+	{PendingCatchingUp, "the node may be behind the network, and proposes no blocks until it has caught up"},
+	{PendingNoBlocks, "the network has not produced a block recently: a third or more of the voting power may be unreachable"},
+	{PendingDoubted, "it was invalid in a block that this node proposed, and will be rechecked after the next block"},
+	{PendingNext, "it is expected in the next block"},
+	{PendingPaced, "other transactions come first, and the node is keeping blocks small to protect members with little traffic"},
+	{PendingNew, "it has just arrived and the mempool holds more than one block of transactions; its queue position is not known yet"},
+	{PendingQueued, "the mempool holds more than one block of transactions, and others come first"},
 }
 
 // PendingFilter is the parameter of ledger_pending.
@@ -99,8 +99,9 @@ type PendingPage struct {
 	BlockTime uint64        `json:"blockTime"` // time of that block
 	Total     int           `json:"total"`     // number of pending transactions on the node, from all senders
 	Items     []PendingItem `json:"items"`
-	Next      *string       `json:"next"`             // cursor of the next page; null when there is none
-	Halted    string        `json:"halted,omitempty"` // as in ledger_status
+	Next      *string       `json:"next"`              // cursor of the next page; null when there is none
+	Halted    string        `json:"halted,omitempty"`  // as in ledger_status
+	Partial   bool          `json:"partial,omitempty"` // total counts only one sender, and items are sorted by nonce
 }
 
 // PendingItem is a transaction in the node's mempool.
@@ -125,7 +126,7 @@ type Peer struct {
 	Direction   string          `json:"direction"` // "out" if this node dialled, otherwise "in"
 	ConnectedMs uint64          `json:"connectedMs"`
 	Height      *uint64         `json:"height"` // the latest block it is known to have; null if it has not reported one
-	Member      *crypto.Address `json:"member"` // the member that lists the node; null if none does
+	Member      *crypto.Address `json:"member"` // the member that registered the node; null if none
 	MemberName  string          `json:"memberName"`
 }
 

@@ -20,7 +20,7 @@ const (
 	ReasonRefused      = "refused"      // failed: refused in a block, which spent the nonce
 	ReasonNonceSpent   = "nonceSpent"   // failed: another transaction spent the nonce
 	ReasonExpired      = "expired"      // failed: block time passed validUntil with the nonce unspent
-	ReasonNonceSkipped = "nonceSkipped" // failed: the nonce left the account's window unspent
+	ReasonNonceSkipped = "nonceSkipped" // failed: the nonce was never spent, and is now below the account's nonce window
 	ReasonOpen         = "open"         // unknown: a later block can include it
 	ReasonNotRetained  = "notRetained"  // unknown: the node lacks blocks that may include it
 )
@@ -30,14 +30,14 @@ const (
 type Outcome struct {
 	Outcome  string      `json:"outcome"` // one of the Outcome constants
 	Reason   string      `json:"reason"`  // one of the Reason constants
-	Message  string      `json:"message"` // the reason, for people
+	Message  string      `json:"message"` // a human-readable form of the reason
 	BodyHash crypto.Hash `json:"bodyHash"`
 	Height   uint64      `json:"height"`  // the block that the answer is based on
-	Receipt  *Receipt    `json:"receipt"` // receipt of the transaction that spent the nonce, which may be another one
+	Receipt  *Receipt    `json:"receipt"` // receipt of the transaction that spent the nonce, which may be a different transaction
 }
 
-// OutcomeOf returns the outcome of the transaction with the given body hash, from
-// the receipt of the transaction that spent its nonce.
+// OutcomeOf returns the outcome of the transaction with the given body hash. It derives the outcome from the
+// receipt of whichever transaction spent the nonce.
 func OutcomeOf(bodyHash crypto.Hash, spender *Receipt) *Outcome {
 	o := &Outcome{Outcome: OutcomeFailed, BodyHash: bodyHash, Height: spender.Height, Receipt: spender}
 	switch {

@@ -3,8 +3,8 @@
 //
 // Hashes, addresses and raw bytes are 0x-prefixed hex, and addresses have an EIP-55
 // checksum. Amounts are decimal strings in the asset's smallest unit. Heights and times
-// (Unix seconds) are JSON numbers, and no number exceeds 2^53 - 1. Fields are stable:
-// they may be added, but are never renamed or removed.
+// (Unix seconds) are JSON numbers, and no number exceeds 2^53 - 1. New fields may be added, but existing
+// fields are never renamed or removed.
 package wire
 
 import (
@@ -58,8 +58,8 @@ type Status struct {
 	Protocols        []uint64       `json:"protocols,omitempty"` // the protocol versions that the node's release supports
 	Halted           string         `json:"halted,omitempty"`    // why the node has halted and what to do; empty if it has not
 
-	// The earliest block whose receipts the node retains, and its time. Both are 0
-	// if the node has no block, or if its release does not report them.
+	// These fields give the height and time of the earliest block whose receipts the node retains. Both are 0
+	// if the node has no blocks, or runs a release that does not report them.
 	EarliestHeight    uint64 `json:"earliestHeight,omitempty"`
 	EarliestBlockTime uint64 `json:"earliestBlockTime,omitempty"`
 }
@@ -100,6 +100,7 @@ type Receipt struct {
 	Status    string         `json:"status"`  // "applied" or "refused"
 	Message   string         `json:"message"` // the code's meaning; empty when applied
 	Events    []Event        `json:"events"`
+	Partial   bool           `json:"partial,omitempty"` // other accounts' events are omitted, and bodyHash can be zero
 }
 
 // Event is an event in JSON: {"type": …} and the fields of its type.
@@ -111,7 +112,7 @@ func (e Event) MarshalJSON() ([]byte, error) { return e.appendJSON(nil) }
 func quote(s string) []byte {
 	b, err := json.Marshal(s)
 	if err != nil {
-		panic("wire: a string does not marshal: " + err.Error())
+		panic("wire: cannot marshal a string: " + err.Error())
 	}
 	return b
 }
@@ -128,6 +129,7 @@ type Transaction struct {
 	Height     *uint64      `json:"height"`
 	Index      *uint32      `json:"index"`
 	BlockHash  *crypto.Hash `json:"blockHash"`
+	Partial    bool         `json:"partial,omitempty"` // other accounts' legs are omitted; memo, bodyHash, signatures and raw are blank
 }
 
 // Block is the result of ledger_getBlock.
@@ -141,6 +143,7 @@ type Block struct {
 	ResultsHash  crypto.Hash   `json:"resultsHash"` // from the header: the hash of the previous block's results
 	SizeBytes    uint64        `json:"sizeBytes"`
 	Transactions []crypto.Hash `json:"transactions"`
+	Partial      bool          `json:"partial,omitempty"` // resultsHash, sizeBytes and transactions are blank
 }
 
 // Balance is the result of ledger_getBalance.
@@ -185,7 +188,7 @@ type Asset struct {
 // Page contains the pagination parameters of a list request.
 type Page struct {
 	Limit  int    `json:"limit,omitempty"`  // 1..1000; defaults to 100
-	Cursor string `json:"cursor,omitempty"` // the previous page's next value; empty for the first page
+	Cursor string `json:"cursor,omitempty"` // the previous page's Next field; empty for the first page
 }
 
 // AssetPage is the result of ledger_listAssets, ascending by asset.

@@ -1,4 +1,4 @@
-// Starts a real devnet of four validators in a new directory, and stops it.
+// Starts and stops a four-validator devnet in a temporary directory.
 import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,8 +8,8 @@ import readline from "node:readline";
 export const binary = process.env.TALLY_BINARY;
 if (!binary) throw new Error("TALLY_BINARY is not set: run scripts/check-e2e");
 
-// startDevnet resolves to { info, dir, stop } of a devnet in dir with further flags, with info the line that
-// `tally devnet --json` prints when it is ready.
+// startDevnet starts a devnet with extra flags, and resolves to { info, dir, stop }. info is the output of
+// `tally devnet --json`.
 export async function startDevnet(basePort, ...flags) {
   const dir = mkdtempSync(path.join(tmpdir(), "tally-e2e-"));
   const child = spawn(binary, ["devnet", "--json", "--dir", dir, "--base-port", String(basePort), ...flags], {
@@ -33,26 +33,25 @@ export async function startDevnet(basePort, ...flags) {
   return { info: JSON.parse(line), dir, stop };
 }
 
-// patience is how many milliseconds a test waits for what must come before it says what did
-// not: longer than any machine stands still.
+// patience is the timeout for any wait, in milliseconds. It is long enough to outlast a stalled machine.
 export const patience = 600_000;
 
-// until waits for a condition, and returns what fulfils it.
+// until polls a condition, and returns its first truthy result.
 export async function until(what, condition) {
   for (const end = Date.now() + patience; ; ) {
     const found = await condition();
     if (found) return found;
-    if (Date.now() > end) throw new Error(`never: ${what}`);
+    if (Date.now() > end) throw new Error(`timed out waiting for: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }
 
-// again is what an answer's promise is made by, tried a second time where there was none: a
-// node that has stood still before it read a request hangs up, as on one that never comes.
+// again retries a failed request once. A node that stalls before it reads a request closes the connection
+// with a read timeout.
 export const again = (ask) => ask().catch(ask);
 
-// call makes one JSON-RPC call. An error answer is thrown with its code and data. Only a
-// receipt that did not come in time is asked for again, which does no harm.
+// call makes one JSON-RPC call, and throws an error response with its code and data. It retries only if
+// the wait for a receipt times out, which is safe.
 export async function call(url, method, ...params) {
   for (;;) {
     const request = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ jsonrpc: "2.0", id: 1, method, params }) };

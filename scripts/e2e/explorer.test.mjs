@@ -19,7 +19,7 @@ import { again, binary, patience, startDevnet, until } from "./devnet.mjs";
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const base = Number(process.env.TALLY_E2E_PORT ?? 18545) + 4000;
 const pictures = process.env.TALLY_SCREENSHOTS;
-const maxPage = 100_000; // but for the receipt that is printed, with its proof in QR codes
+const maxPage = 100_000; // except for the printable receipt with its QR codes
 let devnet, site, browser, paths;
 
 const api = async (where, of = site) => {
@@ -47,7 +47,10 @@ before(async () => {
     "many-signers": `/transactions/${await applied("transfer", (t) => t.sender === board)}`, board: `/transactions/${await applied("setKeys")}`,
     propose: `/transactions/${await applied("propose")}`, vote: `/transactions/${await applied("castVote")}`, "hold-made": `/transactions/${await applied("createHold")}`,
     accounts: "/accounts", account: `/accounts/${tx.sender}`, "account-of-board": `/accounts/${board}`, "account-of-member": `/accounts/${firm.address}`, "account-admin": `/accounts/${member.member}`,
-    assets: "/assets", asset: "/assets/USD", holds: "/holds", hold: `/holds/${hold.hold}`,
+    payments: "/payments", payment: `/payments/${tx.first.id}`,
+    assets: "/assets", asset: "/assets/USD", holders: "/assets/USD/holders",
+    statement: `/accounts/${tx.sender}/statement?asset=USD&from=${tx.time}&to=${tx.time}`, // an open period would keep growing
+    holds: "/holds", hold: `/holds/${hold.hold}`,
     members: "/members", member: `/members/${member.member}`, validators: "/validators", validator: `/validators/${validator.consensusAddress}`,
     proposals: "/proposals", proposal: `/proposals/${proposal.proposal}`,
     search: "/search?q=invoice", "search-none": "/search?q=zzzznothing", "search-empty": "/search", network: "/network", "network-hour": "/network?period=hour",
@@ -121,7 +124,7 @@ async function copies(page, name) {
   const last = (await buttons.count()) - 1;
   for (const i of last < 0 ? [] : new Set([0, last])) {
     await buttons.nth(i).focus(); // in tables they appear for the pointer and the keyboard
-    const want = await page.evaluate(() => document.activeElement.dataset.copy); // on a live page another may stand in its place
+    const want = await page.evaluate(() => document.activeElement.dataset.copy);
     assert.match(want, /^(0x)?[0-9a-fA-F]{40,}$/, name);
     await page.keyboard.press("Enter");
     await until(`${name}: ${want} is copied`, async () => (await page.evaluate(() => navigator.clipboard.readText())) === want);
@@ -139,6 +142,8 @@ test("every page keeps to its policy, is small, fits every screen, has nothing t
     const policy = response.headers()["content-security-policy"] ?? "";
     assert.match(policy, /default-src 'none'/, name);
     assert.doesNotMatch(policy, /unsafe|\*|https?:/, name);
+    // A live update would replace the elements that the checks below have already found and counted.
+    await page.evaluate(() => document.getElementById("pause")?.click());
     const size = (await response.body()).length;
     if (size >= maxPage && name !== "receipt") wrong.push(`${name}: ${size} bytes`);
     if (await page.locator("[style], style, script:not([src])").count()) wrong.push(`${name}: styles or scripts of its own`);
@@ -155,16 +160,20 @@ test("new blocks and transactions come by themselves, and can be paused", async 
   const top = () => page.locator("#live-blocks a").first().textContent();
   const begun = await top();
   await until("a newer block", async () => (await top()) !== begun);
-  await until("a transaction that came", () => page.locator("#live-transactions tr.new").count());
+  await until("a transaction that came", () => page.locator("#payments tr.new").count());
+  const heights = await page.evaluate(() =>
+    ['[data-figure="height"]', "#live-blocks a", ".card:last-child > .figure .axis span:last-child", "footer a"].map((part) => document.querySelector(part).textContent.replace(/\D/g, "")),
+  );
+  assert.equal(new Set(heights).size, 1, `the figures reflect different blocks: ${heights}`);
   await page.getByRole("button", { name: "Pause" }).click();
   const held = await top();
   const { height } = await api("/status");
   await until("two more blocks", async () => (await api("/status")).height >= height + 2);
   assert.equal(await top(), held);
-  await page.getByRole("button", { name: "Go on" }).click();
+  await page.getByRole("button", { name: "Resume" }).click();
   await until("the blocks since", async () => (await top()) !== held);
   await page.locator("#live-blocks a").first().hover();
-  await until("rows that stand still under the pointer", async () => (await page.locator("#livesays").textContent()).includes("wait for the pointer"));
+  await until("updates to pause under the pointer", async () => (await page.locator("#livestatus").textContent()) === "Paused");
   const pointed = await top();
   const seen = (await api("/status")).height;
   await until("two more blocks", async () => (await api("/status")).height >= seen + 2);
@@ -184,14 +193,31 @@ test("new blocks and transactions come by themselves, and can be paused", async 
   await context.close();
 });
 
+test("on a phone the first payment is on the first screen, before any hash or JSON", async () => {
+  for (const viewport of [{ width: 390, height: 844 }, { width: 360, height: 640 }]) {
+    const { context, page } = await watched({ viewport, hasTouch: true, isMobile: true });
+    for (const [name, first] of [["home", "#payments tbody tr"], ["account", "#payments tbody tr"], ["block", "tbody tr"], ["transaction", ".verdict"]]) {
+      await page.goto(site + paths[name]);
+      const bottom = await page.evaluate((first) => {
+        // On a slow machine, warnings about a lagging index or a halt would push the payment down.
+        for (const warning of document.querySelectorAll(".banner, #health:not(.health-good)")) warning.remove();
+        return document.querySelector(first).getBoundingClientRect().bottom;
+      }, first);
+      assert.ok(bottom <= viewport.height, `${name}: the first payment ends at ${bottom} of ${viewport.height}`);
+      assert.equal(await page.locator("pre:visible").count(), 0, `${name}: raw data is expanded`);
+    }
+    await context.close();
+  }
+});
+
 test("an open page says that blocks have stopped", async () => {
   const { context, page } = await watched({});
   await page.clock.install();
   await page.route("**/api/v1/events*", (route) => route.abort());
   await page.goto(site);
-  await page.route(`${site}/`, async (route) => {
+  await page.route(`${site}/overview`, async (route) => {
     const response = await route.fetch();
-    await route.fulfill({ response, body: (await response.text()).replace(/<p class="health[^>]*>[^<]*/, '<p class="health health-bad" id="health">It stands') });
+    await route.fulfill({ response, body: (await response.text()).replace(/<p class="health[^>]*>[^<]*/, '<p class="health health-bad" id="health" data-refresh>It stands') });
   });
   await page.clock.fastForward(60_000);
   await until("the new sentence", async () => (await page.locator("#health.health-bad").textContent({ timeout: 1000 }).catch(() => "")) === "It stands");
@@ -236,7 +262,7 @@ test("live updates go on by themselves after the server was away, without a gap"
     await until("a newer block", async () => (await top()) > begun);
     await page.evaluate(() => (globalThis.unbroken = true));
     await stop();
-    await until("the page says that it is not connected", async () => (await page.locator("#livesays").textContent()) === "Connecting again…");
+    await until("the page says that it is not connected", async () => (await page.locator("#livestatus").textContent()) === "Reconnecting…");
     await start();
     const { height } = await api("/status");
     await until("blocks that came after", async () => (await top()) > height); // and with it those of meanwhile
@@ -274,7 +300,7 @@ test("a newcomer goes from search to transfer, block, account, member and propos
   });
   await page.getByRole("link", { name: /^Proposal \d+$/ }).last().click();
   await page.waitForURL("**/proposals/*");
-  assert.match(await page.locator("main").textContent(), /How members voted/);
+  assert.equal(await page.getByRole("heading", { name: "Votes" }).count(), 1);
   assert.deepEqual(faults, []);
   await context.close();
 });
@@ -334,11 +360,11 @@ test("without JavaScript everything is there, the theme too", async () => {
   await until("a hit", () => page.locator(".hits li").count());
   await page.goto(`${site}/transactions`);
   await page.getByLabel("Result").selectOption("refused");
-  await page.getByRole("button", { name: "Show" }).click();
+  await page.getByRole("button", { name: "Apply" }).click();
   await until("what was refused", () => page.locator("tbody .chip-refused").count());
   await page.goto(`${site}/blocks`);
   assert.match(await page.locator("time").first().textContent(), /UTC$/);
-  await page.getByRole("button", { name: "Use dark colours" }).click();
+  await page.getByRole("button", { name: "Use dark theme" }).click();
   await until("dark colours", async () => (await page.locator("html").getAttribute("data-theme")) === "dark");
   await context.close();
 });
@@ -351,7 +377,7 @@ test("times are in UTC, as days are typed, with the reader's own on hover", asyn
   const there = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "long", timeZone: "Asia/Tokyo" }).format(instant);
   const utc = instant.toISOString().replace("T", " ").replace(/\.\d+Z$/, " UTC");
   assert.equal(await time.textContent(), utc);
-  assert.equal(await time.getAttribute("title"), `${utc}, here ${there}`);
+  assert.equal(await time.getAttribute("title"), `${utc}, local time ${there}`);
   await context.close();
 });
 
@@ -458,7 +484,7 @@ test("the keyboard alone is enough: skip, search, go to a transaction, change th
   };
   await page.goto(site + paths.block);
   await page.keyboard.press("Tab");
-  assert.equal(await active("textContent"), "Skip to the content");
+  assert.equal(await active("textContent"), "Skip to content");
   await page.keyboard.press("Enter");
   assert.equal(await active("id"), "content");
   await tabTo("a transaction", () => document.activeElement.matches('main a[href^="/transactions/"]'));
@@ -513,7 +539,7 @@ test("a receipt proof is saved by the page's link, with and without JavaScript, 
     writeFileSync(wrong, JSON.stringify(changed));
     assert.equal(verify(wrong).code, 1);
 
-    await page.getByRole("link", { name: "Receipt to print" }).click();
+    await page.getByRole("link", { name: "Printable receipt" }).click();
     const [whole] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download the proof" }).click()]);
     await whole.saveAs(file);
     const genesisHash = createHash("sha256").update(readFileSync(path.join(devnet.dir, "node0", "genesis.json"))).digest("hex");

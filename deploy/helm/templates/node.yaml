@@ -8,7 +8,7 @@ Each consensus key runs in one pod:
     attached to one host, where the lock on the data directory keeps a second process out.
 Never force-delete the pod: Kubernetes would no longer know whether it is running.
 */ -}}
-{{- $name := printf "tally-%s" ((.Values.validatorKey | fromJson).address | required "validatorKey is no priv_validator_key.json" | lower) }}
+{{- $name := printf "tally-%s" ((.Values.validatorKey | fromJson).address | required "validatorKey must be the content of priv_validator_key.json" | lower) }}
 {{- $labels := dict "app.kubernetes.io/name" "tallystick" "app.kubernetes.io/instance" $name | toJson }}
 {{- /* Kubernetes forbids changes to these two fields, so an existing StatefulSet keeps its values. */}}
 {{- $policy := "Parallel" }}
@@ -32,7 +32,7 @@ metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
 spec:
   type: {{ .Values.service }}
   selector: {{ $labels }}
-  publishNotReadyAddresses: true # a node becomes ready by its peers
+  publishNotReadyAddresses: true # a node needs peers to become ready
   ports:
     - {name: p2p, port: 26656}
 ---
@@ -57,12 +57,12 @@ spec:
       # TallystickDown selects the job label. It is not part of the selector, which cannot change.
       labels: {{ merge (dict "job" "tallystick") (fromJson $labels) | toJson }}
       annotations:
-        files: {{ list .Values.config .Values.genesis .Values.nodeKey | join "\n" | sha256sum }} # restarts when they change
+        files: {{ list .Values.config .Values.genesis .Values.nodeKey | join "\n" | sha256sum }} # restarts the pod when these files change
         prometheus.io/scrape: "true"
         prometheus.io/port: "9464"
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # its variables would begin with TALLY_, as settings do
+      enableServiceLinks: false # their TALLY_ variables would be read as settings
       securityContext:
         {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       containers:

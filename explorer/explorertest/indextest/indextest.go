@@ -1,5 +1,5 @@
-// Package indextest is for tests of what reads the index: it indexes chains, one with all
-// that an enemy can bring into blocks among them.
+// Package indextest indexes test chains, including the hostile chain, for tests that read the
+// index.
 package indextest
 
 import (
@@ -18,14 +18,13 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Known are values with which operations and pages answer, by the names that the
-// parameters of the API have.
+// Known maps API parameter names to values that exist in the index.
 type Known map[string]string
 
-// Unknown are values of the right form that no index has.
+// Unknown returns well-formed values that do not exist in an empty index.
 func Unknown() Known {
 	hash, address := crypto.Hash{31: 1}.String(), crypto.Address{19: 1}.String()
-	return Known{"block": "5", "height": "5", "hash": hash, "account": address, "asset": "NONE", "hold": address, "member": address, "validator": address, "proposal": "1", "q": "NONE"}
+	return Known{"block": "5", "height": "5", "hash": hash, "account": address, "asset": "NONE", "hold": address, "member": address, "validator": address, "proposal": "1", "q": "NONE", "id": "P5-1-0"}
 }
 
 // Hostile is the index of explorertest.Hostile.
@@ -34,7 +33,7 @@ type Hostile struct {
 	DB    *store.Store
 	Chain *explorertest.Chain
 	Known Known
-	// Txs are transactions that have something in them which an enemy wrote.
+	// Txs are the transactions with hostile content.
 	Txs []crypto.Hash
 }
 
@@ -43,7 +42,7 @@ func Each(t *testing.T, test func(*testing.T, Hostile)) {
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) { test(t, HostileIn(t, d)) })
 }
 
-// HostileIn is the index of a hostile chain of 62 blocks.
+// HostileIn indexes a hostile chain of 62 blocks into d.
 func HostileIn(t testing.TB, d explorertest.Database) Hostile {
 	t.Helper()
 	chain := explorertest.Hostile(t, 41, 60)
@@ -57,7 +56,7 @@ func HostileIn(t testing.TB, d explorertest.Database) Hostile {
 	return h
 }
 
-// Indexed is the whole index of a chain.
+// Indexed indexes the whole chain into d.
 func Indexed(t testing.TB, d explorertest.Database, chain *explorertest.Chain) *query.Reader {
 	t.Helper()
 	db := d.Open(t)
@@ -65,7 +64,7 @@ func Indexed(t testing.TB, d explorertest.Database, chain *explorertest.Chain) *
 	return query.New(db, nil)
 }
 
-// Update indexes what a chain has and the database has not.
+// Update indexes the blocks that db does not have yet.
 func Update(t testing.TB, db *store.Store, chain *explorertest.Chain) {
 	t.Helper()
 	x := index.New(db, chain.Source(), index.Options{Fatal: true, Reconcile: -1})
@@ -92,6 +91,11 @@ func knownOf(t testing.TB, r *query.Reader, chain *explorertest.Chain) Known {
 		t.Fatal("the chain has no holds", err)
 	}
 	k := Known{"block": "5", "height": "5", "asset": "GOLD", "hold": holds.Items[0].Hold.String(), "account": holds.Items[0].From.String(), "proposal": "1", "q": "GOLD"}
+	payments, err := r.Payments(t.Context(), query.PaymentFilter{}, query.Page{Limit: 1})
+	if err != nil || len(payments.Items) == 0 {
+		t.Fatal("the chain has no payments", err)
+	}
+	k["id"] = payments.Items[0].ID
 	for _, m := range members {
 		if m.Name == explorertest.HostileName {
 			k["member"], k["validator"] = m.Member.String(), "0x"+hex.EncodeToString(m.ConsensusAddress)

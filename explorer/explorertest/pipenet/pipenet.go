@@ -1,7 +1,7 @@
-// Package pipenet is a network within one process, for tests of servers: a listener, and
-// clients at any address. Whoever waits on it waits in Go alone, so that a bubble of
-// testing/synctest holds server and clients, its clock is theirs, and how fast the machine
-// is makes no difference. Nothing lies between the two ends: what nobody reads is not sent.
+// Package pipenet is an in-process network for server tests, whose clients can have any IP address.
+// It blocks only on channels, so servers and clients can run in a testing/synctest bubble,
+// independently of the machine's speed. Connections are unbuffered: a write blocks until the peer
+// reads.
 package pipenet
 
 import (
@@ -18,7 +18,7 @@ type Listener struct {
 	once    sync.Once
 }
 
-// Listen makes a listener.
+// Listen returns a new listener.
 func Listen() *Listener {
 	return &Listener{dialled: make(chan net.Conn), closed: make(chan struct{})}
 }
@@ -42,7 +42,7 @@ func (l *Listener) Close() error {
 // Addr implements net.Listener.
 func (l *Listener) Addr() net.Addr { return address("192.0.2.80") }
 
-// Dial connects a client at an IP address.
+// Dial connects a client whose IP address is `from`.
 func (l *Listener) Dial(ctx context.Context, from string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
@@ -55,8 +55,8 @@ func (l *Listener) Dial(ctx context.Context, from string) (net.Conn, error) {
 	}
 }
 
-// Client asks from an IP address, each time on a connection of its own, whatever host
-// the URL names.
+// Client returns an HTTP client whose IP address is `from`. It opens a new connection for each request, and
+// ignores the URL's host.
 func (l *Listener) Client(from string) *http.Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return l.Dial(ctx, from) }
 	return &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}

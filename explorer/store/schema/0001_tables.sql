@@ -1,10 +1,10 @@
--- The explorer's tables. Both databases get this text; what in braces stands for is
--- in dialect.go, the only place where they differ.
+-- The explorer's tables, for both databases. dialect.go replaces the placeholders in braces, which
+-- are the only differences.
 --
--- position is height * 2^20 + order: order 0 is what a block did by itself (in
--- height 0 the genesis), and order i + 1 its transaction i. Positions ascend as the
--- chain does. Amounts are 16 bytes, big-endian, so that they sort as numbers and
--- lose nothing. Bytes that must sort alike in both databases are BYTEA, texts too.
+-- position is height * 2^20 + order. Order 0 is for a block's own events (genesis at height 0), and
+-- order i + 1 is for transaction i, so positions ascend in chain order. Amounts are 16 big-endian
+-- bytes, which are exact and sort numerically. Values that must sort identically in both databases
+-- are BYTEA, even if they are strings.
 
 CREATE TABLE progress (
   id           BIGINT PRIMARY KEY CHECK (id = 1),
@@ -12,7 +12,7 @@ CREATE TABLE progress (
   network_hash BYTEA  NOT NULL,
   chain_id     BIGINT NOT NULL,
   settlement   BYTEA  NOT NULL,
-  height       BIGINT NOT NULL  -- the cursor: the last block that is here, and all of it
+  height       BIGINT NOT NULL  -- the cursor: the last completely indexed block
 );
 
 CREATE TABLE blocks (
@@ -22,20 +22,20 @@ CREATE TABLE blocks (
   app_hash     BYTEA  NOT NULL,
   results_hash BYTEA  NOT NULL,
   time_ms      BIGINT NOT NULL,
-  interval_ms  BIGINT NOT NULL,  -- since the block before; 0 in blocks 0 and 1
+  interval_ms  BIGINT NOT NULL,  -- since the previous block; 0 in blocks 0 and 1
   proposer     BYTEA  NOT NULL,
   size_bytes   BIGINT NOT NULL,
   transactions BIGINT NOT NULL,
   refused      BIGINT NOT NULL,
   transfers    BIGINT NOT NULL,
-  events       BIGINT NOT NULL,  -- of its own
-  set_height   BIGINT NOT NULL,  -- the validator set that the votes are of; -1 without votes
-  votes        BYTEA  NOT NULL   -- on the block before: a byte for each of the set
+  events       BIGINT NOT NULL,  -- number of the block's own events
+  set_height   BIGINT NOT NULL,  -- identifies the validator set of votes; -1 without votes
+  votes        BYTEA  NOT NULL   -- votes on the previous block, one byte per validator
 );
 CREATE INDEX blocks_hash ON blocks (hash);
 CREATE INDEX blocks_time ON blocks (time_ms, height);
 
--- Who voted from a height on, until the next row's.
+-- Each validator set applies from its height until the next row's height.
 CREATE TABLE validator_sets (
   height     {whole} NOT NULL PRIMARY KEY,
   power      BIGINT NOT NULL,
@@ -48,14 +48,14 @@ CREATE TABLE transactions (
   body_hash   BYTEA    NOT NULL,
   sender      BYTEA    NOT NULL,
   nonce       BIGINT   NOT NULL,
-  kind        SMALLINT NOT NULL,  -- 0 where the bytes were at fault
+  kind        SMALLINT NOT NULL,  -- 0 if the bytes cannot be decoded
   envelope    SMALLINT NOT NULL,
   code        BIGINT   NOT NULL,
   valid_until BIGINT   NOT NULL,
   size_bytes  BIGINT   NOT NULL,
   events      BIGINT   NOT NULL,
   movements   BIGINT   NOT NULL,
-  first_movement BIGINT NOT NULL,  -- the first of them, among the events; -1 for none
+  first_movement BIGINT NOT NULL,  -- event index of the first movement; -1 for none
   memo        TEXT     NOT NULL,
   signers     BYTEA    NOT NULL,  -- 20 bytes each
   raw         BYTEA    NOT NULL
@@ -65,30 +65,30 @@ CREATE INDEX transactions_kind ON transactions (kind, position);
 CREATE INDEX transactions_refused ON transactions (position) WHERE code <> 0;
 CREATE INDEX transactions_code ON transactions (code, position) WHERE code <> 0;
 
--- Whom and what a position concerns: senders, accounts, members and holds.
+-- The senders, accounts, members and holds that each position involves.
 CREATE TABLE subjects (
   subject  BYTEA  NOT NULL,
   position BIGINT NOT NULL,
   PRIMARY KEY (subject, position)
 ) {clustered};
 
--- Events that are not told whole by a movement.
+-- Events that cannot be reconstructed from a movement.
 CREATE TABLE events (
   position BIGINT   NOT NULL,
-  n        BIGINT   NOT NULL,  -- among the events of its position
+  n        BIGINT   NOT NULL,  -- index among the events at this position
   type     SMALLINT NOT NULL,
   asset    BYTEA,
-  body     TEXT     NOT NULL,  -- JSON, as the native RPC has it
+  body     TEXT     NOT NULL,  -- in the JSON-RPC format
   PRIMARY KEY (position, n)
 ) {clustered};
--- Events of an asset that are no movements: those have a table of their own. The
--- types are clawback, holdCreated and holdReleased.
+-- An asset's events other than movements, which have their own table. The excluded types are
+-- clawback, holdCreated and holdReleased.
 CREATE INDEX events_asset ON events (asset, position, n) WHERE asset IS NOT NULL AND type <> 21 AND type <> 22 AND type <> 24;
 
 CREATE TABLE movements (
   position      BIGINT   NOT NULL,
   n             BIGINT   NOT NULL,
-  type          SMALLINT NOT NULL,  -- the event's
+  type          SMALLINT NOT NULL,  -- the event type
   asset         BYTEA    NOT NULL,
   payer         BYTEA,              -- NULL for an issue
   payee         BYTEA,              -- NULL for a redemption
@@ -101,8 +101,8 @@ CREATE TABLE movements (
 CREATE INDEX movements_asset ON movements (asset, position, n);
 CREATE INDEX movements_reference ON movements (reference_key, position, n) WHERE reference_key IS NOT NULL;
 
--- What a movement is to one account, and what it left: double entry. A balance at
--- any past moment is the last entry before it.
+-- Double-entry records: each movement's effect on one account, with the resulting balance. A past
+-- balance is found in the last entry before that moment.
 CREATE TABLE entries (
   account   BYTEA    NOT NULL,
   asset     BYTEA    NOT NULL,
@@ -110,19 +110,19 @@ CREATE TABLE entries (
   n         BIGINT   NOT NULL,
   side      SMALLINT NOT NULL,
   amount    BYTEA    NOT NULL,
-  available BYTEA    NOT NULL,  -- after it
+  available BYTEA    NOT NULL,  -- after the movement
   held      BYTEA    NOT NULL,
   PRIMARY KEY (account, asset, position, n, side)
 ) {clustered};
 
--- What is now; a balance that was ever there stays, with nothing.
+-- Current balances. A row remains when its balance returns to zero.
 CREATE TABLE balances (
   account   BYTEA  NOT NULL,
   asset     BYTEA  NOT NULL,
   available BYTEA  NOT NULL,
   held      BYTEA  NOT NULL,
   total     BYTEA  NOT NULL,
-  position  BIGINT NOT NULL,  -- of the last change
+  position  BIGINT NOT NULL,  -- the last change
   PRIMARY KEY (account, asset)
 ) {clustered};
 CREATE INDEX balances_asset ON balances (asset, total, account);
@@ -131,12 +131,12 @@ CREATE TABLE supplies (
   asset    BYTEA  NOT NULL,
   position BIGINT NOT NULL,
   n        BIGINT NOT NULL,
-  supply   BYTEA  NOT NULL,  -- after it
+  supply   BYTEA  NOT NULL,  -- after the movement
   PRIMARY KEY (asset, position, n)
 ) {clustered};
 
--- Every record as it was after each block that changed it: the past of accounts,
--- assets, holders, holds, members, proposals and parameters, and the way back.
+-- Every record after each block that changed it. This is the history of accounts, assets, holders,
+-- holds, members, proposals and parameters, and is also used for rollback.
 CREATE TABLE versions (
   kind   SMALLINT NOT NULL,
   key    BYTEA    NOT NULL,
@@ -146,7 +146,7 @@ CREATE TABLE versions (
 ) {clustered};
 CREATE INDEX versions_height ON versions (height);
 
--- The newest versions, by what is asked for.
+-- The newest versions, with columns for filtering.
 CREATE TABLE accounts (
   account BYTEA    NOT NULL PRIMARY KEY,
   created BIGINT   NOT NULL,
@@ -225,7 +225,7 @@ CREATE TABLE counts (
 );
 
 CREATE TABLE statistics (
-  seconds         BIGINT NOT NULL,  -- of the period: 60, 3600 or 86400
+  seconds         BIGINT NOT NULL,  -- the period's length: 60, 3600 or 86400
   start           BIGINT NOT NULL,
   blocks          BIGINT NOT NULL,
   transactions    BIGINT NOT NULL,
@@ -238,7 +238,7 @@ CREATE TABLE statistics (
   PRIMARY KEY (seconds, start)
 );
 
--- Threes of characters of symbols and names, for search that forgives.
+-- Trigrams of symbols and names, for fuzzy search.
 CREATE TABLE trigrams (
   trigram BYTEA    NOT NULL,
   kind    SMALLINT NOT NULL,
@@ -248,14 +248,14 @@ CREATE TABLE trigrams (
 
 {memos};
 
--- The words of what proposals do: names, references and resolutions.
+-- The words in proposals' actions: names, references and resolutions.
 CREATE TABLE proposal_words (
   word     BYTEA  NOT NULL,
   proposal BIGINT NOT NULL,
   PRIMARY KEY (word, proposal)
 ) {clustered};
 
--- The comparisons with the node's state. These alone are not made from blocks.
+-- Comparisons with the node's state. These are the only tables not derived from blocks.
 CREATE TABLE reconciliation (
   id          BIGINT PRIMARY KEY CHECK (id = 1),
   height      BIGINT NOT NULL,
@@ -269,9 +269,9 @@ CREATE TABLE differences (
   time     BIGINT NOT NULL,
   height   BIGINT NOT NULL,
   subject  TEXT   NOT NULL,
-  key      BYTEA  NOT NULL,  -- of the state
+  key      BYTEA  NOT NULL,  -- the state key
   indexed  TEXT   NOT NULL,
   proven   TEXT   NOT NULL,
-  resolved BIGINT NOT NULL   -- 1 once a later comparison found none
+  resolved BIGINT NOT NULL   -- 1 once the values match in a later comparison
 );
 CREATE INDEX differences_open ON differences (key) WHERE resolved = 0;

@@ -1,2 +1,2 @@
--- Movements are found by their amount, in the smallest unit of their asset.
+-- Supports searching movements by amount, in the asset's smallest unit.
 CREATE INDEX IF NOT EXISTS movements_amount ON movements (amount, position, n);

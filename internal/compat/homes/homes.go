@@ -21,49 +21,48 @@ import (
 // File is the fixture's name in a release's test data.
 const File = "homes.tar.zst"
 
-// The contents of a fixture, all from one validator. Release 0.1.0 has only the first two.
+// The contents of a fixture, all from one validator. The fixture of 0.1.0 has only Stopped and Killed.
 const (
-	Stopped    = "stopped"     // its home after a clean shutdown
+	Stopped    = "stopped"     // the validator's home after a clean shutdown
 	Killed     = "killed"      // its home one payment later, after kill -9
-	Backup     = "backup"      // taken while it ran, at the height of Stopped
+	Backup     = "backup"      // taken while the validator ran, at the height of Stopped
 	Archive    = "archive"     // its blocks below the height of Stopped
 	Snapshot   = "snapshot"    // a file exported a few blocks before that height
 	Signer     = "signer"      // the remote signer that its key was moved to at the end
 	SignerNode = "signer-node" // its home after it used that signer
 )
 
-// recordingFile is where the Recording is in the archive.
+// recordingFile is the name of the Recording in the archive.
 const recordingFile = "recording.json"
 
-// Recording is what the released program said and what is needed to ask again.
+// Recording holds a release's responses, and the data needed to repeat the requests.
 type Recording struct {
-	// APIKey lets call everything, and Passphrase opens all key files.
+	// APIKey has all scopes, and Passphrase decrypts all key files.
 	APIKey, Passphrase string
 	// Height is the newest block in Stopped.
 	Height uint64
 	// Admins are the members' admin accounts, by name.
 	Admins map[string]string
-	// Hold is open in Stopped, and its payee is "bob" of package ledgertest.
+	// Hold identifies a hold that is open in the Stopped home. Its payee is ledgertest's "bob".
 	Hold string
-	// Proposal is open in Stopped, and the yes of Bank A would pass it.
+	// Proposal identifies a proposal that is open in the Stopped home. A yes vote by Bank A would pass it.
 	Proposal uint64
 	// Questions are in the order in which they were asked.
 	Questions []Question
 }
 
-// Question is a call and what the released program answered.
+// Question is a request and the release's response.
 type Question struct {
-	// Method and Params are a call of the JSON-RPC; where there is no method, Path is a
-	// page of the explorer's REST API.
+	// Method and Params are a JSON-RPC call. If Method is empty, Path is a path in the REST API.
 	Method string          `json:",omitempty"`
 	Params json.RawMessage `json:",omitempty"`
 	Path   string          `json:",omitempty"`
-	// Newest says that the answer is about the newest state, and so changes with it.
+	// Newest is true if the response depends on the latest state.
 	Newest bool `json:",omitempty"`
 	Answer json.RawMessage
 }
 
-// Name says what is asked.
+// Name describes the request.
 func (q Question) Name() string {
 	if q.Method == "" {
 		return q.Path
@@ -75,12 +74,10 @@ func (q Question) Name() string {
 	return q.Method + params.String()
 }
 
-// window is how far back the archive refers to what it has already: the directories
-// have nearly the same contents.
+// window is the compression window. It is large because the directories are nearly identical.
 const window = 128 << 20
 
-// Unpack writes the archive's directories into dir, which exists, and returns the
-// recording.
+// Unpack extracts an archive into the existing directory dir, and returns its recording.
 func Unpack(archive, dir string) (*Recording, error) {
 	file, err := os.Open(archive)
 	if err != nil {
@@ -101,7 +98,7 @@ func Unpack(archive, dir string) (*Recording, error) {
 			return nil, fmt.Errorf("%s: %w", archive, err)
 		}
 		if !filepath.IsLocal(header.Name) {
-			return nil, fmt.Errorf("%s: the name %q leads out of it", archive, header.Name)
+			return nil, fmt.Errorf("%s: the path %q is outside the archive", archive, header.Name)
 		}
 		if err := unpackFile(filepath.Join(dir, header.Name), r); err != nil {
 			return nil, err
@@ -130,8 +127,7 @@ func unpackFile(name string, from io.Reader) error {
 	return file.Close()
 }
 
-// Pack makes an archive of dir's files and a recording. The same contents give the
-// same bytes.
+// Pack archives the files in dir with a recording. Its output is deterministic.
 func Pack(archive, dir string, recording *Recording) error {
 	data, err := json.MarshalIndent(recording, "", " ")
 	if err != nil {

@@ -42,7 +42,7 @@ func run(r released.Release) error {
 	if err := errors.Join(r.Extract(source), os.MkdirAll(r.Testdata(""), 0o755)); err != nil {
 		return err
 	}
-	program, err := r.Build(source)
+	program, err := r.Build(source, source)
 	if err != nil {
 		return err
 	}
@@ -67,10 +67,10 @@ func (m *maker) recordData() (err error) {
 
 	m.found()
 	m.start()
-	m.happen()
+	m.exercise()
 	m.exportSnapshot()
-	m.settleDown()
-	m.papers(m.release.Testdata("homes"))
+	m.waitIdle()
+	m.writeFiles(m.release.Testdata("homes"))
 	recording := m.record()
 	m.tally("backup", "--home", m.home(), m.output(homes.Backup))
 	m.tally("archive", "create", "--home", m.home(), m.output(homes.Archive))
@@ -79,7 +79,7 @@ func (m *maker) recordData() (err error) {
 
 	m.start()
 	m.pay("before the kill")
-	m.settleDown()
+	m.waitIdle()
 	m.stop(os.Kill)
 	m.saveHome(homes.Killed)
 

@@ -36,25 +36,25 @@ func local(offset int) string { return fmt.Sprintf("127.0.0.1:%d", *basePort+off
 
 const passphrase = "only for tests"
 
-// banks are the members. The first alone runs a node, and its validator.
+// banks are the members. Only the first runs a node.
 var banks = []string{"Bank A", "Bank B", "Bank C", "Bank D"}
 
-// maker is the network being made, and those who act there.
+// maker drives the network that is being recorded.
 type maker struct {
 	release      released.Release
 	program, dir string
 	nodeID       string
-	node         *exec.Cmd // nil while none runs
+	node         *exec.Cmd // nil if the node is stopped
 	apiKey       string
 	keys         map[string]*crypto.PrivateKey // by name
-	nonces       map[string]uint64             // the next
+	nonces       map[string]uint64             // the next nonce, by name
 	assets       map[string]string             // address by symbol
 	sent         []string                      // hashes of all transactions
 	holds        []string
 	hold         string // open at the end
 	proposal     uint64 // open at the end
 
-	told atomic.Pointer[delivery] // the last to the webhook
+	delivered atomic.Pointer[delivery] // the latest webhook delivery
 }
 
 func newMaker(r released.Release, program, dir string) *maker {
@@ -96,8 +96,7 @@ func (m *maker) write(name, text string) {
 	must(os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o600))
 }
 
-// found makes the four banks' homes and the genesis document, and configures the one
-// that runs.
+// found creates the four banks' homes and the genesis document, and configures Bank A's node.
 func (m *maker) found() {
 	create := []string{"genesis", "create", "--network-id", m.networkID(), "--settlement", "EUR:2:Euro:Bank A", "--file", "start.json"}
 	for i, bank := range banks {
@@ -133,19 +132,19 @@ func (m *maker) found() {
 		"p2p.peers": `[]`, "p2p.listen": `"` + local(p2pPort) + `"`, "rpc.listen": `"` + local(rpcPort) + `"`, "rpc.keys_file": `"apikeys.toml"`,
 		"metrics.listen": `"` + local(metricsPort) + `"`, "explorer.listen": `"` + local(explorerPort) + `"`,
 		"webhooks.file":                `"webhooks.toml"`,
-		"consensus.heartbeat_interval": `"1h"`, // no block that nobody asked for
+		"consensus.heartbeat_interval": `"1h"`, // avoids heartbeat blocks
 		"state.cache_bytes":            `16777216`,
 	})
 }
 
-// admin is the address of a home's admin key.
+// admin returns the address of a home's admin key.
 func (m *maker) admin(home string) string {
 	files, err := filepath.Glob(filepath.Join(m.dir, home, "keys", "UTC--*"))
 	must(err)
 	return "0x" + files[0][len(files[0])-40:]
 }
 
-// configure changes settings in the node's config.toml, as an editor does.
+// configure edits settings in the node's config.toml.
 func (m *maker) configure(settings map[string]string) {
 	file := filepath.Join(m.home(), "config.toml")
 	data, err := os.ReadFile(file)
@@ -170,7 +169,7 @@ func (m *maker) configure(settings map[string]string) {
 	must(os.WriteFile(file, []byte(strings.Join(out, "\n")), 0o600))
 }
 
-// start starts the node and waits until it answers.
+// start starts the node and waits until it is ready.
 func (m *maker) start() {
 	log, err := os.OpenFile(filepath.Join(m.dir, "node.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(err)
@@ -184,7 +183,7 @@ func (m *maker) start() {
 	})
 }
 
-// stop ends the node, if it runs.
+// stop signals the node, if it is running, and waits for it to exit.
 func (m *maker) stop(how os.Signal) {
 	if m.node != nil {
 		must(m.node.Process.Signal(how))
@@ -193,7 +192,7 @@ func (m *maker) stop(how os.Signal) {
 	}
 }
 
-// call calls a method, which must work, and decodes the result.
+// call calls a method and decodes the result. It panics on an error.
 func (m *maker) call(into any, method string, params ...any) {
 	result, err := m.try(method, params...)
 	must(err)

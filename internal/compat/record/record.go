@@ -14,39 +14,38 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/homes"
 )
 
-// delivery is what the webhook's server needs of one.
+// delivery is the part of a webhook request that the recording needs.
 type delivery struct {
 	Cursor  map[string]any
 	Notices []struct{ Receipt *struct{ Hash string } }
 }
 
-// receive is the server that the webhook posts to.
+// receive runs the webhook's HTTP server.
 func (m *maker) receive() {
 	must(http.ListenAndServe(local(webhookPort), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		d := new(delivery)
 		if json.NewDecoder(r.Body).Decode(d) == nil {
-			m.told.Store(d)
+			m.delivered.Store(d)
 		}
 	})))
 }
 
-// toldAll reports whether the webhook has the last transaction, and its cursor is on
-// the disk.
-func (m *maker) toldAll() bool {
-	told := m.told.Load()
-	if told == nil || len(told.Notices) == 0 {
+// deliveredAll reports whether the last transaction was delivered and the webhook's cursor is saved.
+func (m *maker) deliveredAll() bool {
+	delivered := m.delivered.Load()
+	if delivered == nil || len(delivered.Notices) == 0 {
 		return false
 	}
-	last := told.Notices[len(told.Notices)-1].Receipt
+	last := delivered.Notices[len(delivered.Notices)-1].Receipt
 	var stored struct{ Cursor map[string]any }
 	data, err := os.ReadFile(filepath.Join(m.home(), "data/webhooks/erp.json"))
-	return err == nil && json.Unmarshal(data, &stored) == nil && reflect.DeepEqual(stored.Cursor, told.Cursor) &&
+	return err == nil && json.Unmarshal(data, &stored) == nil && reflect.DeepEqual(stored.Cursor, delivered.Cursor) &&
 		last != nil && last.Hash == m.sent[len(m.sent)-1]
 }
 
-// papers writes the files that commands read: a card, a genesis document, encrypted
-// keys, a transaction that two have signed, and receipt proofs.
-func (m *maker) papers(dir string) {
+// writeFiles writes the files that commands read: a card, a genesis document, encrypted keys, a
+// transaction with two signatures, and receipt proofs.
+func (m *maker) writeFiles(dir string) {
 	must(os.RemoveAll(dir))
 	must(os.MkdirAll(dir, 0o755))
 	for name, file := range map[string]string{"card.json": "bank-b.json", "genesis.json": "genesis.json"} {
@@ -64,7 +63,7 @@ func (m *maker) papers(dir string) {
 	m.tally("tx", "sign", "tx.json", "--keys", "people", "--from", m.address("alice"), "--yes")
 	m.tally("tx", "sign", "tx.json", "--keys", "people", "--from", m.address("bob"), "--scheme", "1", "--yes")
 	m.tally("receipt", "proof", m.sent[0], "--rpc", "http://"+local(rpcPort), "--out", "receipt.json")
-	// The last transaction follows two validator set changes, which the proof must link.
+	// The last transaction follows two validator set changes, so its proof must include both.
 	m.tally("receipt", "proof", m.sent[len(m.sent)-1], "--full", "--rpc", "http://"+local(rpcPort), "--out", "full-receipt.json")
 	for _, name := range []string{"tx.json", "receipt.json", "full-receipt.json"} {
 		data, err := os.ReadFile(filepath.Join(m.dir, name))
@@ -74,8 +73,7 @@ func (m *maker) papers(dir string) {
 	must(os.CopyFS(filepath.Join(dir, "keys"), os.DirFS(filepath.Join(m.dir, "people"))))
 }
 
-// get returns a page of the explorer, after a pause where it says that it was asked too
-// much.
+// get returns an explorer response. It retries if it is rate limited.
 func get(path string) ([]byte, error) {
 	response, err := http.Get("http://" + local(explorerPort) + path)
 	if err != nil {
@@ -93,7 +91,7 @@ func get(path string) ([]byte, error) {
 	return data, err
 }
 
-// recorder asks, and keeps questions and answers.
+// recorder sends requests and records their responses.
 type recorder struct {
 	*maker
 	out *homes.Recording
@@ -105,7 +103,7 @@ func (r recorder) ask(newest bool, method string, params ...any) {
 	}
 	answer, err := r.try(method, params...)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "left out:", err)
+		fmt.Fprintln(os.Stderr, "skipped:", err)
 		return
 	}
 	asked, err := json.Marshal(params)
@@ -117,18 +115,18 @@ func (r recorder) read(newest bool, format string, parts ...any) {
 	path := "/api/v1" + fmt.Sprintf(format, parts...)
 	answer, err := get(path)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "left out:", err)
+		fmt.Fprintln(os.Stderr, "skipped:", err)
 		return
 	}
 	r.out.Questions = append(r.out.Questions, homes.Question{Path: path, Newest: newest, Answer: answer})
 }
 
-// few is how many things have one whose own pages are asked for: lists have all, and the
-// explorer answers 200 requests at once of one reader.
-const few = 12
+// sampleEvery selects the blocks and transactions whose detail pages are recorded. The explorer limits a client
+// to bursts of 200 requests, so only a sample is recorded. The list pages still cover every block and
+// transaction.
+const sampleEvery = 12
 
-// record asks about everything. What depends on the clock is left out: ledger_status
-// but for its height, /status, and what a page says of its own age.
+// record queries all APIs. It omits responses that depend on the clock, such as ledger_status and /status.
 func (m *maker) record() *homes.Recording {
 	var newest struct{ Height uint64 }
 	m.call(&newest, "ledger_getBlock", "latest")
@@ -156,7 +154,7 @@ func (r recorder) blocks() {
 		if h > 0 {
 			r.ask(false, "ledger_getBlock", h)
 		}
-		if h%few == 1 && h < r.out.Height { // the newest is told to be that
+		if h%sampleEvery == 1 && h < r.out.Height { // the latest block's response changes once it has a child
 			r.ask(false, "ledger_getSignedBlock", h)
 			r.read(false, "/blocks/%d", h)
 			r.read(false, "/blocks/%d/events", h)
@@ -170,7 +168,7 @@ func (r recorder) transactions() {
 		for _, method := range []string{"ledger_getReceipt", "ledger_getTransaction", "eth_getTransactionReceipt", "eth_getTransactionByHash"} {
 			r.ask(false, method, hash)
 		}
-		if i%few == 0 {
+		if i%sampleEvery == 0 {
 			r.ask(false, "ledger_getReceiptProof", hash)
 			r.ask(false, "ledger_getFullReceiptProof", hash)
 			r.read(false, "/transactions/%s", hash)
@@ -185,7 +183,7 @@ func (r recorder) transactions() {
 	}
 }
 
-// past asks for accounts after old blocks. A node keeps the states of 128.
+// past queries accounts at earlier heights. A node retains the last 128 states.
 func (r recorder) past() {
 	for name := range r.keys {
 		for h := r.out.Height - min(r.out.Height, 100); h <= r.out.Height; h += 9 {

@@ -8,16 +8,21 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // output returns a path in the directory that is packed at the end.
 func (m *maker) output(name string) string { return filepath.Join(m.dir, "output", name) }
 
 // saveHome copies the node's home to the output directory.
-func (m *maker) saveHome(name string) { must(os.CopyFS(m.output(name), os.DirFS(m.home()))) }
+func (m *maker) saveHome(name string) {
+	_ = os.Remove(control.SocketFile(nodehome.Dir(m.home()).DataDir())) // left by a killed node; os.CopyFS rejects it
+	must(os.CopyFS(m.output(name), os.DirFS(m.home())))
+}
 
-// exportSnapshot takes a snapshot and exports it. A snapshot is complete only when later
-// blocks prove it, so payments continue until then.
+// exportSnapshot takes a snapshot and exports it. A snapshot is complete only once later blocks confirm its
+// state root, so exportSnapshot sends payments to produce those blocks.
 func (m *maker) exportSnapshot() {
 	create := m.command("snapshot", "create", "--home", m.home())
 	create.Stderr = os.Stderr
@@ -37,8 +42,8 @@ func (m *maker) exportSnapshot() {
 	}
 }
 
-// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits a
-// payment with it, and stops both processes.
+// useRemoteSigner moves the stopped node's consensus key to a remote signer, commits a payment using that
+// signer, and stops both processes.
 func (m *maker) useRemoteSigner() {
 	home := m.output(homes.Signer)
 	var ids struct{ Invitation, SignerID, ConsensusKey string }
@@ -55,7 +60,7 @@ func (m *maker) useRemoteSigner() {
 	defer signer.Process.Kill()
 	m.start()
 	m.pay("with a remote signer")
-	m.settleDown()
+	m.waitIdle()
 	m.stop(os.Interrupt)
 	must(signer.Process.Signal(os.Interrupt))
 	must(signer.Wait())

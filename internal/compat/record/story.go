@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,12 +17,12 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// people have the keys that anybody can compute.
+// people lists the names of the customer accounts, which have well-known test keys.
 var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina"}
 
 type object = map[string]any
 
-// receipt is what the story needs of a receipt.
+// receipt holds the receipt fields that the scenario uses.
 type receipt struct {
 	Hash, Message string
 	Code          uint32
@@ -34,12 +35,13 @@ type receipt struct {
 
 func (m *maker) address(name string) string { return m.keys[name].Address().String() }
 
-// far is as late as a hold may expire, and soon is when one has that nobody waits for.
+// far returns a hold expiry a year ahead, close to the limit. soon returns an expiry that is reached during the
+// recording.
 func far() int64  { return time.Now().Add(365 * 24 * time.Hour).Unix() }
 func soon() int64 { return time.Now().Add(20 * time.Second).Unix() }
 
-// send sends an operation, signed by the sender and then by others, and returns what
-// became of it, which must be that it was applied.
+// send submits an operation, signed by the sender and others, and returns its receipt. It panics unless
+// the operation is applied.
 func (m *maker) send(sender, operation string, payload any, others ...string) receipt {
 	var hash string
 	m.call(&hash, "ledger_sendTransaction", m.sign(sender, operation, payload, others...))
@@ -50,8 +52,9 @@ func (m *maker) send(sender, operation string, payload any, others ...string) re
 	return r
 }
 
-// compete sends the same operation several times at once, of which the ledger can apply
-// one, until a block has refused another: a node that knows of the first takes no second.
+// compete produces a failed transaction with the given code by submitting conflicting copies of an operation.
+// The copies are sent concurrently, because the node would reject a late copy instead of including it in a
+// block.
 func (m *maker) compete(code uint32, sender, operation string, payload func() any) {
 	for range 50 {
 		var group sync.WaitGroup
@@ -74,10 +77,10 @@ func (m *maker) compete(code uint32, sender, operation string, payload func() an
 			return
 		}
 	}
-	panic(fmt.Errorf("no block has refused a %s with code %d", operation, code))
+	panic(fmt.Errorf("no %s failed in a block with code %d", operation, code))
 }
 
-// sign makes a signed transaction, as ledger_sendTransaction takes it.
+// sign returns a signed transaction in the form that ledger_sendTransaction accepts.
 func (m *maker) sign(sender, operation string, payload any, others ...string) object {
 	tx := object{"sender": m.address(sender), "nonce": m.nonces[sender], operation: payload}
 	if len(others) > 0 {
@@ -104,7 +107,7 @@ func (m *maker) sign(sender, operation string, payload any, others ...string) ob
 	return object{"tx": tx, "signatures": signatures}
 }
 
-// only, as the first of the others, says that the sender's own key does not sign.
+// only is a marker. Pass it as the first name in `others` to omit the sender's own signature.
 const only = "only"
 
 func (m *maker) wait(hash string) receipt {
@@ -119,8 +122,8 @@ func (m *maker) wait(hash string) receipt {
 	return r
 }
 
-// ethereum sends a wallet's transaction: of the settlement asset plain value, of any
-// other a token call.
+// ethereum sends an Ethereum transaction: a value transfer for the settlement asset, and an ERC-20 call
+// for any other.
 func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amount uint64) {
 	var status struct {
 		ChainID         uint64
@@ -136,7 +139,7 @@ func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amoun
 	var hash string
 	m.call(&hash, "eth_sendRawTransaction", "0x"+hex.EncodeToString(ledgertest.EthereumRaw(network, m.keys[from], inner)))
 	if r := m.wait(hash); r.Code != 0 {
-		panic(fmt.Errorf("transaction of a wallet: %s", r.Message))
+		panic(fmt.Errorf("the Ethereum transaction failed: %s", r.Message))
 	}
 }
 
@@ -151,7 +154,7 @@ func (m *maker) pay(reference string) receipt {
 	return m.send("alice", "transfer", legs(m.leg("alice", "bob", "EUR", 1, reference)))
 }
 
-// newHold makes a hold of alice's euros for bob, and returns its ID.
+// newHold creates a hold on alice's euros for bob, and returns its ID.
 func (m *maker) newHold(amount uint64, expiry int64, arbiter string) string {
 	hold := m.leg("alice", "bob", "EUR", amount, "order 7")
 	hold["expiry"] = expiry
@@ -162,7 +165,7 @@ func (m *maker) newHold(amount uint64, expiry int64, arbiter string) string {
 	return m.holds[len(m.holds)-1]
 }
 
-// create makes an asset.
+// create creates an asset.
 func (m *maker) create(issuer, symbol, name string, flags int) {
 	for _, event := range m.send(issuer, "createAsset", object{"symbol": symbol, "name": name, "decimals": 3, "cap": "1000000000", "flags": flags}).Events {
 		if event.Type == "assetCreated" {
@@ -171,7 +174,7 @@ func (m *maker) create(issuer, symbol, name string, flags int) {
 	}
 }
 
-// propose puts actions before the members, and returns the proposal's number.
+// propose submits a proposal and returns its number.
 func (m *maker) propose(bank string, votingPeriod, delay int, actions ...object) uint64 {
 	r := m.send(bank, "propose", object{"actions": actions, "votingPeriod": votingPeriod, "delay": delay})
 	for _, event := range r.Events {
@@ -190,9 +193,8 @@ func (m *maker) vote(proposal uint64, choice int, banks ...string) {
 	}
 }
 
-// happen lets every kind of operation happen, in all envelopes, and leaves a hold and
-// proposals open.
-func (m *maker) happen() {
+// exercise performs every kind of operation, in every envelope. It leaves a hold and some proposals open.
+func (m *maker) exercise() {
 	var settlement struct{ Asset string }
 	m.call(&settlement, "ledger_getAsset", "EUR")
 	m.assets["EUR"] = settlement.Asset
@@ -202,18 +204,18 @@ func (m *maker) happen() {
 	expires := m.propose("Bank D", 60, 0, resolution("Nobody votes on this."))
 	expired := time.Now().Add(65 * time.Second)
 
-	m.newKey()
+	m.rotateKey()
 	m.accounts()
 	m.assetsAndHolders()
 	m.payments()
 	m.upgrade()
 	m.holdsAndSettlements()
-	m.council(resolution)
+	m.governance(resolution)
 
 	for time.Now().Before(expired) {
 		time.Sleep(time.Second)
 	}
-	for range 2 { // a block's time is that of the votes on the block before
+	for range 2 { // block time lags by one block
 		m.pay("")
 	}
 	var end struct{ Status string }
@@ -222,8 +224,8 @@ func (m *maker) happen() {
 	}
 }
 
-// newKey gives the validator another consensus key, as docs/KEYS.md tells.
-func (m *maker) newKey() {
+// rotateKey rotates the validator's consensus key, following docs/KEYS.md.
+func (m *maker) rotateKey() {
 	m.tally("init", "--home", "next", "--moniker", "next")
 	next, err := os.ReadFile(filepath.Join(m.dir, "next/keys/priv_validator_key.json"))
 	must(err)
@@ -263,18 +265,12 @@ func (m *maker) accounts() {
 	m.send("carol", "transfer", legs(m.leg("carol", "dave", "EUR", 51, "two others")), only, "alice", "erin")
 }
 
-// sorted are keys of the weight 1 in the order that setKeys wants.
+// sorted returns keys with weight 1, in the order that setKeys requires.
 func (m *maker) sorted(names ...string) []object {
-	keys := make([]object, 0, len(names))
-	for len(names) > 0 {
-		least := 0
-		for i, name := range names {
-			if m.keys[name].Address().Compare(m.keys[names[least]].Address()) < 0 {
-				least = i
-			}
-		}
-		keys = append(keys, object{"address": m.address(names[least]), "weight": 1})
-		names = append(names[:least:least], names[least+1:]...)
+	slices.SortFunc(names, func(a, b string) int { return m.keys[a].Address().Compare(m.keys[b].Address()) })
+	var keys []object
+	for _, name := range names {
+		keys = append(keys, object{"address": m.address(name), "weight": 1})
 	}
 	return keys
 }
@@ -346,9 +342,9 @@ func (m *maker) holdsAndSettlements() {
 	}, "alice")
 }
 
-// council lets proposals end in all ways, with each kind of action, and leaves one open
-// and one waiting.
-func (m *maker) council(resolution func(string) object) {
+// governance produces every proposal outcome and every kind of action. It leaves one proposal open and one
+// waiting for its delay.
+func (m *maker) governance(resolution func(string) object) {
 	const long = 90 * 24 * 3600
 	gina, alone := m.address("gina"), m.address("erin")
 	m.send("Bank B", "setNodes", object{"nodeIds": []string{"0101010101010101010101010101010101010101", "0202020202020202020202020202020202020202"}})
@@ -383,10 +379,9 @@ func (m *maker) council(resolution func(string) object) {
 	m.vote(m.proposal, yes, "Bank C")
 }
 
-// settleDown waits until no block will come that nobody asks for, and everything that
-// follows blocks has the newest.
-func (m *maker) settleDown() {
-	until("nothing happens any more", func() bool {
+// waitIdle waits until the chain is idle, and the explorer and the webhook have caught up.
+func (m *maker) waitIdle() {
+	until("the chain is idle", func() bool {
 		var newest struct {
 			Height       uint64
 			Transactions []string
@@ -396,7 +391,7 @@ func (m *maker) settleDown() {
 		if page, err := get("/api/v1/status"); err == nil {
 			must(json.Unmarshal(page, &explorer))
 		}
-		return len(newest.Transactions) == 0 && explorer.Height == newest.Height && m.toldAll()
+		return len(newest.Transactions) == 0 && explorer.Height == newest.Height && m.deliveredAll()
 	})
 }
 
@@ -408,5 +403,5 @@ func until(what string, condition func() bool) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	panic("waited in vain: " + what)
+	panic("timed out waiting until " + what)
 }

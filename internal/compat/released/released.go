@@ -4,7 +4,9 @@ package released
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,8 +32,8 @@ var All = []Release{
 // Latest returns the newest release.
 func Latest() Release { return All[len(All)-1] }
 
-// Testdata returns the absolute path of a file recorded from the release, or of their
-// directory if name is empty.
+// Testdata returns the absolute path of a file recorded from the release. If name is empty, it returns the
+// directory of those files.
 func (r Release) Testdata(name string) string {
 	_, file, _, _ := runtime.Caller(0)
 	return filepath.Join(filepath.Dir(file), "..", "testdata", r.Commit[:7], name)
@@ -57,15 +59,37 @@ func (r Release) Extract(dir string) error {
 	return err
 }
 
-// Build compiles tally from the source tree that Extract wrote to dir, and returns the
-// binary's path. The binary reports the release's name as its version.
-func (r Release) Build(dir string) (program string, err error) {
+// CachedSource returns a source tree of the release in the user's cache directory, and extracts it if necessary.
+// Go's build cache is keyed by directory, so a tree at a temporary path would be recompiled by every run.
+func (r Release) CachedSource() (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	dir := filepath.Join(cache, "tallystick-releases", r.Commit)
+	if _, err := os.Stat(dir); err == nil {
+		return dir, nil
+	}
+	partial := fmt.Sprintf("%s.%d", dir, os.Getpid())
+	defer os.RemoveAll(partial)
+	if err := r.Extract(partial); err != nil {
+		return "", err
+	}
+	if err := os.Rename(partial, dir); err != nil && !errors.Is(err, fs.ErrExist) { // another run may have created dir
+		return "", err
+	}
+	return dir, nil
+}
+
+// Build compiles tally from an extracted source tree into dir, and returns the binary's path. The binary
+// reports the release's name as its version.
+func (r Release) Build(source, dir string) (program string, err error) {
 	program = filepath.Join(dir, "tally-"+r.Name)
-	_, err = run(dir, "go", "build", "-buildvcs=false", "-ldflags", "-s -X main.version="+r.Name, "-o", program, "./cmd/tally")
+	_, err = run(source, "go", "build", "-buildvcs=false", "-ldflags", "-s -X main.version="+r.Name, "-o", program, "./cmd/tally")
 	return program, err
 }
 
-// run runs a command in a directory, and returns what it prints.
+// run runs a command in a directory, and returns its standard output.
 func run(dir string, command ...string) (string, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Dir = dir

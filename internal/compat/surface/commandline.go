@@ -14,37 +14,36 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
-// CommandLine is what a program offers to people and scripts.
+// CommandLine describes a program's command-line interface.
 type CommandLine struct {
 	Commands  map[string]Command `json:"commands"`  // by path, such as "tally tx sign"
 	ExitCodes map[int]string     `json:"exitCodes"` // with their names in JSON
-	Variables []string           `json:"variables"` // of the environment, besides those of settings
+	Variables []string           `json:"variables"` // environment variables other than settings
 }
 
 // Command is a command of a CommandLine.
 type Command struct {
 	Aliases []string `json:"aliases,omitempty"`
-	Runs    bool     `json:"runs"` // by itself
-	// Arguments are the numbers of arguments that it takes, up to mostArguments.
+	Runs    bool     `json:"runs"` // false if it only groups subcommands
+	// Arguments lists the accepted argument counts, up to maxArguments.
 	Arguments []int           `json:"arguments"`
 	Flags     map[string]Flag `json:"flags"`
 }
 
-// mostArguments is more than any command has that does not take any number.
-const mostArguments = 8
+// maxArguments exceeds the argument count of every command that is not variadic.
+const maxArguments = 8
 
 // Flag is a flag of a Command.
 type Flag struct {
 	Type      string `json:"type"`
 	Shorthand string `json:"shorthand,omitempty"`
 	Default   string `json:"default"`
-	Alone     string `json:"alone,omitempty"` // its value where it is given without one
-	// Rules are cobra's annotations: by the rule's name, the flags that it is about.
+	Alone     string `json:"alone,omitempty"` // the value if the flag is given without one
+	// Rules are cobra's annotations, which map a rule's name to the flags that it constrains.
 	Rules map[string][]string `json:"rules,omitempty"`
 }
 
-// DescribeCommands lists what a root command offers. Defaults that depend on the
-// user's directory are those of /home/user.
+// DescribeCommands describes a root command. It sets HOME to /home/user, so that defaults are stable.
 func DescribeCommands(t testing.TB, newRoot func() *cobra.Command, exitCodes map[int]string, variables ...string) CommandLine {
 	t.Setenv("HOME", "/home/user")
 	for _, name := range variables {
@@ -61,7 +60,7 @@ func DescribeCommands(t testing.TB, newRoot func() *cobra.Command, exitCodes map
 func (l *CommandLine) add(c *cobra.Command) {
 	c.InitDefaultHelpFlag()
 	d := Command{Aliases: c.Aliases, Runs: c.Runnable(), Flags: map[string]Flag{}}
-	for n := range mostArguments + 1 {
+	for n := range maxArguments + 1 {
 		if c.ValidateArgs(slices.Repeat([]string{"x"}, n)) == nil {
 			d.Arguments = append(d.Arguments, n)
 		}
@@ -92,21 +91,21 @@ func CheckCommands(t testing.TB, now CommandLine) {
 func compareCommands(old, now CommandLine) []string {
 	var changes []string
 	for _, path := range slices.Sorted(maps.Keys(old.Commands)) {
-		is, there := now.Commands[path]
-		if !there {
-			changes = append(changes, path+": the command is gone")
+		is, exists := now.Commands[path]
+		if !exists {
+			changes = append(changes, path+": the command was removed")
 			continue
 		}
 		changes = append(changes, old.Commands[path].compare(path, is)...)
 	}
 	for _, code := range slices.Sorted(maps.Keys(old.ExitCodes)) {
 		if was, is := old.ExitCodes[code], now.ExitCodes[code]; was != is {
-			changes = append(changes, fmt.Sprintf("exit code %d meant %s, and means %q", code, was, is))
+			changes = append(changes, fmt.Sprintf("exit code %d changed from %s to %q", code, was, is))
 		}
 	}
 	for _, name := range old.Variables {
 		if !slices.Contains(now.Variables, name) {
-			changes = append(changes, "$"+name+" is not read any more")
+			changes = append(changes, "$"+name+" is no longer read")
 		}
 	}
 	return changes
@@ -114,41 +113,41 @@ func compareCommands(old, now CommandLine) []string {
 
 func (c Command) compare(path string, now Command) []string {
 	var changes []string
-	say := func(format string, values ...any) { changes = append(changes, path+fmt.Sprintf(format, values...)) }
+	report := func(format string, values ...any) { changes = append(changes, path+fmt.Sprintf(format, values...)) }
 	for _, alias := range c.Aliases {
 		if !slices.Contains(now.Aliases, alias) {
-			say(": the alias %s is gone", alias)
+			report(": the alias %s was removed", alias)
 		}
 	}
 	if c.Runs && !now.Runs {
-		say(": it does nothing by itself any more")
+		report(": the command is no longer runnable")
 	}
 	for _, n := range c.Arguments {
 		if !slices.Contains(now.Arguments, n) {
-			say(": it took %d arguments, and does not", n)
+			report(": %d arguments are no longer accepted", n)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Flags)) {
 		was := c.Flags[name]
-		is, there := now.Flags[name]
+		is, exists := now.Flags[name]
 		switch {
-		case !there:
-			say(" --%s: the flag is gone", name)
+		case !exists:
+			report(" --%s: the flag was removed", name)
 			continue
 		case was.Shorthand != "" && was.Shorthand != is.Shorthand:
-			say(" --%s: -%s is gone", name, was.Shorthand)
+			report(" --%s: -%s was removed", name, was.Shorthand)
 		case was.Type != is.Type || was.Alone != is.Alone:
-			say(" --%s: it was of the type %s (alone: %q), and is %s (%q)", name, was.Type, was.Alone, is.Type, is.Alone)
+			report(" --%s: the type changed from %s (without a value: %q) to %s (%q)", name, was.Type, was.Alone, is.Type, is.Alone)
 		}
 		if was.Default != is.Default {
-			say(" --%s: its default was %q, and is %q", name, was.Default, is.Default)
+			report(" --%s: the default changed from %q to %q", name, was.Default, is.Default)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(now.Flags)) {
 		for _, rule := range []string{required, togetherOnly, oneRequired, exclusive} {
 			for _, group := range now.Flags[name].Rules[rule] {
 				if c.demands(name, rule, group) {
-					say(" --%s: a new rule of the command line, %s %s", name, strings.TrimPrefix(rule, "cobra_annotation_"), group)
+					report(" --%s: new constraint %s %s", name, strings.TrimPrefix(rule, "cobra_annotation_"), group)
 				}
 			}
 		}
@@ -156,8 +155,8 @@ func (c Command) compare(path string, now Command) []string {
 	return changes
 }
 
-// Cobra's names of its rules: a flag that must be given, and flags that go together, of
-// which one must be given, and of which only one may.
+// These are cobra's annotations for a required flag, and for three kinds of flag group: required together, at
+// least one required, and mutually exclusive.
 const (
 	required     = cobra.BashCompOneRequiredFlag
 	togetherOnly = "cobra_annotation_required_if_others_set"
@@ -165,13 +164,13 @@ const (
 	exclusive    = "cobra_annotation_mutually_exclusive"
 )
 
-// demands reports whether a rule of today's is one that command lines of before may
-// break. What it says of flags that there were not concerns none of them.
+// demands reports whether a current flag rule could reject a command line that the released command c
+// accepted. It ignores flags that c does not have.
 func (c Command) demands(name, rule, group string) bool {
-	known := slices.DeleteFunc(strings.Fields(group), func(flag string) bool { _, there := c.Flags[flag]; return !there && flag != "true" })
+	known := slices.DeleteFunc(strings.Fields(group), func(flag string) bool { _, exists := c.Flags[flag]; return !exists && flag != "true" })
 	if rule == exclusive {
-		_, there := c.Flags[name]
-		return there && len(known) > 1 && !slices.Contains(c.Flags[name].Rules[rule], strings.Join(known, " "))
+		_, exists := c.Flags[name]
+		return exists && len(known) > 1 && !slices.Contains(c.Flags[name].Rules[rule], strings.Join(known, " "))
 	}
 	return !slices.Contains(c.Flags[name].Rules[rule], strings.Join(known, " "))
 }

@@ -41,18 +41,18 @@ func TestCommandRules(t *testing.T) {
 			do.Flags().String("hsm", "", "")
 			do.MarkFlagsMutuallyExclusive("key", "hsm")
 		}, ""},
-		{"a command less", func(root, do *cobra.Command) { root.RemoveCommand(do); root.AddCommand(&cobra.Command{Use: "also"}) }, "p do: the command is gone"},
-		{"another name", func(_, do *cobra.Command) { do.Use = "make"; do.Aliases = nil }, "p do: the command is gone"},
-		{"an alias less", func(_, do *cobra.Command) { do.Aliases = nil }, "p do: the alias make is gone"},
-		{"only a group", func(_, do *cobra.Command) { do.Run = nil }, "p do: it does nothing by itself any more"},
-		{"an argument less", func(_, do *cobra.Command) { do.Args = cobra.ExactArgs(1) }, "p do: it took 2 arguments, and does not"},
-		{"a required flag", func(_, do *cobra.Command) { do.MarkFlagRequired("count") }, "p do --count: a new rule of the command line, bash_completion_one_required_flag true"},
+		{"a command less", func(root, do *cobra.Command) { root.RemoveCommand(do); root.AddCommand(&cobra.Command{Use: "also"}) }, "p do: the command was removed"},
+		{"another name", func(_, do *cobra.Command) { do.Use = "make"; do.Aliases = nil }, "p do: the command was removed"},
+		{"an alias less", func(_, do *cobra.Command) { do.Aliases = nil }, "p do: the alias make was removed"},
+		{"only a group", func(_, do *cobra.Command) { do.Run = nil }, "p do: the command is no longer runnable"},
+		{"an argument less", func(_, do *cobra.Command) { do.Args = cobra.ExactArgs(1) }, "p do: 2 arguments are no longer accepted"},
+		{"a required flag", func(_, do *cobra.Command) { do.MarkFlagRequired("count") }, "p do --count: new constraint bash_completion_one_required_flag true"},
 		{"a new required flag", func(_, do *cobra.Command) { do.Flags().String("new", "", ""); do.MarkFlagRequired("new") },
-			"p do --new: a new rule of the command line, bash_completion_one_required_flag true"},
+			"p do --new: new constraint bash_completion_one_required_flag true"},
 		{"flags that no longer go together", func(_, do *cobra.Command) { do.MarkFlagsMutuallyExclusive("count", "key") },
-			"p do --count: a new rule of the command line, mutually_exclusive count key\np do --key: a new rule of the command line, mutually_exclusive count key"},
-		{"another default", func(_, do *cobra.Command) { do.Flags().Lookup("count").DefValue = "6" }, `p do --count: its default was "5", and is "6"`},
-		{"no shorthand", func(_, do *cobra.Command) { do.Flags().Lookup("count").Shorthand = "" }, "p do --count: -n is gone"},
+			"p do --count: new constraint mutually_exclusive count key\np do --key: new constraint mutually_exclusive count key"},
+		{"another default", func(_, do *cobra.Command) { do.Flags().Lookup("count").DefValue = "6" }, `p do --count: the default changed from "5" to "6"`},
+		{"no shorthand", func(_, do *cobra.Command) { do.Flags().Lookup("count").Shorthand = "" }, "p do --count: -n was removed"},
 	} {
 		got := compareCommands(old, DescribeCommands(t, newSample(c.change), codes, "P_HOME"))
 		if strings.Join(got, "\n") != c.want {
@@ -65,7 +65,7 @@ func TestCommandRules(t *testing.T) {
 	do.Flags = maps.Clone(do.Flags)
 	delete(do.Flags, "key")
 	now.Commands["p do"] = do
-	const want = "p do --key: the flag is gone\nexit code 1 meant failed, and means \"usage\"\n$P_HOME is not read any more"
+	const want = "p do --key: the flag was removed\nexit code 1 changed from failed to \"usage\"\n$P_HOME is no longer read"
 	if got := strings.Join(compareCommands(old, now), "\n"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -27,8 +27,13 @@ func changedGoldenFiles(t *testing.T, r released.Release) []string {
 		t.Fatal(names, err)
 	}
 	var changes []string
-	for _, name := range append(names, "node/card/testdata/card.json") {
-		now, err := os.ReadFile(filepath.Join("../../..", filepath.FromSlash(name)))
+	card := "node/setup/card/testdata/card.json"
+	if _, err := fs.Stat(openSource(t, r), card); err != nil {
+		card = "node/card/testdata/card.json" // its path up to 0.2.0
+	}
+	for _, name := range append(names, card) {
+		current := strings.Replace(name, "node/card/", "node/setup/card/", 1)
+		now, err := os.ReadFile(filepath.Join("../../..", filepath.FromSlash(current)))
 		if err != nil {
 			changes = append(changes, name+": the file is gone")
 			continue

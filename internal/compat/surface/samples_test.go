@@ -24,7 +24,7 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
-	"github.com/tallystick/tallystick/node/webhook"
+	"github.com/tallystick/tallystick/node/api/webhook"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/webhook"
+	"github.com/tallystick/tallystick/node/api/webhook"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/feed"
 )

@@ -1,9 +1,9 @@
 // Package surface compares the current interfaces with those of every release: Go
 // packages, JSON-RPC, REST, commands, settings, and JSON, TOML and CSV formats.
 //
-// The baselines in ../testdata were produced by each release's own code and are never
-// edited. If a test fails, either restore the interface or add the change and its reason
-// to the allowed table. An addition passes if the releases' readers accept it.
+// The baselines in ../testdata were produced by each release's own code and are never edited. If a test fails,
+// either restore the interface or add the change and its reason to the allowed table. An addition to an
+// interface passes if the released versions can still read the result.
 package surface
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
-// Area is a part of the surface. One test checks each.
+// Area is a group of interfaces that one test checks.
 type Area string
 
 // The areas.
@@ -34,21 +34,22 @@ const (
 	Formats     Area = "formats"
 )
 
-// An allowance lets one change pass that a comparison finds.
+// An allowance permits one incompatible change.
 type allowance struct {
 	area   Area
-	change string // as the comparison says it, whole
-	reason string // the wrong answer that it corrects, or the vote that brings it to a network
+	change string // the comparison's exact message
+	reason string // why it is allowed: the bug that it fixes, or the vote that activates it
 }
 
-// allowed are the changes that are no broken promise. What matches nothing fails.
+// allowed lists the intended changes. An entry that matches no change fails the test.
 var allowed = []allowance{
-	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches as long as go-ethereum takes, and were refused"},
-	{GoPackages, "ledger.Protocol: value changed from 1 to 2", "the newest rules, which a network gets when its members vote for them"},
+	{JSONRPC, `ProofValidator.signature: pattern was "^0x[0-9a-fA-F]{130}$", and is "^0x([0-9a-fA-F]{128})?$"`,
+		"the description was wrong: every release returns 64 bytes, or none for a missing vote"},
+	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
+	{GoPackages, "ledger.Protocol: value changed from 1 to 2", "a network activates the new protocol version only by a vote"},
 }
 
-// Check fails for every change that is not allowed, and for every allowance of the
-// area that no change needs.
+// Check fails for each change that is not allowed, and for each unused allowance in the area.
 func Check(t testing.TB, area Area, changes []string) {
 	t.Helper()
 	problems := disallowed(allowed, area, changes)
@@ -62,8 +63,8 @@ func Check(t testing.TB, area Area, changes []string) {
 	}
 }
 
-// checkReleases calls Check with the changes since every release. One allowance covers
-// the same change from all releases.
+// checkReleases calls Check with the changes since every release. If several releases differ from the current
+// code in the same way, one entry in the allowed table covers all those releases.
 func checkReleases(t testing.TB, area Area, changesSince func(released.Release) []string) {
 	t.Helper()
 	var all []string
@@ -86,7 +87,7 @@ func disallowed(allowed []allowance, area Area, changes []string) []string {
 	}
 	for _, a := range allowed {
 		if a.area == area && (a.reason == "" || !slices.Contains(changes, a.change)) {
-			problems = append(problems, fmt.Sprintf("%s: the allowance %q has no reason, or nothing needs it: correct it or take it out", area, a.change))
+			problems = append(problems, fmt.Sprintf("%s: the allowance %q is unused or has no reason: correct it or remove it", area, a.change))
 		}
 	}
 	return problems

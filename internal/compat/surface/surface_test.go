@@ -12,7 +12,7 @@ func TestAllowances(t *testing.T) {
 		want    []string // what each problem has in it
 	}{
 		{"a: it is gone", []string{`allowance "b: it is gone"`}},
-		{"a: it is gone,b: it is gone", []string{`allowance "b: it is gone" has no reason`}},
+		{"a: it is gone,b: it is gone", []string{`allowance "b: it is gone" is unused or has no reason`}},
 		{"b: it is gone,c: it is gone", []string{"REST API: c: it is gone", `allowance "a: it is gone"`, `allowance "b: it is gone"`}},
 	} {
 		got := disallowed(table, REST, strings.Split(c.changes, ","))

@@ -22,7 +22,7 @@ fails() {
 height() { tally status "$@" | awk '/^height/ { print $2 + 0 }'; }
 reached() { goal=$1; shift; [ "$(height "$@")" -ge "$goal" ]; }
 grow() { await reached $(($(height) + $1)); }
-paused() { check_status | grep -q "on height $((LAST + 1))"; }
+paused() { check_status | grep -q "at height $((LAST + 1))"; }
 pay() { tally asset issue --keys srv/tally/keys --asset EUR --amount "$1" --to "$ADMIN" --yes | grep -o '0x[0-9a-f]\{64\}' | head -1; }
 start_validator() { tally start --home srv/tally 2>>validator.log & VALIDATOR=$!; }
 start_signer() { tally signer start --home srv/signer --node "$NODE@127.0.0.1:26659" --network eu-clearing 2>>signer.log & SIGNER=$!; }

@@ -5,13 +5,13 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 )
 
-// NewBatch starts a set of writes that happen together or not at all.
+// NewBatch starts an atomic set of writes.
 func (d *DB) NewBatch() dbm.Batch { return &batch{d.pebble.NewBatch(), d} }
 
-// NewBatchWithSize is NewBatch for writes of about size bytes.
+// NewBatchWithSize is like NewBatch, but preallocates the given number of bytes.
 func (d *DB) NewBatchWithSize(size int) dbm.Batch { return &batch{d.pebble.NewBatchWithSize(size), d} }
 
-// batch is a set of writes; pebble is nil once it is written or closed.
+// batch is a set of writes. Its `pebble` field is nil once the batch is written or closed.
 type batch struct {
 	pebble *pebble.Batch
 	db     *DB
@@ -55,7 +55,7 @@ func (b *batch) commit(o *pebble.WriteOptions) error {
 	})
 }
 
-// Close ends the batch; again is harmless.
+// Close releases the batch. It is idempotent.
 func (b *batch) Close() error {
 	if b.pebble == nil {
 		return nil

@@ -8,30 +8,28 @@ import (
 	"github.com/cockroachdb/pebble/vfs"
 )
 
-// Checkpoint makes the directory dir, which must not exist, a database with what this one has
-// now. The files that hold the data never change, so they are linked and not copied where
-// both are on one disk, and writes go on meanwhile.
+// Checkpoint copies the database's current content to dir, which must not exist, while writes
+// continue. Data files are immutable, so they are hard-linked if dir is on the same file system.
 func (d *DB) Checkpoint(dir string) error {
-	if err := d.write(d.pebble.Flush); err != nil { // otherwise the next checkpoint would hold the same data under another name
+	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
 	return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
 }
 
-// OpenAtRest opens a database as Open does, and merges none of its files. Closed again, it has
-// nothing left in a log that was longer than its content.
+// OpenAtRest is like Open, but disables compactions. Opening and closing a database this way flushes and
+// removes an oversized write-ahead log.
 func OpenAtRest(name, dir string) (*DB, error) {
 	o := options(DefaultBufferBytes)
 	o.DisableAutomaticCompactions = true
 	return open(name, dir, o)
 }
 
-// OpenReadOnly opens a database that must exist, and changes nothing in it: the disk may be one that
-// cannot be written. So it takes no lock, and the caller sees to it that nobody else has the
-// database open. Writes fail.
+// OpenReadOnly opens an existing database without modifying it, so the disk may be read-only.
+// It takes no lock: the caller must ensure that no other process has the database open.
 func OpenReadOnly(name, dir string) (db *DB, err error) {
 	defer func() {
-		if r := recover(); r != nil { // pebble checks its files as it opens them, and panics at some damage
+		if r := recover(); r != nil { // pebble panics on some kinds of corruption
 			db, err = nil, fmt.Errorf("pebble cannot read its files: %v", r)
 		}
 	}()
@@ -40,7 +38,7 @@ func OpenReadOnly(name, dir string) (db *DB, err error) {
 	return open(name, dir, o)
 }
 
-// unlocked are files without a lock, which would be one more.
+// unlocked is a file system that does not create a lock file.
 type unlocked struct{ vfs.FS }
 
 func (unlocked) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }

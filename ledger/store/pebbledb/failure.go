@@ -44,9 +44,9 @@ var tableNumber = regexp.MustCompile(`\btable (\d{6,})\b`)
 
 // failure records the first error after which a database must not be written.
 //
-// Pebble retries a failed flush or compaction indefinitely and, once enough tables have piled
-// up, blocks every write without returning an error. So writes wait for either pebble or
-// the failure.
+// Pebble retries a failed flush or compaction indefinitely and, once enough tables have piled up, blocks
+// every write without returning an error. Each write therefore waits until either pebble finishes it or a
+// failure is recorded.
 type failure struct {
 	dir      string
 	happened chan struct{} // closed after err is set and notify has returned
@@ -74,7 +74,7 @@ func watchForFailure(dir string, o *pebble.Options) *failure {
 	return f
 }
 
-// describe adds the database and the file to an error of pebble.
+// describe wraps a pebble error with the names of the affected database and file.
 func describe(dir string, err error) *FailedError {
 	e := &FailedError{Dir: dir, Corrupt: pebble.IsCorruptionError(err), Err: err}
 	if match := tableNumber.FindStringSubmatch(err.Error()); match != nil {
@@ -114,7 +114,7 @@ func (f *failure) report() error {
 	return f.err
 }
 
-// checkRead returns the error of a read, and fails the database if that error is corruption.
+// checkRead returns the error of a read, and marks the database as failed if that error is corruption.
 func (f *failure) checkRead(err error) error {
 	if err == nil || !pebble.IsCorruptionError(err) {
 		return err
@@ -124,9 +124,9 @@ func (f *failure) checkRead(err error) error {
 	return describe(f.dir, err)
 }
 
-// OnFailure arranges for notify to be called once with a *FailedError when the database fails,
-// before any write returns that error, or immediately if it has already failed. notify must not
-// block or use the database.
+// OnFailure registers a callback to be called once, with a *FailedError, when the database fails. The call
+// happens before any write returns that error. If the database has already failed, the callback runs
+// immediately. The callback must not block or use the database.
 func (d *DB) OnFailure(notify func(error)) {
 	f := d.failure
 	f.mu.Lock()
@@ -163,8 +163,9 @@ func (d *DB) write(operation func() error) error {
 	}
 }
 
-// Close writes buffered data to disk and closes the database. It returns a failure that no caller
-// has received yet. A failed database with a stalled write stays open until the process exits.
+// Close writes buffered data to disk and closes the database. If the database has failed and no caller has
+// received that error yet, Close returns the error. A failed database with a stalled write stays open until the
+// process exits.
 func (d *DB) Close() error {
 	closed := make(chan error, 1)
 	go func() {

@@ -2,8 +2,8 @@ package pebbledb
 
 import "github.com/cockroachdb/pebble/vfs"
 
-// files are those of the system, where a write-ahead log grows with what is written. Pebble would
-// have each take more than its buffer's size at once.
+// files is the operating system's file system without preallocation. Pebble would otherwise
+// reserve more than a memtable's size for each write-ahead log.
 type files struct{ vfs.FS }
 
 // Create implements vfs.FS.
@@ -14,8 +14,8 @@ func (f files) ReuseForWrite(old, name string) (vfs.File, error) {
 	return growing(f.FS.ReuseForWrite(old, name))
 }
 
-// GetDiskUsage implements vfs.FS. Pebble only uses the result to pace compactions, so a file
-// system that cannot report it must not cause a background error.
+// GetDiskUsage implements vfs.FS. Pebble only uses the result to pace compactions, so a file system that cannot
+// report its usage must not cause a background error.
 func (f files) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	usage, err := f.FS.GetDiskUsage(path)
 	if err != nil {

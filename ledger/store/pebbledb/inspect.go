@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Inspect opens a database as OpenReadOnly does, calls read and closes the database. Another
-// process may open the database meanwhile and remove its files. Inspect then returns an error,
-// whereas pebble would normally end the process.
+// Inspect opens a database as OpenReadOnly does, calls the `read` callback and closes the database. Another
+// process may open the database meanwhile and remove its files. Inspect then returns an error, whereas pebble
+// would normally end the process.
 func Inspect(name, dir string, read func(*DB) error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {

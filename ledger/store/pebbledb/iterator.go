@@ -5,13 +5,12 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 )
 
-// Iterator walks the keys from start to before end, upwards, as they are at this
-// moment; nil is no bound.
+// Iterator iterates over a snapshot of the keys in [start, end). A nil bound is unlimited.
 func (d *DB) Iterator(start, end []byte) (dbm.Iterator, error) {
 	return d.iterator(start, end, (*pebble.Iterator).First, (*pebble.Iterator).Next)
 }
 
-// ReverseIterator walks the keys from before end down to start.
+// ReverseIterator is like Iterator, but returns keys in descending order.
 func (d *DB) ReverseIterator(start, end []byte) (dbm.Iterator, error) {
 	return d.iterator(start, end, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
 }
@@ -27,14 +26,14 @@ func (d *DB) iterator(start, end []byte, first, next func(*pebble.Iterator) bool
 	return &iterator{pebble: it, failure: d.failure, start: start, end: end, next: next, valid: first(it)}, nil
 }
 
-// iterator stands at a key while valid; pebble keeps it within its bounds.
+// iterator implements dbm.Iterator. Pebble enforces the bounds.
 type iterator struct {
 	pebble     *pebble.Iterator
 	failure    *failure
 	start, end []byte
 	next       func(*pebble.Iterator) bool
 	valid      bool
-	err        error // of a value
+	err        error // from reading a value
 }
 
 func (i *iterator) Domain() (start, end []byte) { return i.start, i.end }
@@ -46,8 +45,7 @@ func (i *iterator) Next() {
 	i.valid = i.next(i.pebble)
 }
 
-// Row is the key and the value without a copy: both hold until the next call of Next or Close.
-// Errors are told as Value's are.
+// Row returns the current key and value without copying them. The results are valid until Next or Close.
 func (i *iterator) Row() (key, value []byte) {
 	i.mustBeValid()
 	value, err := i.pebble.ValueAndErr()
@@ -57,20 +55,15 @@ func (i *iterator) Row() (key, value []byte) {
 	return i.pebble.Key(), value
 }
 
-// Key is a copy of the key.
+// Key returns a copy of the current key.
 func (i *iterator) Key() []byte {
 	i.mustBeValid()
 	return clone(i.pebble.Key())
 }
 
-// Value is a copy of the value. Where it cannot be read it is empty, and Error
-// tells.
+// Value returns a copy of the value. If the read fails, the value is empty and Error reports why.
 func (i *iterator) Value() []byte {
-	i.mustBeValid()
-	value, err := i.pebble.ValueAndErr()
-	if err != nil {
-		i.err = err
-	}
+	_, value := i.Row()
 	return clone(value)
 }
 
@@ -83,7 +76,7 @@ func (i *iterator) Error() error {
 
 func (i *iterator) Close() error { return i.failure.checkRead(i.pebble.Close()) }
 
-// mustBeValid panics as cosmos-db's interface says that iterators do.
+// mustBeValid panics on an invalid iterator, as dbm.Iterator requires.
 func (i *iterator) mustBeValid() {
 	if !i.valid {
 		panic("iterator is invalid")

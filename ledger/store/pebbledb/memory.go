@@ -5,7 +5,7 @@ import (
 	"github.com/cockroachdb/pebble/vfs"
 )
 
-// OpenInMemory makes a database that is gone once it is closed.
+// OpenInMemory creates a temporary database in memory.
 func OpenInMemory(bufferBytes int64) (*DB, error) {
 	o := options(bufferBytes)
 	o.FS = vfs.NewMem()

@@ -1,10 +1,10 @@
-// Package pebbledb is a database of cosmos-db's kind on pebble, opened with
-// options for a node that never stops writing. cosmos-db's own opens pebble with
-// the options of a small database and lets nobody change them; the files are the
-// same, so either opens what the other has written.
+// Package pebbledb implements cosmos-db's DB interface on pebble, tuned for continuous writes.
+// cosmos-db's own implementation has fixed options that suit only small databases. Both use the
+// same file format.
 package pebbledb
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,20 +18,18 @@ import (
 )
 
 const (
-	// DefaultBufferBytes is what collects in memory before it becomes a file. Keys
-	// that are hashes fall on all files of the level below, each of which is written
-	// again: the larger this is, the less often. What is in memory is in the
-	// write-ahead log too, and read back at the next start, in well under a second.
+	// DefaultBufferBytes is the default memtable size. Keys are hashes, so each flushed memtable overlaps every
+	// file of the next level. A larger memtable therefore means fewer rewrites. Recovering a memtable from the
+	// write-ahead log takes well under a second.
 	DefaultBufferBytes = 32 << 20
-	// l0Threshold is twice the number of such files that wait to be merged.
+	// l0Threshold controls level 0 compactions, which start when the number of files reaches half this value.
 	l0Threshold = 8
-	// lBaseBuffers is the size, in buffers, from which the first merged level is split in two.
-	// Each merge writes that level again, and so one that is too large for the buffers costs
-	// more and more until it is full.
+	// lBaseBuffers is the maximum size of the base level, in memtables. Each compaction of level 0 rewrites the
+	// base level, so a larger base level makes compactions increasingly expensive.
 	lBaseBuffers = 8
-	// tableSize is the size of a file of the first level, doubled at each below.
+	// tableSize is the target file size of the first level. It doubles at each level.
 	tableSize = 8 << 20
-	// compactions is how many merges run at a time, at most.
+	// compactions is the maximum number of concurrent compactions.
 	compactions = 2
 )
 
@@ -47,7 +45,7 @@ func options(bufferBytes int64) *pebble.Options {
 	return o.EnsureDefaults()
 }
 
-// fatalLogger keeps quiet, but about what pebble cannot go on after.
+// fatalLogger logs only fatal errors.
 type fatalLogger struct{}
 
 func (fatalLogger) Infof(string, ...any) {}
@@ -71,24 +69,28 @@ type DB struct {
 
 var _ dbm.DB = (*DB)(nil)
 
-// Open opens the database <name>.db in dir, and creates it where it does not
-// exist. Pebble locks it against other processes. Up to twice bufferBytes collect in
-// memory before they become files; 0 is DefaultBufferBytes.
+// Open opens or creates the database <name>.db in dir and locks it against other processes.
+// Memtables use up to twice bufferBytes; 0 means DefaultBufferBytes.
 func Open(name, dir string, bufferBytes int64) (*DB, error) {
-	if bufferBytes == 0 {
-		bufferBytes = DefaultBufferBytes
-	}
-	return open(name, dir, options(bufferBytes))
+	return open(name, dir, options(cmp.Or(bufferBytes, DefaultBufferBytes)))
 }
 
-// OpenDense is Open for what is written once and seldom read again, such as blocks: it takes an
-// eighth less, and a read unpacks eight times as much. (Zstandard would save more, but pebble
-// cannot read back what it has written so with today's library.)
-func OpenDense(name, dir string, bufferBytes int64) (*DB, error) {
-	if bufferBytes == 0 {
-		bufferBytes = DefaultBufferBytes
-	}
+// OpenCached is like Open, but also caches recently read blocks, for data that is read at random. The cache and
+// the memtables together use up to three times bufferBytes. Pebble charges memtables to its cache, so the default
+// cache has no space left for blocks.
+func OpenCached(name, dir string, bufferBytes int64) (*DB, error) {
+	bufferBytes = cmp.Or(bufferBytes, DefaultBufferBytes)
 	o := options(bufferBytes)
+	o.Cache = pebble.NewCache(3 * bufferBytes)
+	defer o.Cache.Unref() // an open database has its own reference
+	return open(name, dir, o)
+}
+
+// OpenDense is like Open, but is tuned for data that is written once and rarely read, such as blocks. The
+// database uses an eighth less disk space, but each read decompresses eight times as much. Zstandard would save
+// more, but pebble cannot read its own output with the current zstd library.
+func OpenDense(name, dir string, bufferBytes int64) (*DB, error) {
+	o := options(cmp.Or(bufferBytes, DefaultBufferBytes))
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 32 << 10
 	}
@@ -106,20 +108,19 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil {
 		return nil, failure.checkRead(err)
 	}
-	dropped, err := unknown(p, before)
+	dropped, err := hasOrphans(p, before)
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return &DB{pebble: p, dropped: dropped, failure: failure}, nil
 }
 
-// Dropped reports whether Open found tables of which the database knew nothing, and removed
-// them. They may be of a merge that a crash interrupted. But they can also be what the database
-// held: where a bit of its list is wrong, it forgets tables without a word.
+// Dropped reports whether Open removed tables that were not in the manifest. Such tables are either harmless
+// leftovers of an interrupted compaction, or data lost because the manifest is corrupt.
 func (d *DB) Dropped() bool { return d.dropped }
 
-// unknown reports whether any of the files is no table of the database.
-func unknown(p *pebble.DB, files []fs.DirEntry) (bool, error) {
+// hasOrphans reports whether the directory listing includes a table that is not in the database's manifest.
+func hasOrphans(p *pebble.DB, files []fs.DirEntry) (bool, error) {
 	levels, err := p.SSTables()
 	if err != nil {
 		return false, err
@@ -159,8 +160,7 @@ func (d *DB) Has(key []byte) (bool, error) {
 // Set stores value at key. A crash may undo it.
 func (d *DB) Set(key, value []byte) error { return d.set(key, value, pebble.NoSync) }
 
-// SetSync stores value at key and returns when it is on the disk, and with it
-// everything written before.
+// SetSync is like Set, but returns only when this write and all earlier writes are durable.
 func (d *DB) SetSync(key, value []byte) error { return d.set(key, value, pebble.Sync) }
 
 func (d *DB) set(key, value []byte, o *pebble.WriteOptions) error {
@@ -175,7 +175,7 @@ func (d *DB) set(key, value []byte, o *pebble.WriteOptions) error {
 // Delete removes the value at key, if there is one. A crash may undo it.
 func (d *DB) Delete(key []byte) error { return d.delete(key, pebble.NoSync) }
 
-// DeleteSync removes the value at key and returns when that is on the disk.
+// DeleteSync is like Delete, but returns only when the deletion is durable.
 func (d *DB) DeleteSync(key []byte) error { return d.delete(key, pebble.Sync) }
 
 func (d *DB) delete(key []byte, o *pebble.WriteOptions) error {
@@ -187,10 +187,10 @@ func (d *DB) delete(key []byte, o *pebble.WriteOptions) error {
 	return b.commit(o)
 }
 
-// Print and Stats do nothing: cosmos-db's interface wants them, and nobody calls them.
+// Print implements dbm.DB and does nothing.
 func (*DB) Print() error { return nil }
 
-// Stats: see Print.
+// Stats implements dbm.DB and returns nil.
 func (*DB) Stats() map[string]string { return nil }
 
 func check(key, value []byte) error {
@@ -203,5 +203,5 @@ func check(key, value []byte) error {
 	return nil
 }
 
-// clone is a copy that is never nil, because nil means that there is no value.
+// clone returns a copy of b. The copy is never nil, because nil represents a missing value.
 func clone(b []byte) []byte { return append(make([]byte, 0, len(b)), b...) }

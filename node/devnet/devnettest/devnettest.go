@@ -10,23 +10,22 @@ import (
 	"testing"
 	"time"
 
-	"github.com/tallystick/tallystick/node/devnet/layout"
-
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// Patience ends every wait of a test for something that never happens. It measures
-// nothing: the machine may stand still for a while, or be slow.
+// Patience is the timeout for every wait in a test. It is generous because the machine may be slow or
+// paused.
 const Patience = 5 * time.Minute
 
-// Quick makes a network lively enough for a test.
+// Quick configures a validator with a short heartbeat and small caches.
 func Quick(_ int, c *config.Config) {
 	c.Consensus.HeartbeatInterval = time.Second
 	c.State.CacheBytes = 8 << 20
 	c.Admission.SignerCacheBytes = 8 << 20
 }
 
-// Log shows the nodes' log when TEST_NODE_LOG is set.
+// Log returns a logger that discards its output unless TEST_NODE_LOG is set.
 func Log() *slog.Logger {
 	if os.Getenv("TEST_NODE_LOG") == "" {
 		return slog.New(slog.DiscardHandler)
@@ -34,15 +33,13 @@ func Log() *slog.Logger {
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// FreePorts finds a base port for o, and takes it until the test ends: tests run in
-// parallel, and so do other processes' of this package.
+// FreePorts returns a base port for o. Until the test ends, no other test in any process gets the same ports.
 func FreePorts(t testing.TB, o layout.Network) int {
 	t.Helper()
 	var problems error
 	for range 100 {
-		// Below what the kernel gives to clients, and apart from the ports of other
-		// packages' tests (docs/decisions/0005); a block of 400 ports for each, of
-		// which the last hundred is the explorer's, and the very last says that it is taken.
+		// The range is below the ephemeral ports and separate from other packages' tests (docs/decisions/0005).
+		// Each network gets 400 ports, which are reserved by listening on the last of them.
 		o.BasePort = 12_000 + 400*rand.IntN(20)
 		taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", o.BasePort+399))
 		if err == nil {
@@ -58,7 +55,7 @@ func FreePorts(t testing.TB, o layout.Network) int {
 	return 0
 }
 
-// Replace puts data, or nothing, in a file's place until the test ends.
+// Replace overwrites a file with data, or removes it if data is nil, until the test ends.
 func Replace(t *testing.T, path string, data []byte) {
 	t.Helper()
 	old, err := os.ReadFile(path)

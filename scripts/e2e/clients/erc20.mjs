@@ -1,4 +1,4 @@
-// What every ERC-20 wallet knows.
+// The standard ERC-20 ABI.
 export const erc20 = [
   { type: "function", name: "name", stateMutability: "view", inputs: [], outputs: [{ type: "string" }] },
   { type: "function", name: "symbol", stateMutability: "view", inputs: [], outputs: [{ type: "string" }] },

@@ -1,4 +1,4 @@
-// The life of a wallet with ethers 6, which has no special case for this ledger.
+// Wallet operations with unmodified ethers 6.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { Contract, FetchRequest, JsonRpcProvider, Wallet, WebSocketProvider, ZeroAddress, isError, parseEther } from "ethers";
@@ -8,7 +8,7 @@ import { info } from "./network.mjs";
 
 const get = FetchRequest.createGetUrlFunc();
 FetchRequest.registerGetUrl((...request) => again(() => get(...request)));
-const provider = new JsonRpcProvider(info.rpc[0], undefined, { pollingInterval: 100, cacheTimeout: -1 }); // ethers else remembers reads for longer than a block takes
+const provider = new JsonRpcProvider(info.rpc[0], undefined, { pollingInterval: 100, cacheTimeout: -1 }); // by default, ethers caches reads for longer than a block takes
 const socket = new WebSocketProvider(info.rpc[1].replace("http", "ws"));
 const euro = new Contract(info.assets[1].asset, erc20, provider);
 
@@ -96,13 +96,13 @@ test("a wallet hears over a WebSocket", async () => {
   const watched = new Contract(info.assets[1].asset, erc20, socket);
   const to = Wallet.createRandom().address;
   await watched.on(watched.filters.Transfer(null, to), (e) => transfers.push([e.args.from, e.args.value, e.log.transactionHash]));
-  await socket.send("eth_chainId", []); // the subscriptions before it are in place
+  await socket.send("eth_chainId", []); // ensures that the earlier subscriptions are active
   const from = new Wallet(info.accounts[2].privateKey, socket);
   const sent = await watched.connect(from).transfer(to, 77n);
   await sent.wait();
   await until("the head, the log and the pending hash", () => transfers.length > 0 && heads.length > 0 && pending.includes(sent.hash));
   assert.deepEqual(transfers, [[from.address, 77n, sent.hash]]);
-  await call(info.rpc[0], "ledger_waitReceipt", sent.hash, 60000); // for the tests that follow, there
+  await call(info.rpc[0], "ledger_waitReceipt", sent.hash, 60000); // the following tests use this node
   await socket.removeAllListeners();
   await watched.removeAllListeners();
 });
@@ -147,7 +147,7 @@ test("the same bytes again do no harm", async () => {
   ]);
   const refused = [first, second].filter((r) => r.status === "rejected");
   for (const r of refused) assert.match(r.reason.message, /already known|nonce too low/);
-  const taken = [first, second].filter((r) => r.status === "fulfilled"); // both, where they came at the same moment
+  const taken = [first, second].filter((r) => r.status === "fulfilled"); // both can be accepted if they arrive together
   assert.ok(taken.length > 0);
   const hash = taken[0].value;
   for (const t of taken) assert.equal(t.value, hash);

@@ -1,5 +1,4 @@
-// Members of a devnet decide with wallets that know nothing of this project, and
-// holds go through such a wallet too.
+// Governance votes and holds, signed with unmodified Ethereum wallets.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HDNodeWallet, Wallet, keccak256, toUtf8Bytes } from "ethers";
@@ -9,7 +8,7 @@ import { call, until } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
 const phrase = "test test test test test test test test test test test junk";
-const firstAdmin = 100; // the devnet's members' admin accounts begin here
+const firstAdmin = 100; // index of the first member's admin account in the devnet's mnemonic
 
 const ethersAdmin = (i) => HDNodeWallet.fromPhrase(phrase, undefined, `m/44'/60'/0'/0/${firstAdmin + i}`);
 const viemAdmin = (i) => mnemonicToAccount(phrase, { addressIndex: firstAdmin + i });

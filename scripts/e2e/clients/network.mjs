@@ -1,4 +1,4 @@
-// The devnet that the tests of this directory share: it is there once this is imported.
+// The devnet that this directory's tests share. Importing this module starts it.
 import assert from "node:assert/strict";
 import { after } from "node:test";
 import { startDevnet } from "../devnet.mjs";

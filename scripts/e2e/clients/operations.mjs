@@ -1,6 +1,5 @@
-// Every native operation, signed as typed data by ethers and by viem, which know
-// nothing of this project and make the same signature; web3.js, which signs no typed
-// data by itself, makes the same digest.
+// Signs every native operation as typed data with ethers and viem, which must produce the same signature.
+// web3.js cannot sign typed data, but must compute the same digest.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HDNodeWallet, Wallet, id, keccak256, toUtf8Bytes } from "ethers";
@@ -10,14 +9,14 @@ import { call } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
 const phrase = "test test test test test test test test test test test junk";
-const firstAdmin = 100; // the devnet's members' admin accounts begin here
+const firstAdmin = 100; // index of the first member's admin account in the devnet's mnemonic
 const flags = { freezable: 1, clawback: 2, restricted: 4 };
 
 const accounts = info.accounts.map((a) => new Wallet(a.privateKey));
 const admins = [0, 1, 2, 3].map((i) => HDNodeWallet.fromPhrase(phrase, undefined, `m/44'/60'/0'/0/${firstAdmin + i}`));
 const seen = new Set();
 
-// sign lets both libraries sign what the node says is to be signed.
+// sign signs the node's typed data with both libraries.
 async function sign(wallet, typedData) {
   const { EIP712Domain, ...types } = typedData.types;
   const byEthers = await wallet.signTypedData(typedData.domain, types, typedData.message);
@@ -26,7 +25,7 @@ async function sign(wallet, typedData) {
   return { scheme: 0, signature: byEthers };
 }
 
-// operate sends an operation of signers[0], which all of them sign, and returns its receipt.
+// operate sends an operation from signers[0], signed by all signers, and returns its receipt.
 async function operate(operation, ...signers) {
   const [kind] = Object.keys(operation);
   const [sender] = signers;

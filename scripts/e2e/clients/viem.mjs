@@ -1,4 +1,4 @@
-// The life of a wallet with viem 2, which has no special case for this ledger.
+// Wallet operations with unmodified viem 2.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import {
@@ -24,7 +24,7 @@ const account = (i) => privateKeyToAccount(info.accounts[i].privateKey);
 const wallet = (i) => createWalletClient({ account: account(i), chain, transport: overHttp() });
 const someone = () => privateKeyToAccount(generatePrivateKey()).address;
 
-// cause finds an error of a class among the causes of one.
+// cause finds an error of the given class in an error's chain of causes.
 const cause = (e, kind) => e instanceof BaseError && e.walk((inner) => inner instanceof kind) instanceof kind;
 
 test("the network", async () => {
@@ -89,20 +89,20 @@ test("heads, logs and pending transactions over a WebSocket", async () => {
     createPublicClient({ chain, transport: overSocket() }).watchPendingTransactions({ onTransactions: (h) => pending.push(...h), onError: assert.fail }),
   ];
   await until("a head and a pending hash", async () => {
-    // The subscriptions are in place once a head has come.
+    // The subscriptions are active once a head has arrived.
     await wallet(3).sendTransaction({ to: someone(), value: 1n }).then((hash) => client.waitForTransactionReceipt({ hash }));
     return heads.length > 0 && pending.length > 0;
   });
   const hash = await wallet(3).writeContract({ address: info.assets[1].asset, abi: erc20, functionName: "transfer", args: [to, 11n] });
   await until("the log", () => logs.length > 0 && pending.includes(hash));
   assert.deepEqual(logs.map((l) => [l.args.value, l.transactionHash]), [[11n, hash]]);
-  // Each head is asked for by itself, and may come in another order.
+  // Heads are fetched separately, so they may arrive out of order.
   await until("no head is missing", () => {
     const numbers = heads.map((h) => Number(h.number)).sort((a, b) => a - b);
     return numbers.every((n, i) => i === 0 || n === numbers[i - 1] + 1);
   });
   for (const stop of stops) stop();
-  await client.waitForTransactionReceipt({ hash }); // for the tests that follow, on the first node
+  await client.waitForTransactionReceipt({ hash }); // the following tests use the first node
 });
 
 test("filters are polled", async () => {
@@ -110,7 +110,7 @@ test("filters are polled", async () => {
   const hash = await wallet(4).writeContract({ address: info.assets[1].asset, abi: erc20, functionName: "transfer", args: [someone(), 12n] });
   await client.waitForTransactionReceipt({ hash });
   assert.deepEqual((await client.getFilterChanges({ filter })).map((l) => l.transactionHash), [hash]);
-  const all = await client.getFilterLogs({ filter }); // from block 0 on; without fromBlock it is the newest block alone
+  const all = await client.getFilterLogs({ filter }); // without fromBlock, a filter covers only the latest block
   assert.equal(all[0].blockNumber, 0n);
   assert.equal(all.at(-1).transactionHash, hash);
   assert.equal(await client.uninstallFilter({ filter }), true);
@@ -136,7 +136,7 @@ test("viem understands every refusal, and retries none", async () => {
 });
 
 test("the node's blocks say what typed clients need, whoever signed", async () => {
-  // A native transaction stands in a block beside Ethereum's.
+  // Blocks include native transactions alongside Ethereum ones.
   const sender = account(6);
   const { nextNonce } = await call(info.rpc[0], "ledger_getAccount", sender.address);
   const to = someone();

@@ -1,5 +1,4 @@
-// A transfer signed by libraries that know nothing of this project is
-// committed and visible on all four nodes.
+// A transfer signed by unmodified Ethereum libraries is committed and visible on all four nodes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Transaction, Wallet } from "ethers";
@@ -8,7 +7,7 @@ import { privateKeyToAccount } from "viem/accounts";
 import { call } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
-// transfer is an unsigned transfer of one leg in JSON.
+// transfer returns the JSON of an unsigned single-leg transfer.
 async function transfer(from, to, asset, amount, reference) {
   const account = await call(node, "ledger_getAccount", from);
   return {
@@ -19,7 +18,7 @@ async function transfer(from, to, asset, amount, reference) {
   };
 }
 
-// settle sends, waits, and sees the effect on every node.
+// settle sends a transaction, waits for its receipt, and checks its effect on every node.
 async function settle(hash, to, asset, amount) {
   const receipt = await call(node, "ledger_waitReceipt", hash, 60000);
   assert.equal(receipt.status, "applied", JSON.stringify(receipt));

@@ -1,4 +1,4 @@
-// The life of a wallet with web3.js 4, which has no special case for this ledger.
+// Wallet operations with unmodified web3.js 4.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { Web3 } from "web3";

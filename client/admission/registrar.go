@@ -1,0 +1,163 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// These limits are the numbers of rows that are processed at once. Each admission waits for a block.
+const (
+	maxChecks     = 8
+	maxAdmissions = 128
+)
+
+// Registrar admits accounts for one member.
+type Registrar struct {
+	Node    Node
+	Admin   crypto.Address // the member's admin account
+	Timeout time.Duration  // the limit for each row
+}
+
+// Progress receives the number of rows that have been processed. Calls never overlap.
+type Progress func(done, total int)
+
+// Check simulates the admission of each Ready row, and marks the rows that are Skipped or Invalid. It returns an
+// error if it cannot check every row, or if the admin account cannot admit accounts at all.
+func (r Registrar) Check(ctx context.Context, l *List, progress Progress) error {
+	nonce, err := r.unspentNonce(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.each(ctx, l.With(Ready), maxChecks, progress, func(ctx context.Context, row *Row) error {
+		s, err := r.Node.Simulate(ctx, ledger.Body{Sender: r.Admin, Nonce: nonce, Op: &ledger.AdmitAccount{Account: *row.Account}})
+		if err != nil {
+			return err
+		}
+		if code := ledger.Code(s.Code); code != ledger.Applied {
+			return r.explain(ctx, row, client.Rejected(code), Invalid)
+		}
+		if !slices.ContainsFunc(s.Events, func(e wire.Event) bool { return e.Type == ledger.EventAccountCreated }) {
+			row.Reason = "the account's member was removed, so this member adopts it; any freeze stays in place"
+		}
+		return nil
+	})
+	if len(l.With(Ready)) > ledger.WindowBelow-ledger.WindowAbove {
+		l.Notes = append(l.Notes, "A run of this size can invalidate the admin account's unsent transaction files.")
+	}
+	return err
+}
+
+// unspentNonce returns a nonce for simulations. The nonce is in the middle of the admin account's window, so that
+// the pending transactions of an interrupted run do not spend it during the check.
+func (r Registrar) unspentNonce(ctx context.Context) (ledger.Nonce, error) {
+	ctx, cancel := awake.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	status, err := r.Node.Status(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if status.CatchingUp {
+		return 0, &client.Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
+	}
+	admin, err := r.Node.Account(ctx, r.Admin, nil)
+	if err != nil {
+		return 0, err
+	}
+	return ledger.Nonce(admin.NextNonce) + ledger.WindowAbove/2, nil
+}
+
+// Admit admits the account of each Ready row. If an error affects more than one account, for example because no
+// node answers, Admit starts no further rows, waits for the running ones, and returns that error.
+func (r Registrar) Admit(ctx context.Context, l *List, options client.PayOptions, signers []client.Signer, progress Progress) error {
+	rows := l.With(Ready)
+	for _, row := range rows {
+		row.Status = Unsent
+	}
+	return r.each(ctx, rows, maxAdmissions, progress, func(ctx context.Context, row *Row) error {
+		receipt, err := r.Node.Pay(ctx, r.Admin, &ledger.AdmitAccount{Account: *row.Account}, options, signers...)
+		e, failed := errors.AsType[*client.Error](err)
+		if !failed {
+			row.Status, row.Hash = Admitted, &receipt.Hash
+			return nil
+		}
+		row.Hash, row.Reason = e.Submitted, e.Message
+		switch {
+		case e.Outcome == wire.OutcomeUnknown:
+			row.Status = Unknown
+		case e.Submitted != nil:
+			row.Status = Failed
+		}
+		return r.explain(ctx, row, e, Failed)
+	})
+}
+
+// explain records in row why the ledger rejects its account. The row's status is set to `bad`, unless the member
+// already sponsors the account. If the rejection is not about the account, explain returns it.
+func (r Registrar) explain(ctx context.Context, row *Row, rejection *client.Error, bad Status) error {
+	switch rejection.LedgerCode {
+	case ledger.CodeAccountClosed, ledger.CodeAccountIsAsset:
+		row.Status, row.Reason = bad, rejection.LedgerCode.Info().Meaning
+	case ledger.CodeKeylessRecipient:
+		row.Status, row.Reason = bad, "no key controls this address: it is a hold ID, a consensus address or the network's own address"
+	case ledger.CodeAccountExists:
+		account, err := r.Node.Account(ctx, *row.Account, nil)
+		if err != nil {
+			return err
+		}
+		if row.Status, row.Reason = r.existing(account, bad); row.Status == Skipped {
+			row.Hash = nil
+		}
+	default:
+		return rejection
+	}
+	return nil
+}
+
+func (r Registrar) existing(account *wire.Account, bad Status) (Status, string) {
+	switch {
+	case account.Member == nil:
+		return bad, "the account already exists without a sponsor, and such an account cannot be admitted"
+	case *account.Member != r.Admin:
+		return bad, fmt.Sprintf("the account is sponsored by another member, %s", account.Member)
+	case account.Status != ledger.StatusActive.String():
+		return Skipped, "this member has already admitted the account, whose status remains " + account.Status
+	}
+	return Skipped, "this member has already admitted the account"
+}
+
+// each calls work for up to limit rows at once. It starts no further rows after an error or after ctx ends, and
+// returns the first error. An error does not cancel the running rows, because their outcomes would become unknown.
+func (r Registrar) each(ctx context.Context, rows []*Row, limit int, progress Progress, work func(context.Context, *Row) error) error {
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(limit)
+	var mu sync.Mutex // guards done
+	done := 0
+	for _, row := range rows {
+		group.Go(func() error {
+			if err := running.Err(); err != nil {
+				return err
+			}
+			ctx, cancel := awake.WithTimeout(ctx, r.Timeout)
+			defer cancel()
+			err := work(ctx, row)
+			mu.Lock()
+			defer mu.Unlock()
+			done++
+			progress(done, len(rows))
+			return err
+		})
+	}
+	return group.Wait()
+}

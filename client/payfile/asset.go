@@ -1,0 +1,143 @@
+package payfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/currency"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// maxUnknownAssets limits the requests that a column with the wrong content can cause.
+const maxUnknownAssets = 100
+
+var errNoAsset = errors.New("no asset is named: pass --asset, or fill in an asset column")
+
+// assets resolves the assets and currencies that a file names.
+type assets struct {
+	find    func(name string) (Asset, error)
+	cache   map[string]Asset // the zero Asset if the network has none
+	unknown int              // the number of zero entries in cache
+	failure error            // set when the read must be aborted
+
+	fallback                Asset            // --asset, or the zero Asset
+	usedFallback, usedOther bool             // whether any row has the fallback, or another asset
+	units                   map[Asset]string // the currency that the file uses for an asset whose symbol names none
+	missing                 int              // the number of rows without an asset
+	notes                   []string
+}
+
+func newAssets(find func(string) (Asset, error), fallback string) (*assets, error) {
+	a := &assets{find: find, cache: map[string]Asset{}, units: map[Asset]string{}}
+	if fallback == "" {
+		return a, nil
+	}
+	var err error
+	if a.fallback, err = find(fallback); err != nil {
+		return nil, fmt.Errorf("--asset: %w", err)
+	}
+	return a, nil
+}
+
+// lookup returns the asset with the given symbol or address.
+func (a *assets) lookup(name string) (asset Asset, ok bool) {
+	if address, err := crypto.ParseAddress(name); err == nil {
+		name = address.String()
+	} else if name = strings.ToUpper(name); !ledger.ValidSymbol(name) {
+		return Asset{}, false
+	}
+	asset, cached := a.cache[name]
+	if !cached && a.failure == nil {
+		found, err := a.find(name)
+		switch {
+		case err == nil:
+			asset = found
+		case !errors.Is(err, ErrUnknownAsset):
+			a.failure = fmt.Errorf("look up asset %s: %w", name, err)
+		default:
+			if a.unknown++; a.unknown > maxUnknownAssets {
+				a.failure = fmt.Errorf("the file names more than %d unknown assets: check the asset column", maxUnknownAssets)
+			}
+		}
+		a.cache[name] = asset
+	}
+	return asset, asset != Asset{}
+}
+
+// resolve returns a row's asset. name is the asset or currency in the row, and can be empty. A currency that is not the
+// symbol of an asset is paid in the asset given by --asset, unless the two contradict each other.
+func (a *assets) resolve(name string) (Asset, error) {
+	asset, ok := a.lookup(name)
+	switch hasFallback := a.fallback != (Asset{}); {
+	case ok:
+	case name == "" && !hasFallback:
+		a.missing++
+		return Asset{}, errNoAsset
+	case name == "", hasFallback && a.checkUnit(name, a.fallback) == nil:
+		asset = a.fallback
+	case isCurrency(name) && !hasFallback:
+		return Asset{}, fmt.Errorf("the network has no asset %s: if another asset represents this currency, pass --asset", name)
+	default:
+		return Asset{}, fmt.Errorf("the network has no asset %s: `tally asset list` shows the assets", crypto.Quote(name))
+	}
+	a.usedFallback = a.usedFallback || asset == a.fallback
+	a.usedOther = a.usedOther || asset != a.fallback
+	return asset, nil
+}
+
+// resolveCurrency is like resolve, for formats that can name only currencies. --asset can then choose between
+// several assets in the same currency.
+func (a *assets) resolveCurrency(code string) (Asset, error) {
+	if namesCurrency(a.fallback.Symbol, code) {
+		return a.resolve("")
+	}
+	return a.resolve(code)
+}
+
+// checkDefaultUsed returns an error if --asset applies to no row, which suggests the wrong file or the wrong flag.
+func (a *assets) checkDefaultUsed() error {
+	if a.fallback != (Asset{}) && a.usedOther && !a.usedFallback {
+		return fmt.Errorf("--asset is %s, but the file names a different asset for every payment: omit the flag", a.fallback.Symbol)
+	}
+	return nil
+}
+
+// currencySigns lists the currencies that each common sign can mean.
+var currencySigns = map[string][]string{
+	"€": {"EUR"}, "£": {"GBP"}, "¥": {"JPY", "CNY"}, "₹": {"INR"}, "US$": {"USD"}, "R$": {"BRL"},
+	"$": {"USD", "CAD", "AUD", "NZD", "SGD", "HKD", "MXN"},
+}
+
+// checkUnit returns an error unless an amount in the given unit, a currency code or sign, can be paid in asset.
+// An asset whose symbol names no currency, such as CASH, can stand for one currency in each file.
+func (a *assets) checkUnit(unit string, asset Asset) error {
+	code, symbol := strings.ToUpper(unit), asset.Symbol
+	inSymbol := func(code string) bool { return namesCurrency(symbol, code) }
+	switch {
+	case code == "", code == symbol, inSymbol(code), slices.ContainsFunc(currencySigns[code], inSymbol), a.units[asset] == code:
+		return nil
+	case !isCurrency(code) && currencySigns[code] == nil:
+		return fmt.Errorf("%s is not a currency: write plain amounts of %s", crypto.Quote(unit), symbol)
+	case a.units[asset] != "":
+		return fmt.Errorf("the file uses both %s and %s for the asset %s: amounts are never converted", a.units[asset], unit, symbol)
+	case len(symbol) >= 3 && (isCurrency(symbol[:3]) || isCurrency(symbol[len(symbol)-3:])):
+		return fmt.Errorf("the amount is in %s, but the asset is %s: amounts are never converted", unit, symbol)
+	}
+	a.units[asset] = code
+	a.notes = append(a.notes, fmt.Sprintf("Amounts in %s are paid in %s, one for one.", unit, symbol))
+	return nil
+}
+
+// namesCurrency reports whether a symbol starts or ends with a currency code, as EURC and TEUR do.
+func namesCurrency(symbol, code string) bool {
+	return (strings.HasPrefix(symbol, code) || strings.HasSuffix(symbol, code)) && isCurrency(code)
+}
+
+func isCurrency(code string) bool {
+	_, err := currency.ParseISO(code)
+	return err == nil
+}

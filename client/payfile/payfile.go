@@ -1,0 +1,164 @@
+// Package payfile reads and validates a file of payments, in CSV or ISO 20022 pain.001.
+//
+// The format is detected from the content. Every payment in the file becomes a row or a problem. Amounts are never
+// rounded, and payees are never guessed. A row contains only what is sent to the ledger, so it has no names, IBANs
+// or remittance text. The package does not check accounts, balances or earlier payments.
+// docs/PAYMENT-FILES.md describes both formats.
+package payfile
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+const (
+	// MaxRows is the largest number of payments in a file.
+	MaxRows = csvfile.MaxRows
+	// MaxFileBytes is the largest size of a pain.001 file. CSV files are limited to csvfile.MaxFileBytes.
+	MaxFileBytes = 256 << 20
+)
+
+// ErrUnknownAsset is wrapped by the error that Options.Asset returns if the network has no such asset.
+var ErrUnknownAsset = errors.New("unknown asset")
+
+// Asset describes an asset on the network.
+type Asset struct {
+	Address  crypto.Address
+	Symbol   string
+	Decimals uint8
+}
+
+// Options contains everything that Read needs in addition to the file.
+type Options struct {
+	Book         *addressbook.Book // --address-book; may be nil
+	Payer        crypto.Address    // the paying account
+	DefaultAsset string            // --asset; may be empty
+	// Asset resolves a symbol or an address, and is called once for each. An error that wraps ErrUnknownAsset is a
+	// problem of the row. Any other error aborts the read.
+	Asset func(name string) (Asset, error)
+	// DecimalMark is --decimal-mark: "point", "comma", or "" to infer it. It applies only to CSV.
+	DecimalMark string
+	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
+	Today time.Time
+}
+
+// Row is a valid payment.
+type Row struct {
+	// Line is the line on which the payment starts. It is not unique, because XML can be written on one line.
+	Line      int
+	To        crypto.Address
+	Asset     Asset
+	Amount    ledger.Amount
+	Reference string
+}
+
+// File is the result of reading a file. Nothing may be paid if it has problems.
+type File struct {
+	Rows     []Row             // the valid payments, in the order of the file
+	Problems []csvfile.Problem // sorted by line; a row can have several
+	Notes    []string          // sentences that the user should read before confirming
+}
+
+// Read reads the payments in the file at path. It returns an error if the options are invalid, an asset lookup
+// fails, or the file cannot be read as a whole. Otherwise the result has at least one row or problem.
+func Read(path string, o Options) (*File, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	switch {
+	case err != nil:
+		return nil, err
+	case info.IsDir():
+		return nil, fmt.Errorf("%s is a directory: name a CSV or pain.001 file", path)
+	case info.Size() > MaxFileBytes:
+		return nil, fmt.Errorf("%s: %w", path, errTooLarge)
+	}
+	r, err := newReader(o)
+	if err != nil {
+		return nil, err
+	}
+	r.size = info.Size()
+	f, err := r.read(file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+var errTooLarge = fmt.Errorf("the file is larger than the limit of %d MiB for pain.001 or %d MiB for CSV: split it",
+	MaxFileBytes>>20, csvfile.MaxFileBytes>>20)
+
+// A reader collects the rows, problems and notes of one file.
+type reader struct {
+	Options
+	size   int64 // the size of the file in bytes, or 0 if it is unknown
+	file   File
+	assets *assets
+}
+
+func newReader(o Options) (*reader, error) {
+	if _, known := decimalMarks[o.DecimalMark]; !known && o.DecimalMark != "" {
+		return nil, fmt.Errorf("--decimal-mark is %q, but must be point or comma", o.DecimalMark)
+	}
+	assets, err := newAssets(o.Asset, o.DefaultAsset)
+	return &reader{Options: o, assets: assets}, err
+}
+
+func (r *reader) read(source io.Reader) (*File, error) {
+	// The size is limited here too, because the size of a pipe is not known in advance.
+	limited := &io.LimitedReader{R: source, N: MaxFileBytes + 1}
+	input, read := bufio.NewReader(limited), r.readCSV
+	if isXML(input) {
+		read = r.readPain001
+	}
+	switch err := read(input); {
+	case limited.N == 0:
+		return nil, errTooLarge
+	case err != nil:
+		return nil, err
+	}
+	if len(r.file.Rows) == 0 && len(r.file.Problems) == 0 {
+		r.reject(0, errors.New("the file contains no payments"))
+	}
+	r.reject(0, r.assets.checkDefaultUsed())
+	r.file.Notes = append(r.file.Notes, r.assets.notes...)
+	r.noteSelfPayment()
+	csvfile.SortProblems(r.file.Problems)
+	return &r.file, nil
+}
+
+// reject records a problem for each error that is not nil, and reports whether there was one.
+func (r *reader) reject(line int, errs ...error) (rejected bool) {
+	for _, err := range errs {
+		if err != nil {
+			r.file.Problems = append(r.file.Problems, csvfile.Problem{Line: line, Cause: err.Error()})
+			rejected = true
+		}
+	}
+	return rejected
+}
+
+func (r *reader) note(format string, args ...any) {
+	r.file.Notes = append(r.file.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *reader) noteSelfPayment() {
+	for _, row := range r.file.Rows {
+		if row.To == r.Payer {
+			r.note("The payee on line %d is the paying account.", row.Line)
+			return
+		}
+	}
+}

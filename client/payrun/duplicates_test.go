@@ -1,0 +1,205 @@
+package payrun
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func TestDuplicatesAreFoundByCount(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.plan("a", "b", "b", "c", "\u00e9"), Stop, map[Status]int{Paid: 5})
+	transfer(o.signer, supplier, 1, "by hand")
+	transfer(treasury, supplier, 1, "another payer")
+	journals := o.dir
+	for _, c := range []struct {
+		name    string
+		plan    Plan
+		matches int
+	}{
+		{"the same file", o.plan("a", "b", "b", "c", "\u00e9"), 5},
+		{"sorted differently", o.plan("c", "b", "a"), 3},
+		{"extended", o.plan("a", "b", "b", "b", "d"), 3},
+		{"another Unicode form", o.plan("e\u0301"), 1},
+		{"paid with another tool", o.plan("by hand"), 1},
+		{"other payments", o.plan("A", "", "another payer"), 0},
+	} {
+		for _, o.dir = range []string{journals, t.TempDir()} { // the ledger suffices, and journals count nothing twice
+			run, review := o.review(c.plan, Stop)
+			if run.Close(); review.Matches != c.matches || run.Count()[Duplicate] != c.matches {
+				t.Errorf("%s: %d matches and %v, want %d", c.name, review.Matches, run.Count(), c.matches)
+			}
+		}
+	}
+	o.pay(o.plan("a", "b", "b", "b", "d"), Skip, map[Status]int{Skipped: 3, Paid: 2})
+	o.pay(o.plan("a", "d"), Repeat, map[Status]int{Paid: 2})
+	o.spent(10)
+}
+
+func TestAPaymentThatDiffersOnlyByAMissingReferenceIsReported(t *testing.T) {
+	o := newOffice(t)
+	for _, c := range []struct {
+		reference string
+		similar   int
+	}{{"a", 0}, {"b", 0}, {"", 1}, {"c", 1}} {
+		run, review := o.review(o.plan(c.reference), Stop)
+		if run.Close(); len(review.Similar) != c.similar || review.Matches != 0 {
+			t.Errorf("reference %q: %+v", c.reference, review)
+		}
+		transfer(o.signer, supplier, 1, c.reference)
+	}
+}
+
+func TestPaymentsBeforeThePeriodAreNotDuplicates(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("salary")
+	first := o.pay(plan, Stop, map[Status]int{Paid: 1})
+	passTime(must(devnetNode.Receipt(t.Context(), *first.Results[0].Hash)).BlockTime)
+	run := must(Open(o, o.dir, plan))
+	defer run.Close()
+	if review := must(run.Review(t.Context(), ReviewOptions{Progress: func(string) {}})); review.Matches != 0 || run.Resumed {
+		t.Errorf("%+v, resumed: %t", review, run.Resumed)
+	}
+}
+
+func TestASkippedRowUsesUpItsDuplicate(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 1, "a")
+	plan := o.plan("a", "a")
+	o.send = loseRequest
+	o.pay(plan, Skip, map[Status]int{Skipped: 1, Unknown: 1})
+	o.send = nil
+	o.pay(plan, Skip, map[Status]int{Skipped: 1, Paid: 1})
+	o.spent(2)
+}
+
+func TestAPendingDuplicateIsSkippedOnlyOnceItIsPaid(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "b")
+	o.pending = []*ledger.Tx{must(devnetNode.SignPayment(t.Context(), ledger.Body{Sender: plan.Payer, Nonce: 50, Op: plan.Transfer([]int{0})}, o.signer))}
+	o.pay(plan, Stop, map[Status]int{Duplicate: 1, Unsent: 1})
+
+	atomic := plan
+	atomic.Atomic = true
+	run := must(Open(o, o.dir, atomic))
+	_, err := run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(string) {}})
+	if run.Close(); !errors.Is(err, ErrUndecided) {
+		t.Errorf("an atomic run: %v", err)
+	}
+
+	o.pay(plan, Skip, map[Status]int{Unknown: 1, Paid: 1})
+	must(devnetNode.ResumePayment(t.Context(), o.pending[0].Raw))
+	o.pending = nil
+	o.pay(plan, Skip, map[Status]int{Skipped: 1, Paid: 1})
+	o.spent(2)
+}
+
+func TestAnEditedFileSeesTheUnsentTransactionsOfAnInterruptedRun(t *testing.T) {
+	o := newOffice(t)
+	original, edited := o.plan("a", "b"), o.plan("b", "c")
+	o.send = loseRequest
+	o.pay(original, Stop, map[Status]int{Unknown: 2})
+	o.send = nil
+	o.pay(edited, Stop, map[Status]int{Duplicate: 1, Unsent: 1})
+	run, review := o.review(o.plan("c"), Stop) // the user has deleted the unresolved rows
+	if run.Close(); review.Unresolved != 2 {
+		t.Errorf("%+v", review)
+	}
+	o.spent(0)
+}
+
+func TestAResumedRunDoesNotResendWhatWasPaidMeanwhile(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "b")
+	o.send = loseRequest
+	o.pay(plan, Stop, map[Status]int{Unknown: 2})
+	o.send = nil
+	byHand := ledger.Body{Sender: plan.Payer, Nonce: 50, Op: plan.Transfer([]int{0})}
+	must(devnetNode.ResumePayment(t.Context(), must(devnetNode.SignPayment(t.Context(), byHand, o.signer)).Raw))
+	o.pay(plan, Stop, map[Status]int{Unknown: 2})
+	o.pay(plan, Skip, map[Status]int{Unknown: 1, Paid: 1})
+	o.spent(2)
+}
+
+func TestJournalsCoverWhatTheNodeHasPruned(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.plan("a"), Stop, map[Status]int{Paid: 1})
+	for earliest, limited := range map[uint64]bool{1: false, uint64(time.Now().Unix()): true} {
+		o.prunedAt = earliest
+		run, review := o.review(o.plan("a", "b"), Stop)
+		if run.Close(); review.Matches != 1 || review.Pruned != limited {
+			t.Errorf("earliest block at %d: %+v", earliest, review)
+		}
+	}
+}
+
+func TestADraftIsADuplicateUntilItIsReplaced(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "b")
+	draft := ledger.Body{Sender: plan.Payer, Nonce: 7, Op: plan.Transfer([]int{0, 1})}
+	run := must(Open(o, o.dir, plan))
+	if err := run.RecordDraft(draft); err != nil {
+		t.Fatal(err)
+	}
+	if review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Replaces: &draft.Nonce, Progress: func(string) {}})); review.Matches != 0 {
+		t.Errorf("a replacement has %d matches", review.Matches)
+	}
+	run.Close()
+	o.pay(plan, Stop, map[Status]int{Duplicate: 2})
+	must(devnetNode.ResumePayment(t.Context(), must(devnetNode.SignPayment(t.Context(), draft, o.signer)).Raw))
+	o.pay(o.plan("a", "a"), Skip, map[Status]int{Skipped: 1, Paid: 1})
+}
+
+func TestTransactionsFromBeforeThePeriodArePendingWhileTheyCanBePaid(t *testing.T) {
+	o := newOffice(t)
+	o.send = loseRequest
+	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
+	if err := run.RecordDraft(ledger.Body{Sender: run.Payer, Nonce: 7, Op: o.plan("b").Transfer([]int{0})}); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range must(filepath.Glob(filepath.Join(run.dir, "*"))) {
+		if err := os.Chtimes(path, time.Time{}, time.Now().AddDate(0, -1, 0)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	plan := o.plan("a", "b", "c")
+	o.pay(plan, Stop, map[Status]int{Duplicate: 2, Unsent: 1})
+
+	// An outcome that has been pruned must not make every later month's file a duplicate.
+	run = must(Open(prunedOutcomes{o}, o.dir, plan))
+	defer run.Close()
+	if review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})); review.Matches != 1 {
+		t.Errorf("%+v", review)
+	}
+}
+
+// prunedOutcomes is a node that no longer knows the outcomes of drafts.
+type prunedOutcomes struct{ *office }
+
+func (prunedOutcomes) Outcome(context.Context, ledger.Body) (*wire.Outcome, error) {
+	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonNotRetained}, nil
+}
+
+func TestRestartKeepsTheOldRunForTheDuplicateCheck(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a")
+	o.send = loseRequest
+	o.pay(plan, Stop, map[Status]int{Unknown: 1})
+	o.send = nil
+	run := must(Open(o, o.dir, plan))
+	run.Restart()
+	review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Repeat, Progress: func(string) {}}))
+	if err := errors.Join(run.Pay(t.Context(), o.options()), run.Finish()); err != nil || review.Matches != 1 {
+		t.Fatalf("%v, %+v", err, review)
+	}
+	run.Close()
+	if run = o.pay(plan, Stop, map[Status]int{Duplicate: 1}); run.Resumed {
+		t.Error("the old run is still unfinished")
+	}
+}

@@ -1,0 +1,73 @@
+package payrun
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"slices"
+	"testing"
+)
+
+func TestOneRunOfAPayerAtATime(t *testing.T) {
+	o := newOffice(t)
+	first := must(Open(o, o.dir, o.plan("a")))
+	if _, err := Open(o, o.dir, o.plan("b")); !errors.Is(err, ErrLocked) {
+		t.Errorf("a second run: %v", err)
+	}
+	first.Close()
+	must(Open(o, o.dir, o.plan("b"))).Close()
+}
+
+// paidJournal pays a plan without finishing the run.
+func (o *office) paidJournal(plan Plan) (path string, data []byte) {
+	run, _ := o.review(plan, Stop)
+	defer run.Close()
+	if err := run.Pay(o.t.Context(), o.options()); err != nil {
+		o.t.Fatal(err)
+	}
+	return run.JournalPath(), must(os.ReadFile(run.JournalPath()))
+}
+
+// Only the end of a journal can be lost in a crash. Here synced entries are lost too, as if an old copy were restored.
+func TestATruncatedJournalPaysNothingTwice(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "a", "b")
+	path, data := o.paidJournal(plan)
+	for size := bytes.IndexByte(data, '\n') + 1; size <= len(data); size += 97 {
+		if err := os.WriteFile(path, data[:size], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		run, _ := o.review(plan, Skip)
+		err := run.Pay(t.Context(), o.options())
+		if run.Close(); err != nil || !run.Complete() {
+			t.Fatalf("%d bytes: %v, %v", size, err, run.Count())
+		}
+		if run = must(Open(o, o.dir, plan)); !run.Complete() {
+			t.Fatalf("%d bytes: the repaired journal has %v", size, run.Count())
+		}
+		run.Close()
+	}
+	o.spent(3)
+}
+
+func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "a")
+	o.send = loseReply
+	run := o.pay(plan, Stop, map[Status]int{Unknown: 2})
+	data := must(os.ReadFile(run.JournalPath()))
+	file := must(os.OpenFile(run.JournalPath(), os.O_WRONLY, 0))
+	defer file.Close()
+	for at := range len(data) - 1 { // without its final line feed, the last entry counts as never synced
+		must(file.WriteAt([]byte{data[at] ^ 1}, int64(at)))
+		r := &Run{Plan: plan, node: o, dir: run.dir}
+		r.reset()
+		err := r.load()
+		_, rejected := errors.AsType[*JournalError](err)
+		same := slices.EqualFunc(r.Results, run.Results, func(a, b Result) bool { return a.Status == b.Status && *a.Hash == *b.Hash })
+		if !rejected && !same {
+			t.Fatalf("byte %d: %v, %v", at, err, r.Results)
+		}
+		must(file.WriteAt(data[at:at+1], int64(at)))
+	}
+}

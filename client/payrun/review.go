@@ -1,0 +1,203 @@
+package payrun
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// OnDuplicate says what to do with a row that matches an earlier payment.
+type OnDuplicate int
+
+// The choices for duplicates.
+const (
+	Stop   OnDuplicate = iota // mark the row as Duplicate, which prevents Pay
+	Skip                      // do not pay the row
+	Repeat                    // pay the row again
+)
+
+// ReviewOptions configure Review.
+type ReviewOptions struct {
+	// Period is how far the duplicate check looks back from the start of the run.
+	Period      time.Duration
+	OnDuplicate OnDuplicate
+	// Replaces is the nonce of a draft that is being built again, or nil. The earlier draft is not a
+	// duplicate, because only one transaction with that nonce can be paid.
+	Replaces *ledger.Nonce
+	// Progress receives status messages.
+	Progress func(string)
+}
+
+// Review is what the user must know before a run pays.
+type Review struct {
+	Check
+	// Since is the start of the period that the duplicate check had to cover.
+	Since time.Time
+	// Pruned reports that the node lacks part of that period. The check then covered only this machine's
+	// journals and the history from RetainedSince, which is zero if the node does not report it.
+	Pruned        bool
+	RetainedSince time.Time
+	// Matches is the number of rows that match an earlier payment.
+	Matches int
+	// Similar lists the other rows that match an earlier payment, except that only one of the two has a reference.
+	Similar []int
+	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
+	Unresolved int
+	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
+	Unfinished time.Time
+	// BoundKey reports that the API key is bound to accounts. NewAccounts then omits other customers' accounts.
+	BoundKey bool
+	// Resend lists the rows whose journaled transactions Pay will send again.
+	Resend []int
+}
+
+// Review brings the results up to date, marks duplicates, and checks the remaining rows against the ledger.
+func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
+	status, err := r.node.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkCurrent(status); err != nil {
+		return nil, err
+	}
+	if err := r.checkHistory(ctx, status, r.journal.path, r.lastPaid); err != nil {
+		return nil, err
+	}
+	r.resolve(ctx)
+	// The earlier of the two clocks is used, so that a wrong local clock cannot shorten the period.
+	since := min(r.Started.Unix(), int64(status.BlockTime)) - int64(o.Period/time.Second)
+	review := &Review{Since: time.Unix(max(since, 0), 0)}
+	if err := r.markDuplicates(ctx, status, o, review); err != nil {
+		return nil, err
+	}
+	for _, a := range r.unresolved {
+		review.Resend = append(review.Resend, a.rows...)
+	}
+	if review.Check, err = CheckRows(ctx, r.node, r.Plan, r.Remaining(), o.Progress); err != nil {
+		return nil, err
+	}
+	for row, cause := range review.BadRows {
+		r.Results[row] = Result{Status: Invalid, Reason: cause}
+	}
+	if rows := r.Remaining(); review.OK() && len(rows) > 0 { // check the memo, which the simulations omit
+		body := ledger.Body{Sender: r.Payer, Memo: r.Memo, Op: r.Transfer(rows[:1])}
+		if code := ledger.CheckBody(r.node.Network(), &body); code != ledger.Applied {
+			review.Problems = []string{fmt.Sprintf("the memo must be text of at most %d bytes (%s)", ledger.MaxMemoBytes, code)}
+		}
+	}
+	return review, nil
+}
+
+// checkCurrent rejects a node that may lack the network's latest blocks.
+func checkCurrent(status *wire.Status) error {
+	const hint, consequence = "try again later, or use another node", ", so it may not know of earlier payments"
+	switch {
+	case status.Halted != "":
+		return &client.Error{Code: wire.CodeUnavailable, Name: "halted", Hint: hint, Message: "the node has halted" + consequence + ": " + status.Halted}
+	case status.CatchingUp:
+		return &client.Error{Code: wire.CodeUnavailable, Name: "catchingUp", Hint: hint, Message: "the node is catching up with the network" + consequence}
+	}
+	return nil
+}
+
+// checkHistory verifies that the node has a payment that a journal records as paid. A node that lacks it is
+// lagging, or belongs to a network that was reset. Nodes that do not report their earliest block cannot
+// distinguish a missing payment from a pruned one, and are not checked.
+func (r *Run) checkHistory(ctx context.Context, status *wire.Status, path string, paid *ledger.Tx) error {
+	if paid == nil || status.EarliestHeight == 0 {
+		return nil
+	}
+	o, err := r.node.PaymentOutcome(ctx, paid.Raw)
+	if err != nil || o.Outcome == wire.OutcomePaid || o.Reason == wire.ReasonNotRetained {
+		return err
+	}
+	return &JournalError{path, fmt.Errorf("it records transaction %s as paid, but the node does not have it, "+
+		"so either the node is lagging or the network was reset", paid.Hash)}
+}
+
+// resolve asks for the outcome of each journaled transaction, and keeps only those that may still be paid.
+// If a query fails, the remaining transactions are kept without asking: resending them is always safe, and
+// Pay retries until it has their outcomes.
+func (r *Run) resolve(ctx context.Context) {
+	var open []*attempt
+	for i, a := range r.unresolved {
+		o, err := r.node.PaymentOutcome(ctx, a.tx.Raw)
+		switch {
+		case pruned(err):
+			r.set(a.rows, Result{Unknown, &a.tx.Hash, err.Error()})
+		case err != nil:
+			r.unresolved = append(open, r.unresolved[i:]...)
+			return
+		case o.Outcome == wire.OutcomePaid:
+			r.record(&entry{Status: Paid, Rows: a.rows, Hash: a.tx.Hash, Time: o.Receipt.BlockTime})
+		case o.Outcome == wire.OutcomeFailed:
+			r.record(&entry{Status: Failed, Rows: a.rows, Hash: a.tx.Hash, Reason: o.Message})
+		default:
+			r.set(a.rows, Result{Unknown, &a.tx.Hash, o.Message})
+			if o.Reason == wire.ReasonOpen {
+				open = append(open, a)
+			}
+		}
+	}
+	r.unresolved = open
+}
+
+// pruned reports whether a node failed because it no longer has the blocks.
+func pruned(err error) bool {
+	e, is := errors.AsType[*client.Error](err)
+	return is && (e.Name == "notKept" || e.Name == client.NamePruned)
+}
+
+// ErrUndecided means that an atomic run cannot skip duplicates yet. Leaving out a row whose duplicate later
+// fails would split the run into two transactions.
+var ErrUndecided = errors.New("an atomic run cannot skip rows while the outcome of a matching payment is unknown")
+
+// markDuplicates pairs earlier payments with unpaid rows, one to one.
+func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewOptions, review *Review) error {
+	unsigned := r.Remaining()
+	rows := slices.Clone(unsigned) // unsigned rows are paired first, because only they can be skipped at once
+	for _, a := range r.unresolved {
+		rows = append(rows, a.rows...)
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	s := newSearch(r, rows, o, review)
+	if err := s.run(ctx, status); err != nil {
+		return err
+	}
+	withheld := map[int]bool{}
+	for i, row := range rows {
+		m, found := s.take(r.leg(row))
+		if !found {
+			if s.similar(r.leg(row)) {
+				review.Similar = append(review.Similar, row)
+			}
+			continue
+		}
+		review.Matches++
+		switch signed := i >= len(unsigned); {
+		case o.OnDuplicate == Repeat:
+		case o.OnDuplicate == Stop && !signed:
+			r.Results[row] = Result{Duplicate, m.hash, m.String()}
+		case o.OnDuplicate == Skip && !signed && !m.pending():
+			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Reason: m.String()})
+		case o.OnDuplicate == Skip && r.Atomic:
+			return fmt.Errorf("line %d: %w", r.Rows[row].Line, ErrUndecided)
+		case signed: // the journaled transaction must expire before the row can be skipped
+			r.Results[row].Reason, withheld[row] = "not resent, because "+m.String(), true
+		default: // the next attempt skips the row or pays it, depending on the other payment's outcome
+			r.Results[row] = Result{Unknown, m.hash, m.String()}
+		}
+	}
+	r.unresolved = slices.DeleteFunc(r.unresolved, func(a *attempt) bool {
+		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
+	})
+	return nil
+}

@@ -1,0 +1,285 @@
+// Package payrun pays the rows of a payment file exactly once, however often it is interrupted.
+//
+// A run is identified by its network, payer, rows, memo and mode, not by the name of a file. It has
+// three steps:
+//
+//  1. Open locks the payer's journals and loads the run's journal, if an earlier process left one.
+//  2. Review finds out what is already paid, looks for duplicates, and simulates the remaining rows.
+//     It signs and sends nothing.
+//  3. Pay signs, journals and sends the remaining rows. Finish then closes the journal, so that the
+//     same rows start a new run next time.
+//
+// Two rules prevent double payments. A transaction is synced to the journal before it is sent, and a
+// row is signed again only after a node has proved that its previous transaction can never be paid.
+// The duplicate check covers what the run's journal cannot: edited files, lost journals and payments
+// made with other tools. Nothing coordinates runs on different machines.
+package payrun
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/payfile"
+	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Node is the part of *client.Client that a run uses.
+type Node interface {
+	Network() *ledger.Network
+	Status(context.Context) (*wire.Status, error)
+	NextNonce(context.Context, crypto.Address) (ledger.Nonce, error)
+	Balance(ctx context.Context, account, asset crypto.Address, height *ledger.Height) (*wire.Balance, error)
+	Holder(ctx context.Context, asset, account crypto.Address) (*wire.Holder, error)
+	Simulate(context.Context, ledger.Body) (*wire.Simulation, error)
+	History(context.Context, wire.Subject, wire.Page) (*wire.HistoryPage, error)
+	Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error)
+	Transaction(context.Context, crypto.Hash) (*wire.Transaction, error)
+	Outcome(context.Context, ledger.Body) (*wire.Outcome, error)
+	PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome, error)
+	SignPayment(context.Context, ledger.Body, ...client.Signer) (*ledger.Tx, error)
+	ResumePayment(ctx context.Context, raw []byte) (*wire.Receipt, error)
+}
+
+// Plan says what a run pays.
+type Plan struct {
+	Payer  crypto.Address
+	Rows   []payfile.Row
+	Memo   string // of every transaction
+	Atomic bool   // one transaction for all rows, instead of one for each
+}
+
+// id identifies the plan among the payer's runs. It ignores line numbers, so a file can be saved again in
+// another format between attempts.
+func (p Plan) id() string {
+	h := sha256.New()
+	fmt.Fprintf(h, "%t %q\n", p.Atomic, p.Memo)
+	for _, row := range p.Rows {
+		fmt.Fprintf(h, "%x %x %s %q\n", row.To[:], row.Asset.Address[:], row.Amount, row.Reference)
+	}
+	return fmt.Sprintf("%x", h.Sum(nil)[:16])
+}
+
+func (p Plan) leg(row int) ledger.Leg {
+	r := &p.Rows[row]
+	return ledger.Leg{From: p.Payer, To: r.To, Asset: r.Asset.Address, Amount: r.Amount, Reference: r.Reference}
+}
+
+// Transfer returns the operation that pays the rows with the given indexes.
+func (p Plan) Transfer(rows []int) *ledger.Transfer {
+	legs := make([]ledger.Leg, len(rows))
+	for i, row := range rows {
+		legs[i] = p.leg(row)
+	}
+	return &ledger.Transfer{Legs: legs}
+}
+
+// Status is the state of one row. Scripts depend on the values.
+type Status string
+
+// The states of a row.
+const (
+	Unsent    Status = "unsent"    // no transaction has been signed
+	Unknown   Status = "unknown"   // a transaction may have been applied, or may be applied later
+	Paid      Status = "paid"      // this run's transaction was applied
+	Failed    Status = "failed"    // this run's transaction can never be applied
+	Skipped   Status = "skipped"   // an identical payment was applied, and the user chose not to repeat it
+	Duplicate Status = "duplicate" // an identical payment exists, and the user has not decided
+	Invalid   Status = "invalid"   // the ledger would reject the row
+)
+
+// Result is the state of one row, with the transaction and the reason that explain it.
+type Result struct {
+	Status Status       `json:"status"`
+	Hash   *crypto.Hash `json:"hash"` // for a skipped or duplicate row, the identical payment
+	Reason string       `json:"reason"`
+}
+
+// attempt is a signed transaction whose outcome is not in the journal yet.
+type attempt struct {
+	rows []int // indexes in Plan.Rows, in the order of the legs
+	tx   *ledger.Tx
+}
+
+// ErrLocked means that another process has opened a run of the same payer.
+var ErrLocked = errors.New("another payment run of this account is in progress")
+
+// Run is one attempt to pay a plan. It is not safe for concurrent use.
+type Run struct {
+	Plan
+	// Results has one element for each row.
+	Results []Result
+	// Started is when the run began, which is earlier than Open if Resumed is set.
+	Started time.Time
+	// Resumed reports that an earlier process left the run unfinished.
+	Resumed bool
+
+	node    Node
+	dir     string // the payer's journals
+	lock    *flock.Flock
+	journal *journal
+	// unresolved lists the attempts that Pay must resend. Review removes those that have ended.
+	unresolved []*attempt
+	lastPaid   *ledger.Tx // the journal's most recent paid transaction; nil if there is none
+	superseded string     // after Restart, the new path of the unfinished run's journal
+}
+
+// Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
+// call Close. If another process holds the lock, the error is ErrLocked.
+func Open(node Node, dir string, plan Plan) (*Run, error) {
+	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], plan.Payer[:]))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	r := &Run{Plan: plan, node: node, dir: dir, lock: flock.New(filepath.Join(dir, "lock"))}
+	if locked, err := r.lock.TryLock(); err != nil {
+		return nil, fmt.Errorf("lock %s: %w", r.lock.Path(), err)
+	} else if !locked {
+		return nil, ErrLocked
+	}
+	r.reset()
+	if err := r.load(); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// reset sets the state of a run that has not begun.
+func (r *Run) reset() {
+	r.journal = &journal{path: filepath.Join(r.dir, r.id()+journalSuffix)}
+	r.Started, r.Resumed, r.unresolved, r.lastPaid = time.Now(), false, nil, nil
+	r.Results = make([]Result, len(r.Rows))
+	for i := range r.Results {
+		r.Results[i].Status = Unsent
+	}
+}
+
+// load applies the run's journal to its results.
+func (r *Run) load() error {
+	read, err := readJournal(r.journal.path, r.node.Network(), func(e *entry, a *attempt) error {
+		for i, row := range e.Rows {
+			if row < 0 || row >= len(r.Rows) || a != nil && legsOf(&a.tx.Body)[i] != r.leg(row) {
+				return errors.New("the entry does not match the file's rows")
+			}
+			if was := r.Results[row].Status; e.Status == Unknown && was != Unsent && was != Failed {
+				return errors.New("a row was signed twice")
+			}
+		}
+		r.apply(e)
+		return nil
+	})
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		r.Started, r.Resumed, r.unresolved, r.lastPaid, r.journal.size = read.started, true, read.unresolved, read.lastPaid, read.size
+	}
+	return err
+}
+
+func (r *Run) apply(e *entry) {
+	r.set(e.Rows, Result{e.Status, &e.Hash, e.Reason})
+}
+
+func (r *Run) set(rows []int, result Result) {
+	for _, row := range rows {
+		r.Results[row] = result
+	}
+}
+
+// record changes the state of rows, and queues the change for the journal's next sync.
+func (r *Run) record(e *entry) {
+	r.apply(e)
+	r.journal.add(e)
+}
+
+// JournalPath returns the path of the run's journal, which exists once the run has begun to pay.
+func (r *Run) JournalPath() string { return r.journal.path }
+
+// Count returns the number of rows in each state.
+func (r *Run) Count() map[Status]int {
+	count := map[Status]int{}
+	for _, result := range r.Results {
+		count[result.Status]++
+	}
+	return count
+}
+
+// Remaining returns the indexes of the rows that need a new transaction.
+func (r *Run) Remaining() (rows []int) {
+	for i, result := range r.Results {
+		if result.Status == Unsent || result.Status == Failed {
+			rows = append(rows, i)
+		}
+	}
+	return rows
+}
+
+// Complete reports whether every row is paid or skipped.
+func (r *Run) Complete() bool {
+	count := r.Count()
+	return count[Paid]+count[Skipped] == len(r.Rows)
+}
+
+// Finish ends the run, so that the same plan starts a new run. Call it only after the user has received the
+// results: until then, repeating the command must report them again. The journal is kept under another name,
+// because the duplicate check reads it.
+func (r *Run) Finish() error {
+	if err := r.journal.close(); err != nil || r.journal.size == 0 {
+		return err
+	}
+	return atomicfile.Rename(r.journal.path, r.closedPath())
+}
+
+func (r *Run) closedPath() string {
+	return filepath.Join(r.dir, r.Started.UTC().Format("20060102T150405.000000000Z-")+filepath.Base(r.journal.path))
+}
+
+// isClosed reports whether a journal has a name from closedPath.
+func isClosed(path string) bool { return strings.Contains(filepath.Base(path), "Z-") }
+
+// Restart begins a new run instead of resuming the unfinished one, whose payments become candidates for the
+// duplicate check. Nothing changes on disk until Pay.
+func (r *Run) Restart() {
+	r.superseded = r.closedPath()
+	r.reset()
+}
+
+// begin opens the journal for writing.
+func (r *Run) begin() error {
+	if r.superseded != "" {
+		if err := atomicfile.Rename(r.journal.path, r.superseded); err != nil {
+			return err
+		}
+	}
+	return r.journal.begin(header{Started: r.Started})
+}
+
+// Close releases the lock.
+func (r *Run) Close() {
+	_ = r.journal.close() // every transaction was synced before it was sent
+	_ = r.lock.Close()
+}
+
+// legsOf returns the payments that a transaction makes directly.
+func legsOf(body *ledger.Body) []ledger.Leg {
+	switch op := body.Op.(type) {
+	case *ledger.Transfer:
+		return op.Legs
+	case *ledger.Settle:
+		return op.Legs
+	}
+	return nil
+}

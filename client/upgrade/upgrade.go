@@ -1,0 +1,87 @@
+// Package upgrade checks a proposed protocol upgrade before it is signed. A network halts
+// at the upgrade height unless its nodes support the new version, so operators need time
+// to install the release. This is client policy: the ledger accepts much shorter notice.
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// sampleBlocks is the number of recent blocks over which the block interval is averaged.
+const sampleBlocks = 1000
+
+// Chain is a node's view of the chain.
+type Chain struct {
+	Height    uint64
+	Interval  time.Duration // average time between blocks
+	Protocols []uint64      // versions that the node supports; empty if it supports only the first version
+}
+
+// ReadChain reads the chain's height and block interval from a node.
+func ReadChain(ctx context.Context, node *client.Client) (Chain, error) {
+	status, err := node.Status(ctx)
+	if err != nil {
+		return Chain{}, err
+	}
+	first := max(status.Height, sampleBlocks+1) - sampleBlocks
+	block, err := node.BlockAt(ctx, ledger.Height(first))
+	if err != nil {
+		return Chain{}, err
+	}
+	seconds := max(status.BlockTime, block.Time+1) - block.Time // at least 1
+	interval := time.Duration(seconds) * time.Second / time.Duration(max(status.Height-first, 1))
+	return Chain{Height: status.Height, Interval: interval, Protocols: status.Protocols}, nil
+}
+
+// CheckNotice rejects an upgrade height that is too soon. The approval argument is the longest time that
+// approving the proposal can take, and the notice argument is the time that operators need after approval. If
+// notice is 0, only the ledger's own minimum applies.
+func (c Chain) CheckNotice(height uint64, notice, approval time.Duration) error {
+	lowest, reason := uint64(ledger.LeastUpgradeHeight(ledger.Height(c.Height+1))), "the ledger rejects lower heights"
+	if notice > 0 {
+		lowest = max(lowest, c.Height+uint64(math.Ceil(float64(approval+notice)/float64(c.Interval))))
+		reason = fmt.Sprintf("operators need %s after approval to install the release", clearsign.RoundDuration(notice))
+		if approval > 0 {
+			reason += ", and approval can take " + clearsign.RoundDuration(approval)
+		}
+	}
+	if height >= lowest {
+		return nil
+	}
+	return fmt.Errorf("upgrade height %d is too soon: the chain is at height %d with a block every %s, so the minimum is %d: %s",
+		height, c.Height, c.Interval.Round(time.Millisecond), lowest, reason)
+}
+
+// Warning estimates when an upgrade takes effect, and warns if this binary or the node
+// does not support its version.
+func (c Chain) Warning(u *ledger.ScheduleUpgradeAction) string {
+	left := time.Duration(math.Min(float64(u.Height-min(c.Height, u.Height))*float64(c.Interval), math.MaxInt64/2))
+	text := fmt.Sprintf("upgrade     height %d will be reached in about %s at one block every %s, or sooner if blocks speed up\n",
+		u.Height, clearsign.RoundDuration(left), c.Interval.Round(time.Millisecond))
+	if len(c.Protocols) == 0 {
+		c.Protocols = []uint64{ledger.FirstProtocol}
+	}
+	var outdated []string
+	if !slices.Contains(ledger.Protocols(), u.Version) {
+		outdated = append(outdated, "this binary")
+	}
+	if !slices.Contains(c.Protocols, u.Version) {
+		outdated = append(outdated, "the connected node")
+	}
+	if len(outdated) == 0 {
+		return text
+	}
+	return text + fmt.Sprintf("warning     protocol version %d is not supported by %s. Approve the upgrade only if\n"+
+		"            release %s is available, and install it on every node before that height, or the network will halt\n",
+		u.Version, strings.Join(outdated, " or "), safetext.Quote(u.Name))
+}

@@ -1,0 +1,54 @@
+package upgrade
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// The minimum height is accepted, and the error for a lower one states it.
+func TestCheckNotice(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		notice, settled, every time.Duration
+		least                  uint64 // of a chain at height 1000
+	}{
+		{day, 0, 10 * time.Second, 1000 + 8640},
+		{day, 7 * day, 10 * time.Second, 1000 + 8*8640},
+		{day, 7 * day, 50 * time.Millisecond, 1000 + 8*1_728_000},
+		{time.Second, 0, time.Hour, 1003}, // the ledger's own bound, for the next block
+		{0, 90 * day, time.Millisecond, 1003},
+	} {
+		ahead := func(height uint64) error {
+			return Chain{Height: 1000, Interval: c.every}.CheckNotice(height, c.notice, c.settled)
+		}
+		if err := ahead(c.least); err != nil {
+			t.Errorf("%+v: %v", c, err)
+		}
+		if err := ahead(c.least - 1); err == nil || !strings.Contains(err.Error(), "the minimum is "+strconv.FormatUint(c.least, 10)+":") {
+			t.Errorf("%+v: one below: %v", c, err)
+		}
+	}
+}
+
+func TestWarningNamesOutdatedPrograms(t *testing.T) {
+	known, unknown := ledger.FirstProtocol, ledger.Protocol+1
+	for _, c := range []struct {
+		version uint64
+		node    []uint64
+		want    string
+	}{
+		{unknown, []uint64{known}, "not supported by this binary or the connected node."},
+		{unknown, []uint64{known, unknown}, "not supported by this binary."},
+		{unknown, nil, "this binary or the connected node"}, // a node of a release that does not say
+		{known, nil, ""},
+	} {
+		got := Chain{Height: 1000, Interval: 10 * time.Second, Protocols: c.node}.Warning(&ledger.ScheduleUpgradeAction{Version: c.version, Height: 9640, Name: "v2"})
+		if !strings.Contains(got, "height 9640 will be reached in about 24 hours") || !strings.Contains(got, c.want) || strings.Contains(got, "warning") != (c.want != "") {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/admission"
+	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// admitFlags are the flags of account admit.
+type admitFlags struct {
+	*sendFlags
+	file   string
+	dryRun bool
+}
+
+func newAccountAdmit() *cobra.Command {
+	c := registrarCommand("admit", "Create accounts sponsored by your member")
+	c.Use = "admit [ACCOUNT]"
+	c.Long += "\n\nWith --file, the command checks every row, asks once, and sends one transaction for each account. If any row is invalid, nothing is sent. " +
+		"Accounts that your member already sponsors are skipped, so running the command again finishes an interrupted run. " +
+		"The result of each row is printed as CSV. Only addresses are sent to the ledger; other columns are ignored."
+	c.Example += "\n  tally account admit --file customers.csv --dry-run\n  tally account admit --file customers.csv > results.csv"
+	f := &admitFlags{sendFlags: addSendFlags(c)}
+	c.Flags().StringVar(&f.file, "file", "", "admit the accounts in `FILE`: CSV with an address column, or one address on each line; - reads standard input")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "with --file, check every row but sign nothing")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		if err := f.checkUsage(c, arguments); err != nil {
+			return err
+		}
+		if f.file != "" {
+			return f.admitFile(c)
+		}
+		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
+			return &ledger.AdmitAccount{Account: o.address(o.arguments[0])}
+		})
+	})
+}
+
+func (f *admitFlags) checkUsage(c *cobra.Command, arguments []string) error {
+	switch {
+	case (f.file == "") == (len(arguments) == 0):
+		return exitError(exitUsage, errors.New("give either the argument ACCOUNT or --file"), "")
+	case f.file == "" && f.dryRun:
+		return exitError(exitUsage, errors.New("--dry-run needs --file"), "")
+	case f.file == "":
+		return nil
+	case f.out != "":
+		return exitError(exitUsage, errors.New("--build cannot be combined with --file, because each account needs a separate transaction"),
+			"pass a multisig account's keys with --also-sign; if they are on different machines, use `tally account admit ACCOUNT --build` for each account")
+	case c.Flags().Changed("nonce") || f.record != "":
+		return exitError(exitUsage, errors.New("--nonce and --record cannot be combined with --file"),
+			"they are not needed: running the command again finishes an interrupted run, and never admits an account twice")
+	}
+	return nil
+}
+
+func (f *admitFlags) admitFile(c *cobra.Command) error {
+	data, err := readBytes(c, f.file, csvfile.MaxFileBytes)
+	if err != nil {
+		return err
+	}
+	list, err := admission.Parse(data)
+	if err != nil {
+		return exitError(exitConfig, fmt.Errorf("%s: %w", f.file, err), "")
+	}
+	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) error {
+		body, keys, err := f.adminKeys(ctx, c, node)
+		if err != nil {
+			return err
+		}
+		registrar := admission.Registrar{Node: node, Admin: body.Sender, Timeout: f.node.timeout}
+		if err := registrar.Check(c.Context(), list, counter[int](newProgress(c), "Checked %d of %d accounts")); err != nil {
+			return err
+		}
+		f.printPlan(c, node.Network(), body.Sender, list)
+		var stopped error
+		if ready := len(list.With(admission.Ready)); ready > 0 && !f.dryRun && len(list.With(admission.Invalid)) == 0 {
+			if err := confirm(c, f.yes, fmt.Sprintf("Admit %s?", countOf(ready, "account"))); err != nil {
+				return err
+			}
+			signers, err := f.unlock(c, keys)
+			if err != nil {
+				return err
+			}
+			// A negative ValidFor means no expiry.
+			options := client.PayOptions{Memo: f.memo, ValidFor: cmp.Or(f.validFor, -1), Nonces: nonceFile(node.Network(), body.Sender).Shared()}
+			stopped = registrar.Admit(c.Context(), list, options, signers, counter[int](newProgress(c), "Processed %d of %d accounts"))
+		}
+		return f.report(c, list, stopped)
+	})
+}
+
+// adminKeys returns the keys that sign for the admin account, and a sample admission with the flags' values.
+func (f *admitFlags) adminKeys(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, []keyFile, error) {
+	from, err := f.sender()
+	if err != nil {
+		return ledger.Body{}, nil, err
+	}
+	body, err := f.body(ctx, c, node, from.Address, &ledger.AdmitAccount{Account: from.Address})
+	if err != nil {
+		return body, nil, err
+	}
+	keys, err := f.sufficientKeys(ctx, node, body, from)
+	return body, keys, err
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/admission"
+)
+
+// The script has a separate network, because it changes a member's keys and removes the other member.
+func TestAdmitFile(t *testing.T) {
+	url := startMembers(t)
+	var customers strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&customers, "0x%040d\n", 5000+i)
+	}
+	testscript.Run(t, testscript.Params{
+		Files:               []string{"testdata/admit.txtar"},
+		RequireExplicitExec: true,
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: func(e *testscript.Env) error {
+			e.Setenv("HOME", e.WorkDir)
+			e.Setenv("TALLY_RPC", url)
+			e.Setenv("TALLY_PASSPHRASE", "x")
+			return os.WriteFile(e.WorkDir+"/customers.txt", []byte(customers.String()), 0o600)
+		},
+	})
+}
+
+func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
+	t.Setenv(apiKeyVariable, "invalid key") // a line that passes by mistake fails before it connects
+	for flags, want := range map[string]string{
+		"--yes":                        "give either the argument ACCOUNT or --file",
+		"ADDRESS --file a.csv":         "give either the argument ACCOUNT or --file",
+		"ADDRESS --file EMPTY":         "--file is empty",
+		"ADDRESS --dry-run":            "--dry-run needs --file",
+		"--file a.csv --build tx.json": "--also-sign",
+		"--file a.csv --nonce 0":       "cannot be combined with --file",
+		"--file a.csv --record r.json": "cannot be combined with --file",
+	} {
+		var out strings.Builder
+		if code := execute(t.Context(), commandLine("account admit "+flags), &out, &out); code != exitUsage || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit code %d, %s", flags, code, &out)
+		}
+	}
+}
+
+func TestAdmitExitCodes(t *testing.T) {
+	offline := &client.Error{Name: client.NameUnreachable, Message: "offline"}
+	for _, test := range []struct {
+		status  admission.Status
+		stopped error
+		want    int
+	}{
+		{admission.Failed, nil, exitRefused},
+		{admission.Unsent, offline, exitUnreachable},
+		{admission.Unknown, offline, exitPending},
+	} {
+		var out strings.Builder
+		c := newAccountAdmit()
+		c.SetContext(t.Context())
+		c.SetOut(&out)
+		err := (&admitFlags{}).report(c, &admission.List{Rows: []*admission.Row{{Line: 1, Status: test.status}}}, test.stopped)
+		if err == nil || asFailure(err).code != test.want || !strings.Contains(out.String(), "1,,"+string(test.status)) {
+			t.Errorf("%s: %v, with the results %q", test.status, err, &out)
+		}
+	}
+}

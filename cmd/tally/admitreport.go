@@ -1,0 +1,117 @@
+package main
+
+import (
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client/admission"
+	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// maxSkippedShown limits the skipped rows in the plan. The results list all of them.
+const maxSkippedShown = 10
+
+// printPlan shows what the command will sign, and each row that needs attention. Like printStatement, it prints
+// nothing for a program.
+func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, admin crypto.Address, list *admission.List) {
+	if asJSON(c) && (f.yes || f.dryRun) {
+		return
+	}
+	var t strings.Builder
+	fmt.Fprintf(&t, "network     %s (chain %d)\nsponsor     %s\n", network.ID, network.ChainID, admin)
+	if f.memo != "" {
+		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(f.memo))
+	}
+	for _, note := range list.Notes {
+		fmt.Fprintf(&t, "note        %s\n", note)
+	}
+	for _, status := range []admission.Status{admission.Ready, admission.Skipped, admission.Invalid} {
+		rows := list.With(status)
+		fmt.Fprintf(&t, "%-12s%s\n", status, countOf(len(rows), "row"))
+		for i, row := range rows {
+			if status == admission.Skipped && i == maxSkippedShown {
+				fmt.Fprintf(&t, "  and %d more\n", len(rows)-i)
+				break
+			}
+			if row.Reason != "" {
+				fmt.Fprintf(&t, "  line %d: %s\n", row.Line, strings.TrimPrefix(textOf(row.Account)+": "+row.Reason, ": "))
+			}
+		}
+	}
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(t.String()))
+}
+
+// report prints each row's result and returns the run's failure. stopped is the error that ended the run early.
+func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped error) error {
+	signal.Ignore(syscall.SIGPIPE) // the exit code must reflect the outcome even if the output cannot be written
+	if err := printAdmissions(c, list); err != nil {
+		warn(c, "the results could not be printed: %v", err)
+	}
+	count := func(status admission.Status) int { return len(list.With(status)) }
+	summary := fmt.Sprintf("%d admitted, %d skipped", count(admission.Admitted), count(admission.Skipped))
+	for _, status := range []admission.Status{admission.Failed, admission.Unknown, admission.Unsent} {
+		if n := count(status); n > 0 {
+			summary += fmt.Sprintf(", %d %s", n, status)
+		}
+	}
+	const rerunHint = "run the same command again to finish; it never admits an account twice"
+	switch {
+	case count(admission.Invalid) > 0:
+		return exitError(exitConfig, fmt.Errorf("%s has %s, so nothing was sent", f.file, countOf(count(admission.Invalid), "invalid row")),
+			"correct or delete each invalid row")
+	case stopped != nil:
+		cause := &failure{code: exitFailed, err: errors.New("interrupted")}
+		if c.Context().Err() == nil {
+			cause = asFailure(fromClient(stopped))
+		}
+		if count(admission.Unknown) > 0 {
+			cause.code = exitPending
+		}
+		return &failure{code: cause.code, name: cause.name, err: fmt.Errorf("%s: %w", summary, cause.err), hint: joinClauses(cause.hint, rerunHint)}
+	case count(admission.Failed) > 0:
+		return exitError(exitRefused, errors.New(summary), "the results give the reason for each failed row")
+	case f.dryRun:
+		summary = "Dry run: nothing was signed"
+	}
+	if !asJSON(c) {
+		fmt.Fprintln(c.ErrOrStderr(), summary+".")
+	}
+	return nil
+}
+
+func printAdmissions(c *cobra.Command, list *admission.List) error {
+	if asJSON(c) {
+		return show(c, map[string]any{"rows": list.Rows, "notes": append([]string{}, list.Notes...)}, "")
+	}
+	records := [][]string{{"line", "account", "status", "hash", "reason"}}
+	for _, r := range list.Rows {
+		records = append(records, []string{strconv.Itoa(r.Line), textOf(r.Account), string(r.Status), textOf(r.Hash),
+			safetext.Cell(safetext.Escape(r.Reason))})
+	}
+	return csv.NewWriter(c.OutOrStdout()).WriteAll(records)
+}
+
+// textOf formats an optional value. It returns "" for nil.
+func textOf[T fmt.Stringer](v *T) string {
+	if v == nil {
+		return ""
+	}
+	return (*v).String()
+}
+
+// countOf returns a number followed by a noun that has a regular plural.
+func countOf(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

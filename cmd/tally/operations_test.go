@@ -1,0 +1,31 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+func TestEveryOperationHasACommand(t *testing.T) {
+	commands := map[string]string{
+		"transfer": "transfer", "setKeys": "account keys set",
+		"admitAccount": "account admit", "closeAccount": "account close",
+		"freezeAccount": "account freeze", "unfreezeAccount": "account unfreeze",
+		"createAsset": "asset create", "issue": "asset issue", "redeem": "asset redeem", "clawback": "asset clawback",
+		"pauseAsset": "asset pause", "resumeAsset": "asset resume", "retireAsset": "asset retire",
+		"changeIssuer": "asset issuer", "setMetadata": "asset metadata",
+		"approveHolder": "asset approve", "revokeHolder": "asset revoke",
+		"freezeHolder": "asset freeze", "unfreezeHolder": "asset unfreeze", "freezeBalance": "asset freeze-balance",
+		"createHold": "hold create", "captureHold": "hold capture", "releaseHold": "hold release", "settle": "hold settle",
+		"propose": "proposal create", "castVote": "proposal vote", "withdrawProposal": "proposal withdraw",
+		"rotateValidatorKey": "member rotate-key", "setNodes": "member nodes set",
+	}
+	root := newRoot()
+	for _, name := range ledger.KindNames() {
+		c, _, err := root.Find(strings.Fields(commands[name]))
+		if err != nil || c.CommandPath() != "tally "+commands[name] {
+			t.Errorf("the operation %s has no command %q", name, commands[name])
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package main
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// A shell reads a hint's path as the path.
+func TestShellWord(t *testing.T) {
+	for text, want := range map[string]string{
+		"/srv/tally-1/config.toml": "/srv/tally-1/config.toml", "Bänk": "Bänk",
+		"Bank A": "'Bank A'", "it's": `'it'\''s'`, "": "''", "~/x": "'~/x'", "$HOME": "'$HOME'", "a;b": "'a;b'", "`id`": "'`id`'", "a\nb": "'a\nb'",
+	} {
+		word := shellWord(text)
+		if word != want {
+			t.Errorf("%q is %s, want %s", text, word, want)
+		}
+		if out, err := exec.Command("sh", "-c", "printf %s "+word).Output(); err != nil || string(out) != text {
+			t.Errorf("a shell reads %s as %q (%v), and not as %q", word, out, err, text)
+		}
+	}
+}

@@ -1,0 +1,273 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/client/payfile"
+	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+const (
+	// defaultDuplicatePeriod is shorter than any month, so that monthly salaries are not duplicates.
+	defaultDuplicatePeriod = 14 * 24 * time.Hour
+	// draftValidFor gives co-signers as much time as `tally tx build` does.
+	draftValidFor = 24 * time.Hour
+	// maxResumeAge covers a long weekend. After that, an identical file may be next week's or next month's payments.
+	maxResumeAge = 5 * 24 * time.Hour
+)
+
+// payFlags are the flags of pay.
+type payFlags struct {
+	*sendFlags
+	asset, book, decimalMark, journals string
+
+	atomic, dryRun  bool
+	skip, repeat    bool
+	resume, restart bool
+	period          secondsFlag
+}
+
+func newPay() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "pay FILE",
+		Short: "Pay every row of a CSV or pain.001 file",
+		Long: "Pay every row of a CSV file or an ISO 20022 pain.001 file. A CSV file needs a header with the columns to and amount, " +
+			"and can also have the columns reference and asset.\n\n" +
+			"The command checks every row, shows the totals, and asks once. If any row is invalid or matches a recent payment, nothing is sent. " +
+			"Each row is a separate transaction, unless --atomic is given. The result of each row is printed as CSV.\n\n" +
+			"If a run is interrupted, run the same command again: it finishes the run without paying any row twice. " +
+			"Do not pay the same file from two machines at the same time.",
+		Example: "  tally pay suppliers.csv --asset USD --dry-run\n" +
+			"  tally pay suppliers.csv --asset USD > results.csv\n" +
+			"  tally pay salaries.xml --address-book staff.csv --atomic --build draft.json",
+	}
+	f := &payFlags{sendFlags: addSendFlags(c), period: secondsFlag(defaultDuplicatePeriod)}
+	flags := c.Flags()
+	flags.StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`, if the file does not name it")
+	flags.StringVar(&f.book, "address-book", "", "CSV `FILE` that maps names and IBANs to addresses")
+	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
+	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
+	flags.Var(&f.period, "duplicate-period", "how far back to look for identical payments")
+	flags.BoolVar(&f.skip, "skip-duplicates", false, "do not pay rows that match earlier payments, and pay the others")
+	flags.BoolVar(&f.repeat, "repeat-duplicates", false, "also pay rows that match earlier payments")
+	flags.BoolVar(&f.resume, "resume", false, "finish an interrupted run of this file that is older than five days or --duplicate-period")
+	flags.BoolVar(&f.restart, "restart", false, "start a new run instead of finishing an interrupted run that is too old to resume automatically, or whose file was edited")
+	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
+	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
+	flags.Lookup("record").Hidden = true
+	c.MarkFlagsMutuallyExclusive("skip-duplicates", "repeat-duplicates")
+	c.MarkFlagsMutuallyExclusive("resume", "restart")
+	c.MarkFlagsMutuallyExclusive("dry-run", "build")
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		if err := exitError(exitUsage, f.checkUsage(c), ""); err != nil {
+			return err
+		}
+		// The timeout applies to each wait for the node, and not to the whole run.
+		return f.node.with(c.Context(), func(_ context.Context, node *client.Client) error {
+			p := &payCommand{flags: f, c: c, node: node, name: arguments[0], progress: newProgress(c)}
+			return p.execute(c.Context())
+		})
+	})
+}
+
+func (f *payFlags) checkUsage(c *cobra.Command) error {
+	switch {
+	case f.record != "":
+		return errors.New("--record is not needed, because the run has a journal")
+	case f.out != "" && !f.atomic:
+		return errors.New("--build needs --atomic, because a transaction file holds one transaction")
+	case c.Flags().Changed("nonce") && f.out == "":
+		return errors.New("--nonce needs --build")
+	case f.period == 0:
+		return errors.New("--duplicate-period must be positive; use --repeat-duplicates to pay rows again")
+	case f.validFor < 0:
+		return fmt.Errorf("--valid-for %s: must not be negative", f.validFor)
+	case f.decimalMark != "" && f.decimalMark != "point" && f.decimalMark != "comma":
+		return fmt.Errorf("--decimal-mark %q: must be point or comma", f.decimalMark)
+	}
+	return nil
+}
+
+// recent reports whether an unfinished run is recent enough to resume automatically. A start time far in the future
+// comes from a wrong clock, so it does not count as recent.
+func (f *payFlags) recent(started time.Time) bool {
+	return time.Since(started).Abs() <= min(maxResumeAge, time.Duration(f.period))
+}
+
+// payCommand is one execution of pay.
+type payCommand struct {
+	flags    *payFlags
+	c        *cobra.Command
+	node     *client.Client
+	name     string // of the file
+	progress *progress
+
+	from keyFile
+	book *addressbook.Book
+	file *payfile.File
+	run  *payrun.Run
+
+	mayCreateAccounts bool // a payment may create its payee's account, and the review could not check that
+}
+
+func (p *payCommand) execute(ctx context.Context) error {
+	if err := p.read(ctx); err != nil {
+		return err
+	}
+	plan := payrun.Plan{Payer: p.from.Address, Rows: p.file.Rows, Memo: p.flags.memo, Atomic: p.flags.atomic}
+	if len(p.file.Problems) > 0 {
+		return p.rejectFile(ctx, plan)
+	}
+	if plan.Atomic && len(plan.Rows) > ledger.MaxLegs {
+		return exitError(exitConfig, fmt.Errorf("%s has %d rows, but --atomic pays at most %d", p.name, len(plan.Rows), ledger.MaxLegs),
+			"split the file, or omit --atomic")
+	}
+	if err := p.open(plan); err != nil {
+		return err
+	}
+	defer p.run.Close()
+	review, err := p.run.Review(ctx, p.reviewOptions())
+	if client.IsNotPermitted(err) { // every call of a review concerns the payer
+		return notBound("payer", plan.Payer, otherKeyHint+"; this command sent nothing, and an interrupted run can still be finished")
+	}
+	if err != nil {
+		return runFailure(err)
+	}
+	p.mayCreateAccounts = review.BoundKey && readAccountPolicy(ctx, p.node) != ledger.PolicyAdmitted
+	p.printSummary(review)
+	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
+		return cmp.Or(p.printResults(review), obstacle)
+	}
+	if p.flags.out != "" && !p.run.Complete() {
+		return p.build(ctx)
+	}
+	return p.pay(ctx, review)
+}
+
+// read finds the payer, and reads the address book and the file.
+func (p *payCommand) read(ctx context.Context) (err error) {
+	f := p.flags
+	if address, notAddress := pasted.Address(f.from); f.dryRun && notAddress == nil { // a dry run needs no key
+		p.from.Address = address
+	} else if p.from, err = f.sender(); err != nil {
+		return err
+	}
+	if f.book != "" {
+		if p.book, err = addressbook.Load(f.book); err != nil {
+			return exitError(exitConfig, err, "")
+		}
+	}
+	var unanswered error
+	p.file, err = payfile.Read(p.name, payfile.Options{
+		Book: p.book, Payer: p.from.Address, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
+		Asset: func(name string) (payfile.Asset, error) {
+			asset, err := p.node.Asset(ctx, name)
+			if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
+				return payfile.Asset{}, fmt.Errorf("%w: %s", payfile.ErrUnknownAsset, e.Message)
+			} else if unanswered = err; err != nil {
+				return payfile.Asset{}, err
+			}
+			return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
+		},
+	})
+	return cmp.Or(unanswered, exitError(exitConfig, err, ""))
+}
+
+// open opens the run, and decides whether to resume an unfinished one.
+func (p *payCommand) open(plan payrun.Plan) (err error) {
+	if p.run, err = payrun.Open(p.node, p.flags.journals, plan); err != nil {
+		return runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
+	}
+	switch {
+	case !p.run.Resumed || p.flags.recent(p.run.Started) || p.flags.resume:
+	case p.flags.restart:
+		p.run.Restart()
+	default:
+		p.run.Close()
+		return &failure{code: exitDuplicates, name: "unfinishedRun",
+			err: fmt.Errorf("a run of identical rows began on %s and is unfinished, with %d of %s recorded as paid",
+				p.run.Started.Format(time.DateOnly), p.run.Count()[payrun.Paid], countOf(len(plan.Rows), "row")),
+			hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
+	}
+	return nil
+}
+
+func (p *payCommand) reviewOptions() payrun.ReviewOptions {
+	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
+	if p.flags.skip {
+		o.OnDuplicate = payrun.Skip
+	} else if p.flags.repeat {
+		o.OnDuplicate = payrun.Repeat
+	}
+	if p.c.Flags().Changed("nonce") {
+		o.Replaces = new(ledger.Nonce(p.flags.nonce))
+	}
+	return o
+}
+
+// build writes the transaction file of an atomic run.
+func (p *payCommand) build(ctx context.Context) error {
+	if p.run.Count()[payrun.Unknown] > 0 {
+		return exitError(exitPending, errors.New("an earlier run has signed these rows, and the outcome is unknown"),
+			"run the command without --build to finish that run")
+	}
+	if !p.c.Flags().Changed("valid-for") {
+		p.flags.validFor = draftValidFor
+	}
+	body, err := p.flags.body(ctx, p.c, p.node, p.from.Address, p.run.Transfer(p.run.Remaining()))
+	if err != nil {
+		return err
+	}
+	if err := writeDraft(p.c, p.flags.out, p.node.Network(), &body, p.c.Flags().Changed("nonce")); err != nil {
+		return err
+	}
+	if err := p.run.RecordDraft(body); err != nil {
+		warn(p.c, "the duplicate check will not know of this transaction file until it is sent: %v", err)
+	}
+	return nil
+}
+
+// pay asks for confirmation, pays, and reports the results.
+func (p *payCommand) pay(ctx context.Context, review *payrun.Review) error {
+	f := p.flags
+	confirmed, signers, err := p.authorise(ctx, append(p.run.Remaining(), review.Resend...))
+	if err != nil {
+		return err
+	}
+	count, total := counter[int](p.progress, "Paid %d of %d rows"), len(p.run.Remaining())+len(review.Resend)
+	stopped := confirmed.pay(ctx, payrun.PayOptions{
+		Signers: signers, ValidFor: f.validFor, Timeout: f.node.timeout,
+		Reserved: nonceFile(p.node.Network(), p.from.Address).Reservations(),
+		Progress: func(paid int) { count(paid, total) },
+	})
+	return p.conclude(review, stopped)
+}
+
+// authorise checks that the keys suffice, asks the user to confirm the rows, and unlocks the keys.
+func (p *payCommand) authorise(ctx context.Context, rows []int) (confirmed confirmedRun, signers []client.Signer, err error) {
+	if len(rows) == 0 { // there is nothing to sign
+		confirmed, err = confirmRun(p.c, p.run, true, nil)
+		return confirmed, nil, err
+	}
+	keys, err := p.flags.sufficientKeys(ctx, p.node, ledger.Body{Sender: p.from.Address, Op: p.run.Transfer(rows[:1])}, p.from)
+	if err != nil {
+		return confirmed, nil, err
+	}
+	if confirmed, err = confirmRun(p.c, p.run, p.flags.yes, keys); err != nil {
+		return confirmed, nil, err
+	}
+	signers, err = p.flags.unlock(p.c, keys)
+	return confirmed, signers, err
+}

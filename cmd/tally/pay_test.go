@@ -1,0 +1,60 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// An identical file that arrives weeks after an interrupted run may be new payments, so the user must decide.
+func TestAnOldUnfinishedRunIsNotResumedSilently(t *testing.T) {
+	network, err := ledger.NewNetwork("test-1", 7, crypto.Address{}, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := client.DialWith(t.Context(), client.Options{Network: network}, "http://127.0.0.1:1") // never contacted
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	run, err := payrun.Open(node, dir, payrun.Plan{})
+	if err == nil {
+		err = run.Pay(t.Context(), payrun.PayOptions{})
+	}
+	if run.Close(); err != nil {
+		t.Fatal(err)
+	}
+	header, _ := os.ReadFile(run.JournalPath())
+	for _, c := range []struct {
+		age              time.Duration
+		flags            payFlags
+		resumed, refused bool
+	}{
+		{age: 24 * time.Hour, resumed: true},
+		{age: 24 * time.Hour, flags: payFlags{restart: true}, resumed: true}, // so that a command with --restart is resumable
+		{age: 7 * 24 * time.Hour, resumed: true, refused: true},
+		{age: -7 * 24 * time.Hour, resumed: true, refused: true},                                                  // the clock was wrong
+		{age: 24 * time.Hour, flags: payFlags{period: secondsFlag(12 * time.Hour)}, resumed: true, refused: true}, // a daily job
+		{age: 7 * 24 * time.Hour, flags: payFlags{resume: true}, resumed: true},
+		{age: 7 * 24 * time.Hour, flags: payFlags{restart: true}},
+	} {
+		started := `"started":"` + time.Now().Add(-c.age).Format(time.RFC3339) + `"`
+		if err := os.WriteFile(run.JournalPath(), regexp.MustCompile(`"started":"[^"]*"`).ReplaceAll(header, []byte(started)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.flags.journals, c.flags.period = dir, cmp.Or(c.flags.period, secondsFlag(defaultDuplicatePeriod))
+		p := &payCommand{flags: &c.flags, node: node}
+		f, refused := errors.AsType[*failure](p.open(payrun.Plan{}))
+		if p.run.Close(); refused != c.refused || refused && f.name != "unfinishedRun" || p.run.Resumed != c.resumed {
+			t.Errorf("%+v: resumed %t, %v", c, p.run.Resumed, f)
+		}
+	}
+}

@@ -1,0 +1,198 @@
+package csvfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/currency"
+	"golang.org/x/text/unicode/norm"
+)
+
+const (
+	separators   = ",;\t|"
+	maxTitleRows = 30
+	maxNameBytes = 100
+	maxColumns   = 1024
+)
+
+// A header is a record that is interpreted as the names of the columns.
+type header struct {
+	columns []Column
+	line    int
+	names   []string // the file's headers
+	index   []int    // for each requested column, its position in names, or -1
+	units   []string // for each requested column, the unit in its header
+	found   int      // the number of requested columns that exist
+	ignored []string
+	clash   error // set if two headers match one column
+	above   []record
+	body    scanner
+	numeric map[int]bool // the cached results of holdsNumbers
+	split   map[int]bool // the cached results of alwaysSplit
+}
+
+// separatorLine matches the first line with which some programs tell Excel the separator.
+var separatorLine = regexp.MustCompile(`^(?i)"?sep=([[:punct:]\t])"?[,;\t ]*\n`)
+
+// findHeader tries every separator on the first rows. It returns the first row that has all the required columns.
+func findHeader(text string, columns []Column) (*header, error) {
+	start, candidates := scanner{rest: text}, separators
+	if m := separatorLine.FindStringSubmatch(text); m != nil {
+		start, candidates = scanner{rest: text[len(m[0]):], line: 1}, m[1]
+	}
+	var best *header
+	for _, start.separator = range []byte(candidates) {
+		var above []record
+		for s := start; s.rest != "" && len(above) <= maxTitleRows; {
+			r := s.next(nil)
+			if r.blank() {
+				continue
+			}
+			h := newHeader(r, columns)
+			h.above, h.body = above, s
+			if best == nil || h.betterThan(best) {
+				best = h
+			}
+			if h.missing() == nil {
+				break
+			}
+			above = append(above, r)
+		}
+	}
+	switch {
+	case best == nil:
+		return nil, errors.New("the file is empty")
+	case best.found == 0:
+		return nil, fmt.Errorf("the file has no header row: add a first line that names its columns, such as %q", example(columns))
+	case best.missing() != nil:
+		return nil, fmt.Errorf("the header on line %d has no column %q (found %s): add the column or rename one",
+			best.line, best.missing().Name, quoteAll(best.names))
+	}
+	return best, best.clash
+}
+
+func (h *header) betterThan(other *header) bool {
+	switch complete := h.missing() == nil; {
+	case complete != (other.missing() == nil):
+		return complete
+	case complete && h.line != other.line:
+		return h.line < other.line
+	case h.found != other.found:
+		return h.found > other.found
+	}
+	return h.line == other.line && len(h.names) > len(other.names)
+}
+
+// missing returns the first required column that the header lacks, or nil.
+func (h *header) missing() *Column {
+	present := map[string]bool{}
+	for i, c := range h.columns {
+		if h.index[i] >= 0 {
+			present[c.Name], present[c.Replaces] = true, true
+		}
+	}
+	for _, c := range h.columns {
+		if c.Required && !present[c.Name] {
+			return &c
+		}
+	}
+	return nil
+}
+
+// example returns a header row with the required columns.
+func example(columns []Column) string {
+	var names []string
+	for _, c := range columns {
+		if c.Required {
+			names = append(names, c.Name)
+		}
+	}
+	return strings.Join(names, ",")
+}
+
+func newHeader(r record, columns []Column) *header {
+	h := &header{columns: columns, line: r.line, units: make([]string, len(columns)), numeric: map[int]bool{}, split: map[int]bool{}}
+	if r.fault == "" && !hasTextFrom(r, maxColumns) {
+		for _, c := range r.cells {
+			h.names = append(h.names, c.text)
+		}
+	}
+	for i := range columns {
+		h.locate(i)
+	}
+	for at, name := range h.names {
+		if name != "" && !slices.Contains(h.index, at) {
+			h.ignored = append(h.ignored, name)
+		}
+	}
+	return h
+}
+
+// locate appends the position of the requested column i to h.index.
+func (h *header) locate(i int) {
+	column := h.columns[i]
+	matches, unit := h.match([]string{column.Name}, column.Number)
+	if len(matches) == 0 || column.Number {
+		matches, unit = h.match(append([]string{column.Name}, column.Synonyms...), column.Number)
+	}
+	if len(matches) == 0 {
+		h.index = append(h.index, -1)
+		return
+	}
+	h.index, h.units[i] = append(h.index, matches[0]), unit
+	h.found++
+	if len(matches) > 1 {
+		h.clash = fmt.Errorf("the header on line %d has two columns that could be %q, %.50q and %.50q: rename or delete one",
+			h.line, column.Name, h.names[matches[0]], h.names[matches[1]])
+	}
+}
+
+var (
+	bracketedRemark = regexp.MustCompile(`^(.+?)\s*[(\[](.*)[)\]]$`)
+	trailingUnit    = regexp.MustCompile(`^(.+?)[\s_]+(?:(?i:in|en)[\s_]+)?(\p{Sc}|[A-Za-z]{3})$`)
+)
+
+// match returns the positions of the headers that equal one of names, and the unit in the last of these headers.
+func (h *header) match(names []string, number bool) (positions []int, unit string) {
+	var keys []string
+	for _, name := range names {
+		keys = append(keys, fold(name))
+	}
+	for at, name := range h.names {
+		if name == "" || len(name) > maxNameBytes {
+			continue
+		}
+		if base, suffix := splitUnit(name, number); slices.Contains(keys, fold(base)) {
+			positions, unit = append(positions, at), suffix
+		}
+	}
+	return positions, unit
+}
+
+// splitUnit removes a bracketed remark from the end of a header or, if number is set, a currency.
+func splitUnit(name string, number bool) (base, unit string) {
+	if parts := bracketedRemark.FindStringSubmatch(name); parts != nil {
+		return parts[1], Trim(parts[2])
+	}
+	if parts := trailingUnit.FindStringSubmatch(name); number && parts != nil {
+		if _, err := currency.ParseISO(parts[2]); err == nil || utf8.RuneCountInString(parts[2]) == 1 {
+			return parts[1], parts[2]
+		}
+	}
+	return name, ""
+}
+
+// fold returns the letters, digits and currency signs of a header, in lower case and without accents.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.Letter, unicode.Digit, unicode.Sc) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, norm.NFKD.String(name))
+}

@@ -1,0 +1,65 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/explorer/query"
+)
+
+var paymentColumns = []string{
+	"payment id", "time", "type", "amount", "asset", "payer", "payee", "reference", "hold reference", "hold", "transaction", "as of height",
+}
+
+// paymentsCSV streams all matching payments page by page, so that its memory use is constant.
+func (s *server) paymentsCSV(ctx context.Context, in *struct {
+	PaymentParams
+	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets. The file then starts with a UTF-8 byte-order mark, and references that a spreadsheet would convert to numbers or dates are prefixed with an apostrophe"`
+}) (*huma.StreamResponse, error) {
+	f, zone, err := s.paymentFilter(ctx, in.PaymentParams)
+	if err != nil {
+		return nil, err
+	}
+	page := query.Page{Limit: query.MaxLimit, Ascending: true}
+	part, err := s.q.Payments(ctx, f, page)
+	if err != nil {
+		return nil, err
+	}
+	name := fmt.Sprintf("payments-at-block-%d.csv", part.AsOf.Height)
+	return s.download(name, csvType, part.AsOf, func(ctx context.Context, w io.Writer) error {
+		out, text := newCSV(w, in.Spreadsheet, paymentColumns)
+		for {
+			for _, m := range part.Items {
+				out.Write(paymentRow(m, zone, part.AsOf, text)) // out.Error reports a failure
+			}
+			if out.Flush(); out.Error() != nil || part.Next == nil {
+				return out.Error()
+			}
+			page.Cursor = *part.Next
+			if part, err = s.q.Payments(ctx, f, page); err != nil {
+				return err
+			}
+		}
+	}), nil
+}
+
+func paymentRow(m query.Movement, zone Zone, at query.AsOf, text func(string) string) []string {
+	return []string{
+		m.ID, zone.rfc3339(m.Time), m.Type, describe.PlainDecimal(m.Amount, m.Decimals), text(m.Symbol),
+		orEmpty(m.From), orEmpty(m.To), text(m.ShownReference()), text(m.HoldReference), orEmpty(m.Hold), orEmpty(m.Hash),
+		strconv.FormatUint(at.Height, 10),
+	}
+}
+
+// orEmpty formats an optional value.
+func orEmpty[T fmt.Stringer](v *T) string {
+	if v == nil {
+		return ""
+	}
+	return (*v).String()
+}

@@ -1,0 +1,171 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"strconv"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/explorer/query"
+)
+
+// server.statements registers the operations for an account's statement.
+func (s *server) statements(a huma.API) {
+	read(a, s, huma.Operation{OperationID: "getStatement", Path: "/accounts/{account}/statement", Tags: []string{"Accounts"},
+		Summary: "Get an account statement",
+		Description: "Every page has the opening and closing balances and the totals of the whole period. " +
+			"The `to` parameter is exclusive: that time belongs to the next period."}, s.statement)
+	read(a, s, huma.Operation{OperationID: "exportStatement", Path: "/accounts/{account}/statement.csv", Tags: []string{"Accounts"},
+		Summary: "Export an account statement as CSV",
+		Description: "Returns the opening balance and then all movements of the period, oldest first (RFC 4180, UTF-8). " +
+			"The `to` parameter is exclusive. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.",
+		Responses: fileResponse("The statement", "text/csv")}, s.statementCSV)
+	// This operation checks every page before it responds, so it must not hold one database connection throughout.
+	forward(a, s, huma.Operation{OperationID: "exportCamt053", Path: "/accounts/{account}/statement.xml", Tags: []string{"Accounts"},
+		Summary: "Export an account statement as ISO 20022 camt.053",
+		Description: "The `to` parameter is exclusive. A period that has not ended has interim balances instead of closing balances. " +
+			"If an amount needs more than five decimals or 18 digits, the response is 422.",
+		Responses: fileResponse("The statement", "application/xml")}, s.statementCamt)
+}
+
+// StatementParams select a statement.
+type StatementParams struct {
+	AccountParam
+	ZonedPeriodParams
+	Asset string `query:"asset" required:"true" maxLength:"42" example:"USD" doc:"The asset's address or symbol"`
+}
+
+func (s *server) statementFilter(ctx context.Context, p StatementParams) (f query.StatementFilter, z Zone, err error) {
+	f.Account = p.address
+	if f.From, f.To, z, err = p.times(); err != nil {
+		return f, z, err
+	}
+	if f.To != nil && p.To == "" {
+		*f.To++ // a statement's end is exclusive
+	}
+	f.Asset, err = s.asset(ctx, p.Asset)
+	return f, z, err
+}
+
+func (s *server) statement(ctx context.Context, in *struct {
+	StatementParams
+	OrderedParams
+}) (*response[query.Statement], error) {
+	f, _, err := s.statementFilter(ctx, in.StatementParams)
+	if err != nil {
+		return nil, err
+	}
+	f.SumUpTo = query.MaxSummedLines
+	return current(s.q.Statement(ctx, f, in.OrderedParams.page()))
+}
+
+// statementFile is a statement to export.
+type statementFile struct {
+	*query.Statement // the first page, oldest first
+	filter           query.StatementFilter
+	zone             Zone
+}
+
+func (s *server) statementFile(ctx context.Context, p StatementParams) (f statementFile, err error) {
+	if f.filter, f.zone, err = s.statementFilter(ctx, p); err == nil {
+		f.Statement, err = s.q.Statement(ctx, f.filter, query.Page{Limit: query.MaxLimit, Ascending: true})
+	}
+	return f, err
+}
+
+// statementFile.name returns the file's name without an extension. If the period is unfinished, the name uses the
+// newest block's time as the end, so that the file is not mistaken for a complete statement.
+func (f statementFile) name() string {
+	name := fmt.Sprintf("statement-%s-%s", f.Account, f.Symbol)
+	if f.From > 0 {
+		name += "-from-" + f.zone.fileTime(f.From, f.From)
+	}
+	switch {
+	case f.Over():
+		name += "-to-" + f.zone.fileTime(f.To-1, f.To)
+	case f.To > 0:
+		name += "-to-" + f.zone.fileTime(f.Newest, f.Newest)
+	}
+	return name
+}
+
+// statementLines yields all lines of a statement.
+type statementLines = iter.Seq2[*query.StatementLine, error]
+
+// statementColumns are the columns of a CSV statement. New columns must be added at the end.
+var statementColumns = []string{
+	"time", "height", "index", "type", "in", "out", "set aside", "set free", "counterparty", "reference", "available", "held", "transaction",
+	"memo", "as of height", "entry id", "payment id", "asset",
+}
+
+func (s *server) statementCSV(ctx context.Context, in *struct {
+	StatementParams
+	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets. The file then starts with a UTF-8 byte-order mark and ends with the closing balance (or the balance so far, if the period has not ended). References and memos that a spreadsheet would convert to numbers or dates are prefixed with an apostrophe"`
+}) (*huma.StreamResponse, error) {
+	f, err := s.statementFile(ctx, in.StatementParams)
+	if err != nil {
+		return nil, err
+	}
+	return s.download(f.name()+".csv", csvType, f.AsOf, func(ctx context.Context, w io.Writer) error {
+		return f.writeCSV(w, in.Spreadsheet, s.q.StatementLines(ctx, f.filter, f.Statement))
+	}), nil
+}
+
+func (f statementFile) writeCSV(w io.Writer, spreadsheet bool, lines statementLines) error {
+	out, text := newCSV(w, spreadsheet, statementColumns)
+	out.Write(f.balanceRow("opening balance", f.From, f.Opening, text))
+	for line, err := range lines {
+		if err != nil {
+			return err
+		}
+		if err := out.Write(f.movementRow(line, text)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !spreadsheet: // importers would read a closing row as a movement
+	case f.Over():
+		out.Write(f.balanceRow("closing balance", f.To-1, f.Closing, text))
+	default:
+		out.Write(f.balanceRow("balance so far", f.Newest, f.Closing, text))
+	}
+	out.Flush()
+	return out.Error()
+}
+
+// balanceRow returns a row with the columns that every row has.
+func (f statementFile) balanceRow(kind string, at uint64, b query.BalancePoint, text func(string) string) []string {
+	row := make([]string, len(statementColumns))
+	row[0], row[3] = f.zone.rfc3339(at), kind
+	row[10], row[11] = describe.PlainDecimal(b.Available, f.Decimals), describe.PlainDecimal(b.Held, f.Decimals)
+	row[14], row[17] = strconv.FormatUint(f.AsOf.Height, 10), text(f.Symbol)
+	return row
+}
+
+// amountColumns maps a line's side to the columns of its amount. A captured amount appears in both the released
+// and the paid-out column, so that the columns add up to the available and held balances.
+var amountColumns = map[string][]int{"in": {4}, "out": {5}, "hold": {6}, "unhold": {7}, "heldOut": {5, 7}}
+
+// movementRow returns the row of one movement. Amounts are unsigned; the column gives the direction.
+func (f statementFile) movementRow(l *query.StatementLine, text func(string) string) []string {
+	row := f.balanceRow(l.Type, l.Time, query.BalancePoint{Available: l.Available, Held: l.Held}, text)
+	row[1] = strconv.FormatUint(l.Height, 10)
+	if l.Index != nil {
+		row[2] = strconv.FormatUint(uint64(*l.Index), 10)
+	}
+	for _, column := range amountColumns[l.Side] {
+		row[column] = describe.PlainDecimal(l.Amount, f.Decimals)
+	}
+	if l.Counterparty != nil {
+		row[8] = l.Counterparty.String()
+	}
+	if l.Hash != nil {
+		row[12] = l.Hash.String()
+	}
+	row[9], row[13], row[15], row[16] = text(l.ShownReference()), text(l.Memo), l.EntryID, l.ID
+	return row
+}

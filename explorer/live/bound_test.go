@@ -1,0 +1,120 @@
+package live
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+var customer, stranger = crypto.Address{1}, crypto.Address{2}
+
+// paying is a ledger in which the customer has two payments in every fifth block. A page has one payment.
+type paying struct {
+	*growing
+	reads atomic.Int64 // calls of Payments
+}
+
+func (p *paying) Parties(_ context.Context, b query.BlockRange) (map[crypto.Address]bool, error) {
+	return map[crypto.Address]bool{stranger: true, customer: b.After/5 != b.Through/5}, nil
+}
+
+func (p *paying) Payments(ctx context.Context, f query.PaymentFilter, page query.Page) (*query.PaymentList, error) {
+	p.reads.Add(1)
+	if !apikey.BindingOf(ctx).Equal(apikey.Bind(customer)) {
+		panic("the query does not carry the key")
+	}
+	n := len(page.Cursor)
+	height := (f.Blocks.After/5 + 1 + ledger.Height(n/2)) * 5
+	if height > f.Blocks.Through {
+		return &query.PaymentList{}, nil
+	}
+	return &query.PaymentList{Items: []query.Movement{{Place: query.Place{Height: uint64(height)}}}, Next: new(page.Cursor + "+")}, nil
+}
+
+// boundStream is the stream of the customer's key. Call its methods in a synctest bubble.
+type boundStream struct {
+	*httptest.ResponseRecorder
+	mu     sync.Mutex // guards Body
+	revoke func()
+	ended  chan struct{}
+}
+
+func (s *boundStream) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ResponseRecorder.Write(p)
+}
+
+func openBound(t *testing.T, h *Hub, last string) *boundStream {
+	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Binding: apikey.Bind(customer)}))
+	s := &boundStream{ResponseRecorder: httptest.NewRecorder(), revoke: revoke, ended: make(chan struct{})}
+	r := httptest.NewRequestWithContext(ctx, http.MethodGet, events, nil)
+	r.Header.Set("Last-Event-ID", last)
+	go func() { h.ServeHTTP(s, r); close(s.ended) }()
+	return s
+}
+
+// want checks the events since its last call. It describes a block as height:payments.
+func (s *boundStream) want(t *testing.T, want string) {
+	t.Helper()
+	time.Sleep(2 * statusInterval) // on the bubble's clock
+	synctest.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var got []string
+	for line := range strings.Lines(s.Body.String()) {
+		data, ok := strings.CutPrefix(line, "data: ")
+		if !ok {
+			continue
+		}
+		decoder, e := json.NewDecoder(strings.NewReader(data)), BoundEvent{}
+		if decoder.DisallowUnknownFields(); decoder.Decode(&e) == nil {
+			got = append(got, fmt.Sprintf("%d:%d", e.Block.Height, len(e.Payments)))
+		} else if strings.Contains(data, `"reconciliation":null`) {
+			got = append(got, "status")
+		} else {
+			got = append(got, strings.TrimSpace(data))
+		}
+	}
+	if s.Body.Reset(); strings.Join(got, " ") != want {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+func TestBoundStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world := &paying{growing: newLedger(21)}
+		h, _ := served(t, world, Options{})
+		synctest.Wait()
+		s := openBound(t, h, "10")
+		s.want(t, "15:2 20:2 21:0")
+
+		reads := world.reads.Load()
+		world.Grow(2)
+		if s.want(t, "23:0"); world.reads.Load() != reads {
+			t.Error("strangers' payments made the stream read the database")
+		}
+		world.Grow(2)
+		s.want(t, "25:2")
+		world.change(func(s *query.Status) { s.Behind, s.Checked = true, &query.Reconciliation{Compared: 77} })
+		s.want(t, "status")
+		world.Grow(maxReplay + 1)
+		s.want(t, `{"after":25,"next":1026} 1026:0`)
+
+		s.revoke()
+		<-s.ended
+	})
+}

@@ -1,0 +1,218 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/visible"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// This file applies the rules of package visible to indexed transactions.
+
+// ErrPartial means that the request's key cannot have a proof, because it can see only a part of the transaction.
+var ErrPartial = errors.New("a proof contains the whole transaction, and this API key can see only a part of it; " +
+	"ask the sender for the proof")
+
+// Provable is like Transaction, but fails with ErrPartial unless the request's key may have the receipt proof.
+func (r *Reader) Provable(ctx context.Context, hash crypto.Hash) (*TransactionDetail, error) {
+	t, err := r.Transaction(ctx, hash)
+	if err == nil && t.Partial {
+		return nil, ErrPartial
+	}
+	return t, err
+}
+
+// partialViews returns the visible events of each transaction that the key cannot see in full, by position. The
+// result has no entry for the other transactions.
+func (q *reading) partialViews(places ...Place) map[int64][]Event {
+	if q.binding() == nil {
+		return nil
+	}
+	var positions []any
+	for _, p := range places {
+		positions = append(positions, p.position())
+	}
+	views := map[int64][]Event{}
+	for part := range slices.Chunk(slices.Compact(positions), batchSize) {
+		others, counts := q.sentByOthers(part)
+		own := q.ownEvents(others)
+		var candidates []any // all of their events are visible, so their bodies decide
+		for position, count := range counts {
+			if views[position] = own[position]; len(own[position]) == count {
+				candidates = append(candidates, position)
+			}
+		}
+		for position, body := range q.bodies(candidates) {
+			if body != nil && visible.Whole(q.binding(), body, wireEvents(own[position])) {
+				delete(views, position)
+			}
+		}
+	}
+	return views
+}
+
+// sentByOthers returns the positions of the transactions that the key's accounts did not send, and their numbers
+// of events.
+func (q *reading) sentByOthers(positions []any) (others []any, events map[int64]int) {
+	events = map[int64]int{}
+	q.each("transactions' senders", func(scan store.Scanner) error {
+		var position int64
+		var sender crypto.Address
+		var count int
+		err := scan(&position, store.Bytes(sender[:]), &count)
+		if !visible.Any(q.binding(), sender) {
+			others, events[position] = append(others, position), count
+		}
+		return err
+	}, "SELECT position, sender, events FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	return others, events
+}
+
+// bodies decodes the transactions at the positions. A malformed transaction has a nil body.
+func (q *reading) bodies(positions []any) map[int64]*ledger.Body {
+	if len(positions) == 0 {
+		return nil
+	}
+	bodies, net := map[int64]*ledger.Body{}, q.network()
+	q.each("transactions' bodies", func(scan store.Scanner) error {
+		var position int64
+		var sender crypto.Address
+		var raw []byte
+		err := scan(&position, store.Bytes(sender[:]), &raw)
+		bodies[position] = decodeBody(net, sender, raw)
+		return err
+	}, "SELECT position, sender, raw FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	return bodies
+}
+
+func wireEvents(events []Event) []wire.Event {
+	out := make([]wire.Event, len(events))
+	for i := range events {
+		out[i] = events[i].Event
+	}
+	return out
+}
+
+// ownEvents returns the events that name one of the key's accounts, in order, for each transaction's position.
+func (q *reading) ownEvents(positions []any) map[int64][]Event {
+	if len(positions) == 0 {
+		return nil
+	}
+	own, at := map[int64][]Event{}, sqlOf("m.position IN ("+store.Marks(len(positions))+")", positions...)
+	q.each("events", func(scan store.Scanner) error {
+		var position int64
+		var e Event
+		err := scan(&position, &e.Order, store.Record(&e.Event))
+		if visible.Event(q.binding(), &e.Event.Event) {
+			own[position] = append(own[position], e)
+		}
+		return err
+	}, "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args...)
+
+	// This condition is visible.Event in SQL, so that the other legs of a batch are not transferred and decoded.
+	named := anyOf([]fragment{oneOf("m.payer", q.binding().Accounts()), oneOf("m.payee", q.binding().Accounts())})
+	query := joinSQL([]fragment{at, sqlOf(derivedEvents), named}, " AND ")
+	q.each("movements", func(scan store.Scanner) error {
+		var position int64
+		e, err := scanDerivedEvent(func(into ...any) error { return scan(append(into, &position)...) })
+		own[position] = append(own[position], e)
+		return err
+	}, "SELECT "+firstColumns+", m.position FROM movements m WHERE "+query.text, query.args...)
+	for _, events := range own {
+		slices.SortFunc(events, byOrder)
+	}
+	return own
+}
+
+// placed sets the place and hash of a transaction's events.
+func (t *Transaction) placed(events []Event) []Event {
+	out := make([]Event, len(events))
+	for i, e := range events {
+		out[i] = Event{t.Place, e.Order, &t.Hash, e.Event}
+	}
+	return out
+}
+
+// restrictTransactions reduces each transaction to the part that the key can see. It returns the partial views.
+func (q *reading) restrictTransactions(list []Transaction) map[int64][]Event {
+	if q.binding() == nil {
+		return nil
+	}
+	places := make([]Place, len(list))
+	for i := range list {
+		places[i] = list[i].Place
+	}
+	views, partial := q.partialViews(places...), map[int64]*Transaction{}
+	var firsts []match
+	for i := range list {
+		t := &list[i]
+		events, ok := views[t.position()]
+		if !ok {
+			continue
+		}
+		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, "", 0, uint64(len(events)), 0, nil
+		for _, e := range events {
+			if e.PaymentID() == "" {
+				continue
+			}
+			if t.Movements++; t.Movements == 1 {
+				firsts, partial[t.position()] = append(firsts, match{movementKey: movementKey{t.position(), int64(e.Order)}}), t
+			}
+		}
+	}
+	for _, m := range q.movementsOf(firsts, Page{}) {
+		partial[m.position()].First = &m
+	}
+	return views
+}
+
+// restrictDetail reduces a transaction to the part that the key can see, or fails with ErrNotFound if there is none.
+func (q *reading) restrictDetail(d *TransactionDetail) {
+	summary := []Transaction{d.Transaction}
+	events, partial := q.restrictTransactions(summary)[d.position()]
+	if !partial {
+		return
+	}
+	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(events)) {
+		q.fail(ErrNotFound)
+	}
+	*d = TransactionDetail{Transaction: summary[0], BlockHash: d.BlockHash, Signers: []crypto.Address{}, Raw: wire.Bytes{}}
+	d.EventList = d.placed(events[:min(len(events), MaxEvents)])
+}
+
+// restrictPayment removes what a payment says about a transaction that the key cannot see in full. It fails with
+// ErrNotFound if the key cannot see the payment itself.
+func (q *reading) restrictPayment(p *Payment) {
+	shown := true
+	if p.Hash == nil { // a block-level movement
+		shown = visible.Event(q.binding(), new(p.event(0)))
+	} else if events, partial := q.partialViews(p.Place)[p.position()]; partial {
+		p.Partial, p.Memo, p.Movements = true, "", 0
+		shown = slices.ContainsFunc(events, func(e Event) bool { return e.Order == p.Order })
+	}
+	if !shown {
+		q.fail(ErrNotFound)
+	}
+}
+
+// hideMemos removes the memos of the transactions that the key cannot see in full.
+func (q *reading) hideMemos(lines []StatementLine) {
+	if q.binding() == nil {
+		return
+	}
+	places := make([]Place, len(lines))
+	for i := range lines {
+		places[i] = lines[i].Place
+	}
+	views := q.partialViews(places...)
+	for i := range lines {
+		if _, partial := views[lines[i].position()]; partial {
+			lines[i].Partial, lines[i].Memo = true, ""
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package query
+
+import (
+	"maps"
+	"math/big"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+const (
+	// maxMergedAssets is the number of an account's assets whose entries a scan merges into chain order.
+	maxMergedAssets = 16
+	// maxAmountAssets is the number of assets to which an amount range applies if the filter names no asset.
+	maxAmountAssets = 1000
+)
+
+// newPaymentScan translates a filter into SQL conditions, and into the indexes that can find its candidates. The
+// indexes that are usually most selective come first.
+func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
+	s := &paymentScan{reading: q, page: p}
+	s.ofType(f.Type)
+	if f.Payee != nil {
+		s.ofAccount(*f.Payee, f.Asset, "side = 1", sqlOf("m.payee = ?", f.Payee[:]))
+	}
+	if f.Payer != nil {
+		s.ofAccount(*f.Payer, f.Asset, "side <> 1", sqlOf("m.payer = ?", f.Payer[:]))
+	}
+	if f.Account != nil {
+		s.ofAccount(*f.Account, f.Asset, "", sqlOf("(m.payer = ? OR m.payee = ?)", f.Account[:], f.Account[:]))
+	}
+	if f.Reference != "" {
+		s.withReference(f.Reference)
+	}
+	if f.Min != nil || f.Max != nil {
+		s.withAmount(f)
+	}
+	rest := sqlOf("1 = 1")
+	if f.Asset != nil {
+		rest = sqlOf("asset = ?", f.Asset[:])
+		s.conditions = append(s.conditions, sqlOf("m.asset = ?", f.Asset[:]))
+	}
+	if q.binding() != nil {
+		s.indexes = []paymentIndex{q.ownEntries(f)}
+	} else if !slices.ContainsFunc(s.indexes, paymentIndex.chronological) {
+		s.indexes = append(s.indexes, paymentIndex{{table: "movements", where: rest}})
+	}
+	return s
+}
+
+func (s *paymentScan) ofType(name string) {
+	var names, numbers []string
+	for _, t := range PaymentTypes {
+		if names = append(names, t.Name()); name == "" || name == t.Name() {
+			numbers = append(numbers, strconv.Itoa(int(t)))
+		}
+	}
+	if len(numbers) == 0 {
+		s.fail(&InvalidError{"type", "must be one of " + strings.Join(names, ", ")})
+	}
+	s.conditions = append(s.conditions, sqlOf("m.type IN ("+strings.Join(numbers, ", ")+")"))
+}
+
+// paymentScan.ofAccount uses the account's entries, which are in chain order within each asset. `sides` selects
+// the entries that can satisfy the condition; side 1 is a credit.
+func (s *paymentScan) ofAccount(account crypto.Address, asset *crypto.Address, sides string, condition fragment) {
+	s.conditions = append(s.conditions, condition)
+	if s.binding() != nil {
+		return // the account may be a stranger's, and the scan uses ownEntries
+	}
+	var assets []crypto.Address
+	if asset != nil {
+		assets = append(assets, *asset)
+	} else {
+		assets = all(s.reading, "an account's assets", scanAddress,
+			"SELECT asset FROM balances WHERE account = ? ORDER BY asset LIMIT ?", account[:], maxMergedAssets+1)
+	}
+	var index paymentIndex
+	for _, a := range assets {
+		index = append(index, indexRange{table: "entries", where: sqlOf("account = ? AND asset = ?", account[:], a[:]), wanted: sides})
+	}
+	if len(assets) > maxMergedAssets {
+		index = paymentIndex{{table: "entries", where: sqlOf("account = ?", account[:]), sortedBy: "asset", wanted: sides}}
+	}
+	s.indexes = append(s.indexes, index)
+}
+
+func scanAddress(scan store.Scanner) (a crypto.Address, err error) {
+	err = scan(store.Bytes(a[:]))
+	return a, err
+}
+
+func (s *paymentScan) withReference(prefix string) {
+	low := store.ReferenceKey(prefix)
+	high := append(slices.Clone(low), 0xff) // UTF-8 never contains this byte
+	var index paymentIndex
+	var either []fragment
+	for _, column := range []string{"reference_key", "hold_reference_key"} {
+		index = append(index, indexRange{table: "movements", where: sqlOf(column+" BETWEEN ? AND ?", low, high), sortedBy: column})
+		either = append(either, sqlOf("m."+column+" BETWEEN ? AND ?", low, high))
+	}
+	s.conditions, s.indexes = append(s.conditions, anyOf(either)), append(s.indexes, index)
+}
+
+// withAmount adds one range of smallest units for each number of decimals that the assets have.
+func (s *paymentScan) withAmount(f PaymentFilter) {
+	groups := s.assetsByDecimals(f.Asset)
+	var index paymentIndex
+	var either []fragment
+	for _, decimals := range slices.Sorted(maps.Keys(groups)) {
+		low, high := smallestUnits(f.Min, f.Max, decimals)
+		if low.Cmp(high) > 0 {
+			continue
+		}
+		bounds := []any{low.FillBytes(make([]byte, amountSize)), high.FillBytes(make([]byte, amountSize))}
+		r := indexRange{table: "movements", where: sqlOf("amount BETWEEN ? AND ?", bounds...), sortedBy: "amount"}
+		if low.Cmp(high) == 0 {
+			r.where, r.sortedBy = sqlOf("amount = ?", bounds[0]), ""
+		}
+		index = append(index, r)
+		either = append(either, sqlOf("m.amount BETWEEN ? AND ? AND m.asset IN ("+store.Marks(len(groups[decimals]))+")",
+			slices.Concat(bounds, groups[decimals])...))
+	}
+	s.conditions, s.indexes = append(s.conditions, anyOf(either)), append(s.indexes, index)
+}
+
+// assetsByDecimals groups the given asset, or all assets if it is nil, as SQL arguments.
+func (q *reading) assetsByDecimals(asset *crypto.Address) map[uint8][]any {
+	var assets []crypto.Address
+	if asset != nil {
+		assets = append(assets, *asset)
+	} else {
+		assets = all(q, "assets", scanAddress, "SELECT asset FROM assets LIMIT ?", maxAmountAssets+1)
+	}
+	if len(assets) > maxAmountAssets {
+		q.fail(&InvalidError{"asset", "is required with an amount, because this network has more than 1,000 assets"})
+	}
+	groups := map[uint8][]any{}
+	for a, ref := range q.refs(assets...) {
+		groups[ref.Decimals] = append(groups[ref.Decimals], a[:])
+	}
+	return groups
+}
+
+// smallestUnits returns the least and greatest amount of an asset within a range of whole units. If the range
+// contains no amount, low is greater than high.
+func smallestUnits(least, most *big.Rat, decimals uint8) (low, high *big.Int) {
+	scale := unitsPerWhole(decimals)
+	low, high = new(big.Int), ledger.MaxAmount.Uint256().ToBig()
+	if least != nil {
+		var remainder big.Int
+		if low.QuoRem(low.Mul(least.Num(), scale), least.Denom(), &remainder); remainder.Sign() > 0 {
+			low.Add(low, big.NewInt(1))
+		}
+	}
+	if most != nil {
+		if units := new(big.Int).Mul(most.Num(), scale); units.Quo(units, most.Denom()).Cmp(high) < 0 {
+			high = units
+		}
+	}
+	return low, high
+}

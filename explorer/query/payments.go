@@ -1,0 +1,185 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// PaymentTypes are the types of movement that count as payments: those that change who owns the amount. The sums of
+// an account's payments therefore equal the totals in and out on its statement. Placing or releasing a hold is
+// not a payment.
+var PaymentTypes = slices.DeleteFunc(ledger.MovementTypes(), func(t ledger.EventType) bool { return !t.Movement().ChangesOwner() })
+
+// PaymentFilter selects the payments that match all of its fields. Unset fields match everything.
+type PaymentFilter struct {
+	Asset        *crypto.Address
+	Payer, Payee *crypto.Address
+	Account      *crypto.Address  // the payer or the payee
+	Min, Max     *big.Rat         // inclusive, in whole units of each payment's asset; not negative
+	Reference    string           // a case-insensitive prefix of the reference, or of the reference of a capture's hold
+	Type         string           // the name of one of PaymentTypes
+	From, To     *ledger.UnixTime // inclusive block times
+	Blocks       *BlockRange
+}
+
+// PaymentList is a page of payments.
+type PaymentList struct {
+	Stamp
+	Totals     PaymentTotals `json:"totals"`
+	Items      []Movement    `json:"items"`
+	Next       *string       `json:"next"`
+	SearchedTo *uint64       `json:"searchedTo" doc:"The block time at which the search stopped, if it reached its limit before the page was full. The next page continues from there"`
+}
+
+// PaymentTotals describes all payments that match a filter, not only those on one page.
+type PaymentTotals struct {
+	Count uint64        `json:"count" doc:"The number of matching payments on all pages; a lower bound unless 'exact' is true"`
+	Exact bool          `json:"exact" doc:"False if counting stopped at its limit. Narrow the filter, or export the payments as CSV"`
+	Sums  *[]PaymentSum `json:"sums" doc:"The sum for each asset, sorted by symbol; null unless 'exact' is true"`
+}
+
+// PaymentSum is the sum of the matching payments in one asset.
+type PaymentSum struct {
+	AssetRef
+	Count  uint64 `json:"count"`
+	Amount string `json:"amount" pattern:"^[0-9]+$" doc:"An integer in the asset's smallest unit. A sum can exceed 2^128"`
+}
+
+// WholeUnits converts an amount from the asset's smallest unit to whole units.
+func (a AssetRef) WholeUnits(amount *big.Int) *big.Rat {
+	return new(big.Rat).SetFrac(amount, unitsPerWhole(a.Decimals))
+}
+
+func unitsPerWhole(decimals uint8) *big.Int {
+	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
+}
+
+// Payment is one movement with the context of its transaction.
+type Payment struct {
+	Stamp
+	Movement
+	Memo      string `json:"memo" doc:"The transaction's memo"`
+	Movements uint64 `json:"movements" doc:"The number of movements in the transaction; 0 for a block-level movement"`
+	Partial   bool   `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'memo' is then empty and 'movements' is 0"`
+}
+
+// Payment returns the movement that has the given payment ID. The movement can be of any type.
+func (r *Reader) Payment(ctx context.Context, id string) (*Payment, error) {
+	key, ok := parsePaymentID(id)
+	if !ok {
+		return nil, &InvalidError{"id", "must be a payment ID such as P812-4-0"}
+	}
+	return view(ctx, r, func(q *reading) *Payment {
+		p := one(q, "a payment", func(scan store.Scanner) (p Payment, err error) {
+			p.Movement, err = scanMovement(func(into ...any) error { return scan(append(into, &p.Memo, &p.Movements)...) })
+			return p, err
+		}, "SELECT "+movementColumns+", coalesce(t.memo, ''), coalesce(t.movements, 0) FROM movements m "+movementJoins+
+			" WHERE m.position = ? AND m.n = ?", key.position, key.n)
+		q.restrictPayment(p)
+		p.Stamp, p.AssetRef = q.stamp(q.end()), q.known(p.Asset)
+		return p
+	})
+}
+
+// Payments lists payments in chain order, with their count and sums. Its work is bounded (see paymentscan.go), so
+// the totals can be inexact, and a page can be short without being the last.
+//
+// A cursor holds the key after which the next page starts. If the totals are inexact, the cursor also holds their
+// count plus one, so that later pages need not count again.
+func (r *Reader) Payments(ctx context.Context, f PaymentFilter, p Page) (*PaymentList, error) {
+	return view(ctx, r, func(q *reading) *PaymentList {
+		p := q.pin(p)
+		l := &list{letter: 'y', numbers: []string{"position", "n", "counted"}}
+		limit, after := q.limit(p), q.after(l, p)
+		s, period := q.newPaymentScan(f, p), windowOf(f.Blocks.within(q.during(f.From, f.To)))
+		out := &PaymentList{Stamp: q.stamp(q.end())}
+
+		rows := 2*limit + 2 // fills the page even if every payment is found twice
+		var found scanResult
+		if after != nil && after[2].(int64) > 0 {
+			out.Totals.Count = uint64(after[2].(int64) - 1)
+		} else {
+			found = s.scan(period, max(rows, inexactCount))
+			out.Totals = q.totalsOf(found)
+		}
+		if after != nil {
+			rest := period.after(movementKey{after[0].(int64), after[1].(int64)}, p.Ascending)
+			if out.Totals.Exact {
+				found.matches = slices.DeleteFunc(found.matches, func(m match) bool { return !rest.contains(m.movementKey) })
+			} else {
+				found = s.scan(rest, rows)
+			}
+		}
+
+		last := found.stop
+		if len(found.matches) > limit {
+			found.matches, last = found.matches[:limit], &found.matches[limit-1].movementKey
+		} else if last != nil && len(found.matches) < limit {
+			at := store.Position(last.position)
+			out.SearchedTo = new(q.places(at)[at].Time)
+		}
+		if last != nil {
+			out.Next = q.next(l, []any{last.position, last.n, out.Totals.inCursor()})
+		}
+		out.Items = q.movementsOf(found.matches, p)
+		return out
+	})
+}
+
+// inexactCount is the number of matches after which counting stops if the count cannot be exact anyway.
+const inexactCount = 1000
+
+func (t PaymentTotals) inCursor() int64 {
+	if t.Exact {
+		return 0
+	}
+	return int64(t.Count) + 1
+}
+
+// totalsOf counts the matches, and adds them up if the scan was complete.
+func (q *reading) totalsOf(found scanResult) PaymentTotals {
+	totals := PaymentTotals{Count: uint64(len(found.matches)), Exact: found.stop == nil}
+	if !totals.Exact {
+		return totals
+	}
+	amounts, counts := map[crypto.Address]*big.Int{}, map[crypto.Address]uint64{}
+	var amount big.Int
+	for _, m := range found.matches {
+		if counts[m.asset]++; amounts[m.asset] == nil {
+			amounts[m.asset] = new(big.Int)
+		}
+		amounts[m.asset].Add(amounts[m.asset], amount.SetBytes(m.amount[:]))
+	}
+	sums := []PaymentSum{}
+	for asset, ref := range q.refs(slices.Collect(maps.Keys(amounts))...) {
+		sums = append(sums, PaymentSum{ref, counts[asset], amounts[asset].String()})
+	}
+	slices.SortFunc(sums, func(a, b PaymentSum) int { return cmp.Compare(a.Symbol, b.Symbol) })
+	totals.Sums = &sums
+	return totals
+}
+
+// movementsOf reads the complete rows of the matches.
+func (q *reading) movementsOf(matches []match, p Page) []Movement {
+	if len(matches) == 0 {
+		return []Movement{}
+	}
+	var keys []any
+	for _, m := range matches {
+		keys = append(keys, m.position, m.n)
+	}
+	values := strings.Repeat(", (CAST(? AS BIGINT), CAST(? AS BIGINT))", len(matches))[2:]
+	items := all(q, "payments", scanMovement, "SELECT "+movementColumns+
+		" FROM (SELECT column1 AS position, column2 AS n FROM (VALUES "+values+") v) d "+q.db.JoinMovement()+" "+movementJoins+
+		" ORDER BY d.position"+p.order()+", d.n"+p.order(), keys...)
+	nameAssets(q, items, func(m *Movement) *AssetRef { return &m.AssetRef })
+	return items
+}

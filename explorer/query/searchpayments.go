@@ -1,0 +1,50 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// search.payment searches for a payment ID.
+func (s *search) payment(text string) {
+	key, ok := parsePaymentID(text)
+	if !ok {
+		return
+	}
+	for _, m := range s.movementsOf([]match{{movementKey: key}}, Page{}) {
+		s.add(scoreExact, "payment", m.ID, describe.Decimal(m.Amount, m.Decimals)+" "+m.Symbol, describe.Spaced(m.Type)+", "+describe.UTC(m.Time))
+	}
+}
+
+// search.references searches for movements whose reference, or whose hold's reference, starts with text.
+func (s *search) references(text string) {
+	key := store.ReferenceKey(text)
+	if len(key) > 2*ledger.MaxReferenceBytes {
+		return
+	}
+	for _, column := range []string{"m.reference", "m.hold_reference"} {
+		query := "SELECT m.position, m.n, t.hash, t.kind, " + column + " FROM movements m JOIN transactions t ON t.position = m.position WHERE "
+		column += "_key"
+		s.referenced(scoreReference, query+column+" = ? ORDER BY m.position DESC, m.n DESC", key)
+		s.referenced(scoreTextPrefix, query+column+" > ? AND "+column+" <= ? ORDER BY "+column+", m.position, m.n", key, append(slices.Clone(key), 0xff))
+	}
+}
+
+// search.referenced adds the movements that a query selects to the search results.
+func (s *search) referenced(score float64, query string, args ...any) {
+	s.some("references", func(scan store.Scanner) error {
+		var position, kind int64
+		var n uint32
+		var tx crypto.Hash
+		var reference string
+		err := scan(&position, &n, store.Bytes(tx[:]), &kind, &reference)
+		s.addHit(Hit{Kind: "reference", ID: tx.String(), Payment: paymentID(placeOf(position, 0), n), Label: reference,
+			Note: ledger.Kind(kind).String() + ", applied", Score: score})
+		score -= 0.001 // keeps the query's order
+		return err
+	}, query, args...)
+}

@@ -1,0 +1,83 @@
+package server
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
+)
+
+// bookInterval is how often the server checks whether the address book has changed.
+const bookInterval = 5 * time.Second
+
+// maySeeNames is the only place that decides who may see the address book's names. A bound key never sees them. If
+// viewers are configured, an unbound key must also come from their networks.
+func (s *Server) maySeeNames(r *http.Request) bool {
+	if s.book.current.Load() == nil || apikey.BindingOf(r.Context()) != nil {
+		return false
+	}
+	if len(s.o.AddressBookViewers) == 0 {
+		return apikey.FromContext(r.Context()) != nil
+	}
+	client, known := ratelimit.KnownClient(r, s.o.TrustedProxies())
+	return known && slices.ContainsFunc(s.o.AddressBookViewers, func(p netip.Prefix) bool { return p.Contains(client) })
+}
+
+// bookFile follows an address book's file, so that changing a name does not require restarting a validator. It
+// implements web.AddressBook.
+type bookFile struct {
+	path    string
+	log     *slog.Logger
+	current atomic.Pointer[addressbook.Book] // nil while the file is missing or invalid
+
+	// New sets these fields, and afterwards only the goroutine that runs watch uses them.
+	version fileVersion
+	problem string // the last error, which is logged only once
+}
+
+// fileVersion changes when a file is written.
+type fileVersion struct{ size, modifiedNs int64 }
+
+// reload reads the file if it has changed or the last attempt failed. A stale name could mislead a viewer, so an
+// invalid file removes all names.
+func (f *bookFile) reload() {
+	var version fileVersion
+	if info, err := os.Stat(f.path); err == nil { // Load reports the error
+		version = fileVersion{info.Size(), info.ModTime().UnixNano()}
+	}
+	if version == f.version && f.current.Load() != nil {
+		return
+	}
+	book, err := addressbook.Load(f.path)
+	f.current.Store(book)
+	f.version = version
+	switch {
+	case err == nil:
+		f.problem = ""
+		f.log.Info("explorer: loaded the address book", "path", f.path)
+	case err.Error() != f.problem:
+		f.problem = err.Error()
+		f.log.Error("explorer: cannot load the address book; the pages show no names until you correct the file", "err", err)
+	}
+}
+
+// watch reloads the file until ctx ends.
+func (f *bookFile) watch(ctx context.Context) {
+	for awake.Sleep(ctx, bookInterval) {
+		f.reload()
+	}
+}
+
+func (f *bookFile) Name(a crypto.Address) (string, bool) { return f.current.Load().Name(a) }
+
+func (f *bookFile) Search(text string) []crypto.Address { return f.current.Load().Search(text) }

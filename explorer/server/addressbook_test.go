@@ -1,0 +1,97 @@
+package server
+
+import (
+	"bytes"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+var alice = ledgertest.Address("alice").String()
+
+const iban = "DE89370400440532013000"
+
+func writeBook(t *testing.T, path, rows string) {
+	if err := os.WriteFile(path, []byte("address,name,iban\n"+rows), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// withBook returns options under which requests made by the ask function may see the address book.
+func withBook(t *testing.T) Options {
+	return Options{
+		Queries: reader(t), Limits: Limits{Rate: -1}, AddressBook: filepath.Join(t.TempDir(), "book.csv"),
+		AddressBookViewers: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")},
+	}
+}
+
+func TestNamesReachOnlyViewers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := withBook(t)
+		writeBook(t, o.AddressBook, alice+",Zebra <b>,"+iban+"\n")
+		viewer, plain := New(o), New(Options{Queries: o.Queries, Limits: o.Limits})
+		o.AddressBookViewers = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+		stranger := New(o)
+
+		lookups := []string{"/search?q=zebra+%3Cb%3E", "/search?q=" + iban, "/payments?account=zebra+%3Cb%3E", "/payments?payer=" + iban,
+			"/search?q=zebr", "/payments?account=zebr"}
+		start := append([]string{"/", "/overview", "/accounts/" + alice, "/api/v1/search?q=" + iban, "/api/v1/accounts/" + alice}, lookups...)
+		labelled := regexp.MustCompile(`(?s)<span class="label"[^>]*><bdi>Zebra &lt;b&gt;</bdi> <small>local.{0,150}?` + alice)
+		for target, seen := range crawl(t, viewer, start...) {
+			page := seen.Body.String()
+			if strings.Contains(page, "Zebra") && (seen.Header().Get("Cache-Control") != "private, no-store" || strings.HasPrefix(target, "/api/")) {
+				t.Errorf("%s discloses the name, with the headers %v", target, seen.Header())
+			}
+			if strings.Contains(page, "Zebra <b>") || strings.Count(page, `class="label"`) != len(labelled.FindAllString(page, -1)) {
+				t.Errorf("%s has a name that is not escaped, not marked or without its address", target)
+			}
+			got, want := ask(stranger, http.MethodGet, target), ask(plain, http.MethodGet, target)
+			if got.Code != want.Code || !reflect.DeepEqual(got.Header(), want.Header()) || got.Body.String() != want.Body.String() {
+				t.Errorf("%s: the address book changes the response to a client that is not a viewer", target)
+			}
+		}
+		for _, target := range append(lookups, "/accounts", "/accounts/"+alice) {
+			w := ask(viewer, http.MethodGet, target)
+			if page := w.Body.String(); w.Code != http.StatusOK || !strings.Contains(page, "Zebra &lt;b&gt;") || !strings.Contains(page, alice) {
+				t.Errorf("%s: status %d, or no name with its address", target, w.Code)
+			}
+		}
+		for _, target := range []string{"/accounts", "/overview"} { // a viewer has just loaded the shared overview
+			if page := ask(viewer, http.MethodGet, target, "X-Forwarded-For", "192.0.2.9").Body.String(); strings.Contains(page, "local") {
+				t.Errorf("%s: an untrusted proxy counts as a viewer", target)
+			}
+		}
+	})
+}
+
+func TestBadAddressBookCostsOnlyItsNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		o := withBook(t)
+		o.Log = slog.New(slog.NewTextHandler(&log, nil))
+		s := New(o)
+		check := func(name bool, logged string) {
+			t.Helper()
+			s.book.reload()
+			s.book.reload()
+			w := ask(s, http.MethodGet, "/accounts/"+alice)
+			if w.Code != http.StatusOK || strings.Contains(w.Body.String(), "Zebra") != name || strings.Count(log.String(), logged) != 1 {
+				t.Errorf("status %d; want name shown = %t, and %q once in the log:\n%s", w.Code, name, logged, &log)
+			}
+		}
+		check(false, "cannot load the address book")
+		writeBook(t, o.AddressBook, alice+",Zebra,\n")
+		check(true, "loaded the address book")
+		writeBook(t, o.AddressBook, alice+",Zebra,\n0x1234,Yak,\n")
+		check(false, "line 3")
+	})
+}

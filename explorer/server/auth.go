@@ -1,0 +1,165 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/ratelimit"
+)
+
+// denial is the answer to a request without a usable key.
+type denial struct {
+	status int
+	reason string // a sentence for the user
+}
+
+var (
+	deniedNoKey = &denial{http.StatusUnauthorized,
+		"This explorer requires an API key. Send it as a bearer token in the Authorization header, or sign in with a browser."}
+	deniedUnknown = &denial{http.StatusUnauthorized,
+		"This key is not valid. It may be incomplete or revoked. Check it, or ask its issuer for a new one."}
+	deniedExpired = &denial{http.StatusUnauthorized, "This key has expired. Ask its issuer for a new one."}
+	deniedScope   = &denial{http.StatusForbidden, "This key cannot read the ledger. Ask its issuer for a key with the read scope."}
+	deniedKeyFile = &denial{http.StatusServiceUnavailable,
+		"The explorer cannot check keys at the moment, and has logged the cause. Try again later."}
+)
+
+// caller is an authenticated client.
+type caller struct {
+	grant *grant
+	valid context.Context // ends when the grant or the session ends
+}
+
+// requireKeys loads the key file and enables sign-in.
+func (s *Server) requireKeys() {
+	s.keys = &keyFile{path: s.o.KeysFile, load: apikey.Load, log: s.o.Log}
+	s.keys.reload()
+	s.sessions = newSessions(s.keys, s.o.BasePath, s.o.Log)
+	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath)
+}
+
+// serveProtected serves a request to an explorer that requires keys. A request without a usable key reaches only
+// s.signIn, which cannot read the index.
+func (s *Server) serveProtected(w http.ResponseWriter, r *http.Request, isAPI bool) {
+	w = protect(w, r)
+	who, denied := s.authenticate(r)
+	public := web.IsPublic(r.URL.Path)
+	if denied != nil || public {
+		if s.overLimit(w, r, isAPI) {
+			return
+		}
+	} else if s.overKeyLimit(w, r, isAPI, who.grant) {
+		return
+	}
+	if denied == nil {
+		ctx, cancel := who.context(r.Context())
+		defer cancel()
+		r = r.WithContext(ctx)
+	}
+	switch exposed := web.ContainsKey(r.URL.RequestURI()); { // handlers would repeat the key in pages and logs
+	case exposed && isAPI:
+		api.Problem(w, http.StatusBadRequest, "the URL contains an API key; send keys only in the Authorization header")
+	case exposed:
+		s.signIn.RejectKeyInURL(w, r)
+	case public:
+		respond(w, r, s.signIn)
+	case denied != nil:
+		s.deny(w, r, isAPI, denied)
+	default:
+		s.route(w, r, isAPI)
+	}
+}
+
+// authenticate identifies the caller by the bearer token, or by the session cookie if there is no token.
+func (s *Server) authenticate(r *http.Request) (caller, *denial) {
+	if secret := bearerOf(r); secret != "" {
+		g, denied := s.keys.find(secret)
+		if denied != nil {
+			return caller{}, denied
+		}
+		return caller{g, g.valid}, nil
+	}
+	current := s.sessions.of(r)
+	switch {
+	case current == nil && s.keys.current.Load() == nil:
+		return caller{}, deniedKeyFile
+	case current == nil:
+		return caller{}, deniedNoKey
+	case current.grant.key.Expired(time.Now()):
+		return caller{}, deniedExpired
+	}
+	if !isBackground(r.URL.Path) {
+		current.idle.Reset(sessionIdle)
+	}
+	return caller{current.grant, current.valid}, nil
+}
+
+// bearerOf returns the request's bearer token, or "". It ignores other schemes, which are meant for a proxy.
+func bearerOf(r *http.Request) string {
+	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.TrimSpace(token)
+}
+
+// isBackground reports whether an open page requests the path automatically, which does not count as activity.
+func isBackground(path string) bool {
+	return path == "/overview" || path == eventsPath || path == api.Prefix+"/status"
+}
+
+// caller.context returns the context for a request. It carries the key, and ends when the caller loses access,
+// which stops live streams and exports.
+func (c caller) context(parent context.Context) (context.Context, context.CancelFunc) {
+	var cancel context.CancelFunc
+	ctx := apikey.NewContext(parent, &c.grant.key)
+	if expires := c.grant.key.Expires; expires.IsZero() {
+		ctx, cancel = context.WithCancel(ctx)
+	} else {
+		ctx, cancel = context.WithDeadline(ctx, expires)
+	}
+	stop := context.AfterFunc(c.valid, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
+// overKeyLimit is like overLimit, with the rules of JSON-RPC: a key's own rate replaces the limit of the
+// client's address, and a key with the admin scope has no limit.
+func (s *Server) overKeyLimit(w http.ResponseWriter, r *http.Request, isAPI bool, g *grant) bool {
+	if g.key.Scopes.Has(apikey.Admin) {
+		return false
+	}
+	if g.limit == nil {
+		return s.overLimit(w, r, isAPI)
+	}
+	wait := ratelimit.Take(g.limit, time.Now())
+	if wait > 0 {
+		refuse(w, isAPI, wait, "too many requests with this key; try again shortly")
+	}
+	return wait > 0
+}
+
+// deny answers a request that has no usable key. A page gets the sign-in form at its own URL rather than a
+// redirect, so that a program cannot mistake the form for the page.
+func (s *Server) deny(w http.ResponseWriter, r *http.Request, isAPI bool, d *denial) {
+	if d.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	switch {
+	case isAPI:
+		api.Problem(w, d.status, d.reason)
+	case bearerOf(r) != "": // the form would not help, because a token takes precedence over a session
+		s.signIn.Reject(w, r, d.status, d.reason)
+	case d == deniedNoKey:
+		s.signIn.Prompt(w, r, d.status, "")
+	default:
+		s.signIn.Prompt(w, r, d.status, d.reason)
+	}
+}

@@ -1,0 +1,26 @@
+package server
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// Only a buffered response has a Content-Length, and a buffer would have to hold a whole statement.
+func TestStatementsAreNotBuffered(t *testing.T) {
+	s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))})
+	account := "/accounts/" + ledgertest.Address("alice").String()
+	for path, buffered := range map[string]bool{
+		account: true, account + "/statement": false, "/api/v1" + account + "/statement": true, "/api/v1" + account + "/statement.xml": false,
+	} {
+		w := httptest.NewRecorder()
+		s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?asset=GOLD", nil))
+		if length := w.Header().Get("Content-Length"); w.Code != http.StatusOK || (length != "") != buffered {
+			t.Errorf("%s: status %d, Content-Length %q", path, w.Code, length)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package web
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// stalledIndex is a query.Follower that cannot reach its node.
+type stalledIndex struct{}
+
+func (stalledIndex) Head() ledger.Height { return 0 }
+func (stalledIndex) Problem() string     { return "its node is unreachable" }
+
+func TestValidatorPagesShowOutages(t *testing.T) {
+	chain := explorertest.New(t, 5)
+	chain.Vote(5, 10)
+	chain.Vote(1, 300)
+	chain.Vote(6, 10, "m1", "m2") // m2 has too little power for this to be an outage
+	chain.RotateKey("m1", "new", 10, "m1")
+	chain.Vote(6, 10, "new")
+	db := explorertest.SQLite(t).Open(t)
+	indextest.Update(t, db, chain)
+	pathOf := func(key string) string {
+		return fmt.Sprintf("/validators/0x%x", [20]byte(ledgertest.ConsensusKey(key).Address()))
+	}
+	const unknown = "The state of the validators is unknown since"
+	pages := newPages(query.New(db, nil))
+	for path, texts := range map[string][]string{
+		"/validators": {"100%", "25.00%", ">down<", "ongoing", "key replaced or removed", "network halted"},
+		pathOf("new"): {"25.00%", "has been down since", "2027-01-15T08:06:00Z", "2027-01-15T08:07:10Z", "1 minute 10 seconds"},
+		pathOf("m2"):  {"100%", "For another 5 minutes the network was halted"},
+
+		"/members/" + ledgertest.Address("m1").String(): {"25.00%", "down since", "excluding 5 minutes"},
+	} {
+		page := get(pages, path).Body.String()
+		for _, text := range texts {
+			if !strings.Contains(page, text) {
+				t.Errorf("%s lacks %q", path, text)
+			}
+		}
+		if strings.Contains(page, unknown) {
+			t.Errorf("%s reports that the index is behind", path)
+		}
+	}
+	if !strings.Contains(get(newPages(query.New(db, stalledIndex{})), "/validators").Body.String(), unknown) {
+		t.Error("a stalled index does not report that the validators' state is unknown")
+	}
+}

@@ -1,0 +1,103 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+// These constants limit the lists on a customer's home page.
+const (
+	myAccountsPerPage = 10
+	myBalances        = 10
+	myPayments        = 10
+	myHolds           = 5
+)
+
+// myAccountsData is the content of a customer's home page.
+type myAccountsData struct {
+	Count    int // of the key's accounts, on all pages
+	Accounts []myAccount
+	Pager    pager
+	Payments *query.PaymentList
+	Holds    *query.List[query.Hold]
+}
+
+type myAccount struct {
+	Address  crypto.Address
+	Status   string // empty if the account is not in the index
+	Balances []query.Balance
+	More     bool // the account has further balances
+}
+
+// myAccounts renders a customer's home page: the balances of its accounts, its latest payments and its open holds.
+func (s *site) myAccounts(r *http.Request) (*view, error) {
+	ctx, p := r.Context(), parametersOf(r)
+	accounts := apikey.BindingOf(ctx).Accounts()
+	d := &myAccountsData{Count: len(accounts)}
+	first := p.address("cursor")
+	if p.err != nil {
+		return nil, p.err
+	}
+	if first != nil { // the list restarts if the account has been removed from the key
+		accounts = accounts[max(0, slices.Index(accounts, *first)):]
+	}
+	var next *string
+	if len(accounts) > myAccountsPerPage {
+		accounts, next = accounts[:myAccountsPerPage], new(accounts[myAccountsPerPage].String())
+	}
+	home := r.Clone(ctx)
+	home.URL.Path = "/" // the links are the same if the script requested /overview
+	d.Pager = pagerOf(home, next, query.AsOf{})
+	for _, address := range accounts {
+		account, err := s.myAccount(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		d.Accounts = append(d.Accounts, account)
+	}
+	var err error
+	if d.Payments, err = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments}); err != nil {
+		return nil, err
+	}
+	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds}); err != nil {
+		return nil, err
+	}
+	return &view{name: "myaccounts", Title: "Overview", Nav: "home", Live: true, Data: d}, nil
+}
+
+func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount, error) {
+	a := myAccount{Address: address}
+	account, err := s.q.Account(ctx, address, query.Moment{})
+	if errors.Is(err, query.ErrNotFound) {
+		return a, nil
+	} else if err != nil {
+		return a, err
+	}
+	balances, err := s.q.Balances(ctx, address, query.Moment{}, query.Page{Limit: myBalances})
+	if err != nil {
+		return a, err
+	}
+	a.Status, a.Balances, a.More = account.Status, balances.Items, balances.Next != nil
+	if len(a.Balances) > 0 {
+		return a, nil
+	}
+	// An emptied account shows a zero balance of the asset that it used last, so that its statement remains linked.
+	last, err := s.latestPayments(ctx, &address, 1)
+	if err == nil && len(last.Items) > 0 {
+		a.Balances = []query.Balance{{AssetRef: last.Items[0].AssetRef}}
+	}
+	return a, err
+}
+
+// Statement returns the account's whole statement of an asset, without its lines, for links to the downloads.
+func (a myAccount) Statement(asset query.AssetRef) *statementView {
+	utc, _ := api.ParseZone("")
+	return &statementView{Statement: &query.Statement{Account: a.Address, AssetRef: asset}, Period: zonedPeriod{Zone: utc}}
+}

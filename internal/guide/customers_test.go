@@ -1,0 +1,20 @@
+//go:build unix
+
+package guide
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestCustomers runs the shell blocks of docs/CUSTOMERS.md in one shell. It is not parallel, because it takes its
+// ports from the same range as TestFounding.
+func TestCustomers(t *testing.T) {
+	script := "set -eu\n" + strings.Join(commands(t, "../../docs/CUSTOMERS.md"), "")
+	out := run(t, freshPorts(t, script))
+	for _, want := range []string{"EUR         100", "paid 12.34 EUR to", "exit code 3"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("%q is missing from:\n%s", want, out)
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package leak
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+// problems reports the first problem of each entry.
+type problems struct {
+	t        *testing.T
+	reported map[string]bool
+}
+
+func problemsOf(t *testing.T) problems { return problems{t, map[string]bool{}} }
+
+func (p problems) add(c call, format string, args ...any) {
+	p.t.Helper()
+	if !p.reported[c.entry] {
+		p.reported[c.entry] = true
+		p.t.Errorf("%s: "+format+"\nrequest: %.600s", slices.Concat([]any{c.entry}, args, []any{c.text})...)
+	}
+}
+
+// around returns the text near an offset.
+func around(text string, offset int) string {
+	return text[max(offset-120, 0):min(offset+120, len(text))]
+}
+
+func (s *survey) checkDeclared(t *testing.T) {
+	for entry, policy := range s.policies {
+		if policy == apikey.Undeclared {
+			t.Errorf("%s does not declare what a bound key gets", entry)
+		}
+	}
+}
+
+func (s *survey) checkNoMarkers(t *testing.T, answers []*answer) {
+	problems := problemsOf(t)
+	for _, a := range answers {
+		if found := s.markers.revealed(a); len(found) > 0 {
+			text := strings.ToLower(a.String())
+			problems.add(a.call, "reveals %s (%s): %s", found[0].what, found[0].encoding, around(text, strings.Index(text, found[0].text)))
+		}
+		internalError := a.status == http.StatusInternalServerError || strings.Contains(a.body, `"code":-32603,`)
+		if internalError || a.status == http.StatusTooManyRequests {
+			problems.add(a.call, "was not answered: %.600s", a)
+		}
+	}
+}
+
+// byEntry groups answers by entry. A subscription also counts for its method.
+func byEntry(answers []*answer) map[string][]*answer {
+	groups := map[string][]*answer{}
+	for _, a := range answers {
+		groups[a.entry] = append(groups[a.entry], a)
+		if method, _, _ := strings.Cut(a.entry, " "); subscriptionKinds[method] != nil {
+			groups[method] = append(groups[method], a)
+		}
+	}
+	return groups
+}
+
+// checkServed shows that the absence of markers is not due to calls that fail anyway.
+func (s *survey) checkServed(t *testing.T) {
+	groups := byEntry(s.bound)
+	for _, entry := range slices.Sorted(maps.Keys(s.policies)) {
+		policy, served := s.policies[entry], slices.ContainsFunc(groups[entry], (*answer).succeeded)
+		switch {
+		case len(groups[entry]) == 0:
+			t.Errorf("%s was never called", entry)
+		case served != policy.Admits() && !neverSucceeds[entry]:
+			t.Errorf("%s is %s, but its success is %t; for example: %s\n%.600s", entry, policy, served, groups[entry][0].text, groups[entry][0])
+		}
+	}
+	for _, entry := range showsPayments {
+		own := func(a *answer) bool {
+			return strings.Contains(a.body, ownReference) && !strings.Contains(a.text, ownReference)
+		}
+		if !slices.ContainsFunc(groups[entry], own) {
+			t.Errorf("%s never showed one of the customer's payments", entry)
+		}
+	}
+}
+
+func (s *survey) checkCaching(t *testing.T) {
+	problems := problemsOf(t)
+	for _, a := range slices.Concat(s.bound, s.unbound) {
+		if got := a.header.Get("Cache-Control"); a.header != nil && got != "private, no-store" && !strings.HasPrefix(a.text, "/static/") {
+			problems.add(a.call, "has Cache-Control %q", got)
+		}
+	}
+}
+
+// checkDetector shows that the test would notice if an entry served the customer as it serves an unbound key.
+func (s *survey) checkDetector(t *testing.T) {
+	groups, encodings := byEntry(s.unbound), map[string]bool{}
+	for _, entry := range slices.Sorted(maps.Keys(s.policies)) {
+		reveals := false
+		for _, a := range groups[entry] {
+			for _, found := range s.markers.revealed(a) {
+				reveals, encodings[found.encoding] = true, true
+			}
+		}
+		policy := s.policies[entry]
+		if pinned, ok := withoutMarkers[entry]; ok && (reveals || policy != pinned) {
+			t.Errorf("%s is %s, and revealing a marker is %t: review its row in withoutMarkers", entry, policy, reveals)
+		} else if !ok && !reveals && policy != apikey.Allowed {
+			t.Errorf("%s is %s, but reveals no marker to an unbound key: extend the chain or withoutMarkers", entry, policy)
+		}
+	}
+	for _, encoding := range []string{"hex", "text", "abbreviation", "digits grouped by ,", "wei", "base64", "bloom"} {
+		if !encodings[encoding] {
+			t.Errorf("no answer to the unbound key contains a marker as %s", encoding)
+		}
+	}
+}

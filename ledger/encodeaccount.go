@@ -1,0 +1,13 @@
+package ledger
+
+// The functions in this file let a caller simulate a transaction on a modified state.
+
+// EncodeAccount is the inverse of DecodeAccount.
+func EncodeAccount(a *Account) []byte {
+	return encode(0, nil, func(w *encoder) { writeAccount(w, a) })
+}
+
+// EncodeHolder is the inverse of DecodeHolder, for a holder that is not zero.
+func EncodeHolder(h *Holder) []byte {
+	return encode(0, nil, func(w *encoder) { writeRecord(w, h) })
+}

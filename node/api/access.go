@@ -1,0 +1,57 @@
+package api
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+)
+
+// readAccess builds the access rules from the settings and the API key file.
+func readAccess(c config.RPC, home nodehome.Dir, log *slog.Logger) (jsonrpc.Access, error) {
+	a := jsonrpc.Access{AllowedOrigins: c.AllowedOrigins, Rate: c.Rate, Burst: c.Burst}
+	for _, text := range c.TrustedProxies {
+		network, ok := config.ParseNetwork(text)
+		if !ok {
+			return a, fmt.Errorf("rpc.trusted_proxies: %q is not an IP address or CIDR range", text)
+		}
+		a.TrustedProxies = append(a.TrustedProxies, network)
+	}
+	if c.KeysFile == "" {
+		return a, nil
+	}
+	a.KeysRequired = true
+	var err error
+	if a.Keys, err = apikey.Load(config.In(string(home), c.KeysFile), log); err != nil {
+		return a, fmt.Errorf("rpc.keys_file: %w", err)
+	}
+	return a, nil
+}
+
+// readFiles reads the API keys and the TLS certificate that c names, and logs warnings about them.
+func readFiles(c config.Config, home nodehome.Dir, log *slog.Logger) (jsonrpc.Access, *tls.Certificate, error) {
+	access, accessErr := readAccess(c.RPC, home, log)
+	certificate, certificateErr := readCertificate(c.RPC, home, log)
+	return access, certificate, errors.Join(accessErr, certificateErr)
+}
+
+// CheckFiles reports the problems with the API keys and the TLS certificate that would make New fail.
+func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
+	_, _, err := readFiles(c, home, log)
+	return err
+}
+
+// warnOfPlaintextKeys warns if API keys would cross the network without TLS.
+func warnOfPlaintextKeys(c config.RPC, log *slog.Logger) {
+	address, err := netip.ParseAddrPort(c.Listen)
+	local := err == nil && address.Addr().IsLoopback()
+	if c.KeysFile != "" && c.TLSCert == "" && !local {
+		log.Warn("API keys are sent unencrypted: set rpc.tls_cert and rpc.tls_key, unless a TLS proxy or a private network protects them", "rpc.listen", c.Listen)
+	}
+}

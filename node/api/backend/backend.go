@@ -1,0 +1,322 @@
+// Package backend adapts a node to its readers: the JSON-RPC server (rpc.Backend) and the receipt index
+// (index.Source). It combines data from the application, the committed state, the receipt index and
+// CometBFT's stores, and takes no part in consensus.
+package backend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+	sm "github.com/cometbft/cometbft/state"
+	cmttypes "github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/storage/index"
+	"github.com/tallystick/tallystick/rpc"
+	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Backend implements rpc.Backend, which documents its methods. It serves data up to the receipt index's
+// height. The store commits each height before the index does, so the state, receipts and history at the
+// index's height are all available.
+type Backend struct {
+	Net          *ledger.Network
+	Genesis      *feed.BlockResults // block 0
+	Params       ledger.Params      // the genesis parameters
+	History      History
+	App          *app.Application
+	Store        *store.Store
+	Index        *index.Index
+	Blocks       sm.BlockStore
+	States       sm.Store
+	Failed       func(error)      // stops the node after a disk failure or data corruption
+	Behind       func() bool      // whether the network may have newer blocks than this node
+	StatusReason func() string    // the human-readable status reason
+	Committed    func() time.Time // when the last block was committed
+	Connected    func() []p2p.Peer
+	Version      string
+	NodeID       string
+	Validator    []byte // consensus address
+}
+
+var _ rpc.Backend = (*Backend)(nil)
+
+func (b *Backend) Network() *ledger.Network { return b.Net }
+
+func (b *Backend) Height() ledger.Height { return b.Index.Height() }
+
+func (b *Backend) Status(context.Context) (*wire.Status, error) {
+	s := &wire.Status{
+		ChainID: b.Net.ChainID, NetworkID: b.Net.ID, CatchingUp: b.Behind(), Reason: b.StatusReason(),
+		Version: b.Version, NodeID: b.NodeID, ValidatorAddress: b.Validator,
+		SettlementAsset: b.Net.Settlement, Protocols: b.App.Protocols(), Halted: b.halted(),
+	}
+	block, err := b.Index.Block(b.Height())
+	if err != nil || block == nil {
+		return s, err
+	}
+	s.Height, s.BlockHash, s.BlockTime, s.AppHash = uint64(block.Height), block.Hash, uint64(block.Time), block.Root
+	earliest, err := b.earliestBlock()
+	if earliest != nil {
+		s.EarliestHeight, s.EarliestBlockTime = uint64(earliest.Height), uint64(earliest.Time)
+	}
+	return s, err
+}
+
+// earliestBlock returns the first block whose receipts are retained, or nil if there is none.
+func (b *Backend) earliestBlock() (*index.BlockInfo, error) {
+	for {
+		base := b.Index.Base()
+		block, err := b.Index.Block(base + 1)
+		if block != nil || err != nil || b.Index.Base() == base { // retry if the block was just pruned
+			return block, err
+		}
+	}
+}
+
+// halted returns why the node has halted at an upgrade, or "".
+func (b *Backend) halted() string {
+	if err := b.App.Outdated(); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// Submit offers a transaction to the application's mempool.
+func (b *Backend) Submit(ctx context.Context, raw []byte) (native.Verdict, error) {
+	if reason := b.halted(); reason != "" {
+		return b.unlessCommitted(crypto.Keccak256(raw), &native.HaltedError{Reason: reason})
+	}
+	if b.Behind() {
+		hash := crypto.Keccak256(raw)
+		if _, pending := b.App.Pending(hash); pending {
+			return native.Verdict{Hash: hash}, nil
+		}
+		return b.unlessCommitted(hash, native.ErrCatchingUp)
+	}
+	v, err := b.App.Admit(raw)
+	switch {
+	case errors.Is(err, app.ErrPoolFull):
+		return b.unlessCommitted(v.Hash, native.ErrPoolFull)
+	case errors.Is(err, app.ErrAccountQuota):
+		return b.unlessCommitted(v.Hash, native.ErrAccountQuota)
+	case errors.Is(err, app.ErrMemberQuota):
+		return b.unlessCommitted(v.Hash, native.ErrMemberQuota)
+	case err != nil:
+		return native.Verdict{}, fmt.Errorf("admission: %w", err)
+	}
+	return b.verdict(ctx, v)
+}
+
+// unlessCommitted rejects a transaction with the given reason, unless the transaction is already committed.
+// Resubmitting a committed transaction always succeeds.
+func (b *Backend) unlessCommitted(hash crypto.Hash, reason error) (native.Verdict, error) {
+	_, committed, err := b.Index.Place(hash)
+	if !committed && err == nil {
+		err = reason
+	}
+	return native.Verdict{Hash: hash}, err
+}
+
+// verdict converts an admission result to a Verdict. If another transaction has used the same nonce, the
+// Verdict identifies that transaction. A transaction that is already committed is never rejected, whatever
+// has happened to the sender since.
+func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict, error) {
+	v := native.Verdict{Hash: a.Hash, Code: a.Code}
+	switch a.Code {
+	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeSenderInactive:
+		if err := b.Index.WaitHeight(ctx, b.Store.Height()); err != nil {
+			return native.Verdict{}, err
+		}
+		holder, err := b.ReceiptByNonce(a.Tx.Sender, a.Tx.Nonce)
+		if a.Code != ledger.CodeNonceSpent && errors.Is(err, feed.ErrNotKept) {
+			return v, nil
+		}
+		if err != nil || holder == nil {
+			return v, err
+		}
+		if holder.Hash == a.Hash {
+			return native.Verdict{Hash: a.Hash}, nil
+		}
+		v.HolderHash, v.HolderBodyHash = &holder.Hash, &holder.BodyHash
+	case ledger.CodeDuplicateNonce:
+		v.HolderHash, v.HolderBodyHash = &a.Holder.Hash, &a.Holder.BodyHash
+	case ledger.CodeTooLarge: // too large for this node's mempool, but another node may have accepted it
+		if _, committed, err := b.Index.Place(a.Hash); committed || err != nil {
+			return native.Verdict{Hash: a.Hash}, err
+		}
+	}
+	return v, nil
+}
+
+func (b *Backend) Receipt(hash crypto.Hash) (*wire.Receipt, error) { return b.Index.Receipt(hash) }
+
+// ReceiptByNonce returns NotKeptError, instead of reporting that no receipt exists, if the nonce may have been
+// spent in a block that is not retained.
+func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error) {
+	r, err := b.Index.ReceiptByNonce(sender, nonce)
+	base := b.Index.Base()
+	if r != nil || err != nil || base == 0 {
+		return r, err
+	}
+	account, _, err := b.Index.AccountAt(sender, base)
+	if b.Index.Base() != base { // pruned in the meantime
+		return b.ReceiptByNonce(sender, nonce)
+	}
+	if err == nil && nonce < account.NextNonce {
+		err = &native.NotKeptError{From: base + 1}
+	}
+	return nil, err
+}
+
+func (b *Backend) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
+	return b.Index.WaitReceipt(ctx, hash, func() bool {
+		_, pending := b.App.Pending(hash)
+		return pending
+	})
+}
+
+func (b *Backend) Transaction(hash crypto.Hash) (*native.Transaction, error) {
+	at, committed, err := b.Index.Place(hash)
+	if err != nil {
+		return nil, err
+	}
+	if !committed {
+		if raw, pending := b.App.Pending(hash); pending {
+			return &native.Transaction{Raw: raw}, nil
+		}
+		return nil, nil
+	}
+	_, block, err := b.load(at.Height)
+	if errors.Is(err, feed.ErrNotKept) { // pruned in the meantime
+		return nil, nil
+	}
+	if err == nil && int(at.Index) >= len(block.Txs) {
+		err = b.fail(fmt.Errorf("block %d has no transaction %d, although the receipt index refers to it", at.Height, at.Index))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &native.Transaction{Raw: block.Txs[at.Index], Height: at.Height, Index: at.Index, BlockHash: hash32(block.Hash())}, nil
+}
+
+const (
+	// maxIndexLag is the maximum number of blocks by which the index normally trails the state. A larger lag
+	// means that the index is being rebuilt.
+	maxIndexLag = 4
+	// indexTimeout limits how long Follow waits for the index.
+	indexTimeout = time.Second
+)
+
+func (b *Backend) Follow(ctx context.Context) {
+	top := b.Store.Height()
+	if top > b.Height()+maxIndexLag {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
+	defer cancel()
+	_ = b.Index.WaitHeight(ctx, top) // on timeout, the caller serves the current index height
+}
+
+func (b *Backend) BlockByHash(hash crypto.Hash) (*wire.Block, error) {
+	height, ok, err := b.Index.HeightOf(hash)
+	if err != nil || !ok {
+		return nil, err
+	}
+	return b.Block(height)
+}
+
+// checkRetained returns NotKeptError if a block is not retained. Call it after a read, because the block
+// may be pruned during the read.
+func (b *Backend) checkRetained(height ledger.Height) error {
+	if base := b.Index.Base(); height > 0 && height <= base {
+		return &native.NotKeptError{From: base + 1}
+	}
+	return nil
+}
+
+func (b *Backend) Block(height ledger.Height) (*wire.Block, error) {
+	if height == 0 || height > b.Height() {
+		return nil, nil
+	}
+	meta, block, err := b.load(height)
+	if err != nil {
+		return nil, err
+	}
+	out := BlockOf(meta)
+	for _, tx := range block.Txs {
+		out.Transactions = append(out.Transactions, crypto.Keccak256(tx))
+	}
+	return &out, nil
+}
+
+func (b *Backend) WaitHeight(ctx context.Context, height ledger.Height) error {
+	return b.Index.WaitHeight(ctx, height)
+}
+
+func (b *Backend) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
+	if height == 0 {
+		return b.Genesis, nil
+	}
+	results, err := b.results(height)
+	if err := b.checkRetained(height); err != nil {
+		return nil, err
+	}
+	return results, err
+}
+
+func (b *Backend) results(height ledger.Height) (*feed.BlockResults, error) {
+	block, err := b.Index.Block(height)
+	if err != nil || block == nil {
+		return nil, err
+	}
+	receipts, err := b.Index.Receipts(height)
+	if err != nil {
+		return nil, err
+	}
+	events, err := b.Index.BlockEvents(height)
+	return &feed.BlockResults{Height: height, Hash: block.Hash, Time: block.Time, Receipts: receipts, Events: events}, err
+}
+
+func (b *Backend) Raw(height ledger.Height) ([][]byte, error) {
+	if height == 0 || height > b.Height() {
+		return nil, nil
+	}
+	_, block, err := b.load(height)
+	if err != nil {
+		return nil, err
+	}
+	return block.Txs.ToSliceOfBytes(), nil
+}
+
+// load reads an indexed block. A read error stops the node unless the block has been pruned.
+func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
+	meta, block, err := loadBlock(b.Blocks, height)
+	if err := b.checkRetained(height); err != nil { // the index is pruned before the block store
+		return nil, nil, err
+	}
+	if err != nil && int64(height) >= b.Blocks.Base() {
+		err = b.fail(err)
+	}
+	return meta, block, err
+}
+
+// fail stops the node because of err, and returns err.
+func (b *Backend) fail(err error) error {
+	b.Failed(err)
+	return err
+}
+
+// hash32 converts a CometBFT hash. An empty hash becomes zero.
+func hash32(b []byte) (h crypto.Hash) {
+	copy(h[:], b)
+	return h
+}

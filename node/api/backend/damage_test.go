@@ -1,0 +1,70 @@
+package backend
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+// A block that cannot be read is a failure of the node, with the reason. One that is no longer kept ends nothing.
+func TestUnreadableBlock(t *testing.T) {
+	for _, c := range []struct {
+		name, want string
+		store      unreadable
+	}{
+		{"a block that cannot be read", "checksum", unreadable{base: 1, panics: true}},
+		{"a block that is lost", "missing from the block store, which has blocks 1 to", unreadable{base: 1}},
+		{"a block that is not kept", "", unreadable{base: 1 << 40}},
+	} {
+		var failed error
+		b := &Backend{Index: &index.Index{}, Blocks: c.store, Failed: func(err error) { failed = err }}
+		if _, _, err := b.load(1); err == nil {
+			t.Errorf("%s: no error", c.name)
+		}
+		if (failed == nil) != (c.want == "") || failed != nil && !strings.Contains(failed.Error(), c.want) {
+			t.Errorf("%s: the node failed with %v, want %q", c.name, failed, c.want)
+		}
+	}
+}
+
+// Validators that were removed while somebody read a block end nothing either.
+func TestUnreadableValidators(t *testing.T) {
+	for _, base := range []int64{1, 1 << 40} {
+		failed := false
+		b := &Backend{Blocks: unreadable{base: base}, States: noStates{}, Failed: func(error) { failed = true }}
+		if _, err := b.votes(7, nil); err == nil || failed != (base == 1) {
+			t.Errorf("blocks are kept from %d on: %v, and the node has failed: %v", base, err, failed)
+		}
+	}
+}
+
+// noStates is a state store that has nothing.
+type noStates struct{ sm.Store }
+
+func (noStates) LoadValidators(int64) (*types.ValidatorSet, error) {
+	return nil, errors.New("they are not there")
+}
+
+// unreadable is a block store that gives no block.
+type unreadable struct {
+	sm.BlockStore
+	base   int64
+	panics bool
+}
+
+func (u unreadable) Base() int64   { return u.base }
+func (u unreadable) Height() int64 { return u.base + 1 }
+
+func (u unreadable) LoadBlock(int64) *types.Block { return nil }
+
+func (u unreadable) LoadBlockMeta(int64) *types.BlockMeta {
+	if u.panics {
+		panic("checksum mismatch")
+	}
+	return nil
+}

@@ -1,0 +1,42 @@
+package backend
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/p2p"
+	cmttypes "github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func (b *Backend) Peers() ([]wire.Peer, error) {
+	out := []wire.Peer{}
+	for _, p := range b.Connected() {
+		out = append(out, peerOf(p))
+	}
+	slices.SortFunc(out, func(x, y wire.Peer) int { return strings.Compare(x.NodeID, y.NodeID) })
+	return out, nil
+}
+
+// maxMoniker is the length in bytes to which a peer's self-reported name is truncated.
+const maxMoniker = 64
+
+func peerOf(p p2p.Peer) wire.Peer {
+	out := wire.Peer{
+		NodeID: string(p.ID()), Address: p.RemoteAddr().String(), Direction: "in",
+		ConnectedMs: uint64(p.Status().Duration.Milliseconds()),
+	}
+	if p.IsOutbound() {
+		out.Direction = "out"
+	}
+	if info, ok := p.NodeInfo().(p2p.DefaultNodeInfo); ok { // CometBFT has checked that the moniker is ASCII
+		out.Moniker = info.Moniker[:min(len(info.Moniker), maxMoniker)]
+	}
+	// A peer reports the height on which it is running consensus, which is one above its last block.
+	if state, ok := p.Get(cmttypes.PeerStateKey).(*consensus.PeerState); ok && state.GetHeight() > 0 {
+		out.Height = new(uint64(state.GetHeight() - 1))
+	}
+	return out
+}

@@ -1,0 +1,53 @@
+package backend
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	abci "github.com/cometbft/cometbft/abci/types"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+// What CometBFT saved of a block gives the block's own events back, or an error.
+func TestSourceReadsTheBlocksOwnEvents(t *testing.T) {
+	want := ledger.Event{
+		Type: ledger.EventHoldReleased, Other: crypto.Address{1}, From: crypto.Address{2}, To: crypto.Address{3}, Asset: crypto.Address{4},
+		Amount: ledger.NewAmount(5), Number: uint64(ledger.HoldExpired),
+	}
+	saved := &abci.ResponseFinalizeBlock{AppHash: make([]byte, 32)}
+	event := abci.Event{Type: want.Type.Name()}
+	for _, a := range want.Attributes() {
+		event.Attributes = append(event.Attributes, abci.EventAttribute{Key: a.Key, Value: a.Value})
+	}
+	saved.Events = []abci.Event{event}
+	meta := &types.BlockMeta{BlockID: types.BlockID{Hash: make([]byte, 32)}, Header: types.Header{Height: 9, Time: time.Unix(1_700_000_000, 5)}}
+	b, err := new(Source).block(9, meta, new(types.Block), saved)
+	if err != nil || !slices.Equal(b.Events, []ledger.Event{want}) || b.Height != 9 || len(b.Txs) != 0 {
+		t.Fatalf("%+v, %v", b, err)
+	}
+	saved.Events[0].Type = "lost"
+	if _, err := new(Source).block(9, meta, new(types.Block), saved); err == nil || !strings.Contains(err.Error(), "events of block 9") {
+		t.Errorf("error %v", err)
+	}
+}
+
+// resultless has every block, but no results.
+type resultless struct{ sm.BlockStore }
+
+func (resultless) LoadBlockMeta(int64) *types.BlockMeta { return new(types.BlockMeta) }
+func (resultless) LoadBlock(int64) *types.Block         { return new(types.Block) }
+
+func TestStoredFailsIfItCannotReplay(t *testing.T) {
+	s := &Source{Blocks: resultless{}, Results: sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{}), Index: new(index.Index)}
+	if _, err := s.Stored(9); err == nil || !strings.Contains(err.Error(), "results of block 9 are missing") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,246 @@
+package backend
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/storage/index"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// View returns the state at a height. It reads from the store if the store still has that height, and
+// otherwise from the receipt index, which has every retained height. Both sources give the same results.
+func (b *Backend) View(height ledger.Height) (native.View, error) {
+	if height > b.Height() {
+		return nil, native.ErrUnknownHeight
+	}
+	if base := b.Index.Base(); height < base {
+		return nil, &native.NotKeptError{From: base + 1}
+	}
+	past := &pastView{b.Index, height}
+	if height == 0 {
+		return past, nil
+	}
+	v, err := b.Store.At(height)
+	if errors.Is(err, store.ErrUnknownHeight) {
+		return past, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &stateView{v, past, b.Failed}, nil
+}
+
+// stateView reads from the store, and falls back to the index if later commits have pruned the view's
+// height.
+type stateView struct {
+	state  *store.View
+	past   *pastView
+	failed func(error)
+}
+
+// orIndex falls back to the `past` function if err means that the store has pruned the view's height. Any
+// other error is a storage failure, which stops the node.
+func orIndex[T any](s *stateView, v T, err error, past func() (T, error)) (T, error) {
+	if errors.Is(err, store.ErrUnknownHeight) {
+		return past()
+	}
+	if err != nil {
+		s.failed(fmt.Errorf("committed state: %w", err))
+	}
+	return v, err
+}
+
+func (v *stateView) Account(address crypto.Address) (*wire.Account, error) {
+	account, err := v.account(address)
+	return orIndex(v, account, err, func() (*wire.Account, error) { return v.past.Account(address) })
+}
+
+func (v *stateView) account(address crypto.Address) (*wire.Account, error) {
+	raw, err := v.state.Get(ledger.KeyAccount(address))
+	if err != nil || raw == nil {
+		return nil, err
+	}
+	record, err := ledger.DecodeAccount(raw)
+	if err != nil {
+		return nil, err
+	}
+	held, err := v.held(address)
+	if err != nil {
+		return nil, err
+	}
+	balances, err := withSymbols(held, v.Asset)
+	return newAccount(address, index.AccountInfo{NextNonce: record.Window.Next, Status: record.Status, Member: record.Member}, balances), err
+}
+
+func (v *stateView) Member(account crypto.Address) (crypto.Address, error) {
+	member, err := v.member(account)
+	return orIndex(v, member, err, func() (crypto.Address, error) { return v.past.Member(account) })
+}
+
+func (v *stateView) member(account crypto.Address) (crypto.Address, error) {
+	raw, err := v.state.Get(ledger.KeyAccount(account))
+	if err != nil || raw == nil {
+		return crypto.Address{}, err
+	}
+	record, err := ledger.DecodeAccount(raw)
+	return record.Member, err
+}
+
+// held lists an account's balances, ascending by asset.
+func (v *stateView) held(address crypto.Address) ([]index.HeldAsset, error) {
+	var out []index.HeldAsset
+	var decodeErr error
+	prefix := ledger.KeyBalances(address)
+	err := v.state.Scan(prefix, nil, func(key, value []byte) bool {
+		var h index.HeldAsset
+		copy(h.Asset[:], key[len(prefix):])
+		h.Balance, decodeErr = ledger.DecodeBalance(value)
+		out = append(out, h)
+		return decodeErr == nil
+	})
+	return out, errors.Join(err, decodeErr)
+}
+
+func (v *stateView) Balance(account, asset crypto.Address) (ledger.Balance, error) {
+	b, err := v.balance(account, asset)
+	return orIndex(v, b, err, func() (ledger.Balance, error) { return v.past.Balance(account, asset) })
+}
+
+func (v *stateView) balance(account, asset crypto.Address) (ledger.Balance, error) {
+	raw, err := v.state.Get(ledger.KeyBalance(account, asset))
+	if err != nil {
+		return ledger.Balance{}, err
+	}
+	return ledger.DecodeBalance(raw)
+}
+
+func (v *stateView) Asset(asset crypto.Address) (*wire.Asset, error) {
+	a, err := v.asset(asset)
+	return orIndex(v, a, err, func() (*wire.Asset, error) { return v.past.Asset(asset) })
+}
+
+func (v *stateView) asset(asset crypto.Address) (*wire.Asset, error) {
+	raw, err := v.state.Get(ledger.KeyAsset(asset))
+	if err != nil || raw == nil {
+		return nil, err
+	}
+	record, err := ledger.DecodeAsset(raw)
+	if err != nil {
+		return nil, err
+	}
+	return newAsset(asset, &record), nil
+}
+
+func (v *stateView) AssetBySymbol(symbol string) (*wire.Asset, error) {
+	return v.past.AssetBySymbol(symbol)
+}
+
+func (v *stateView) Assets(after crypto.Address, limit int) ([]wire.Asset, error) {
+	return v.past.Assets(after, limit)
+}
+
+// pastView reads the receipt index.
+type pastView struct {
+	index  *index.Index
+	height ledger.Height
+}
+
+// ifRetained returns the result of a read, or NotKeptError if the index has started to prune the view's
+// height.
+func ifRetained[T any](v *pastView, result T, err error) (T, error) {
+	if base := v.index.Base(); v.height < base {
+		var none T
+		return none, &native.NotKeptError{From: base + 1}
+	}
+	return result, err
+}
+
+func (v *pastView) Account(address crypto.Address) (*wire.Account, error) {
+	account, err := v.account(address)
+	return ifRetained(v, account, err)
+}
+
+func (v *pastView) account(address crypto.Address) (*wire.Account, error) {
+	info, ok, err := v.index.AccountAt(address, v.height)
+	if err != nil || !ok {
+		return nil, err
+	}
+	held, err := v.index.BalancesAt(address, v.height)
+	if err != nil {
+		return nil, err
+	}
+	balances, err := withSymbols(held, v.Asset)
+	return newAccount(address, info, balances), err
+}
+
+func (v *pastView) Member(account crypto.Address) (crypto.Address, error) {
+	info, _, err := v.index.AccountAt(account, v.height)
+	return ifRetained(v, info.Member, err)
+}
+
+func (v *pastView) Balance(account, asset crypto.Address) (ledger.Balance, error) {
+	balance, err := v.index.BalanceAt(account, asset, v.height)
+	return ifRetained(v, balance, err)
+}
+
+func (v *pastView) Asset(asset crypto.Address) (*wire.Asset, error) {
+	record, err := v.index.AssetAt(asset, v.height)
+	if err != nil || record == nil {
+		return ifRetained[*wire.Asset](v, nil, err)
+	}
+	return ifRetained(v, newAsset(asset, record), nil)
+}
+
+func (v *pastView) AssetBySymbol(symbol string) (*wire.Asset, error) {
+	asset, ok, err := v.index.AssetBySymbol(symbol)
+	if err != nil || !ok {
+		return nil, err
+	}
+	return v.Asset(asset)
+}
+
+func (v *pastView) Assets(after crypto.Address, limit int) ([]wire.Asset, error) {
+	out := make([]wire.Asset, 0, min(limit, 100))
+	err := v.index.AssetsAt(after, v.height, func(asset crypto.Address, record *ledger.Asset) bool {
+		out = append(out, *newAsset(asset, record))
+		return len(out) < limit
+	})
+	return ifRetained(v, out, err)
+}
+
+// withSymbols adds each asset's symbol to a list of balances.
+func withSymbols(held []index.HeldAsset, find func(crypto.Address) (*wire.Asset, error)) ([]wire.AssetBalance, error) {
+	out := make([]wire.AssetBalance, 0, len(held))
+	for _, h := range held {
+		asset, err := find(h.Asset)
+		if err != nil {
+			return nil, err
+		}
+		line := wire.AssetBalance{Asset: h.Asset, Available: h.Balance.Available, Held: h.Balance.Held}
+		if asset != nil {
+			line.Symbol = asset.Symbol
+		}
+		out = append(out, line)
+	}
+	return out, nil
+}
+
+func newAccount(address crypto.Address, info index.AccountInfo, balances []wire.AssetBalance) *wire.Account {
+	out := &wire.Account{Address: address, Status: info.Status.String(), NextNonce: uint64(info.NextNonce), Balances: balances}
+	if !info.Member.IsZero() {
+		out.Member = &info.Member
+	}
+	return out
+}
+
+func newAsset(address crypto.Address, a *ledger.Asset) *wire.Asset {
+	return &wire.Asset{
+		Asset: address, Symbol: a.Symbol, Name: a.Name, Decimals: a.Decimals, Issuer: a.Issuer,
+		Cap: a.Cap, Supply: a.Supply, Holds: a.Holds, Flags: a.Flags, Status: a.Status.String(),
+	}
+}

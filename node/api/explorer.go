@@ -1,0 +1,24 @@
+package api
+
+import (
+	"log/slog"
+
+	"github.com/tallystick/tallystick/config"
+)
+
+// WarnOfOpenExplorer warns if JSON-RPC requires keys while the explorer serves the same data without them.
+func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, log *slog.Logger) {
+	if rpc.KeysFile != "" && explorer.Listen != "" && explorer.KeysFile == "" {
+		log.Warn("JSON-RPC requires API keys, but the explorer shows the whole ledger to anyone who can reach it: "+
+			"set explorer.keys_file and restart the node", "explorer.listen", explorer.Listen)
+	}
+}
+
+// warnOfReloadedExplorer logs what a reload leaves unprotected, because the explorer keeps its settings until the
+// node restarts.
+func warnOfReloadedExplorer(running config.Explorer, reloaded config.Config, log *slog.Logger) {
+	if running.Listen != "" && running.KeysFile != reloaded.Explorer.KeysFile {
+		log.Error("the new explorer.keys_file is not in effect: restart the node", "inEffect", running.KeysFile)
+	}
+	WarnOfOpenExplorer(reloaded.RPC, running, log)
+}

@@ -1,0 +1,42 @@
+package api
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/rpc"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+)
+
+func TestReloadReportsAnExplorerThatStaysOpen(t *testing.T) {
+	keys := filepath.Join(t.TempDir(), "keys.toml")
+	if err := os.WriteFile(keys, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	c := config.Default()
+	c.Explorer.Listen = "127.0.0.1:0"
+	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(&log, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.RPC = new(rpc.Server)
+	if s.RPC.Server, err = jsonrpc.NewServer(jsonrpc.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	c.RPC.KeysFile, c.Explorer.KeysFile = keys, keys
+	if err := s.Reload(c); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`level=ERROR msg="the new explorer.keys_file is not in effect`, "shows the whole ledger"} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("the log lacks %q:\n%s", want, &log)
+		}
+	}
+}

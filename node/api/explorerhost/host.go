@@ -1,0 +1,223 @@
+// Package explorerhost runs the explorer inside a node, and feeds it from the node's stores and archives.
+// Once the explorer is listening, an explorer failure never stops the node. No other subpackage of node
+// imports the explorer.
+package explorerhost
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/explorer"
+	explorerindex "github.com/tallystick/tallystick/explorer/index"
+	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/explorer/server"
+	explorerstore "github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/prune"
+)
+
+const (
+	// firstRetry and maxRetry bound the delay after a failure to open or write the database.
+	firstRetry = 200 * time.Millisecond
+	maxRetry   = 30 * firstRetry
+	// restartAfter is the delay before the indexer restarts after an error that only an operator can fix.
+	restartAfter = time.Minute
+	// headerTimeout limits the wait for a request's headers while the database is unavailable.
+	headerTimeout = 10 * time.Second
+)
+
+// Options are what the explorer needs from its node.
+type Options struct {
+	Config         config.Config
+	Home           nodehome.Dir
+	Source         explorer.Source
+	TrustedProxies func() []netip.Prefix
+	Version        string
+	Registry       *prometheus.Registry
+	Log            *slog.Logger
+}
+
+// Host is an embedded explorer.
+type Host struct {
+	o        Options
+	database string // a path or a URL
+	listener *net.TCPListener
+	db       atomic.Pointer[explorerstore.Store] // nil until the database is open
+	stranded atomic.Bool                         // the index needs blocks that the node lacks
+}
+
+// Listen opens the explorer's port. The caller must call Run.
+func Listen(o Options) (*Host, error) {
+	listener, err := api.Listen("explorer.listen", o.Config.Explorer.Listen)
+	if err != nil {
+		return nil, err
+	}
+	o.Log = o.Log.With("module", "explorer")
+	return &Host{o: o, database: databaseOf(o.Config.Explorer, o.Home), listener: listener.(*net.TCPListener)}, nil
+}
+
+// databaseOf returns the path or URL of the explorer's database.
+func databaseOf(c config.Explorer, home nodehome.Dir) string {
+	if strings.Contains(c.Database, "://") {
+		return c.Database
+	}
+	return cmp.Or(config.In(string(home), c.Database), home.ExplorerFile())
+}
+
+// Address returns the host:port of the explorer.
+func (h *Host) Address() string { return h.listener.Addr().String() }
+
+// Run indexes blocks and serves requests until ctx ends.
+func (h *Host) Run(ctx context.Context) {
+	defer h.listener.Close()
+	defer h.logPanic()
+	db, err := explorerstore.Open(ctx, h.database)
+	if err != nil {
+		if db = h.awaitDatabase(ctx, err); db == nil {
+			return
+		}
+	}
+	defer db.Close()
+	h.db.Store(db)
+
+	blocks := h.o.Source
+	if dir := h.o.Config.Storage.Archive; dir != "" {
+		archived := WithArchives(blocks, config.In(string(h.o.Home), dir))
+		defer archived.Close()
+		blocks = archived
+	}
+	indexer := explorerindex.New(db, blocks, explorerindex.Options{Logger: h.o.Log, Registry: h.o.Registry, Retry: firstRetry, CheckSpace: h.checkSpace})
+	pages := server.New(h.serverOptions(query.New(db, indexer)))
+	var indexing sync.WaitGroup
+	indexing.Go(func() { h.index(ctx, indexer.Run) })
+	if err := pages.Serve(ctx, h.listener); err != nil {
+		h.o.Log.Error("the explorer's server has stopped; the node continues", "err", err)
+	}
+	indexing.Wait()
+}
+
+// serverOptions converts the node's settings, which have been validated.
+func (h *Host) serverOptions(queries *query.Reader) server.Options {
+	c := h.o.Config.Explorer
+	o := server.Options{
+		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
+		KeysFile: config.In(string(h.o.Home), c.KeysFile), AddressBook: config.In(string(h.o.Home), c.AddressBook),
+	}
+	o.BasePath, _ = config.ParseBasePath(c.BasePath)
+	for _, text := range c.AddressBookViewers {
+		network, _ := config.ParseNetwork(text)
+		o.AddressBookViewers = append(o.AddressBookViewers, network)
+	}
+	return o
+}
+
+// index restarts the indexer after each failure, unless the indexer needs blocks that have been pruned.
+func (h *Host) index(ctx context.Context, run func(context.Context) error) {
+	defer h.logPanic()
+	for err := run(ctx); err != nil; err = run(ctx) {
+		if errors.Is(err, explorer.ErrPruned) {
+			h.stranded.Store(true)
+			h.o.Log.Error("the explorer has stopped indexing, because it needs blocks that this node does not have: copy an archive that starts at "+
+				"block 1 from another member, set storage.archive to it, and restart the node", "err", err)
+			return
+		}
+		h.o.Log.Error("the explorer's indexer failed and will be restarted; the node continues", "err", err, "in", restartAfter)
+		if !awake.Sleep(ctx, restartAfter) {
+			return
+		}
+	}
+}
+
+// checkSpace returns an error if disk space is low, so that a SQLite index does not fill the node's disk.
+func (h *Host) checkSpace() error {
+	if strings.Contains(h.database, "://") {
+		return nil
+	}
+	return disk.CheckSpare(filepath.Dir(h.database), "the explorer's index", "free some space, or move the index with explorer.database")
+}
+
+// logPanic must be deferred. It keeps a panic in the explorer from ending the node.
+func (h *Host) logPanic() {
+	if r := recover(); r != nil {
+		h.o.Log.Error("the explorer crashed, please report this; the node continues without it", "err", r, "stack", string(debug.Stack()))
+	}
+}
+
+// Needs reports which blocks the pruner must keep for the explorer. ok is false if blocks that the explorer
+// needs have already been pruned.
+func (h *Host) Needs() (r prune.Reader, ok bool) {
+	// Without an archive, the explorer could never index a pruned block, so blocks are kept for as
+	// long as there is disk space.
+	r.Always = h.o.Config.Storage.Archive == "" && disk.CheckSpare(h.o.Home.DataDir(), "", "") == nil
+	if db := h.db.Load(); db != nil { // until the database is open, every block may be needed
+		r.Above, _ = db.Height()
+	}
+	return r, !h.stranded.Load()
+}
+
+// awaitDatabase retries opening the database, and answers requests with status 503 meanwhile. It
+// returns nil if ctx ends.
+func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.Store) {
+	unavailable := &http.Server{ReadHeaderTimeout: headerTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Retry-After", "5")
+		w.Header().Set("Cache-Control", "no-store")
+		http.Error(w, "The explorer's database is unavailable. The node is still running; see its log for the cause.", http.StatusServiceUnavailable)
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = unavailable.Serve(sharedListener{h.listener}) })
+	defer func() {
+		_ = unavailable.Close()
+		serving.Wait()
+		_ = h.listener.SetDeadline(time.Time{})
+	}()
+	for wait := firstRetry; err != nil; wait = min(2*wait, maxRetry) {
+		h.o.Log.Error("cannot open the explorer's database; the node continues and will retry", "err", err, "in", wait)
+		if !awake.Sleep(ctx, wait) {
+			return nil
+		}
+		if db, err = explorerstore.Open(ctx, h.database); errors.Is(err, context.Canceled) {
+			return nil
+		}
+	}
+	return db
+}
+
+// sharedListener lets successive HTTP servers use one port. Its Close method only interrupts Accept, and
+// leaves the port open.
+type sharedListener struct{ *net.TCPListener }
+
+func (l sharedListener) Close() error { return l.SetDeadline(time.Unix(1, 0)) }
+
+// RollBack removes the blocks above height from a stopped node's explorer index, if the explorer is enabled.
+func RollBack(ctx context.Context, c config.Explorer, home nodehome.Dir, height ledger.Height) error {
+	if c.Listen == "" {
+		return nil
+	}
+	db, err := explorerstore.Open(ctx, databaseOf(c, home))
+	if err == nil {
+		err = errors.Join(explorerindex.RollBack(ctx, db, height), db.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("roll back the explorer's index: %w", err)
+	}
+	return nil
+}

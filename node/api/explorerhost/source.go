@@ -1,0 +1,112 @@
+package explorerhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api/backend"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// nodeSource implements explorer.Source from the node's stores, up to the height that the Backend
+// serves. It never blocks consensus or waits for it.
+type nodeSource struct {
+	*backend.Backend // provides Network and WaitHeight
+	chain            *backend.Source
+	genesis          *genesis.Document
+	proving          chan struct{} // a semaphore that allows one receipt proof at a time
+}
+
+// NewSource returns the source for an embedded explorer.
+func NewSource(b *backend.Backend, chain *backend.Source, g *genesis.Document) explorer.Source {
+	return &nodeSource{b, chain, g, make(chan struct{}, 1)}
+}
+
+func (s *nodeSource) Height(context.Context) (ledger.Height, error) {
+	return s.Backend.Height(), nil
+}
+
+func (s *nodeSource) Block(_ context.Context, height ledger.Height) (*explorer.Block, error) {
+	if height > s.Backend.Height() {
+		return nil, nil
+	}
+	if height > 0 && height < s.chain.Base() {
+		return nil, explorer.ErrPruned
+	}
+	header, err := s.Backend.Header(height)
+	if errors.Is(err, feed.ErrNotKept) { // the node has no results for its earliest block
+		return nil, explorer.ErrPruned
+	}
+	if err != nil || header == nil {
+		return nil, err
+	}
+	out, err := explorer.FromHeader(header)
+	if err != nil {
+		return nil, err
+	}
+	if height == 0 {
+		out.Events = s.genesis.Events
+		return out, nil
+	}
+	b, err := s.chain.Block(height)
+	if err != nil {
+		return nil, err
+	}
+	if b == nil || b.Hash != out.Hash {
+		return nil, fmt.Errorf("block %d is no longer available", height)
+	}
+	out.Txs, out.Results, out.Events = b.Txs, b.Results, b.Events
+	return out, nil
+}
+
+func (s *nodeSource) Proof(_ context.Context, key []byte) (*explorer.Proof, error) {
+	p, err := s.Backend.Prove(key)
+	if errors.Is(err, native.ErrCatchingUp) {
+		return nil, explorer.ErrNoProof
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &explorer.Proof{Height: ledger.Height(p.Height), Value: p.Value, Proof: p.Proof}, nil
+}
+
+// ReceiptProof builds one proof at a time. Each proof reads and hashes a whole block with its results,
+// and must not starve consensus of CPU or memory.
+func (s *nodeSource) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.ReceiptProof, error) {
+	return proveInTurn(ctx, s, hash, s.Backend.ReceiptProof)
+}
+
+// FullReceiptProof shares ReceiptProof's limit of one proof at a time.
+func (s *nodeSource) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
+	return proveInTurn(ctx, s, hash, s.Backend.FullReceiptProof)
+}
+
+// Pruned implements explorer.Source.
+func (s *nodeSource) Pruned(_ context.Context, height ledger.Height) (bool, error) {
+	return s.Backend.Pruned(height), nil
+}
+
+func proveInTurn[T any](ctx context.Context, s *nodeSource, hash crypto.Hash, prove func(crypto.Hash) (*T, error)) (*T, error) {
+	select {
+	case s.proving <- struct{}{}:
+		defer func() { <-s.proving }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	p, err := prove(hash)
+	var early *native.NotYetProvableError
+	switch {
+	case errors.As(err, &early):
+		return nil, fmt.Errorf("%w: %w", explorer.ErrNoProof, err)
+	case errors.Is(err, native.ErrBlockPruned):
+		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
+	}
+	return p, err
+}

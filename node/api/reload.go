@@ -1,0 +1,131 @@
+package api
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+	"os"
+	"slices"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+)
+
+// Reload tells a node when and how to reload its configuration. The zero value never reloads.
+type Reload struct {
+	When  <-chan os.Signal // usually SIGHUP
+	Read  func() (config.Config, error)
+	Level *slog.LevelVar // the log level; nil if it cannot change
+}
+
+// TrustedProxies returns the current value of rpc.trusted_proxies.
+func (s *Server) TrustedProxies() []netip.Prefix {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.access.TrustedProxies
+}
+
+// WatchReloads reloads the configuration on each signal, until ctx ends.
+func (s *Server) WatchReloads(ctx context.Context) {
+	for s.o.Reload.Read != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.o.Reload.When:
+			c, err := s.o.Reload.Read()
+			if err == nil {
+				err = s.Reload(c)
+			}
+			if s.reloadFailed.Store(err != nil); err != nil {
+				s.o.Log.Error("the new configuration was rejected, and nothing has changed: correct it and send SIGHUP again", "err", err)
+			}
+		}
+	}
+}
+
+// Reload applies the settings that can change at run time, and rereads the API keys and the certificate. On error
+// it changes nothing. It logs the settings that it applied, and the changed settings that need a restart.
+func (s *Server) Reload(c config.Config) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := c.Validate(); err != nil {
+		return err
+	}
+	access, certificate, err := readFiles(c, s.o.Home, s.o.Log)
+	if err != nil {
+		return err
+	}
+	// Nothing below can fail.
+	access.LocalPages = s.o.LocalPages
+	hadTLS, hasTLS := s.certificate.Load() != nil, certificate != nil
+	if hadTLS && hasTLS {
+		s.certificate.Store(certificate)
+	}
+	if level := s.o.Reload.Level; level != nil {
+		_ = level.UnmarshalText([]byte(c.Log.Level)) // validated above
+	}
+	s.RPC.SetAccess(access)
+	warnOfPlaintextKeys(c.RPC, s.o.Log)
+	warnOfReloadedExplorer(s.o.Config.Explorer, c, s.o.Log)
+	s.logChanges(c, access, hadTLS != hasTLS)
+	s.current, s.access = c, access
+	return nil
+}
+
+func (s *Server) logChanges(c config.Config, access jsonrpc.Access, tlsNeedsRestart bool) {
+	var restart []string
+	for _, change := range config.Changes(s.o.Config, c) {
+		if !change.Live || change.Key == "log.level" && s.o.Reload.Level == nil {
+			restart = append(restart, change.Key)
+		}
+	}
+	if tlsNeedsRestart {
+		restart = append(restart, "rpc.tls_cert")
+	}
+	for _, change := range config.Changes(s.current, c) {
+		if change.Live && !slices.Contains(restart, change.Key) {
+			s.o.Log.Info("setting changed", "key", change.Key, "was", change.Was, "is", change.Is)
+		}
+	}
+	added, removed, changed := compareKeys(s.access.Keys, access.Keys)
+	s.o.Log.Info("configuration reloaded", "apiKeysAsked", access.KeysRequired, "apiKeys", len(access.Keys),
+		"added", added, "removed", removed, "changed", changed)
+	if len(restart) > 0 {
+		s.o.Log.Warn("these settings take effect only after a restart", "keys", restart)
+	}
+}
+
+// maxLoggedNames limits the key names in one log message.
+const maxLoggedNames = 20
+
+// compareKeys lists the names of the keys that differ.
+func compareKeys(before, after []apikey.Key) (added, removed, changed []string) {
+	was := map[apikey.Hash]apikey.Key{}
+	for _, k := range before {
+		was[k.Hash] = k
+	}
+	for _, k := range after {
+		old, known := was[k.Hash]
+		switch {
+		case !known:
+			added = append(added, k.Name)
+		case !old.Equal(k):
+			changed = append(changed, k.Name)
+		}
+		delete(was, k.Hash)
+	}
+	for _, k := range before {
+		if _, gone := was[k.Hash]; gone {
+			removed = append(removed, k.Name)
+		}
+	}
+	return truncate(added), truncate(removed), truncate(changed)
+}
+
+func truncate(names []string) []string {
+	if len(names) <= maxLoggedNames {
+		return names
+	}
+	return append(slices.Clone(names[:maxLoggedNames]), "…")
+}

@@ -1,0 +1,80 @@
+package webhook
+
+import (
+	"fmt"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// StuckMetric is a gauge with the labels reason and webhook. It is 1 while a webhook makes
+// no progress, and absent otherwise.
+const StuckMetric = "tallystick_webhook_stuck"
+
+// Values of StuckMetric's reason label.
+const (
+	StuckFailing  = "failing"   // stuckAfter consecutive attempts failed
+	StuckTooLarge = "too_large" // the receiver answered a single notice with HTTP 413
+	StuckPruned   = "pruned"    // the blocks after the cursor are not retained
+)
+
+// stuckAfter is the number of consecutive failures after which a webhook is reported as stuck. That many
+// attempts take about 15 seconds, so a receiver that is only restarting is not reported.
+const stuckAfter = 5
+
+// metrics contains the Prometheus metrics, which are labelled by webhook name.
+type metrics struct {
+	attempts *prometheus.CounterVec
+	stuck    *prometheus.GaugeVec
+}
+
+func newMetrics(r prometheus.Registerer, s *Sender) (*metrics, error) {
+	const namespace, subsystem = "tallystick", "webhook"
+	m := &metrics{prometheus.NewCounterVec(prometheus.CounterOpts{
+		Namespace: namespace, Subsystem: subsystem, Name: "attempts_total",
+		Help: "Delivery attempts, by webhook and outcome (taken: the receiver accepted the delivery; failed: it did not).",
+	}, []string{"webhook", "outcome"}), prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: StuckMetric, Help: "1 while a webhook makes no progress, by webhook and reason.",
+	}, []string{"webhook", "reason"})}
+	if r == nil {
+		return m, nil
+	}
+	collectors := []prometheus.Collector{m.attempts, m.stuck}
+	for _, w := range s.hooks {
+		collectors = append(collectors, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Namespace: namespace, Subsystem: subsystem, Name: "lag_blocks",
+			Help: "Number of blocks after a webhook's cursor.", ConstLabels: prometheus.Labels{"webhook": w.Name},
+		}, w.lag))
+	}
+	for _, c := range collectors {
+		if err := r.Register(c); err != nil {
+			return nil, fmt.Errorf("webhook: register metrics: %w", err)
+		}
+	}
+	return m, nil
+}
+
+// lag returns the number of blocks after the cursor. If no blocks match the webhook's filter, the cursor
+// advances only every few seconds.
+func (w *hookSender) lag() float64 {
+	return max(float64(w.options.Feed.Height())-float64(w.height.Load()), 0)
+}
+
+// setStuck publishes why the webhook is stuck. An empty reason clears it.
+func (w *hookSender) setStuck(reason string) {
+	if reason == w.stuck {
+		return
+	}
+	if reason != "" {
+		w.metrics.stuck.WithLabelValues(w.Name, reason).Set(1)
+	}
+	w.metrics.stuck.DeleteLabelValues(w.Name, w.stuck)
+	w.stuck = reason
+}
+
+func (m *metrics) count(webhook string, err error) {
+	outcome := "taken"
+	if err != nil {
+		outcome = "failed"
+	}
+	m.attempts.WithLabelValues(webhook, outcome).Inc()
+}

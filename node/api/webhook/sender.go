@@ -1,0 +1,324 @@
+package webhook
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Size limits.
+const (
+	maxNotices    = 500     // in one delivery
+	maxBytes      = 1 << 20 // of one delivery, unless a single notice is larger
+	maxReplyBytes = 64 << 10
+
+	maxScanBlocks = 256 // blocks scanned before a non-empty delivery is sent
+)
+
+// timing holds the sender's timeouts and intervals. Tests shorten them.
+type timing struct {
+	timeout            time.Duration // for one request
+	minRetry, maxRetry time.Duration // the retry delay doubles from minRetry to maxRetry
+	idleSave           time.Duration // between cursor writes while no notices match
+}
+
+var defaultTiming = timing{timeout: 30 * time.Second, minRetry: time.Second, maxRetry: 5 * time.Minute, idleSave: 10 * time.Second}
+
+// Options are a Sender's dependencies.
+type Options struct {
+	Dir       string // holds the cursor files; created if missing
+	NetworkID string
+	ChainID   uint64
+	Feed      *feed.Feed
+	Logger    *slog.Logger
+	Metrics   prometheus.Registerer // optional
+}
+
+// Sender sends the deliveries of all configured webhooks.
+type Sender struct {
+	options Options
+	timing  timing
+	client  *http.Client
+	hooks   []*hookSender
+	metrics *metrics
+}
+
+// hookSender runs one webhook. Its goroutine owns all non-atomic fields.
+type hookSender struct {
+	Hook
+	*Sender
+	file     cursorFile
+	acked    wire.Cursor // the last acknowledged cursor, as stored in file
+	height   atomic.Uint64
+	items    []feed.Item // the current block's unsent notices
+	end      wire.Cursor // the end of the current block
+	log      *slog.Logger
+	limit    sizeLimit
+	failures int    // consecutive failed attempts
+	stuck    string // the reason published in StuckMetric, or empty
+}
+
+// New loads each webhook's cursor, or writes its initial one.
+func New(hooks []Hook, o Options) (*Sender, error) {
+	s := &Sender{options: o, timing: defaultTiming}
+	s.client = &http.Client{
+		Transport: &http.Transport{
+			Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: 1,
+			IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second, MaxResponseHeaderBytes: maxReplyBytes,
+		},
+		// Redirects are not followed, because the operator approved only the configured URL.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+		return nil, fmt.Errorf("webhooks: %w", err)
+	}
+	// Sync the parent directory, so that the cursor directory is as durable as the files in it.
+	if err := atomicfile.SyncDir(filepath.Dir(o.Dir)); err != nil {
+		return nil, fmt.Errorf("webhooks: %w", err)
+	}
+	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
+	for _, h := range hooks {
+		w := &hookSender{Hook: h, Sender: s, file: cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}, log: o.Logger.With("webhook", h.Name)}
+		acked, ok, err := w.file.read()
+		if err == nil && !ok {
+			// Save the starting point now, so that no notice is missed if the node stops before the
+			// first delivery is acknowledged.
+			acked = h.initialCursor(o.Feed.Height())
+			err = w.file.write(acked)
+		}
+		if err != nil {
+			return nil, err
+		}
+		w.acked, w.limit = acked, sizeLimit{bytes: maxBytes}
+		w.height.Store(acked.Height)
+		s.hooks = append(s.hooks, w)
+	}
+	var err error
+	s.metrics, err = newMetrics(o.Metrics, s)
+	return s, err
+}
+
+// Needs returns, by webhook name, the highest block that the webhook no longer needs.
+func (s *Sender) Needs() map[string]uint64 {
+	needs := map[string]uint64{}
+	for _, w := range s.hooks {
+		needs[w.Name] = max(w.height.Load(), 1) - 1 // the cursor may be in the middle of its block
+	}
+	return needs
+}
+
+// Run sends deliveries until ctx ends. It returns an error only if it cannot read the chain or write a
+// cursor.
+func (s *Sender) Run(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	defer s.client.CloseIdleConnections()
+	var all sync.WaitGroup
+	failures := make([]error, len(s.hooks))
+	for i, w := range s.hooks {
+		all.Go(func() {
+			err := w.run(ctx)
+			if errors.Is(err, feed.ErrNotKept) {
+				w.setStuck(StuckPruned)
+				// Stop this webhook, because continuing would skip notices. The other webhooks keep running.
+				w.log.Error("the webhook has stopped because the blocks after its cursor are not retained; "+
+					"fetch the missed notices from another node, then advance the cursor file and restart the node", "err", err, "file", w.file.path)
+				return
+			}
+			if ctx.Err() == nil {
+				failures[i] = fmt.Errorf("webhook %s: %w", w.Name, err)
+				stop()
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(failures...)
+}
+
+// run sends to one webhook until ctx ends, or something fails.
+func (w *hookSender) run(ctx context.Context) error {
+	reader := w.options.Feed.ReadNotices(&w.Filter, w.acked)
+	if w.Blocks {
+		reader = w.options.Feed.Read((*feed.Block).Whole, w.acked)
+	}
+	w.end = w.acked
+	written := time.Now()
+	for {
+		d, err := w.next(ctx, reader)
+		if err != nil {
+			return err
+		}
+		switch {
+		case len(d.notices) > 0:
+			err = w.deliver(ctx, d)
+		case time.Since(written) >= w.timing.idleSave:
+			err = w.advance(d.upTo)
+		default:
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		written = time.Now()
+	}
+}
+
+// advance durably moves the cursor.
+func (w *hookSender) advance(to wire.Cursor) error {
+	if err := w.file.write(to); err != nil {
+		return err
+	}
+	w.acked = to
+	w.height.Store(to.Height)
+	return nil
+}
+
+// next collects the available notices, up to the delivery limits. It waits for a new block if necessary,
+// and returns an empty delivery if that block has no matching notices.
+func (w *hookSender) next(ctx context.Context, reader *feed.Reader) (*delivery, error) {
+	d := &delivery{after: w.acked, upTo: w.acked}
+	for searched := 0; d.hasCapacity(); {
+		if len(w.items) == 0 {
+			d.upTo = w.end
+			if len(d.notices) > 0 && (reader.Behind() == 0 || searched >= maxScanBlocks) {
+				return d, nil
+			}
+			searched++
+			var err error
+			if w.items, w.end, err = reader.Next(ctx); err != nil {
+				return nil, err
+			}
+			if len(w.items) == 0 && len(d.notices) == 0 {
+				d.upTo = w.end
+				return d, nil
+			}
+			continue
+		}
+		text, err := w.items[0].JSON()
+		if err != nil {
+			return nil, err
+		}
+		if !d.add(text, w.items[0].Cursor) {
+			return d, nil
+		}
+		d.upTo = w.items[0].Cursor
+		if w.items = w.items[1:]; len(w.items) == 0 {
+			d.upTo = w.end
+		}
+	}
+	return d, nil
+}
+
+// deliver sends d in parts that fit the size limit, until all are accepted or ctx ends.
+func (w *hookSender) deliver(ctx context.Context, d *delivery) error {
+	for d != nil {
+		part, rest := d.split(w.limit.bytes)
+		body, err := part.body(w)
+		if err != nil {
+			return err
+		}
+		retryAfter, err := w.post(ctx, part, body)
+		if err != nil && ctx.Err() != nil { // an accepted part is recorded even during shutdown
+			return ctx.Err()
+		}
+		w.metrics.count(w.Name, err)
+		if err != nil {
+			pause := w.recordFailure(part, len(body), err)
+			if !awake.Sleep(ctx, min(max(pause, retryAfter), w.timing.maxRetry)) {
+				return ctx.Err()
+			}
+			continue
+		}
+		w.recordSuccess()
+		// The receiver has accepted this part. If the node crashes before saving the cursor, it resends the part.
+		if err := w.advance(part.upTo); err != nil {
+			return err
+		}
+		d = rest
+	}
+	return nil
+}
+
+func (w *hookSender) recordSuccess() {
+	if w.failures > 0 {
+		w.log.Info("webhook deliveries have resumed", "failures", w.failures)
+	}
+	w.failures = 0
+	w.setStuck("")
+	w.limit.recordSuccess()
+}
+
+// recordFailure adapts the size limit, reports the failure, and returns the retry delay.
+func (w *hookSender) recordFailure(d *delivery, bodyBytes int, err error) time.Duration {
+	tooLarge := hasStatus(err, http.StatusRequestEntityTooLarge)
+	if tooLarge && w.limit.shrink(d) {
+		return 0 // the receiver is healthy, and the next request is smaller
+	}
+	w.failures++
+	if isTimeout(err) || w.failures >= shrinkAfter {
+		w.limit.shrink(d)
+	}
+	message, wasStuck := "webhook delivery failed; retrying with backoff", w.stuck
+	if tooLarge {
+		message = "webhook receiver rejects a single notice as too large; raise its request size limit"
+		w.setStuck(StuckTooLarge)
+	} else if w.failures >= stuckAfter {
+		w.setStuck(StuckFailing)
+	}
+	if w.stuck != wasStuck || w.failures&(w.failures-1) == 0 { // the 1st, 2nd, 4th, … failure
+		w.log.Warn(message, "err", err, "delivery", d.id(), "bytes", bodyBytes, "failures", w.failures)
+	}
+	const maxDoublings = 16 // prevents overflow
+	pause := min(w.timing.minRetry<<min(w.failures-1, maxDoublings), w.timing.maxRetry)
+	return pause/2 + rand.N(pause)
+}
+
+// post makes one delivery attempt, and returns the response's Retry-After delay, if any.
+func (w *hookSender) post(ctx context.Context, d *delivery, body []byte) (after time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, w.timing.timeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.URL, bytes.NewReader(body))
+	if err != nil {
+		return 0, err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("User-Agent", "tallystick")
+	request.Header.Set(HeaderDelivery, d.id())
+	request.Header.Set(HeaderSignature, Sign(w.Secret, body, time.Now()))
+	response, err := w.client.Do(request)
+	if err != nil {
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
+			err = urlErr.Err // omit the URL, which may contain a secret
+		}
+		return 0, err
+	}
+	defer response.Body.Close()
+	// Drain the body so that the connection can be reused.
+	_, _ = io.CopyN(io.Discard, response.Body, maxReplyBytes)
+	if response.StatusCode/100 == 2 {
+		return 0, nil
+	}
+	if seconds, err := strconv.ParseUint(response.Header.Get("Retry-After"), 10, 16); err == nil {
+		after = time.Duration(seconds) * time.Second
+	}
+	return after, statusError{response.StatusCode, response.Status}
+}

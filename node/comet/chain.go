@@ -1,0 +1,136 @@
+package comet
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	sm "github.com/cometbft/cometbft/state"
+	cometstore "github.com/cometbft/cometbft/store"
+	"github.com/cometbft/cometbft/types"
+	cosmosdb "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+)
+
+// The names of CometBFT's databases. Each is a directory NAME.db in the data directory.
+const (
+	BlockDB    = "blockstore"
+	StateDB    = "state"
+	EvidenceDB = "evidence"
+)
+
+// Chain is CometBFT's stored history: the blocks, and the validators and results of each height.
+type Chain struct {
+	sm.BlockStore
+	States           sm.Store
+	BlockDB, StateDB *DB
+}
+
+// NewChain reads the chain in a block database and a state database.
+func NewChain(blocks, states *DB) Chain {
+	return Chain{cometstore.NewBlockStore(blocks), sm.NewStore(states, sm.StoreOptions{}), blocks, states}
+}
+
+// LoadValidators returns the validator set of a height, with its proposer priorities.
+func (c Chain) LoadValidators(height int64) (*types.ValidatorSet, error) {
+	return c.States.LoadValidators(height)
+}
+
+// ValidatorsSince returns a height from which the validator set stayed the same up to the given height.
+func (c Chain) ValidatorsSince(height int64) (int64, error) {
+	return ValidatorsSince(c.StateDB, height)
+}
+
+// LoadValidatorsFast returns the validator set at height, without valid proposer priorities. CometBFT's
+// LoadValidators recomputes the priorities for every height since the set was last stored, up to 100,000
+// heights. That is too expensive for a public API call. CometBFT's state store has a fast method, but the
+// sm.Store interface omits it.
+func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
+	if fast, ok := s.(interface {
+		LoadValidatorsFast(height int64) (*types.ValidatorSet, error)
+	}); ok {
+		return fast.LoadValidatorsFast(height)
+	}
+	return s.LoadValidators(height)
+}
+
+// LoadCommit returns a block's commit, or nil. For the latest block, it returns the commit that this node
+// saw. For any earlier block, it returns the commit stored in the following block.
+func LoadCommit(s sm.BlockStore, height int64) *types.Commit {
+	if commit := s.LoadBlockCommit(height); commit != nil {
+		return commit
+	}
+	return s.LoadSeenCommit(height)
+}
+
+// Databases opens CometBFT's databases in a data directory. It tracks the open databases, because CometBFT
+// does not close them after a failed start.
+type Databases struct {
+	Dir         string
+	BufferBytes int64
+	ReadOnly    bool
+	Failed      func(error) // called when a database fails; optional
+
+	open map[string]*DB
+}
+
+// Open returns the named database, which it opens or creates on first use.
+func (d *Databases) Open(name string) (_ *DB, err error) {
+	if db := d.open[name]; db != nil {
+		return db, nil
+	}
+	var db *pebbledb.DB
+	if d.ReadOnly {
+		db, err = pebbledb.OpenReadOnly(name, d.Dir)
+	} else {
+		db, err = pebbledb.OpenDense(name, d.Dir, d.BufferBytes)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open database %s: %w", DBPath(d.Dir, name), err)
+	}
+	if d.Failed != nil {
+		db.OnFailure(d.Failed)
+	}
+	if d.open == nil {
+		d.open = map[string]*DB{}
+	}
+	d.open[name] = NewDB(name, db)
+	return d.open[name], nil
+}
+
+// Chain opens the chain of a node that is not running. It panics if a store is corrupt.
+func (d *Databases) Chain() (Chain, error) {
+	blocks, err := d.Open(BlockDB)
+	if err != nil {
+		return Chain{}, err
+	}
+	states, err := d.Open(StateDB)
+	if err != nil {
+		return Chain{}, err
+	}
+	return NewChain(blocks, states), nil
+}
+
+// Checkpoint copies the databases of a running engine into dir. The blocks are copied last, so that
+// no other database is ahead of them.
+func (d *Databases) Checkpoint(dir string) error {
+	for _, name := range []string{EvidenceDB, StateDB, BlockDB} {
+		db := d.open[name]
+		if err := db.write(func() error { return db.db.Checkpoint(DBPath(dir, name)) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close closes every database that was opened.
+func (d *Databases) Close() (err error) {
+	for _, db := range d.open {
+		err = errors.Join(err, db.Close())
+	}
+	return err
+}
+
+// DBPath returns the directory of the named database in a data directory.
+func DBPath(dir, name string) string { return filepath.Join(dir, name+cosmosdb.DBFileSuffix) }

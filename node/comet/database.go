@@ -1,0 +1,179 @@
+package comet
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	cosmosdb "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+)
+
+// DB lets CometBFT use the same pebble build as the ledger. In that build, synced writes reach the disk
+// before they return. If a power failure could lose a block that the application had committed, the
+// application would be ahead of the block store, and CometBFT cannot recover from that.
+//
+// CometBFT's gossip routines outlive its stores by a few seconds, and pebble panics if it is used
+// after Close. A closed DB therefore behaves as if it were empty, and its writes fail.
+type DB struct {
+	name    string
+	db      *pebbledb.DB
+	syncing func() bool // reports whether block sync is running; may be nil
+
+	mu     sync.RWMutex // guards closed
+	closed bool
+	users  sync.WaitGroup // calls and iterators that are using db
+}
+
+var _ cometdb.DB = (*DB)(nil)
+
+var errDatabaseClosed = errors.New("database is closed")
+
+func NewDB(name string, db *pebbledb.DB) *DB { return &DB{name: name, db: db} }
+
+// enter keeps the database open until d.leave is called. It returns false if the database is closed.
+func (d *DB) enter() bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	if !d.closed {
+		d.users.Add(1)
+	}
+	return !d.closed
+}
+
+func (d *DB) leave() { d.users.Done() }
+
+func (d *DB) errClosed() error { return fmt.Errorf("%s: %w", d.name, errDatabaseClosed) }
+
+// write runs f unless the database is closed.
+//
+// Block sync turns a failed write into an unrecovered panic. If the database has failed, the node
+// has already reported that and is stopping, so write ends the calling goroutine instead.
+func (d *DB) write(f func() error) error {
+	if !d.enter() {
+		return d.errClosed()
+	}
+	defer d.leave()
+	err := f()
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); failed && d.syncing != nil && d.syncing() {
+		runtime.Goexit()
+	}
+	return err
+}
+
+func (d *DB) Get(key []byte) ([]byte, error) {
+	if !d.enter() {
+		return nil, nil
+	}
+	defer d.leave()
+	return d.db.Get(key)
+}
+
+func (d *DB) Has(key []byte) (bool, error) {
+	if !d.enter() {
+		return false, nil
+	}
+	defer d.leave()
+	return d.db.Has(key)
+}
+
+func (d *DB) Set(key, value []byte) error {
+	return d.write(func() error { return d.db.Set(key, value) })
+}
+
+func (d *DB) SetSync(key, value []byte) error {
+	return d.write(func() error { return d.db.SetSync(key, value) })
+}
+
+func (d *DB) Delete(key []byte) error {
+	return d.write(func() error { return d.db.Delete(key) })
+}
+
+func (d *DB) DeleteSync(key []byte) error {
+	return d.write(func() error { return d.db.DeleteSync(key) })
+}
+
+func (d *DB) Iterator(start, end []byte) (cometdb.Iterator, error) {
+	return d.iterator(start, end, false)
+}
+
+func (d *DB) ReverseIterator(start, end []byte) (cometdb.Iterator, error) {
+	return d.iterator(start, end, true)
+}
+
+func (d *DB) iterator(start, end []byte, reverse bool) (cometdb.Iterator, error) {
+	if !d.enter() {
+		return nil, d.errClosed()
+	}
+	open := d.db.Iterator
+	if reverse {
+		open = d.db.ReverseIterator
+	}
+	it, err := open(start, end)
+	if err != nil {
+		d.leave()
+		return nil, err
+	}
+	return &iterator{Iterator: it, close: sync.OnceValue(func() error {
+		defer d.leave()
+		return it.Close()
+	})}, nil
+}
+
+// iterator keeps its database open until the iterator is closed.
+type iterator struct {
+	cosmosdb.Iterator
+	close func() error
+}
+
+// Close is idempotent.
+func (i *iterator) Close() error { return i.close() }
+
+// Close waits for all calls and iterators, then flushes and closes the database. It is idempotent.
+func (d *DB) Close() error {
+	d.mu.Lock()
+	wasClosed := d.closed
+	d.closed = true
+	d.mu.Unlock()
+	if wasClosed {
+		return nil
+	}
+	d.users.Wait()
+	if err := d.db.Close(); err != nil {
+		return fmt.Errorf("close database %s: %w", d.name, err)
+	}
+	return nil
+}
+
+// NewBatch starts an atomic set of writes.
+func (d *DB) NewBatch() cometdb.Batch { return &batch{d.db.NewBatch(), d} }
+
+// Print does nothing, because standard output belongs to the commands.
+func (d *DB) Print() error { return nil }
+
+// Stats is unused.
+func (d *DB) Stats() map[string]string { return nil }
+
+// Compact does nothing, because pebble compacts automatically.
+func (d *DB) Compact(_, _ []byte) error { return nil }
+
+// batch is a set of writes whose database may be closed at any time.
+type batch struct {
+	cosmosdb.Batch
+	database *DB
+}
+
+func (b *batch) Set(key, value []byte) error {
+	return b.database.write(func() error { return b.Batch.Set(key, value) })
+}
+
+func (b *batch) Delete(key []byte) error {
+	return b.database.write(func() error { return b.Batch.Delete(key) })
+}
+
+func (b *batch) Write() error { return b.database.write(b.Batch.Write) }
+
+func (b *batch) WriteSync() error { return b.database.write(b.Batch.WriteSync) }

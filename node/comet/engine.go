@@ -1,0 +1,170 @@
+// Package comet embeds CometBFT v0.40 and holds every workaround for it: configuration, storage
+// on pebble, logging, metrics, the write-ahead log (WAL), and the mempool signal.
+//
+// Code that depends on CometBFT's internal database keys, WAL format, concrete types or error strings belongs
+// here. Each such dependency has a test that fails if an upgrade changes it. reliances_test.go lists them
+// all, including those of the reactors in other packages.
+package comet
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"syscall"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	cometconfig "github.com/cometbft/cometbft/config"
+	"github.com/cometbft/cometbft/consensus"
+	cometcrypto "github.com/cometbft/cometbft/crypto"
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/mempool"
+	cometnode "github.com/cometbft/cometbft/node"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/proxy"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/node/comet/wal"
+)
+
+// Options are the components that CometBFT runs on.
+type Options struct {
+	Config    *cometconfig.Config
+	Genesis   *types.GenesisDoc
+	Databases *Databases
+	App       *app.Application
+	Log       Logger
+
+	// Offline tools leave the remaining fields unset, because they never start the engine.
+	Client   proxy.ClientCreator // wraps App's client creator
+	NodeKey  *p2p.NodeKey
+	Signer   types.PrivValidator
+	Registry *prometheus.Registry
+}
+
+// Engine is a CometBFT node. Its exported fields do not change after New.
+type Engine struct {
+	Config    *cometconfig.Config
+	Chain     Chain
+	Consensus *consensus.State
+	Reactor   *consensus.Reactor
+	PubKey    cometcrypto.PubKey // this node's consensus key
+	Log       Logger
+
+	node     *cometnode.Node
+	app      *app.Application
+	signal   *mempoolSignal
+	counters byteCounters
+	panicked atomic.Pointer[string] // the panic that ended consensus
+}
+
+// New opens CometBFT's stores and replays the blocks that the application has not committed.
+// It returns a *DamagedError if the stores are corrupt or inconsistent.
+func New(o Options) (_ *Engine, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = &DamagedError{asError(r)}
+		}
+	}()
+	e := &Engine{Config: o.Config, Log: o.Log, app: o.App}
+	e.Log.panicked = e.recordPanic
+	if o.Signer == nil {
+		o.Client, o.NodeKey, o.Signer = o.App.ClientCreator(), &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}, types.NewMockPV()
+		o.Config.PrivValidatorListenAddr, o.Registry = "", prometheus.NewRegistry()
+	}
+	genesis := func() (*types.GenesisDoc, error) { return o.Genesis, nil }
+	provide := func(c *cometconfig.DBContext) (cometdb.DB, error) { return o.Databases.Open(c.ID) }
+	if e.node, err = cometnode.NewNode(o.Config, o.Signer, o.NodeKey, o.Client, genesis, provide, e.metricsIn(o.Registry), e.Log); err != nil {
+		return nil, classifyHandshakeError(err)
+	}
+	env, err := e.node.ConfigureRPC() // the only accessor for the state store and consensus state
+	if err != nil {
+		return nil, err
+	}
+	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
+	e.Consensus, e.Reactor, e.PubKey = env.ConsensusState.(*consensus.State), e.node.ConsensusReactor(), env.PubKey
+	for _, db := range o.Databases.open {
+		db.syncing = func() bool { return e.Running() && e.Syncing() }
+	}
+	e.signal = newMempoolSignal(env.Mempool)
+	o.App.SetSignal(e.signal)
+	return e, nil
+}
+
+// StoredGenesis returns the genesis document that the chain started from. Once CometBFT has stored a
+// genesis document, it silently ignores Options.Genesis.
+func (e *Engine) StoredGenesis() *types.GenesisDoc { return e.node.GenesisDoc() }
+
+// Signer returns Options.Signer, or CometBFT's client for an external signer if one is configured.
+func (e *Engine) Signer() types.PrivValidator { return e.node.PrivValidator() }
+
+// Executor returns a block executor for an engine that is not running.
+func (e *Engine) Executor() *sm.BlockExecutor {
+	return sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), &mempool.NopMempool{}, e.node.EvidencePool(), e.Chain.BlockStore)
+}
+
+// Start replays the WAL, listens for peers, and starts block sync or consensus. It panics if a
+// database fails during the replay.
+func (e *Engine) Start() error {
+	if err := wal.EnsureEndHeight(e.Config.Consensus.WalFile(), e.Chain.Height()); err != nil {
+		return err
+	}
+	listen := strings.TrimPrefix(e.Config.P2P.ListenAddress, "tcp://")
+	switch err := e.node.Start(); {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("p2p.listen = %s: %w: stop the process that uses this address, or choose another", listen, err)
+	case err != nil:
+		return fmt.Errorf("start CometBFT (p2p.listen = %s): %w", listen, err)
+	}
+	return nil
+}
+
+// Running reports whether the engine has started and has not been stopped.
+func (e *Engine) Running() bool { return e.node.IsRunning() }
+
+// Syncing reports whether the initial block sync is still running. Once the result is false, it never becomes
+// true again, so Syncing does not show whether the node is behind.
+func (e *Engine) Syncing() bool { return e.Reactor.WaitSync() }
+
+// Wait blocks until consensus ends, and returns the cause. CometBFT recovers from a panic in
+// consensus and keeps everything else running, so the caller must stop the node. The result is nil
+// if consensus halted for an upgrade. Wait never returns if the engine stops during block sync.
+func (e *Engine) Wait() error {
+	e.Consensus.Wait()
+	if e.app.Outdated() != nil {
+		return nil
+	}
+	if err := e.app.Err(); err != nil {
+		return fmt.Errorf("the application failed: %w", err)
+	}
+	reason := cmp.Or(e.Panic(), "CometBFT gave no reason")
+	return errors.New(reason + panicAdvice(reason, e.Config.Consensus.BlockTimeTolerance))
+}
+
+// Panic returns the text of the panic that ended consensus, or "".
+func (e *Engine) Panic() string {
+	if text := e.panicked.Load(); text != nil {
+		return *text
+	}
+	return ""
+}
+
+// recordPanic stores the first consensus panic. It returns true if the panic is a halt for an
+// upgrade, which the application has already reported.
+func (e *Engine) recordPanic(reason any) (reported bool) {
+	text := fmt.Sprint(reason)
+	e.panicked.CompareAndSwap(nil, &text)
+	return e.app.Outdated() != nil
+}
+
+// Stop stops the engine if it is running. The caller closes the databases.
+func (e *Engine) Stop() error {
+	if !e.Running() {
+		return nil
+	}
+	return e.node.Stop()
+}

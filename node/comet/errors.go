@@ -1,0 +1,72 @@
+package comet
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+)
+
+// Fragments of CometBFT's messages, which it does not export as error values.
+const (
+	textAppAhead      = "is higher than core"
+	textAppTooOld     = "too far below block store base"
+	textFutureBlock   = "too far in the future"
+	textMissingHeader = "don't have header"
+	// textConsensusPanic is logged after CometBFT recovers from a panic that ended consensus.
+	textConsensusPanic = "CONSENSUS FAILURE!!!"
+	// textSyncTimeout is logged when a peer does not answer a block request. CometBFT then asks another peer.
+	// CometBFT also logs this message for its last request after block sync has finished.
+	textSyncTimeout = "SendTimeout"
+)
+
+// DamagedError means that CometBFT's stores are unreadable, or inconsistent with the ledger.
+type DamagedError struct{ Err error }
+
+func (e *DamagedError) Error() string { return e.Err.Error() }
+func (e *DamagedError) Unwrap() error { return e.Err }
+
+// classifyHandshakeError recognises a ledger that is ahead of the block store, or that needs
+// blocks which have been pruned.
+func classifyHandshakeError(err error) error {
+	if strings.Contains(err.Error(), textAppAhead) || strings.Contains(err.Error(), textAppTooOld) {
+		return &DamagedError{err}
+	}
+	return err
+}
+
+// panicAdvice returns advice to append to a consensus panic's message, or "" if an operator cannot fix the cause.
+func panicAdvice(reason string, tolerance time.Duration) string {
+	switch {
+	case strings.Contains(reason, textFutureBlock):
+		return fmt.Sprintf("; this machine's clock is more than %s behind the network's: correct it, preferably with NTP, and restart the node", tolerance)
+	case strings.Contains(reason, textMissingHeader):
+		return "; a block contains double-sign evidence for an old height whose header this node has not fetched yet: " +
+			"restart the node, which continues once it has fetched the header from its peers"
+	}
+	return ""
+}
+
+// asError converts a recovered panic value to an error.
+func asError(recovered any) error {
+	if err, ok := recovered.(error); ok {
+		return err
+	}
+	return fmt.Errorf("%v", recovered)
+}
+
+// OnDatabaseFailure must be deferred. It recovers from the panic that CometBFT's stores raise if a database
+// is corrupt or cannot be written, and passes the error to the `report` function. Any other panic continues.
+func OnDatabaseFailure(report func(error)) {
+	r := recover()
+	if r == nil {
+		return
+	}
+	err, _ := r.(error)
+	if _, failed := errors.AsType[*pebbledb.FailedError](err); !failed {
+		panic(r)
+	}
+	report(err)
+}

@@ -1,0 +1,37 @@
+package comet
+
+import (
+	cometnode "github.com/cometbft/cometbft/node"
+	"github.com/cometbft/cometbft/p2p"
+)
+
+// The prefixes of the ABCI query paths with which CometBFT asks whether a peer may connect.
+const (
+	PeerAddressQuery = "/p2p/filter/addr/"
+	PeerIDQuery      = "/p2p/filter/id/"
+)
+
+// The names of CometBFT's reactors that the node replaces or wraps.
+const (
+	BlockSyncReactor = "BLOCKSYNC"
+	ConsensusReactor = "CONSENSUS"
+	EvidenceReactor  = "EVIDENCE"
+	MempoolReactor   = "MEMPOOL"
+)
+
+// SetReactor adds or replaces a reactor. The engine must not have started.
+func (e *Engine) SetReactor(name string, r p2p.Reactor) {
+	cometnode.CustomReactors(map[string]p2p.Reactor{name: r})(e.node)
+}
+
+// Switch returns the manager of peer connections.
+func (e *Engine) Switch() p2p.Switcher { return e.node.Switch() }
+
+// Peers returns the connected peers, in no particular order.
+func (e *Engine) Peers() []p2p.Peer { return e.node.Switch().Peers().Copy() }
+
+// HasChannel reports whether a peer announced a channel when it connected.
+func HasChannel(p p2p.Peer, channel byte) bool {
+	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)
+	return info.HasChannel(channel)
+}

@@ -1,0 +1,130 @@
+package comet
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// reliances is the index of our code's dependencies on CometBFT's internals. Each row quotes the source
+// that the code relies on. White space is ignored, and "…" stands for any text. Where the behaviour is
+// cheap to provoke, the package of the dependent code also tests it.
+//
+// If a row fails after an upgrade, read the new source and check the dependent code before updating the row.
+var reliances = []struct{ dependent, file, snippet string }{
+	// Database records.
+	{"comet.BlockDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(BlockDB)},
+	{"comet.StateDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(StateDB)},
+	{"comet.EvidenceDB", "node/setup.go", `DBContext{ID: ` + strconv.Quote(EvidenceDB)},
+	{"comet.headerKey", "store/store.go", `"H:%v"`},
+	{"comet.commitKey", "store/store.go", `"C:%v"`},
+	{"comet.seenCommitKey", "store/store.go", `"SC:%v"`},
+	{"comet.validatorsKey", "state/store.go", `"validatorsKey:%v"`},
+	{"comet.paramsKey", "state/store.go", `"consensusParamsKey:%v"`},
+	{"comet.resultsKey", "state/store.go", `"abciResponsesKey:%v"`},
+	{"comet.lastResultsKey", "state/store.go", strconv.Quote(string(lastResultsKey()))},
+	{"comet.validatorCheckpointInterval", "state/store.go", `valSetCheckpointInterval = ` + strconv.Itoa(validatorCheckpointInterval) + ` )`},
+	{"comet.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
+	{"comet.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
+	{"comet.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
+	{"comet.DB.write, app.Application.checkNextBlock", "blocksync/reactor.go", `panic(fmt.Sprintf("Failed to process committed block`},
+	{"comet.Engine.StoredGenesis", "node/setup.go", `genDoc, err := loadGenesisDoc(stateDB) if err != nil { genDoc, err = genesisDocProvider()`},
+	{"chainproof.Proof.Bootstrap", "store/store.go", `if bs.base == 0 { bs.base = block.Height }`},
+	{"chainproof.Proof.Bootstrap", "state/store.go", `func (store dbStore) Bootstrap( … saveValidatorsInfo(height+1, height+1, state.NextValidators`},
+	{"chainproof.advance", "types/validator_set.go", `diffMax := PriorityWindowSizeFactor * vals.TotalVotingPower() vals.RescalePriorities(diffMax) vals.shiftByAvgProposerPriority()`},
+	{"chainproof.trustedSet.withNeededVotes", "types/validator_set.go", `sort.Sort(ValidatorsByVotingPower(vals.Validators))`},
+	{"backupcheck.Blocks", "consensus/replay.go", `case storeBlockHeight > stateBlockHeight+1:`},
+	{"headers.Reactor.Fetch", "evidence/verify.go", `evpool.blockStore.LoadBlockMeta(evidence.Height()) … evpool.stateDB.LoadValidators(evidence.Height())`},
+
+	// Errors, logs and metrics.
+	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
+	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
+	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
+	{"comet.panicAdvice", "evidence/verify.go", textMissingHeader},
+	{"comet.Engine.recordPanic", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + textConsensusPanic + `", "err", r,`},
+	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
+	{"comet.Logger.Error", "blocksync/pool.go", `.Error(` + strconv.Quote(textSyncTimeout)},
+	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
+	{"comet.Logger.Reported", "consensus/state.go", `failed signing proposal", "height", height, "round", round, "err", err)`},
+	{"comet.Engine.metricsIn", "p2p/metrics.gen.go", `prometheus.NewCounterFrom(`},
+	{"comet.byteCounter", "p2p/peer.go", `PeerSendBytesTotal.With(labels...).Add( … MessageSendBytesTotal.With( … PeerReceiveBytesTotal.With(labels...).Add( … MessageReceiveBytesTotal.With(`},
+
+	// The WAL and signing.
+	{"wal.Files, wal.Trim", "libs/autofile/group.go", `fmt.Sprintf("%v.%03d", headPath, index)`},
+	{"wal.EachIntact", "consensus/replay.go", `crc32.MakeTable(crc32.Castagnoli)`},
+	{"wal.EachIntact, wal.Split", "consensus/wal.go", `Format: 4 bytes CRC sum + 4 bytes length + arbitrary-length value`},
+	{"wal.maxPayloadBytes", "consensus/wal.go", `maxMsgSizeBytes = maxMsgSize + 24`},
+	{"wal.readableBytes", "consensus/wal.go", `if options.IgnoreDataCorruptionErrors && IsDataCorruptionError(err) { … continue`},
+	{"wal.EnsureEndHeight", "consensus/state.go", `cs.blockStore.SaveBlock( … endMsg := EndHeightMessage{height} if err := cs.wal.WriteSync(endMsg)`},
+	{"signer.ownRecords", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
+	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},
+	{"signer.Signer.ReadWAL", "consensus/state.go", `case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
+	{"signer.Reactor.SwitchToConsensus", "blocksync/reactor.go", `conR.SwitchToConsensus(state, blocksSynced > 0 || stateSynced)`},
+	{"signer.Reactor.SwitchToConsensus", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
+	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
+	{"signer.Signer.raise, remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
+	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go", `"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
+	{"signer.voteOf", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
+	{"signer.voteOf", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
+	{"fork.leadingHeader", "proto/tendermint/types/block.proto", `Header header = 1`},
+
+	// Reactors and peers.
+	{"comet.New", "node/node.go", `ConsensusState: n.consensusState,`},
+	{"comet.BlockSyncReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(BlockSyncReactor)},
+	{"comet.ConsensusReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(ConsensusReactor)},
+	{"comet.EvidenceReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(EvidenceReactor)},
+	{"comet.MempoolReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(MempoolReactor)},
+	{"comet.Engine.SetReactor", "node/node.go", `n.sw.RemoveReactor(name, existingReactor) } n.sw.AddReactor(name, reactor) … mp.AddChannel(chDesc.ID)`},
+	{"comet.Engine.PushVotes, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
+	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
+	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
+	{"signer.Reactor, fork.Gate", "blocksync/reactor.go", `SwitchToConsensus(state sm.State, skipWAL bool) } … r.Switch.Reactor(` + strconv.Quote(ConsensusReactor)},
+	{"fork.Gate, retention.Record", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
+	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},
+	{"fork.connection.notePrecommit", "consensus/reactor.go", `prs.Height <= rs.Height-2 … conS.blockStore.LoadBlockCommit(prs.Height)`},
+	{"fork.connection.announce", "consensus/reactor.go", `if !conR.WaitSync() { conR.sendNewRoundStepMessage(peer) }`},
+	{"fork.connection.expectsBlock", "blocksync/reactor.go", `var stub bcproto.SigCountMessage … "unsolicited BlockResponse from peer … types.MaxVotesCount`},
+	{"the messages of gossip, signer and fork", "p2p/peer.go", `msg := proto.Clone(mt) err := proto.Unmarshal(msgBytes, msg)`},
+	{"retention.Record", "blocksync/reactor.go", `AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
+	{"retention.Refresh", "blocksync/reactor.go", `case *bcproto.StatusRequest: … &bcproto.StatusResponse{`},
+	{"keepalive.maxIdleChecksLegacy", "p2p/conn/connection.go", `defaultPingInterval = 60 * time.Second`},
+	{"statesync.maxOfferBytes", "statesync/messages.go", `snapshotMsgSize = int(4e6)`},
+	{"statesync.maxChunkBytes", "statesync/messages.go", `chunkMsgSize = int(16e6)`},
+
+	// The application.
+	{"app.client.CheckTxAsync", "abci/client/local_client.go", `app.Callback(req, res) rr := newLocalReqRes(req, res) rr.callbackInvoked = true`},
+	{"app.Token", "state/execution.go", `blockExec.mempool.Lock() … blockExec.proxyApp.Commit(`},
+	{"app.wireSize", "types/tx.go", `func ComputeProtoSizeForTxs(txs []Tx) int64 { data := Data{Txs: txs} pdData := data.ToProto() return int64(pdData.Size())`},
+	{"app.ProvedResults", "abci/types/types.go", `&ExecTxResult{ Code: response.Code, Data: response.Data, GasWanted: response.GasWanted, GasUsed: response.GasUsed, }`},
+	{"app.Application.Info", "consensus/replay.go", `if h.initialState.LastBlockHeight == 0 { h.initialState.Version.Consensus.App = res.AppVersion }`},
+	{"app.Application.InitChain", "consensus/replay.go", `if appBlockHeight == 0 { … InitChain(`},
+	{"app.Application.ReplayBlock", "state/execution.go", `&abci.RequestFinalizeBlock{ Hash: block.Hash(), NextValidatorsHash: block.NextValidatorsHash,
+		ProposerAddress: block.ProposerAddress, Height: block.Height, Time: block.Time,
+		DecidedLastCommit: blockExec.buildLastCommitInfo(block, state.InitialHeight),
+		Misbehavior: block.Evidence.Evidence.ToABCI(), Txs: block.Txs.ToSliceOfBytes(), })`},
+}
+
+func TestCometBFTStillHasWhatWeRelyOn(t *testing.T) {
+	dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/cometbft/cometbft").Output()
+	must(t, err)
+	for _, r := range reliances {
+		source, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(dir)), r.file))
+		if err != nil {
+			t.Errorf("%s relies on a missing file: %v", r.dependent, err)
+			continue
+		}
+		rest := withoutSpace(string(source))
+		for part := range strings.SplitSeq(r.snippet, "…") {
+			var found bool
+			if _, rest, found = strings.Cut(rest, withoutSpace(part)); !found {
+				t.Errorf("%s relies on %s, which no longer has %#q", r.dependent, r.file, part)
+				break
+			}
+		}
+	}
+}
+
+func withoutSpace(s string) string { return strings.Join(strings.Fields(s), "") }

@@ -1,0 +1,115 @@
+package monitor
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/tallystick/tallystick/node/monitor/syncstatus"
+	"github.com/tallystick/tallystick/node/peers/retention"
+)
+
+const (
+	// maxIndexLag is how many blocks the receipt index may be behind while the node counts as ready.
+	maxIndexLag = 2
+	// maxScrapes limits concurrent requests for metrics.
+	maxScrapes = 64
+
+	notStarted = "not started yet"
+)
+
+// Health is the body of /healthz and /readyz.
+type Health struct {
+	OK      bool     `json:"ok"`      // true with status 200, false with 503
+	Height  uint64   `json:"height"`  // the highest height that the node serves
+	Reasons []string `json:"reasons"` // the problems; empty if OK
+}
+
+// Handler serves /metrics, /healthz and /readyz. /healthz fails if the process should be restarted,
+// and /readyz fails if clients should not be sent to this node.
+func (m *Monitor) Handler() http.Handler {
+	mux := http.NewServeMux()
+	metrics := promhttp.InstrumentMetricHandler(m.Registry, promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		m.Engine.FlushMetrics()
+		metrics.ServeHTTP(w, r)
+	})
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unhealthy()) })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unready()) })
+	return mux
+}
+
+func (m *Monitor) report(w http.ResponseWriter, reasons []string) {
+	h := Health{OK: len(reasons) == 0, Height: uint64(m.Data.Index.Height()), Reasons: append([]string{}, reasons...)}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	if !h.OK {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_ = json.NewEncoder(w).Encode(h) // fails only if the client has disconnected
+}
+
+// Unhealthy lists the reasons to restart this process.
+func (m *Monitor) Unhealthy() []string {
+	if err := m.Failure(); err != nil {
+		return []string{err.Error()}
+	}
+	if reason := m.Engine.Panic(); reason != "" && m.App.Outdated() == nil {
+		return []string{"consensus stopped: " + reason}
+	}
+	return nil
+}
+
+// Unready lists the reasons not to send this node any clients. It answers even if a commit is stuck.
+func (m *Monitor) Unready() []string {
+	reasons := m.Unhealthy()
+	if m.Stopping() {
+		reasons = append(reasons, "stopping")
+	}
+	if why := m.commitStuck(); why != "" {
+		reasons = append(reasons, why)
+	}
+	return append(reasons, m.condition.Get().unready...)
+}
+
+// notServing runs the readiness checks that may block on a lock or the disk, and returns the problems found.
+func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []string) {
+	if err := m.App.Outdated(); err != nil {
+		reasons = append(reasons, err.Error())
+	}
+	if !m.Engine.Running() {
+		return append(reasons, notStarted)
+	}
+	if now.State == syncstatus.Behind {
+		reasons = append(reasons, now.Reason)
+	}
+	if at, has := m.Data.Ledger.Height(), m.Data.Index.Height(); at > has+maxIndexLag {
+		reasons = append(reasons, fmt.Sprintf("the receipt index is at height %d of %d", has, at))
+	}
+	if want := len(m.Peers); want > 0 && m.Engine.Switch().Peers().Size() == 0 {
+		reasons = append(reasons, fmt.Sprintf("none of the %d configured peers is connected", want))
+	}
+	if m.Data.Ledger.Height() == 0 && !retention.IsGap(now.Reason) {
+		reasons = append(reasons, "this node has no block yet")
+	}
+	if why := m.keyRotated(); why != "" {
+		reasons = append(reasons, why)
+	} else if paused != "" && now.State == syncstatus.Stalled {
+		reasons = append(reasons, paused)
+	}
+	return reasons
+}
+
+// Explain describes the node's problems for `tally status`, or returns "" if it has none.
+func (m *Monitor) Explain() string {
+	if why := m.commitStuck(); why != "" {
+		return why // the other checks may be blocked too
+	}
+	reasons := []string{m.Sync.Explain(), cmp.Or(m.keyRotated(), m.Paused())}
+	return strings.Join(slices.DeleteFunc(reasons, func(reason string) bool { return reason == "" }), "; ")
+}

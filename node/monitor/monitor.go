@@ -1,0 +1,127 @@
+// Package monitor serves a node's health checks and metrics, and explains its problems to operators.
+// Nothing here waits long for a lock or the disk, because the answers are needed most when a commit
+// is stuck.
+//
+// The subpackages each watch one thing: clock, diskspace, liveness (the validators' votes) and
+// syncstatus.
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/monitor/liveness"
+	"github.com/tallystick/tallystick/node/monitor/syncstatus"
+	"github.com/tallystick/tallystick/node/monitor/watchdog"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+)
+
+const (
+	// CommitStuck is the prefix of the status reason that a node gives while a commit is stuck.
+	CommitStuck = "a commit is stuck"
+	// sampleWithin is how long health checks and metrics wait for a lock or the disk.
+	sampleWithin = time.Second
+	// checkInterval is how often commits, votes and peers are checked.
+	checkInterval = time.Second
+)
+
+// Options are the components that a Monitor observes.
+type Options struct {
+	Data     *datadir.Dir
+	App      *app.Application
+	Engine   *comet.Engine
+	Sync     *syncstatus.Tracker
+	Peers    []string      // the IDs of the configured peers
+	Paused   func() string // why this validator is not voting, or ""
+	Failure  func() error  // why the node must stop, or nil
+	Stopping func() bool
+	Registry *prometheus.Registry
+}
+
+// Monitor holds the observations behind readiness and metrics.
+type Monitor struct {
+	Options
+	// StuckAfter is how long a commit must be blocked to count as stuck. Set it before WatchCommits.
+	StuckAfter time.Duration
+
+	commits   watchdog.Watchdog
+	condition *watchdog.Sampler[condition]
+	signing   *liveness.Tracker
+	rotated   atomic.Pointer[liveness.RotatedKey] // nil unless votes are missing because of this node's key
+	peerAway  *prometheus.GaugeVec
+}
+
+// condition is the part of the node's status that requires locks or disk reads.
+type condition struct {
+	unready            []string
+	catchingUp         bool
+	votingPaused       bool
+	unsupportedUpgrade ledger.Height // 0 for none
+}
+
+// New creates a monitor and registers its metrics. The receipt index must be open.
+func New(o Options) *Monitor {
+	m := &Monitor{Options: o, StuckAfter: 30 * time.Second, signing: liveness.NewTracker(o.Engine.PubKey.Address(), time.Now())}
+	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() condition {
+		now, paused := o.Sync.Status(), o.Paused()
+		return condition{m.notServing(now, paused), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
+	})
+	m.registerMetrics()
+	return m
+}
+
+// unsupportedUpgrade returns the height of a scheduled upgrade at which this node will halt, or 0.
+func (m *Monitor) unsupportedUpgrade() ledger.Height {
+	state, err := m.Data.Ledger.At(m.Data.Ledger.Height())
+	if err != nil {
+		return 0 // the store has failed or is closed, so the node is stopping
+	}
+	u, scheduled, err := ledger.ReadUpgrade(state)
+	if err != nil || !scheduled || slices.Contains(m.App.Protocols(), u.Version) || slices.Contains(m.Data.Config.Consensus.SkipUpgrades, uint64(u.Height)) {
+		return 0
+	}
+	return u.Height
+}
+
+// WatchCommits measures how long a commit has been blocked, until ctx ends.
+//
+// Consensus holds its lock while it signs, stores and executes a block, and the block store holds its own
+// lock while it writes. The check takes both locks, so it blocks whenever either component is stuck. Block
+// sync executes blocks without a lock, so during block sync a stuck commit shows as a block that is stored
+// but not applied.
+func (m *Monitor) WatchCommits(ctx context.Context) {
+	var applied int64
+	progressed := func() bool {
+		m.Engine.Consensus.GetRoundState()
+		stored, before := m.Engine.Chain.Height(), applied
+		state, err := m.Engine.Chain.States.Load()
+		if err != nil {
+			return false
+		}
+		applied = state.LastBlockHeight
+		return applied >= stored || applied > before || m.App.Outdated() != nil
+	}
+	m.commits.Run(ctx, checkInterval, m.StuckAfter, progressed, func() {
+		if why := m.commitStuck(); why != "" {
+			m.Data.Log.Error("this node is not committing blocks", "reason", why)
+		}
+	})
+}
+
+// commitStuck describes a stuck commit, or returns "". It never blocks.
+func (m *Monitor) commitStuck() string {
+	blocked := m.commits.Blocked()
+	if blocked < m.StuckAfter {
+		return ""
+	}
+	return fmt.Sprintf("%s: no progress for %s at height %d; check the disk that holds %s, then restart the node",
+		CommitStuck, blocked.Round(time.Second), m.Data.Ledger.Height(), m.Data.Home.DataDir())
+}

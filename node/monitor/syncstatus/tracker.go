@@ -1,0 +1,172 @@
+// Package syncstatus decides whether a node is current, behind its network, or on a halted chain.
+// The API, readiness checks and the log all use this one result. CometBFT's own flag covers only the
+// initial block sync.
+package syncstatus
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/peers/keepalive"
+	"github.com/tallystick/tallystick/node/peers/retention"
+)
+
+const (
+	// cacheFor is how long a computed status is reused.
+	cacheFor = 200 * time.Millisecond
+	// maxReportAge is how long a height from a keepalive message is used.
+	maxReportAge = 3 * time.Second
+	// If a peer that runs release 0.1.0 has been silent for maxLegacyIdle, its last reported height is ignored.
+	maxLegacyIdle = 20 * time.Second
+	// A healthy network's latest block is at most freshHeartbeats heartbeat intervals old, plus freshMargin
+	// for a slow round.
+	freshHeartbeats = 3
+	freshMargin     = 5 * time.Second
+)
+
+// Options are the components that a Tracker reads.
+type Options struct {
+	Engine      *comet.Engine
+	Height      func() ledger.Height // the committed height
+	Voters      func() ([]app.Voter, error)
+	GenesisTime time.Time
+	Peers       int // the number of configured peers
+	Log         *slog.Logger
+}
+
+// Tracker computes a node's Status. It is safe for concurrent use.
+type Tracker struct {
+	o          Options
+	created    time.Time
+	lastCommit atomic.Int64           // nanoseconds since the created time, so that the monotonic clock is used
+	missing    atomic.Pointer[string] // whose votes are missing while the chain is halted
+
+	mu       sync.Mutex // guards the fields below
+	observer observer
+	cached   Status
+	cachedAt time.Time
+	syncing  bool // at cachedAt
+}
+
+// New creates a tracker. Call Committed after each block.
+func New(o Options) *Tracker { return &Tracker{o: o, created: time.Now()} }
+
+// Committed records that a block was committed. It does not block.
+func (t *Tracker) Committed() { t.lastCommit.Store(int64(time.Since(t.created))) }
+
+// LastCommit returns when this node last committed a block, or its start time if it has committed none.
+func (t *Tracker) LastCommit() time.Time { return t.created.Add(time.Duration(t.lastCommit.Load())) }
+
+// CatchingUp reports whether the network may have blocks that this node lacks.
+func (t *Tracker) CatchingUp() bool { return t.Status().State == Behind }
+
+// Stalled reports whether the chain is halted.
+func (t *Tracker) Stalled() bool { return t.Status().State == Stalled }
+
+// Status computes the status on demand, so that a process that was suspended never reports its
+// earlier status.
+func (t *Tracker) Status() Status {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	syncing := t.o.Engine.Syncing()
+	if t.cachedAt.IsZero() || time.Since(t.cachedAt) > cacheFor || t.syncing != syncing {
+		if v, err := t.view(); err == nil {
+			t.cached = t.observer.status(v)
+		} else {
+			t.o.Log.Error("cannot determine the sync status", "err", err)
+		}
+		t.cachedAt, t.syncing = time.Now(), syncing
+	}
+	return t.cached
+}
+
+func (t *Tracker) view() (*view, error) {
+	timing := t.o.Engine.Config.Consensus
+	v := &view{
+		now: time.Now(), genesis: t.o.GenesisTime, syncing: t.o.Engine.Syncing(), height: t.o.Height(), quiet: time.Since(t.LastCommit()),
+		tolerance: timing.BlockTimeTolerance, fresh: freshHeartbeats*timing.CreateEmptyBlocksInterval + freshMargin,
+	}
+	v.gap = retention.FindGap(v.height+1, t.retainedByPeers(v.now))
+	if v.syncing {
+		v.alone = len(t.o.Engine.Peers()) == 0
+		return v, nil
+	}
+	if meta := t.o.Engine.Chain.LoadBlockMeta(int64(v.height)); meta != nil {
+		v.blockTime = meta.Header.Time
+	}
+	heights := map[ledger.NodeID]ledger.Height{}
+	for _, p := range t.o.Engine.Peers() {
+		var id ledger.NodeID
+		if height, known := heightOf(p, v.now); known && id.UnmarshalText([]byte(p.ID())) == nil {
+			heights[id] = height
+		}
+	}
+	voters, err := t.o.Voters()
+	if err != nil {
+		return nil, fmt.Errorf("read the members: %w", err)
+	}
+	if len(voters) > 0 {
+		v.count(voters, t.o.Engine.PubKey.Bytes(), heights)
+		return v, nil
+	}
+	// On a network without members, each configured node counts as one validator.
+	v.own, v.total = 1, uint64(t.o.Peers+1)
+	for _, height := range heights {
+		v.others = append(v.others, memberHeight{1, height})
+	}
+	return v, nil
+}
+
+// count records in v each member's voting power and the highest height that the member's connected nodes report.
+func (v *view) count(voters []app.Voter, own []byte, heights map[ledger.NodeID]ledger.Height) {
+	for _, m := range voters {
+		v.total += m.Power
+		if bytes.Equal(m.Key[:], own) {
+			v.own = m.Power
+			continue
+		}
+		highest, connected := ledger.Height(0), false
+		for _, id := range m.Nodes {
+			if height, ok := heights[id]; ok {
+				highest, connected = max(highest, height), true
+			}
+		}
+		if connected {
+			v.others = append(v.others, memberHeight{m.Power, highest})
+		}
+	}
+}
+
+// retainedByPeers returns the block ranges that connected peers have reported.
+func (t *Tracker) retainedByPeers(now time.Time) (ranges []retention.Range) {
+	for _, p := range t.o.Engine.Peers() {
+		if r, known := retention.RangeOf(p); known {
+			height, _ := heightOf(p, now) // reported more often than the range
+			ranges = append(ranges, retention.Range{Base: r.Base, Height: max(r.Height, height)})
+		}
+	}
+	return ranges
+}
+
+// heightOf returns the height that a peer has recently reported. A 0.1.0 peer sends no keepalive
+// messages, so its consensus state is used.
+func heightOf(p p2p.Peer, now time.Time) (height ledger.Height, known bool) {
+	if status := keepalive.PeerStatusOf(p); status != nil {
+		return status.Height, now.Sub(status.At) <= maxReportAge
+	}
+	if state, ok := p.Get(types.PeerStateKey).(*consensus.PeerState); ok && state.GetHeight() > 0 {
+		return ledger.Height(state.GetHeight() - 1), p.Status().RecvMonitor.Idle <= maxLegacyIdle
+	}
+	return 0, false
+}

@@ -1,0 +1,77 @@
+package peers
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/cometbft/cometbft/p2p"
+)
+
+// nameless is a host that nobody can look up, for which nobody is asked either: a part of a
+// name has at most 63 letters.
+var nameless = strings.Repeat("x", 64) + ":26656"
+
+// placesDialer takes calls at one address alone.
+type placesDialer struct {
+	answers string
+	dialled *[]string
+}
+
+func (d placesDialer) DialPeerWithAddress(a *p2p.NetAddress) error {
+	*d.dialled = append(*d.dialled, a.DialString())
+	if a.DialString() != d.answers {
+		return os.ErrDeadlineExceeded
+	}
+	return nil
+}
+
+func (d placesDialer) Peers() p2p.IPeerSet { return nil }
+
+// A peer is found where it last answered when its name cannot be looked up, also
+// after a restart, and where its name points otherwise.
+func TestPeersAreFoundWithoutNames(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "peers.json")
+	log := slog.New(slog.DiscardHandler)
+	dial := func(peer, answers string) ([]string, error) {
+		var dialled []string
+		err := dialPeer(t.Context(), placesDialer{answers, &dialled}, loadAddresses(file, log), peer)
+		return dialled, err
+	}
+	if dialled, err := dial(highID+"@"+nameless, "192.0.2.7:26656"); err == nil || len(dialled) != 0 {
+		t.Errorf("a name that nobody has: dialled %v, %v", dialled, err)
+	}
+	if dialled, err := dial(highID+"@192.0.2.7:26656", "192.0.2.7:26656"); err != nil || len(dialled) != 1 {
+		t.Fatalf("dialled %v, %v", dialled, err)
+	}
+	if dialled, err := dial(highID+"@"+nameless, "192.0.2.7:26656"); err != nil || len(dialled) != 1 {
+		t.Errorf("a name that cannot be looked up any more: dialled %v, %v", dialled, err)
+	}
+	if dialled, err := dial(highID+"@localhost:26656", "192.0.2.7:26656"); err != nil || len(dialled) < 2 {
+		t.Errorf("a name that points elsewhere: dialled %v, %v", dialled, err)
+	}
+	if dialled, err := dial(lowID+"@"+nameless, "192.0.2.7:26656"); err == nil || len(dialled) != 0 {
+		t.Errorf("another peer: dialled %v, %v", dialled, err)
+	}
+}
+
+// A damaged file of addresses does not keep a node from starting, and is written anew.
+func TestDamagedAddresses(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "peers.json")
+	log := slog.New(slog.DiscardHandler)
+	for _, damage := range []string{"", "null", "{", `{"x":7}`} {
+		if err := os.WriteFile(file, []byte(damage), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		address, err := p2p.NewNetAddressString(highID + "@192.0.2.7:26656")
+		if err != nil {
+			t.Fatal(err)
+		}
+		loadAddresses(file, log).keep(address)
+		if places, err := loadAddresses(file, log).find(t.Context(), highID+"@"+nameless); err == nil || len(places) != 1 {
+			t.Errorf("after %q: %v, %v", damage, places, err)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/node/comet"
+)
+
+// CometBFT redials a lost peer with growing delays for about a day, and resolves its name only at
+// startup. A validator that was down for a weekend, or whose address changed, would then need the other
+// operators to restart their nodes. The node therefore dials its peers itself, indefinitely and often,
+// because the chain halts while validators cannot reach each other.
+const (
+	firstRedial = 250 * time.Millisecond // doubles after each failure
+	maxRedial   = time.Second
+	// yieldToPeer is how long the node with the higher ID waits before its first dial. Two nodes that
+	// dial each other at the same time may each drop the other's connection.
+	yieldToPeer = time.Second
+	// pollConnected is how often the node checks that a peer is still connected.
+	pollConnected = 500 * time.Millisecond
+)
+
+// dialer is the part of CometBFT's switch that dialling needs.
+type dialer interface {
+	DialPeerWithAddress(*p2p.NetAddress) error
+	Peers() p2p.IPeerSet
+}
+
+// Dial keeps this node, whose ID is `self`, connected to peers (nodeID@host:port) until ctx ends. It returns
+// when all attempts have ended. addressFile stores the last working address of each peer.
+func Dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, log *slog.Logger) {
+	known := loadAddresses(addressFile, log)
+	var wg sync.WaitGroup
+	for i, id := range comet.PeerIDs(peers) {
+		if p2p.ID(id) != self {
+			wg.Go(func() { keepPeer(ctx, d, known, self, p2p.ID(id), peers[i], log) })
+		}
+	}
+	wg.Wait()
+}
+
+// errRejected means that a peer has rejected this node's connection.
+var errRejected = errors.New("the peer accepts the connection and disconnects at once: the peer does not know this node, has a different history, " +
+	"or is connected to another node that has this node's key (a copied home directory must not run at the same time as the original)")
+
+// keepPeer dials one peer whenever it is not connected.
+func keepPeer(ctx context.Context, d dialer, known *addresses, self, id p2p.ID, peer string, log *slog.Logger) {
+	log = log.With("peer", peer)
+	wait := time.Duration(0)
+	if self > id {
+		wait = yieldToPeer
+	}
+	backoff, warned, answered := firstRedial, false, false // answered: whether the last dial succeeded
+	for awake.Sleep(ctx, wait) {
+		if d.Peers().Has(id) {
+			if warned {
+				log.Info("peer is connected again")
+			}
+			wait, backoff, warned, answered = pollConnected, firstRedial, false, false
+			continue
+		}
+		// A dial counts as a failure if the peer accepts and then disconnects at once, so the backoff is
+		// reset only when a later check finds the peer connected.
+		err := dialPeer(ctx, d, known, peer)
+		problem := err
+		if err == nil && answered {
+			problem = errRejected
+		}
+		answered = err == nil
+		if problem != nil && backoff == maxRedial && !warned {
+			log.Warn("cannot reach a peer; retrying", "err", problem)
+			warned = true
+		}
+		// Jitter keeps two nodes from repeatedly dialling each other at the same time.
+		wait = backoff/2 + rand.N(backoff)
+		if err == nil {
+			wait = max(wait, pollConnected)
+		}
+		backoff = min(2*backoff, maxRedial)
+	}
+}
+
+// dialPeer tries each of a peer's addresses until one answers.
+func dialPeer(ctx context.Context, d dialer, known *addresses, peer string) error {
+	candidates, problems := known.find(ctx, peer)
+	for _, address := range candidates {
+		err := d.DialPeerWithAddress(address)
+		if err == nil && ctx.Err() == nil {
+			known.keep(address)
+		}
+		if err == nil || alreadyConnected(err) {
+			return nil
+		}
+		problems = errors.Join(problems, err)
+	}
+	return problems
+}
+
+// alreadyConnected reports whether dialling failed because the peer has connected to this node.
+func alreadyConnected(err error) bool {
+	_, busy := errors.AsType[p2p.ErrCurrentlyDialingOrExistingAddress](err)
+	rejected, ok := errors.AsType[p2p.ErrRejected](err)
+	return busy || ok && rejected.IsDuplicate()
+}

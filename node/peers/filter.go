@@ -1,0 +1,186 @@
+package peers
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	abcicli "github.com/cometbft/cometbft/abci/client"
+	abci "github.com/cometbft/cometbft/abci/types"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/proxy"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+)
+
+const (
+	// codeRejected is the ABCI response code that rejects a peer. Any code except OK would work.
+	codeRejected = 1
+	// logAgainAfter and maxLogged limit the log output that unknown nodes can cause.
+	logAgainAfter = time.Minute
+	maxLogged     = 256
+	// reviewInterval is how often connected peers are checked if the members do not change. The periodic check
+	// is needed because, once a node has caught up, it stops admitting configured peers that no member lists.
+	reviewInterval = 5 * time.Second
+)
+
+// FilterOptions are the inputs of a Filter.
+type FilterOptions struct {
+	Client proxy.ClientCreator // the application's ABCI client creator
+	Peers  []string            // p2p.peers
+	// Nodes returns the nodes of the active members. The result `governed` is false on a network without members.
+	Nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
+	CatchingUp func() bool
+	Diverged   func(id string) bool // reports whether a node has a conflicting history
+	Log        *slog.Logger
+}
+
+// Filter decides which nodes may connect. It wraps the application's ABCI client, answers CometBFT's
+// queries about peers, and forwards everything else.
+//
+// Only the nodes that active members list in the committed state may connect. A node that is catching
+// up has outdated lists, so it also admits its configured peers. On a network without members, only
+// configured peers may connect.
+type Filter struct {
+	o          FilterOptions
+	configured []string
+	changed    chan struct{} // capacity 1
+
+	mu     sync.Mutex           // guards logged
+	logged map[string]time.Time // when each rejected node was last logged
+}
+
+// NewFilter creates a filter, which the caller passes to CometBFT as its ABCI client creator.
+func NewFilter(o FilterOptions) *Filter {
+	return &Filter{o: o, configured: comet.PeerIDs(o.Peers), changed: make(chan struct{}, 1), logged: map[string]time.Time{}}
+}
+
+// NewABCIClient implements proxy.ClientCreator.
+func (f *Filter) NewABCIClient() (abcicli.Client, error) {
+	client, err := f.o.Client.NewABCIClient()
+	if err != nil {
+		return nil, err
+	}
+	return filteredClient{client, f}, nil
+}
+
+// MembersChanged schedules a review of the connected peers. It does not block.
+func (f *Filter) MembersChanged() {
+	select {
+	case f.changed <- struct{}{}:
+	default: // already scheduled
+	}
+}
+
+// refusalOf returns the reason why a node may not connect, or "" if it may.
+func (f *Filter) refusalOf(id string) string {
+	if f.o.Diverged(id) {
+		return "the node has a different history; see docs/RECOVERY.md"
+	}
+	nodes, governed, err := f.o.Nodes()
+	if err != nil {
+		return "cannot read the members' node lists: " + err.Error()
+	}
+	return f.refusal(id, nodes, governed)
+}
+
+// refusal checks a node against the members' lists.
+func (f *Filter) refusal(id string, nodes map[ledger.NodeID]bool, governed bool) string {
+	configured := slices.Contains(f.configured, id)
+	if !governed {
+		if configured {
+			return ""
+		}
+		return "the node is not in p2p.peers"
+	}
+	var node ledger.NodeID
+	if node.UnmarshalText([]byte(id)) == nil && nodes[node] || configured && f.o.CatchingUp() {
+		return ""
+	}
+	return "no active member lists the node"
+}
+
+// banned returns the peers that are no longer allowed to connect, with the reasons. It returns none if the
+// members' node lists cannot be read, because a local disk failure is no reason to drop peers.
+func (f *Filter) banned(ids []string) map[string]string {
+	nodes, governed, err := f.o.Nodes()
+	if err != nil {
+		f.o.Log.Error("cannot check the connected peers against the members' node lists", "err", err)
+		return nil
+	}
+	out := map[string]string{}
+	for _, id := range ids {
+		if reason := f.refusal(id, nodes, governed); reason != "" {
+			out[id] = reason
+		}
+	}
+	return out
+}
+
+// Enforce disconnects peers that lose their authorisation, until ctx ends. CometBFT consults the
+// filter only when a peer connects.
+func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
+	ticker := time.NewTicker(reviewInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-f.changed:
+		case <-ticker.C:
+		}
+		peers := sw.Peers().Copy()
+		ids := make([]string, len(peers))
+		for i, peer := range peers {
+			ids[i] = string(peer.ID())
+		}
+		banned := f.banned(ids)
+		for _, peer := range peers {
+			if reason, ok := banned[string(peer.ID())]; ok {
+				f.o.Log.Warn("disconnecting a node", "nodeId", peer.ID(), "reason", reason)
+				sw.StopPeerGracefully(peer)
+			}
+		}
+	}
+}
+
+type filteredClient struct {
+	abcicli.Client
+	filter *Filter
+}
+
+// Query answers CometBFT's queries about peers.
+func (c filteredClient) Query(ctx context.Context, req *abci.RequestQuery) (*abci.ResponseQuery, error) {
+	if strings.HasPrefix(req.Path, comet.PeerAddressQuery) {
+		return &abci.ResponseQuery{}, nil // only the ID matters, and its query comes next
+	}
+	id, isPeer := strings.CutPrefix(req.Path, comet.PeerIDQuery)
+	if !isPeer {
+		return c.Client.Query(ctx, req)
+	}
+	reason := c.filter.refusalOf(id)
+	if reason == "" {
+		return &abci.ResponseQuery{}, nil
+	}
+	c.filter.logRefused(id, reason)
+	return &abci.ResponseQuery{Code: codeRejected, Log: fmt.Sprintf("node %s: %s", id, reason)}, nil
+}
+
+// logRefused logs each rejected node at most once per logAgainAfter.
+func (f *Filter) logRefused(id, reason string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.logged[id]) < logAgainAfter {
+		return
+	}
+	if len(f.logged) >= maxLogged {
+		clear(f.logged)
+	}
+	f.logged[id] = time.Now()
+	f.o.Log.Warn("rejected a connection", "nodeId", id, "reason", reason)
+}

@@ -1,0 +1,230 @@
+package headers
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	cometconfig "github.com/cometbft/cometbft/config"
+	"github.com/cometbft/cometbft/evidence"
+	"github.com/cometbft/cometbft/libs/log"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/p2p/mock"
+	sm "github.com/cometbft/cometbft/state"
+	cometstore "github.com/cometbft/cometbft/store"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+)
+
+// chain is one that proofs are made from.
+type chain struct{ *chaintest.Chain }
+
+func (c chain) ValidatorsSince(height int64) (int64, error) {
+	return comet.ValidatorsSince(c.States, height)
+}
+
+// joined is a node that began with a snapshot.
+type joined struct {
+	*cometstore.BlockStore
+	sm.Store
+	states  cometdb.DB
+	options Options
+}
+
+func (j *joined) Base() int64  { return j.BlockStore.Base() }
+func (j *joined) Close() error { return nil }
+
+func (j *joined) ValidatorsSince(height int64) (int64, error) {
+	return comet.ValidatorsSince(j.states, height)
+}
+
+// join makes a node that begins at a height and has some headers of before.
+func join(t *testing.T, c chain, height, headers int64) *joined {
+	t.Helper()
+	links := chainproof.Links(t.TempDir())
+	proof, err := links.Build(c, height, headers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks, states := cometdb.NewMemDB(), cometdb.NewMemDB()
+	if err := proof.Bootstrap(c.After[height], blocks, states); err != nil {
+		t.Fatal(err)
+	}
+	j := &joined{BlockStore: cometstore.NewBlockStore(blocks), Store: sm.NewStore(states, sm.StoreOptions{}), states: states}
+	older, err := links.Older(j, blocks, states)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.options = Options{State: j.Load, Save: older.Save, Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	return j
+}
+
+// connect runs the reactors of a new node and of its peers.
+func connect(t *testing.T, reactors ...p2p.Reactor) {
+	t.Helper()
+	c := cometconfig.DefaultP2PConfig()
+	c.AllowDuplicateIP = true
+	for _, sw := range p2p.MakeConnectedSwitches(c, len(reactors), func(i int, sw *p2p.Switch) *p2p.Switch {
+		sw.SetLogger(log.NewNopLogger())
+		sw.AddReactor("HEADERS", reactors[i])
+		return sw
+	}, p2p.Connect2Switches) {
+		t.Cleanup(func() { _ = sw.Stop() })
+	}
+}
+
+// observed calls before for each message that its reactor receives.
+type observed struct {
+	*Reactor
+	before func()
+}
+
+func (o observed) Receive(e p2p.Envelope) {
+	o.before()
+	o.Reactor.Receive(e)
+}
+
+// liar has headers that look right and are not the chain's.
+type liar struct{ chain }
+
+func (l liar) LoadBlockMeta(height int64) *types.BlockMeta {
+	meta := l.chain.LoadBlockMeta(height)
+	meta.Header.Time = meta.Header.Time.Add(time.Second)
+	return meta
+}
+
+// A node that has joined can check each double vote that may still be punished, also of long before
+// its snapshot, whatever some peers have or say.
+func TestFetch(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	const top, known = 350, 10
+	c := chain{chaintest.New(t, rand.New(rand.NewPCG(seed, 0)), top+2)}
+	j, none := join(t, c, top, known), join(t, c, top, known)
+	r := New(j)
+	connect(t, r, New(liar{c}), New(none), New(c))
+
+	pool, err := evidence.NewPool(cometdb.NewMemDB(), j.Store, j.BlockStore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const old = top - known
+	if err := pool.CheckEvidence(types.EvidenceList{c.DoubleVote(t, old)}); err == nil {
+		t.Fatal("there is a header already")
+	}
+	r.Fetch(t.Context(), j.options)
+	for height := int64(1); height <= top; height++ {
+		if err := pool.CheckEvidence(types.EvidenceList{c.DoubleVote(t, height)}); err != nil {
+			t.Fatalf("a double vote at height %d: %v", height, err)
+		}
+		if height < top && comet.LoadSignedHeader(j, height) == nil {
+			t.Fatalf("the votes for block %d are not there", height)
+		}
+	}
+}
+
+// Headers that are too old for evidence are not fetched, and an interruption loses nothing.
+func TestFetchEnds(t *testing.T) {
+	const top, known = 350, 10
+	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
+	j := join(t, c, top, known)
+	r := New(j)
+	connect(t, r, New(c))
+	state := c.After[top]
+	state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 200, MaxAgeDuration: time.Second}
+	j.options.State = func() (sm.State, error) { return state, nil }
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	save, saved := j.options.Save, 0
+	j.options.Save = func(headers []*types.SignedHeader) error {
+		saved += len(headers)
+		interrupt()
+		return save(headers)
+	}
+	r.Fetch(ctx, j.options)
+	if now := comet.FirstHeader(j); now != top-known+1-maxHeaders {
+		t.Errorf("after an interruption the first header is %d", now)
+	}
+	r.Fetch(t.Context(), j.options)
+	if now := comet.FirstHeader(j); now != top-200 || saved != 200+1-known {
+		t.Errorf("the first header is %d, and %d were fetched", now, saved)
+	}
+}
+
+// miser has one header for each question.
+type miser struct {
+	chain
+	asked int
+}
+
+func (m *miser) LoadBlockMeta(height int64) *types.BlockMeta {
+	if m.asked++; m.asked%2 == 0 {
+		return nil
+	}
+	return m.chain.LoadBlockMeta(height)
+}
+
+// A peer that says little at a time does not hold up who can ask others.
+func TestFetchFromQuickest(t *testing.T) {
+	const top, known = 350, 10
+	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
+	j, m := join(t, c, top, known), &miser{chain: c}
+	r := New(j)
+	connect(t, r, New(m), New(c))
+	if r.Fetch(t.Context(), j.options); m.asked > top/2 {
+		t.Errorf("it was asked %d times", m.asked/2)
+	}
+}
+
+// Answers that nobody asked for do not push out the one that is waited for.
+func TestFetchUnderFlood(t *testing.T) {
+	const top, known = 350, 50
+	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
+	j := join(t, c, top, known)
+	r := New(j)
+	var asked atomic.Int64
+	connect(t, r, observed{New(c), func() { asked.Add(1) }})
+	ctx, end := context.WithCancel(t.Context())
+	defer end()
+	go func() {
+		for other := mock.NewPeer(nil); ctx.Err() == nil; {
+			r.Receive(p2p.Envelope{Src: other, ChannelID: Channel, Message: &Message{Answer: true}})
+		}
+	}()
+	if r.Fetch(ctx, j.options); asked.Load() != 3 {
+		t.Errorf("it has asked %d times for 300 headers", asked.Load())
+	}
+}
+
+// pruned is a node whose first header is removed whenever it is asked for those below.
+type pruned struct {
+	*joined
+	first atomic.Int64
+}
+
+func (p *pruned) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height < p.first.Load() {
+		return nil
+	}
+	return p.joined.LoadBlockMeta(height)
+}
+
+// Where every node has removed what is too old, nobody asks for it for ever.
+func TestFetchRemoved(t *testing.T) {
+	const top, known = 50, 30
+	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
+	p := &pruned{joined: join(t, c, top, known)}
+	r := New(p)
+	connect(t, r, observed{New(p), func() { p.first.Store(max(p.first.Load()+1, top-known+2)) }})
+	r.Fetch(t.Context(), p.options)
+	if asked := p.first.Load() - (top - known + 1); asked != 1 {
+		t.Errorf("it has asked %d times", asked)
+	}
+}

@@ -1,0 +1,142 @@
+package keepalive
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+)
+
+// Channel carries Status messages.
+const Channel byte = 0x70
+
+const (
+	// interval is the time between status messages, and between checks of each peer.
+	interval = 500 * time.Millisecond
+	// maxIdleChecks is the number of consecutive checks without data after which a peer is disconnected.
+	// maxIdleChecksLegacy applies to peers without Channel.
+	maxIdleChecks       = 6
+	maxIdleChecksLegacy = 240
+	// maxMessageBytes leaves space for later releases to add fields.
+	maxMessageBytes = 1 << 10
+)
+
+// Reactor exchanges status messages with peers. Create it with New.
+type Reactor struct {
+	p2p.BaseReactor
+	height  func() ledger.Height
+	running sync.WaitGroup
+}
+
+var _ p2p.Reactor = (*Reactor)(nil)
+
+// New returns a reactor. The `height` function must return the height of the node's latest block.
+func New(height func() ledger.Height) *Reactor {
+	r := &Reactor{height: height}
+	r.BaseReactor = *p2p.NewBaseReactor("Keepalive", r)
+	return r
+}
+
+func (*Reactor) GetChannels() []*p2p.ChannelDescriptor {
+	return []*p2p.ChannelDescriptor{{
+		ID: Channel, Priority: 10, SendQueueCapacity: 1, RecvMessageCapacity: maxMessageBytes, MessageType: &Status{},
+	}}
+}
+
+func (r *Reactor) OnStart() error {
+	r.running.Go(r.run)
+	return nil
+}
+
+// Stop implements service.Service. It waits for the current check to finish.
+func (r *Reactor) Stop() error {
+	err := r.BaseReactor.Stop()
+	r.running.Wait()
+	return err
+}
+
+// peerKey is the key under which a connection stores its *peer.
+const peerKey = "tallystick.keepalive"
+
+// peer is the state of one connection.
+type peer struct {
+	status atomic.Pointer[PeerStatus] // nil until the first status arrives
+	bytes  int64                      // bytes received as of the last check; owned by run
+	idle   int                        // consecutive checks without new data; owned by run
+}
+
+// PeerStatus is the status that a peer last reported. It is unverified.
+type PeerStatus struct {
+	Height      ledger.Height // its latest block
+	ClockOffset time.Duration // its clock minus the local clock, reduced by the network delay
+	At          time.Time     // when the status arrived
+}
+
+// PeerStatusOf returns a connected peer's latest status, or nil if it has sent none.
+func PeerStatusOf(p p2p.Peer) *PeerStatus {
+	if known, ok := p.Get(peerKey).(*peer); ok {
+		return known.status.Load()
+	}
+	return nil
+}
+
+func (*Reactor) InitPeer(p p2p.Peer) p2p.Peer {
+	p.Set(peerKey, new(peer))
+	return p
+}
+
+func (*Reactor) Receive(e p2p.Envelope) {
+	from, known := e.Src.Get(peerKey).(*peer)
+	status, ours := e.Message.(*Status)
+	if known && ours {
+		now := time.Now()
+		from.status.Store(&PeerStatus{ledger.Height(status.Height), time.UnixMilli(status.Time).Sub(now), now})
+	}
+}
+
+// run checks all peers and sends them the status, until the reactor stops.
+func (r *Reactor) run() {
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-r.Quit():
+			return
+		case <-ticker.C:
+		}
+		status := &Status{Height: uint64(r.height()), Time: time.Now().UnixMilli()}
+		for _, p := range r.Switch.Peers().Copy() {
+			if checks := checkIdle(p); checks >= idleLimit(p) {
+				r.Switch.StopPeerForError(p, fmt.Errorf("no data from peer for %s; reconnecting", time.Duration(checks)*interval))
+				continue
+			}
+			p.TrySend(p2p.Envelope{ChannelID: Channel, Message: status}) // if the queue is full, other data is already being sent
+		}
+	}
+}
+
+// checkIdle returns the number of consecutive checks without new data from a peer.
+func checkIdle(p p2p.Peer) (idle int) {
+	known, ok := p.Get(peerKey).(*peer)
+	if !ok {
+		return 0
+	}
+	if bytes := p.Status().RecvMonitor.Bytes; bytes != known.bytes {
+		known.bytes, known.idle = bytes, 0
+		return 0
+	}
+	known.idle++
+	return known.idle
+}
+
+func idleLimit(p p2p.Peer) int {
+	if comet.HasChannel(p, Channel) {
+		return maxIdleChecks
+	}
+	return maxIdleChecksLegacy
+}

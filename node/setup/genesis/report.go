@@ -1,0 +1,226 @@
+package genesis
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/mediantime"
+)
+
+// Report summarises a genesis document.
+type Report struct {
+	// Hash is the SHA-256 hash of the document, as 64 hexadecimal digits. Founders compare it
+	// before they start their nodes. It matches `sha256sum` unless an editor has changed the file's
+	// encoding or line endings.
+	Hash          string            `json:"hash"`
+	NetworkID     string            `json:"networkId"`
+	ChainID       uint64            `json:"chainId"`
+	Time          uint64            `json:"time"` // genesis time in seconds; no block is earlier
+	AccountPolicy string            `json:"accountPolicy"`
+	Signed        bool              `json:"signed"` // every member's card is in the document
+	Members       []MemberReport    `json:"members"`
+	Validators    int               `json:"validators"`
+	StoppedBy     int               `json:"stoppedBy"` // the fewest validators whose absence halts the chain
+	Thresholds    []ThresholdReport `json:"thresholds"`
+	Assets        []AssetReport     `json:"assets"`
+	Accounts      int               `json:"accounts"` // including admin accounts
+	Balances      int               `json:"balances"`
+	Warnings      []string          `json:"warnings"`
+	members       []ledger.GenesisMember
+	cards         []*card.Card
+}
+
+// Includes returns an error unless the genesis document contains exactly the given card.
+func (r *Report) Includes(given *card.Card) error {
+	for _, c := range r.cards {
+		same := c.Admin == given.Admin
+		if same && string(c.Text()) == string(given.Text()) {
+			return nil
+		}
+		if same {
+			return fmt.Errorf("the document has a different card of %s: either the given card or the document is out of date", c)
+		}
+	}
+	return fmt.Errorf("the card of %s is not in the document", given)
+}
+
+// MemberReport describes a founding member.
+type MemberReport struct {
+	Name         string              `json:"name"`
+	Admin        crypto.Address      `json:"admin"`
+	Roles        []string            `json:"roles"`
+	ConsensusKey ledger.ConsensusKey `json:"consensusKey"`
+	NodeIDs      []ledger.NodeID     `json:"nodeIds"`
+	Address      string              `json:"address"` // the peer address on its card; empty without a card
+	Power        uint64              `json:"power"`
+	PowerPercent string              `json:"powerPercent"` // share of the total, such as "33.3"
+}
+
+// ThresholdReport is the number of founders' votes that a kind of action requires.
+type ThresholdReport struct {
+	Action string `json:"action"`
+	Needs  int    `json:"needs"`
+	Of     int    `json:"of"`
+}
+
+// AssetReport is an asset that exists from the start.
+type AssetReport struct {
+	Symbol     string         `json:"symbol"`
+	Name       string         `json:"name"`
+	Decimals   uint8          `json:"decimals"`
+	Issuer     crypto.Address `json:"issuer"`
+	IssuerName string         `json:"issuerName"` // empty unless the issuer is a member's admin account
+	Settlement bool           `json:"settlement"`
+}
+
+// minFaultTolerant is the smallest number of validators that tolerates one faulty validator.
+const minFaultTolerant = 4
+
+// Describe validates the genesis document at path, as a starting node does, and summarises it.
+func Describe(path string) (*Report, error) {
+	g, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return g.report(), nil
+}
+
+func (g *Document) report() *Report {
+	l := g.Ledger
+	r := &Report{
+		Hash: hex.EncodeToString(g.Hash[:]), NetworkID: l.NetworkID, ChainID: l.ChainID, Time: uint64(g.Doc.GenesisTime.Unix()),
+		AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
+		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
+		Accounts: len(l.Accounts), Balances: len(l.Balances), members: l.Members, cards: g.Cards,
+	}
+	powers := g.powers()
+	total := uint64(0)
+	for _, p := range powers {
+		total += p
+	}
+	for i, m := range l.Members {
+		report := MemberReport{
+			Name: m.Name, Admin: m.Admin, Roles: m.Roles, ConsensusKey: m.ConsensusKey, NodeIDs: m.NodeIDs,
+			Power: m.Power, PowerPercent: percent(m.Power, total),
+		}
+		if r.Signed {
+			report.Address = g.Cards[i].Address
+		}
+		r.Members = append(r.Members, report)
+	}
+	for _, a := range l.Assets {
+		r.Assets = append(r.Assets, AssetReport{a.Symbol, a.Name, a.Decimals, a.Issuer, r.MemberName(a.Issuer), a.Symbol == l.Settlement})
+	}
+	if len(l.Members) > 0 {
+		for i, t := range g.Params.Thresholds {
+			n := uint64(len(l.Members))
+			needs := int(n*t.Numerator/t.Denominator) + 1
+			r.Thresholds = append(r.Thresholds, ThresholdReport{ledger.ActionKind(i + 1).String(), needs, len(l.Members)})
+		}
+	}
+	r.Validators, r.StoppedBy = len(powers), stoppedBy(powers)
+	r.warn()
+	if warning := mediantime.Warning(powers); warning != "" {
+		r.Warnings = append(r.Warnings, warning+". "+mediantime.Advice)
+	}
+	if g.resaved {
+		r.Warnings = append(r.Warnings, "an editor has changed the file's encoding or line endings: the hash covers the normalised text, so `sha256sum` prints a different value")
+	}
+	return r
+}
+
+// powers returns the initial voting powers: the members' powers, or those of the listed validators if
+// there are no members.
+func (g *Document) powers() (powers []uint64) {
+	for _, m := range g.Ledger.Members {
+		if m.Power > 0 {
+			powers = append(powers, m.Power)
+		}
+	}
+	if len(g.Ledger.Members) > 0 {
+		return powers
+	}
+	for _, v := range g.Doc.Validators {
+		powers = append(powers, uint64(v.Power))
+	}
+	return powers
+}
+
+// MemberName returns the name of the member with the given admin account, or "".
+func (r *Report) MemberName(admin crypto.Address) string {
+	for _, m := range r.members {
+		if m.Admin == admin {
+			return m.Name
+		}
+	}
+	return ""
+}
+
+// percent formats part/whole as a percentage, rounded down to one decimal place.
+func percent(part, whole uint64) string {
+	if whole == 0 {
+		return "0.0"
+	}
+	tenths := part * 1000 / whole // below 2^60
+	return fmt.Sprintf("%d.%d", tenths/10, tenths%10)
+}
+
+// stoppedBy returns the smallest number of validators that together have a third or more of the voting power,
+// and so can halt the chain.
+func stoppedBy(powers []uint64) int {
+	slices.SortFunc(powers, func(a, b uint64) int { return int(int64(b) - int64(a)) })
+	total, offline := uint64(0), uint64(0)
+	for _, p := range powers {
+		total += p
+	}
+	for i, p := range powers {
+		if offline += p; 3*offline >= total {
+			return i + 1
+		}
+	}
+	return len(powers)
+}
+
+// warn adds the warnings that founders should read before they start.
+func (r *Report) warn() {
+	if r.Validators < minFaultTolerant {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("only %s: the chain halts if any validator stops. Start with at least %d",
+			english.Plural(r.Validators, "validator", ""), minFaultTolerant))
+	} else if r.StoppedBy == 1 {
+		r.Warnings = append(r.Warnings, "one validator has a third or more of the voting power: the chain halts if it stops")
+	}
+	if len(r.Members) > 0 && len(r.Members) < minFaultTolerant {
+		r.Warnings = append(r.Warnings, fmt.Sprintf("only %s: no member can be removed by the others' votes", english.Plural(len(r.Members), "member", "")))
+	}
+	if len(r.Members) == 0 {
+		r.Warnings = append(r.Warnings, "the network has no members, so it can never be changed by vote. Use it for tests only")
+	} else if !r.Signed {
+		r.Warnings = append(r.Warnings, "the document has no cards, so nothing proves that the members own their keys")
+	}
+	for _, a := range r.Assets {
+		if warning := SymbolWarning(a.Symbol); warning != "" {
+			r.Warnings = append(r.Warnings, warning)
+		}
+		if a.IssuerName == "" && len(r.Members) > 0 {
+			r.Warnings = append(r.Warnings, fmt.Sprintf("the issuer of %s, %s, is not a member's admin account", a.Symbol, a.Issuer))
+		}
+	}
+}
+
+// walletSymbolBytes is the longest token symbol that MetaMask accepts.
+const walletSymbolBytes = 11
+
+// SymbolWarning returns a warning if an asset's symbol is too long for wallets, and otherwise "". The warning
+// matters because a symbol cannot be changed later.
+func SymbolWarning(symbol string) string {
+	if len(symbol) <= walletSymbolBytes {
+		return ""
+	}
+	return fmt.Sprintf("the symbol %s has %d characters, but MetaMask cannot add a token whose symbol has more than %d", symbol, len(symbol), walletSymbolBytes)
+}

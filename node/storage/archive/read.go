@@ -1,0 +1,153 @@
+package archive
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/cometbft/cometbft/libs/protoio"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+)
+
+// maxMessageBytes exceeds the size of the largest block.
+const maxMessageBytes = types.MaxBlockSizeBytes + 1<<20
+
+// Block is a block with its validators and commit.
+type Block struct {
+	*types.Block
+	Validators *types.ValidatorSet // at the block's height
+	Commit     *types.Commit
+}
+
+// Check compares the file of a range with the manifest.
+func (a *Archive) Check(r Range) error {
+	return a.read(r, func(from io.Reader) error {
+		hash := sha256.New()
+		n, err := io.Copy(hash, io.LimitReader(from, r.Bytes+1))
+		if err != nil {
+			return err
+		}
+		if got := crypto.Hash(hash.Sum(nil)); n != r.Bytes || got != r.SHA256 {
+			return errors.New("its checksum does not match the manifest")
+		}
+		return nil
+	})
+}
+
+// read passes the uncompressed content of a range's file to the `use` callback.
+func (a *Archive) read(r Range, use func(io.Reader) error) error {
+	file, err := os.Open(a.File(r))
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is missing: %s", a.File(r), repairAdvice)
+	}
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	unpacked, err := gzip.NewReader(bufio.NewReaderSize(file, 1<<20))
+	if err == nil {
+		err = use(unpacked)
+	}
+	if _, is := errors.AsType[*fs.PathError](err); err == nil || is { // an I/O error does not imply corrupt content
+		return err
+	}
+	return fmt.Errorf("%s is truncated or corrupt (%w): %s", a.File(r), err, repairAdvice)
+}
+
+// repairAdvice tells the operator what to do about a missing or damaged block file.
+const repairAdvice = "copy it again from another copy of the archive, or run `tally archive create` for this directory on a node that has its blocks"
+
+// Blocks reads the blocks of a range in ascending order. The caller must Check the range first.
+func (a *Archive) Blocks(r Range, use func(*Block) error) error {
+	var failed error
+	err := a.read(r, func(from io.Reader) error {
+		return readBlocks(bufio.NewReader(from), r, func(b *Block) error {
+			failed = use(b)
+			return failed
+		})
+	})
+	if failed != nil {
+		return failed // the file is not at fault
+	}
+	return err
+}
+
+func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
+	messages := protoio.NewDelimitedReader(from, maxMessageBytes)
+	set, err := readValidators(messages)
+	if err != nil {
+		return err
+	}
+	var previous *Block
+	for height := r.First; height <= r.Last; height++ {
+		block, err := chainproof.ReadMessage(messages, &cmtproto.Block{}, types.BlockFromProto)
+		if err != nil || ledger.Height(block.Height) != height {
+			return errors.Join(fmt.Errorf("block %d is missing or invalid", height), unexpected(err))
+		}
+		if previous != nil {
+			previous.Commit = block.LastCommit
+			if err := use(previous); err != nil {
+				return err
+			}
+		}
+		previous = &Block{Block: block, Validators: set}
+		if !bytes.Equal(block.ValidatorsHash, block.NextValidatorsHash) {
+			if set, err = readValidators(messages); err != nil {
+				return err
+			}
+		}
+	}
+	if previous.Commit, err = chainproof.ReadMessage(messages, &cmtproto.Commit{}, types.CommitFromProto); err != nil {
+		return fmt.Errorf("commit of block %d: %w", r.Last, unexpected(err))
+	}
+	if _, err := from.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		return errors.Join(fmt.Errorf("unexpected data after block %d", r.Last), err)
+	}
+	return use(previous)
+}
+
+func readValidators(messages protoio.Reader) (*types.ValidatorSet, error) {
+	set, err := chainproof.ReadMessage(messages, &cmtproto.ValidatorSet{}, types.ValidatorSetFromProto)
+	if err != nil {
+		return nil, fmt.Errorf("validators: %w", unexpected(err))
+	}
+	return set, nil
+}
+
+// unexpected converts io.EOF to io.ErrUnexpectedEOF.
+func unexpected(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// Find returns an intact range that contains height, and that range's archive. The archive is nil if there is
+// no such range; the error then describes any damaged copies.
+func Find(archives []*Archive, height ledger.Height) (*Archive, Range, error) {
+	var damaged error
+	for _, a := range archives {
+		for _, r := range a.Ranges {
+			if height < r.First || r.Last < height {
+				continue
+			}
+			err := a.Check(r)
+			if err == nil {
+				return a, r, nil
+			}
+			damaged = errors.Join(damaged, err)
+		}
+	}
+	return nil, Range{}, damaged
+}

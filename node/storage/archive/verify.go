@@ -1,0 +1,134 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+)
+
+// Verify checks every file against the manifest, and every block against its parent and its validators'
+// signatures, starting from the genesis document g. If the archive starts after block 1, its first validator
+// set is trusted without proof. Verify calls `verified` after each range. Most of the time goes to checking
+// signatures, at a few thousand per second.
+func (a *Archive) Verify(g *genesis.Document, verified func(Range) error) error {
+	if err := a.Of(g); err != nil {
+		return err
+	}
+	next := Follower{network: a.Network}
+	if a.First() == 1 {
+		first, err := Follow(g)
+		if err != nil {
+			return err
+		}
+		next = *first
+	}
+	return a.verify(next, verified)
+}
+
+func (a *Archive) verify(next Follower, verified func(Range) error) error {
+	for _, r := range a.Ranges {
+		if err := a.Check(r); err != nil {
+			return err
+		}
+		if err := a.Blocks(r, next.Take); err != nil {
+			return fmt.Errorf("%s: %w", a.File(r), err)
+		}
+		if !bytes.Equal(next.last.Hash, r.Block[:]) || next.seconds != int64(r.Time) {
+			return fmt.Errorf("%s: the hash or time of block %d differs between the manifest and the block file", a.Dir, r.Last)
+		}
+		if err := verified(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckMetadata returns an error if the manifest is missing, or if genesis.json is missing or damaged. The
+// blocks of such an archive can still be restored.
+func (a *Archive) CheckMetadata() error {
+	if a.NoManifest {
+		return fmt.Errorf("%s has no %s, so files after block %d may be missing too: copy the archive again, or repair it with `tally archive create`",
+			a.Dir, manifestName, a.Last())
+	}
+	if g, err := genesis.Read(a.GenesisFile()); err != nil || a.Of(g) != nil {
+		return fmt.Errorf("%s is missing or damaged: replace it with the network's genesis document", a.GenesisFile())
+	}
+	return nil
+}
+
+// The Of method checks that the archive belongs to the network that the genesis document g defines.
+func (a *Archive) Of(g *genesis.Document) error {
+	if g.Doc.ChainID != a.Network {
+		return fmt.Errorf("the archive %s belongs to network %q, but the genesis document belongs to %q: use an archive and a genesis document of the same network", a.Dir, a.Network, g.Doc.ChainID)
+	}
+	if a.Genesis != crypto.Hash(g.Hash) {
+		return fmt.Errorf("the archive %s has a different genesis document for network %q: its SHA-256 is %x, but the given document's is %x; "+
+			"compare both hashes with those of other members", a.Dir, a.Network, a.Genesis[:], g.Hash)
+	}
+	return nil
+}
+
+// Follower verifies a sequence of consecutive blocks.
+type Follower struct {
+	network    string
+	root       []byte         // the state root that block 1 must have; nil afterwards
+	validators []byte         // the hash of the next block's validators; nil accepts any
+	last       *types.BlockID // the previous block; nil accepts any
+	seconds    int64          // the previous block's time
+}
+
+// Follow returns a Follower that starts at block 1 of the network that g defines.
+func Follow(g *genesis.Document) (*Follower, error) {
+	founders, err := g.Founders()
+	if err != nil {
+		return nil, err
+	}
+	state, err := g.Ledger.Build()
+	if err != nil {
+		return nil, err
+	}
+	tree, err := smt.Build(0, func(yield func(key, value []byte) bool) {
+		for _, c := range state.Changes {
+			if !yield(c.Key, c.Value) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	root := tree.Root()
+	return &Follower{network: g.Doc.ChainID, validators: founders.Hash(), last: &types.BlockID{}, root: root[:]}, nil
+}
+
+// Take verifies the next block. The validators sign the block's hash, which covers the whole block.
+func (f *Follower) Take(b *Block) error {
+	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
+	if err != nil {
+		return fmt.Errorf("block %d: %w", b.Height, err)
+	}
+	id := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
+	switch {
+	case b.ChainID != f.network:
+		err = fmt.Errorf("it belongs to network %q", b.ChainID)
+	case f.last != nil && !b.LastBlockID.Equals(*f.last):
+		err = errors.New("it does not follow the previous block")
+	case f.root != nil && !bytes.Equal(b.AppHash, f.root):
+		err = errors.New("its initial state does not match the genesis document")
+	case f.validators != nil && !bytes.Equal(b.ValidatorsHash, f.validators), !bytes.Equal(b.ValidatorsHash, b.Validators.Hash()):
+		err = errors.New("its validators do not match the previous block or the genesis document")
+	default:
+		err = b.Validators.VerifyCommit(f.network, id, b.Height, b.Commit)
+	}
+	if err != nil {
+		return fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
+	}
+	f.root, f.validators, f.last, f.seconds = nil, b.NextValidatorsHash, &id, b.Time.Unix()
+	return nil
+}

@@ -1,0 +1,138 @@
+// Package archiver writes a node's blocks to archives: continuously to the configured archive, and on
+// request for `tally archive create`. Package archive defines the format.
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
+)
+
+// restFactor is the ratio of idle time to working time when a running node writes an archive, which
+// leaves most of the CPU to consensus.
+const restFactor = 2
+
+// lockWait is how long `tally archive create` waits for another writer of the archive.
+const lockWait = 30 * time.Second
+
+// RangeBlocks overrides archive.RangeBlocks in tests, unless it is 0.
+var RangeBlocks ledger.Height
+
+// newWriter returns a writer that copies the node's blocks to the archive in dir. The writer stops when ctx
+// ends. `rest` is the ratio of the writer's idle time to its working time.
+func newWriter(ctx context.Context, home nodehome.Dir, chain comet.Chain, dir string, rest time.Duration) (*archive.Writer, error) {
+	if err := datadir.CheckOutside(home, dir); err != nil {
+		return nil, err
+	}
+	g, err := datadir.ReadGenesis(home)
+	if err != nil {
+		return nil, err
+	}
+	var worked time.Duration
+	return &archive.Writer{Dir: dir, RangeBlocks: RangeBlocks, Chain: chain, Network: g.Doc.ChainID, Genesis: []byte(g.Text()), Step: func(took time.Duration) error {
+		if worked += took; worked < 10*time.Millisecond {
+			return ctx.Err()
+		}
+		awake.Sleep(ctx, rest*worked)
+		worked = 0
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return disk.CheckSpare(dir, "archives", "free some space or use another disk; the completed files are kept")
+	}}, nil
+}
+
+// Options are the optional settings of Create.
+type Options struct {
+	// New permits starting a new archive even in a directory to which this node has archived before.
+	New bool
+	// Timeout limits how long a running node may show no progress. 0 means a minute.
+	Timeout time.Duration
+	control.Reporter
+}
+
+// Create writes all blocks of the node in home to the archive in dir. It creates the archive if needed, and
+// checks and repairs existing files. If the node is running, Create asks the node to do this work.
+func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	if o.Notify == nil {
+		o.Reporter = control.Reporter{Progress: func(string) {}, Notify: func(string) {}}
+	}
+	if !datadir.HasBlockStore(home) {
+		return fmt.Errorf("the node in %s has no blocks yet: start it first", home)
+	}
+	known := archive.KnownIn(string(home))
+	existed, err := archive.Exists(dir)
+	if err != nil {
+		return disk.Advise(err, dir)
+	}
+	if !existed && !o.New && known.MayContain(dir) {
+		return fmt.Errorf("this node has archived to %s before, but %w", dir, archive.Missing(dir))
+	}
+	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
+	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed}
+	_, err = client.CallOr(ctx, request, func() error {
+		return datadir.Inspect(home, func(chain comet.Chain) error { return extend(ctx, home, chain, request, 0, o.Reporter) })
+	})
+	if err != nil {
+		return err
+	}
+	if err := known.Add(dir); err != nil {
+		o.Notify(fmt.Sprintf("Warning: the archive's directory could not be recorded, so an unmounted volume will not be detected: %s.", err))
+	}
+	return nil
+}
+
+// Handler returns the handler with which a running node serves Create's requests, one at a time.
+func Handler(home nodehome.Dir, chain comet.Chain, log *slog.Logger) control.Handler {
+	var busy sync.Mutex
+	return func(ctx context.Context, request control.Request, report control.Reporter) (string, error) {
+		if !busy.TryLock() {
+			return "", errors.New("another `tally archive create` is running for this node: wait for it to finish")
+		}
+		defer busy.Unlock()
+		log.Info("writing an archive", "dir", request.Dir)
+		return "", extend(ctx, home, chain, request, restFactor, report)
+	}
+}
+
+// extend archives every block except the last, because a block's commit is stored in the next block.
+func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request control.Request, rest time.Duration, report control.Reporter) error {
+	if chain.Height() < 2 {
+		return fmt.Errorf("the node in %s has fewer than two blocks, so none can be archived yet: run the command again once it has two", home)
+	}
+	w, err := newWriter(ctx, home, chain, request.Dir, rest)
+	if err != nil {
+		return err
+	}
+	step := w.Step
+	w.Step = func(took time.Duration) error {
+		report.Progress(fmt.Sprintf("Checking and extending the archive, which ends at block %d.", w.Last()))
+		return step(took)
+	}
+	w.MayStart, w.Notify = !request.ExtendOnly, report.Notify
+	for began := time.Now(); ; {
+		_, err = w.ExtendAll(ledger.Height(chain.Height() - 1))
+		if !errors.Is(err, archive.ErrBusy) || time.Since(began) >= lockWait || !awake.Sleep(ctx, control.PollInterval) {
+			return disk.Advise(err, request.Dir)
+		}
+		report.Progress(fmt.Sprintf("Waiting up to %s for another writer of the archive.", lockWait))
+	}
+}

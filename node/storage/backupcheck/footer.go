@@ -1,0 +1,60 @@
+package backupcheck
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// The footer is the only part of a Pebble table file that has no checksum. It contains the checksum type, four
+// varints padded with zeros, the format version and a magic number. Pebble validates all but the padding.
+const (
+	footerBytes       = 1 + footerVarintBytes + 4 + 8
+	footerVarintBytes = 40
+	footerVarints     = 4
+)
+
+// checkFooters checks the footer of every table in a database's directory.
+func checkFooters(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) != ".sst" {
+			continue
+		}
+		if err := checkFooter(filepath.Join(dir, e.Name())); err != nil {
+			return fmt.Errorf("table %s: %w", e.Name(), err)
+		}
+	}
+	return nil
+}
+
+func checkFooter(table string) error {
+	file, err := os.Open(table)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	stored, canonical := make([]byte, footerVarintBytes), make([]byte, footerVarintBytes)
+	if _, err = file.Seek(1-footerBytes, io.SeekEnd); err == nil {
+		_, err = io.ReadFull(file, stored)
+	}
+	if err != nil {
+		return fmt.Errorf("read its footer: %w", err)
+	}
+	reader, written := bytes.NewReader(stored), 0
+	for range footerVarints {
+		value, _ := binary.ReadUvarint(reader) // a malformed varint fails the comparison
+		written += binary.PutUvarint(canonical[written:], value)
+	}
+	if !bytes.Equal(stored, canonical) {
+		return errors.New("its footer is corrupt")
+	}
+	return nil
+}

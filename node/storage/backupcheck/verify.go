@@ -1,0 +1,140 @@
+// Package backupcheck decides whether a copy of a node's data is intact, and whether it may
+// replace an existing backup. It only reads. Package backup stores the files.
+package backupcheck
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+	cosmosdb "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// reportEvery is the number of keys or blocks between progress reports.
+const reportEvery = 1000
+
+// Database reads every key and value of the database in home/name, so that Pebble verifies every checksum in
+// the database's tables.
+func Database(ctx context.Context, home, name string, progress backup.Progress) (err error) {
+	defer func() {
+		if err != nil && ctx.Err() == nil {
+			err = fmt.Errorf("read database %s: %w", name, err)
+		}
+	}()
+	dir := filepath.Join(home, name)
+	if err := checkFooters(dir); err != nil {
+		return err
+	}
+	db, err := pebbledb.OpenReadOnly(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	rows, err := db.Iterator(nil, nil)
+	if err != nil {
+		return err
+	}
+	defer rows.Close() // Close would only repeat rows.Error
+	for keys := 0; rows.Valid() && ctx.Err() == nil; rows.Next() {
+		rows.Value()
+		if keys++; keys%reportEvery == 0 {
+			progress(fmt.Sprintf("Verifying %s: %d keys read.", name, keys))
+		}
+	}
+	return errors.Join(rows.Error(), ctx.Err())
+}
+
+// Chain is the part of CometBFT's block store that the checks read. Its methods panic if the
+// store is corrupt.
+type Chain interface {
+	Base() int64
+	Height() int64
+	LoadBlock(height int64) *types.Block
+	LoadBlockMeta(height int64) *types.BlockMeta
+	LoadBlockCommit(height int64) *types.Commit
+	LoadSeenCommit(height int64) *types.Commit
+}
+
+// Blocks checks that every stored block is complete and is the parent of the next, and that the last block is
+// signed by the validators in CometBFT's state. The caller must verify a recent block with a proof that starts
+// at genesis; the hash links extend that proof to all earlier blocks.
+func Blocks(ctx context.Context, chain Chain, state sm.State, progress backup.Progress) error {
+	top, validators := chain.Height(), state.LastValidators
+	if top == state.LastBlockHeight+1 { // stored, but not yet executed
+		validators = state.Validators
+	} else if top != state.LastBlockHeight {
+		return fmt.Errorf("the last block is %d, but the consensus state is at block %d", top, state.LastBlockHeight)
+	}
+	commit := chain.LoadSeenCommit(top)
+	if commit == nil {
+		return fmt.Errorf("the commit of block %d is missing", top)
+	}
+	if err := validators.VerifyCommit(state.ChainID, commit.BlockID, top, commit); err != nil {
+		return fmt.Errorf("the commit of block %d is invalid: %w", top, err)
+	}
+	for height := top; height >= chain.Base() && ctx.Err() == nil; height-- {
+		block, err := committedBlock(chain, height, commit)
+		if err != nil {
+			return fmt.Errorf("block %d: %w", height, err)
+		}
+		commit = block.LastCommit
+		if height > 1 && !commit.BlockID.Equals(block.LastBlockID) {
+			return fmt.Errorf("block %d contains a commit for a block other than its parent", height)
+		}
+		if height%reportEvery == 0 {
+			progress(fmt.Sprintf("Verifying blocks: %d of %d.", top-height, top-chain.Base()+1))
+		}
+	}
+	return ctx.Err()
+}
+
+// committedBlock loads the block that `commit` signs, and checks the block's stored header and commit.
+func committedBlock(chain Chain, height int64, commit *types.Commit) (*types.Block, error) {
+	block, meta := chain.LoadBlock(height), chain.LoadBlockMeta(height) // LoadBlock checks the body against the header
+	if block == nil || meta == nil {
+		return nil, errors.New("it is missing")
+	}
+	if !block.HashesTo(commit.BlockID.Hash) {
+		return nil, errors.New("it is not the block that was committed")
+	}
+	if !meta.BlockID.Equals(commit.BlockID) || !bytes.Equal(meta.Header.Hash(), commit.BlockID.Hash) {
+		return nil, errors.New("its stored header does not match its commit")
+	}
+	if height < chain.Height() {
+		if stored := chain.LoadBlockCommit(height); stored == nil || !stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
+			return nil, errors.New("its stored commit differs from the one in the next block")
+		}
+	}
+	return block, nil
+}
+
+// Snapshots calls `verify` for every snapshot in dir. Unlike snapshot.List, it fails if a snapshot's manifest is
+// unreadable.
+func Snapshots(dir string, verify func(*snapshot.Snapshot) error, progress backup.Progress) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range entries {
+		progress(fmt.Sprintf("Verifying snapshot %s.", e.Name()))
+		s, err := snapshot.Open(filepath.Join(dir, e.Name()))
+		if err == nil {
+			err = verify(s)
+		}
+		if err != nil {
+			return fmt.Errorf("snapshot %s: %w", e.Name(), err)
+		}
+	}
+	return nil
+}

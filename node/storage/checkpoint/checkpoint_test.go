@@ -1,0 +1,114 @@
+//go:build unix
+
+package checkpoint
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/disk"
+)
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newHome returns a stopped node's home. If the test runs as root, another user owns its data.
+func newHome(t *testing.T) nodehome.Dir {
+	home := nodehome.Dir(t.TempDir())
+	must(t, os.MkdirAll(home.LedgerDir(), 0o700), os.WriteFile(home.PeersFile(), []byte("{}"), 0o600))
+	if os.Getuid() == 0 {
+		must(t, os.Chown(home.DataDir(), 65534, 65534), os.Chown(home.LedgerDir(), 65534, 65534))
+	}
+	return home
+}
+
+func lock(t *testing.T, home nodehome.Dir) {
+	release, err := Lock(t.Context(), home)
+	must(t, err)
+	t.Cleanup(func() { must(t, release()) })
+}
+
+var longTimeouts = Timeouts{Accept: time.Hour, Complete: time.Hour}
+
+// If root's backup is killed, the node must be able to open the locks and empty the directories.
+func TestRootLeavesNothingThatTheNodeCannotRemove(t *testing.T) {
+	t.Parallel()
+	home := newHome(t)
+	lock(t, home)
+	_, err := Create(t.Context(), home, longTimeouts, func(string) {})
+	must(t, err, filepath.WalkDir(home.DataDir(), func(path string, e fs.DirEntry, err error) error {
+		if err == nil && (e.IsDir() || e.Name() == lockName) && disk.Owner(path) != disk.Owner(home.DataDir()) {
+			t.Errorf("%s belongs to %s", path, disk.Owner(path))
+		}
+		return err
+	}))
+}
+
+func TestCreateContinuesOfflineWhenTheLockIsReleased(t *testing.T) {
+	t.Parallel()
+	home := newHome(t)
+	lock(t, home)
+	unlock, err := store.Lock(home.LedgerDir())
+	must(t, err)
+	created, err := Create(t.Context(), home, longTimeouts, func(string) { must(t, unlock()) })
+	must(t, err)
+	if !hasType(created.PeersFile(), 0) || hasType(filepath.Join(home.CheckpointDir(), legacyRequest), 0) {
+		t.Error("the checkpoint is incomplete, or the request for a 0.2.0 node remains")
+	}
+}
+
+func TestLegacyNodeFailsOrStalls(t *testing.T) {
+	t.Parallel()
+	for want, answer := range map[string]func(dir string) error{
+		"could not create a checkpoint: disk full": func(dir string) error {
+			return os.WriteFile(filepath.Join(dir, legacyError), []byte("disk full"), 0o600)
+		},
+		"did not finish its checkpoint": func(dir string) error { return os.Remove(filepath.Join(dir, legacyRequest)) },
+	} {
+		home := newHome(t)
+		lock(t, home)
+		unlock, err := store.Lock(home.LedgerDir())
+		must(t, err)
+		_, err = Create(t.Context(), home, Timeouts{Accept: time.Hour}, func(string) { must(t, answer(home.CheckpointDir())) })
+		if must(t, unlock()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestNodeCannotRedirectTheBackup(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	must(t, os.MkdirAll(filepath.Join(dir, liveName, "1"), 0o700), os.Symlink(t.TempDir(), filepath.Join(dir, liveName, "link")))
+	for name, valid := range map[string]bool{"1": true, "": false, "..": false, "../..": false, "link": false, "missing": false} {
+		if _, err := liveCheckpoint(dir, name); (err == nil) != valid {
+			t.Errorf("%q: %v", name, err)
+		}
+	}
+}
+
+// Removing it would race with the node's writes, and fail with "directory not empty".
+func TestLockLeavesACheckpointThatTheNodeMayBeWriting(t *testing.T) {
+	t.Parallel()
+	home := newHome(t)
+	unfinished := filepath.Join(home.CheckpointDir(), liveName, "1")
+	must(t, os.MkdirAll(unfinished, 0o700))
+	release, err := Lock(t.Context(), home)
+	if must(t, err); !hasType(unfinished, os.ModeDir) {
+		t.Error("Lock removed the checkpoint")
+	}
+	if must(t, release()); hasType(unfinished, os.ModeDir) {
+		t.Error("release left the checkpoint")
+	}
+}

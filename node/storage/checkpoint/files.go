@@ -1,0 +1,87 @@
+package checkpoint
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// plainFiles are backed up in addition to the databases. The keys and the last-sign state are
+// omitted, because they must exist on one machine only.
+var plainFiles = []string{
+	"config.toml", "genesis.json", "member.json", "data/genesis.sha256", "data/peers.json", "data/links/*", "data/webhooks/*.json",
+}
+
+// databaseFiles are the files of a stopped node's databases.
+var databaseFiles = []string{
+	"data/blockstore.db/*", "data/state.db/*", "data/evidence.db/*", "data/ledger/*.db/*", "data/index/*.db/*", "data/index/unchecked",
+}
+
+// copyFiles puts the files of a home that match patterns into a checkpoint.
+func copyFiles(from, to nodehome.Dir, patterns ...string) error {
+	for _, pattern := range patterns {
+		paths, err := fs.Glob(os.DirFS(string(from)), pattern)
+		if err != nil {
+			return err
+		}
+		for _, path := range paths {
+			if err := copyFile(filepath.Join(string(from), path), filepath.Join(string(to), path)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// copyFile copies a file with its modification time, so that the next backup can tell that the file is unchanged.
+// It hard-links immutable files if possible, and skips temporary files and anything that is not a regular file.
+func copyFile(from, to string) error {
+	info, err := os.Stat(from)
+	if atomicfile.IsTemporary(filepath.Base(from)) || err == nil && !info.Mode().IsRegular() {
+		return nil
+	}
+	if err := errors.Join(err, makeDirs(filepath.Dir(to))); err != nil {
+		return err
+	}
+	if kind := filepath.Ext(from); (kind == ".sst" || kind == ".gz") && os.Link(from, to) == nil {
+		return nil
+	}
+	data, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(to, data, 0o600), os.Chtimes(to, info.ModTime(), info.ModTime()))
+}
+
+// AddBaseSnapshot adds the snapshot at which a pruned node's blocks start. A lost ledger or index can only
+// be rebuilt from that snapshot.
+func AddBaseSnapshot(from, to nodehome.Dir, base int64) error {
+	all, err := snapshot.List(from.SnapshotsDir())
+	for _, s := range all {
+		if base > 1 && int64(s.Height)+1 >= base {
+			return copyFiles(from, to, "data/snapshots/"+snapshot.DirectoryName(s.Height)+"/*")
+		}
+	}
+	return err
+}
+
+// makeDirs is os.MkdirAll, except that directories created by root get their parent's owner. The node
+// can then remove the checkpoint of a killed backup.
+func makeDirs(dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDirs(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return disk.ChownLike(dir, filepath.Dir(dir))
+}

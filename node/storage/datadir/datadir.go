@@ -1,0 +1,169 @@
+// Package datadir opens a node's data directory. The node and all offline tools use it, so they share
+// the same lock, the same checks and the same crash recovery.
+//
+// Open is for processes that execute blocks, and Inspect is for those that only read. Both take the
+// ledger store's lock, which excludes every other process. Restored data is staged and then moved
+// into place (staging.go).
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+// Options identify a data directory.
+type Options struct {
+	Config  config.Config
+	Home    nodehome.Dir // an absolute path
+	Genesis *genesis.Document
+	Log     *slog.Logger
+	Failed  func(error) // called when a database fails; optional
+}
+
+// Dir is an open data directory.
+type Dir struct {
+	Options
+	Ledger    *store.Store
+	Databases *comet.Databases
+	Index     *index.Index // nil before OpenIndex
+}
+
+// Open checks the disk, finishes an interrupted restore, and opens the committed state. On a pruned
+// node, it rebuilds a lost state from a snapshot.
+func Open(o Options) (*Dir, error) {
+	if err := os.MkdirAll(o.Home.DataDir(), 0o700); err != nil {
+		return nil, disk.Advise(err, o.Home.DataDir())
+	}
+	if err := checkWritable(o.Home); err != nil {
+		return nil, err
+	}
+	if err := FinishRestore(o.Home); err != nil {
+		return nil, err
+	}
+	d := &Dir{Options: o, Databases: &comet.Databases{Dir: o.Home.DataDir(), BufferBytes: o.Config.State.BufferBytes, Failed: o.Failed}}
+	if err := d.openLedger(); err != nil {
+		return nil, err
+	}
+	if err := d.recoverLedger(); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+func (d *Dir) openLedger() (err error) {
+	c := d.Config.State
+	d.Ledger, err = store.Open(d.Home.LedgerDir(), store.Options{
+		CacheBytes: c.CacheBytes, BufferBytes: c.BufferBytes, ProvableHeights: c.ProvableHeights, ProvablePeriod: c.ProvablePeriod, Failed: d.Failed,
+	})
+	return err
+}
+
+// recoverLedger restores an empty ledger from a snapshot if the blocks needed to rebuild it have been pruned.
+func (d *Dir) recoverLedger() error {
+	if d.Ledger.Height() > 0 {
+		return removeStaged(d.Home)
+	}
+	base, _, err := BlockRange(d.Home, d.Config.State)
+	if err != nil || base <= 1 {
+		return nil // OpenEngine replays all blocks, or reports what is wrong with them
+	}
+	if err := d.restoreLedger(base); err != nil {
+		return err
+	}
+	return d.openLedger()
+}
+
+// ExecutionOptions adds the settings that affect block execution to o.
+func (d *Dir) ExecutionOptions(o app.Options) app.Options {
+	o.Logger, o.Workers, o.SkipUpgrades = d.Log.With("module", "app"), d.Config.Admission.Workers, nil
+	for _, height := range d.Config.Consensus.SkipUpgrades {
+		o.SkipUpgrades = append(o.SkipUpgrades, ledger.Height(height))
+	}
+	return o
+}
+
+// OpenEngine opens CometBFT on this directory. CometBFT replays the blocks that the ledger lacks.
+func (d *Dir) OpenEngine(o comet.Options) (*comet.Engine, error) {
+	o.Genesis, o.Databases = d.Genesis.Doc, d.Databases
+	engine, err := comet.New(o)
+	if _, damaged := errors.AsType[*comet.DamagedError](err); damaged {
+		return nil, d.Damaged(err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open the chain in %s: %w", d.Home.DataDir(), err)
+	}
+	if err := d.checkGenesis(engine.StoredGenesis()); err != nil {
+		return nil, err
+	}
+	if o.App.Network() == nil {
+		return nil, errors.New("internal error: the application was not initialised when the chain was opened")
+	}
+	return engine, nil
+}
+
+// OpenIndex opens the receipt index. On a pruned node, a new index starts at a snapshot.
+func (d *Dir) OpenIndex(chain comet.Chain, network *ledger.Network) (err error) {
+	o := index.Options{
+		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
+		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
+	}
+	if chain.Base() > 1 {
+		o.Start = func() (*index.Start, error) { return d.indexStart(chain) }
+	}
+	d.Index, err = index.Open(d.Home.IndexDir(), o)
+	return err
+}
+
+// Close closes the stores. The ledger is last, because it holds the lock.
+func (d *Dir) Close() (err error) {
+	if d.Index != nil {
+		err = d.Index.Close()
+	}
+	err = errors.Join(err, d.Databases.Close())
+	if d.Ledger != nil {
+		err = errors.Join(err, d.Ledger.Close())
+	}
+	return err
+}
+
+// The Damaged method adds recovery advice to an error from stores that are unreadable or inconsistent.
+func (d *Dir) Damaged(cause error) error {
+	advice := disk.Advice(cause, d.Home.DataDir())
+	if advice == "" {
+		advice = "the stored data is corrupt or inconsistent; " + rejoinAdvice(d.Home)
+	}
+	return fmt.Errorf("open the chain in %s: %w: %s", d.Home.DataDir(), cause, advice)
+}
+
+// Advise adds a remedy to an error caused by a corrupt database or by the disk.
+func Advise(err error, home nodehome.Dir) error {
+	if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
+		advice := rejoinAdvice(home) + ", or `tally restore` to restore a backup"
+		switch dir := filepath.Dir(failed.Dir); {
+		case dir == home.LedgerDir(), dir == home.IndexDir():
+			advice = "move " + dir + " aside and start the node, which rebuilds it from the blocks"
+		case failed.Dir == comet.DBPath(home.DataDir(), comet.EvidenceDB):
+			advice = "move " + failed.Dir + " aside and start the node, which creates a new one"
+		}
+		err = fmt.Errorf("%w; check the disk, then %s", err, advice)
+	}
+	return disk.Advise(err, home.DataDir())
+}
+
+func rejoinAdvice(home nodehome.Dir) string {
+	return "move the contents of " + home.DataDir() + " aside, except priv_validator_*.json, and run `tally join` to fetch the ledger from peers"
+}

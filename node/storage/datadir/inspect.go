@@ -1,0 +1,94 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	cometstore "github.com/cometbft/cometbft/store"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/disk"
+)
+
+// Lock locks the data directory of a stopped node, or returns store.ErrLocked. If root has to create the
+// lock file, as after a restore, the file is given to the node's user.
+func Lock(home nodehome.Dir) (unlock func() error, err error) {
+	file := filepath.Join(home.LedgerDir(), "lock")
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+		defer disk.ChownLike(file, home.LedgerDir()) // if this fails, the node's error names the file
+	}
+	return store.Lock(home.LedgerDir())
+}
+
+// Inspect locks the data directory of a stopped node and passes the node's chain, read-only, to `use`. Inspect
+// creates no database files, so it is safe to run as root. The error is store.ErrLocked if a node is running.
+func Inspect(home nodehome.Dir, use func(comet.Chain) error) error {
+	unlock, err := Lock(home)
+	if err != nil {
+		return disk.Advise(err, home.DataDir())
+	}
+	return errors.Join(ReadChain(home, use), unlock())
+}
+
+// ReadChain is Inspect without the lock, for a private copy of a home.
+func ReadChain(home nodehome.Dir, use func(comet.Chain) error) error {
+	dbs := &comet.Databases{Dir: home.DataDir(), ReadOnly: true}
+	chain, err := openChain(dbs)
+	if err == nil {
+		err = use(chain)
+	}
+	return errors.Join(err, dbs.Close())
+}
+
+func openChain(dbs *comet.Databases) (_ comet.Chain, err error) {
+	defer recoverDamage(dbs.Dir, &err)
+	return dbs.Chain()
+}
+
+// recoverDamage must be deferred. It converts a panic in CometBFT's stores to an error.
+func recoverDamage(dir string, err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("the databases in %s are damaged: %v", dir, r)
+	}
+}
+
+// HasBlockStore reports whether a node has ever opened the chain in home.
+func HasBlockStore(home nodehome.Dir) bool {
+	_, err := os.Stat(comet.DBPath(home.DataDir(), comet.BlockDB))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// BlockRange returns the first and last stored heights, or zeros if there are no blocks. The caller
+// holds the lock.
+func BlockRange(home nodehome.Dir, c config.State) (first, last int64, err error) {
+	if !HasBlockStore(home) {
+		return 0, 0, nil
+	}
+	dbs := &comet.Databases{Dir: home.DataDir(), BufferBytes: c.BufferBytes}
+	defer func() { err = errors.Join(err, dbs.Close()) }()
+	defer recoverDamage(dbs.Dir, &err)
+	blocks, err := dbs.Open(comet.BlockDB)
+	if err != nil {
+		return 0, 0, err
+	}
+	stored := cometstore.LoadBlockStoreState(blocks)
+	return stored.Base, stored.Height, nil
+}
+
+// InUse reports whether a node or an offline tool has locked the data directory.
+func InUse(home nodehome.Dir) (bool, error) {
+	unlock, err := Lock(home)
+	switch {
+	case errors.Is(err, store.ErrLocked):
+		return true, nil
+	case err != nil:
+		return false, err
+	}
+	return false, unlock()
+}

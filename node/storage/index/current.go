@@ -1,0 +1,140 @@
+package index
+
+import (
+	"fmt"
+	"maps"
+
+	dbm "github.com/cosmos/cosmos-db"
+	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// maxCached limits the number of cached balances and accounts, each about 150 bytes. The cache is cleared when
+// it exceeds this limit.
+const maxCached = 200_000
+
+type balanceID struct{ account, asset crypto.Address }
+
+// currentState is a cache of the latest balances and accounts, backed by the database. One
+// goroutine owns it.
+type currentState struct {
+	db       dbm.DB
+	height   ledger.Height // the height to read at: newest, except during Undo
+	balances map[balanceID]ledger.Balance
+	accounts map[crypto.Address]accountRecord
+}
+
+func newCurrentState(db dbm.DB) *currentState {
+	return &currentState{db: db, height: newest, balances: map[balanceID]ledger.Balance{}, accounts: map[crypto.Address]accountRecord{}}
+}
+
+// blockState overlays one block's changes on the current state.
+type blockState struct {
+	current  *currentState
+	balances map[balanceID]ledger.Balance
+	accounts map[crypto.Address]accountRecord
+	assets   map[crypto.Address]*ledger.Asset
+}
+
+func (c *currentState) begin() *blockState {
+	return &blockState{
+		current: c, balances: map[balanceID]ledger.Balance{},
+		accounts: map[crypto.Address]accountRecord{}, assets: map[crypto.Address]*ledger.Asset{},
+	}
+}
+
+// updateCache copies the block's changes into the cache. If the batch then fails, the index stops,
+// so unwritten changes are never read.
+func (s *blockState) updateCache() {
+	c := s.current
+	if len(c.balances)+len(c.accounts) > maxCached {
+		clear(c.balances)
+		clear(c.accounts)
+	}
+	maps.Copy(c.balances, s.balances)
+	maps.Copy(c.accounts, s.accounts)
+}
+
+func (s *blockState) balance(id balanceID) (ledger.Balance, error) {
+	if b, ok := s.balances[id]; ok {
+		return b, nil
+	}
+	if b, ok := s.current.balances[id]; ok {
+		return b, nil
+	}
+	return balanceAt(s.current.db, id, s.current.height)
+}
+
+// account returns an account. ok is false if the account does not exist.
+func (s *blockState) account(a crypto.Address) (record accountRecord, ok bool, err error) {
+	if record, ok := s.accounts[a]; ok {
+		return record, true, nil
+	}
+	if record, ok := s.current.accounts[a]; ok {
+		return record, true, nil
+	}
+	found, err := accountAt(s.current.db, a, s.current.height)
+	if err != nil || found == nil {
+		return accountRecord{}, false, err
+	}
+	return *found, true, nil
+}
+
+func (s *blockState) asset(a crypto.Address) (*ledger.Asset, error) {
+	if record, ok := s.assets[a]; ok {
+		return record, nil
+	}
+	record, err := assetAt(s.current.db, a, s.current.height)
+	if record != nil {
+		s.assets[a] = record
+	}
+	return record, err
+}
+
+// `newest` is a sentinel that is greater than every real height.
+const newest = ledger.Height(1<<63 - 1)
+
+// lastAt returns the value of the last key that has the given prefix and a height of at most `height`. It returns nil
+// if there is no such key.
+func lastAt(db dbm.DB, prefix []byte, height ledger.Height) ([]byte, error) {
+	end := append(append([]byte{}, prefix...), height8(height+1)...)
+	it, err := db.ReverseIterator(prefix, end)
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	if !it.Valid() {
+		return nil, it.Error()
+	}
+	return append([]byte{}, it.Value()...), nil
+}
+
+func balanceAt(db dbm.DB, id balanceID, height ledger.Height) (ledger.Balance, error) {
+	raw, err := lastAt(db, key(spaceBalance, id.account[:], id.asset[:]), height)
+	if err != nil || raw == nil {
+		return ledger.Balance{}, err
+	}
+	return decodeBalance(raw)
+}
+
+func accountAt(db dbm.DB, account crypto.Address, height ledger.Height) (*accountRecord, error) {
+	raw, err := lastAt(db, key(spaceAccount, account[:]), height)
+	if err != nil || raw == nil {
+		return nil, err
+	}
+	var r accountRecord
+	if err := rlp.DecodeBytes(raw, &r); err != nil {
+		return nil, fmt.Errorf("account record %x: %w", raw, err)
+	}
+	return &r, nil
+}
+
+func assetAt(db dbm.DB, asset crypto.Address, height ledger.Height) (*ledger.Asset, error) {
+	raw, err := lastAt(db, key(spaceAsset, asset[:]), height)
+	if err != nil || raw == nil {
+		return nil, err
+	}
+	return decodeAsset(raw)
+}

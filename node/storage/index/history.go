@@ -1,0 +1,157 @@
+package index
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// placeBytes encodes a chain position as an 8-byte height and a 4-byte transaction index. Receipt keys and
+// transaction lookups use this form.
+func placeBytes(p ledger.Place) []byte { return append(height8(p.Height), be32(p.Index)...) }
+
+// position encodes a chain position as an 8-byte height and a 4-byte order within the block, so that history
+// keys sort in chain order.
+func position(p ledger.Place) []byte { return append(height8(p.Height), be32(p.Order())...) }
+
+const positionSize = 12
+
+// placeAt is the inverse of position. raw must have positionSize bytes.
+func placeAt(raw []byte) ledger.Place {
+	return ledger.PlaceAt(ledger.Height(binary.BigEndian.Uint64(raw)), binary.BigEndian.Uint32(raw[8:]))
+}
+
+// referencePrefix returns the key prefix of a reference's history. The prefix contains the full normalised
+// text, so references cannot collide. Similar references, such as invoice numbers, get adjacent keys.
+// References never contain a zero byte.
+func referencePrefix(reference string) []byte {
+	return key(spaceReference, []byte(wire.NormalReference(reference)), []byte{0})
+}
+
+// Query selects the history of one account, asset or reference, between From and To inclusive.
+type Query struct {
+	// Set exactly one of these. Account may also be the address of a member or a hold.
+	Account, Asset *crypto.Address
+	Reference      string
+
+	From, To   ledger.Place
+	Descending bool
+	Limit      int
+}
+
+func (q *Query) prefix() []byte {
+	switch {
+	case q.Account != nil:
+		return key(spaceHistory, q.Account[:])
+	case q.Asset != nil:
+		return key(spaceAssetHistory, q.Asset[:])
+	}
+	return referencePrefix(q.Reference)
+}
+
+// Places returns the chain positions that match q, up to the indexed height.
+func (x *Index) Places(q Query) (places []ledger.Place, err error) {
+	defer x.watch(&err)
+	if strings.IndexByte(q.Reference, 0) >= 0 { // a zero byte terminates the reference in a key
+		return nil, nil
+	}
+	top := ledger.LastPlace(x.Height()) // later blocks are not published yet
+	if top.Compare(q.To) < 0 {
+		q.To = top
+	}
+	prefix := q.prefix()
+	start, end := slices.Concat(prefix, position(q.From)), slices.Concat(prefix, position(q.To), []byte{0})
+	if bytes.Compare(start, end) >= 0 {
+		return nil, nil
+	}
+	iterate := x.db.Iterator
+	if q.Descending {
+		iterate = x.db.ReverseIterator
+	}
+	it, err := iterate(start, end)
+	if err != nil {
+		return nil, err
+	}
+	defer it.Close()
+	for ; it.Valid() && len(places) < q.Limit; it.Next() {
+		k := it.Key()
+		if len(k) != len(prefix)+positionSize {
+			return nil, errors.New("a history key is damaged")
+		}
+		places = append(places, placeAt(k[len(prefix):]))
+	}
+	return places, it.Error()
+}
+
+// ReceiptAt returns the receipt at a chain position, or nil if the index has no receipt there.
+func (x *Index) ReceiptAt(at ledger.Place) (r *wire.Receipt, err error) {
+	defer x.watch(&err)
+	if at.Height > x.Height() {
+		return nil, nil
+	}
+	if has, err := x.db.Has(key(spaceReceipt, placeBytes(at))); err != nil || !has {
+		return nil, err
+	}
+	return x.receiptAt(at)
+}
+
+// subjects collects the accounts, assets and references involved in one transaction, or in a block's events
+// that belong to no transaction.
+type subjects struct {
+	accounts, assets []crypto.Address
+	references       []string
+	key              []byte // buffer for the current key
+}
+
+func (s *subjects) add(e *ledger.Event) {
+	parties := e.Parties()
+	s.accounts = append(s.accounts, parties[:]...)
+	s.assets = append(s.assets, e.Asset)
+	if reference := e.SenderReference(); reference != "" {
+		s.references = append(s.references, wire.NormalReference(reference))
+	}
+}
+
+// The `history` method indexes a chain position under each collected account, asset and reference, and then clears
+// the collection.
+func (w *writer) history(at ledger.Place) {
+	w.subjects.histories(at, func(key []byte) { w.set(key, nil) })
+}
+
+// The `histories` method builds the history key of every collected account, asset and reference at a chain
+// position, and passes each key to the callback. It then clears the collection. A key is valid only during the
+// callback.
+func (s *subjects) histories(at ledger.Place, each func(key []byte)) {
+	position := position(at)
+	emit := func(space byte, parts ...[]byte) {
+		s.key = appendKey(s.key[:0], space, parts...)
+		each(s.key)
+	}
+	for _, a := range distinct(s.accounts, crypto.Address.Compare) {
+		if !a.IsZero() {
+			emit(spaceHistory, a[:], position)
+		}
+	}
+	for _, a := range distinct(s.assets, crypto.Address.Compare) {
+		if !a.IsZero() {
+			emit(spaceAssetHistory, a[:], position)
+		}
+	}
+	for _, reference := range distinct(s.references, cmp.Compare[string]) {
+		emit(spaceReference, []byte(reference), []byte{0}, position)
+	}
+	s.accounts, s.assets, s.references = s.accounts[:0], s.assets[:0], s.references[:0]
+}
+
+// distinct sorts a list in place and removes duplicates.
+func distinct[T comparable](list []T, compare func(T, T) int) []T {
+	slices.SortFunc(list, compare)
+	return slices.Compact(list)
+}

@@ -1,0 +1,257 @@
+// Package index is the node's receipt index: receipts, transactions by hash and by (sender, nonce),
+// the history of every account, asset and reference, and balances at past heights. It is derived
+// from the blocks and their results, and is not covered by the AppHash. Results are retained only
+// here, so rebuilding the index replays the blocks.
+//
+// One goroutine, Run, follows the chain. Each block is written in one batch that also updates the cursor (the
+// record of the last indexed height), from which the index resumes after a crash. Batches are not synced;
+// blocks lost in a power failure are indexed again. The index reads the block store rather than the event bus,
+// because the bus skips blocks that are recovered after a crash.
+//
+// The node serves queries up to the index's Height, so a block's receipts, history and state become
+// visible together.
+//
+// Reads at past heights have no proof and rely on this node's own computation. record.go lists
+// every key.
+package index
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Source is the chain as the node has stored it.
+type Source interface {
+	// Base returns the first height that Block can return; 1 on an unpruned node.
+	Base() ledger.Height
+	// Block returns the block at height with its results, or nil while it is
+	// not committed. It may be called again for any height from Base.
+	Block(height ledger.Height) (*ledger.ExecutedBlock, error)
+}
+
+// Options configure the index.
+type Options struct {
+	Network *ledger.Network
+	Genesis []ledger.Event // the events of height 0, from ledger.GenesisState
+	Logger  *slog.Logger   // nil disables logging
+	// Start returns the starting point of a new or rebuilt index on a node that lacks early blocks. If Start is
+	// nil, the index starts at the genesis.
+	Start func() (*Start, error)
+	// BufferBytes is the size of the database's write buffer; 0 selects the default.
+	BufferBytes int64
+	// The optional Failed callback is called, from any goroutine, when a read fails or the database fails in the
+	// background. It must not block or use the index.
+	Failed func(error)
+}
+
+// Index is the receipt index. Only one goroutine may call Run; the other methods are safe for
+// concurrent use.
+type Index struct {
+	db  dbm.DB
+	dir string
+	net *ledger.Network
+	log *slog.Logger
+
+	failed func(error) // or nil
+
+	genesis []ledger.Event
+
+	base    atomic.Uint64 // see Base
+	height  atomic.Uint64
+	pruneTo atomic.Uint64 // the height up to which pruning is requested
+	nudge   chan struct{} // capacity 1: there may be a new block
+
+	mu       sync.Mutex
+	waiting  map[crypto.Hash][]chan *wire.Receipt // owned by mu
+	advanced chan struct{}                        // closed at the next change; owned by mu
+
+	current *currentState // this and the following fields are owned by Run's goroutine
+	counts  keyCounts
+	unspent uint64      // transactions that spent no nonce
+	writes  sortedBatch // of the current block
+}
+
+// Open opens or creates the index in dir. It rejects an index of another network or a newer format, and
+// migrates format 2 (see rekey). If the index is damaged or in format 1, Open empties it so that Run rebuilds
+// it. Open may read the whole index.
+func Open(dir string, o Options) (*Index, error) {
+	x := &Index{
+		dir: dir, net: o.Network, log: o.Logger, failed: o.Failed, genesis: o.Genesis,
+		nudge:    make(chan struct{}, 1),
+		waiting:  map[crypto.Hash][]chan *wire.Receipt{},
+		advanced: make(chan struct{}),
+	}
+	x.log = cmp.Or(x.log, slog.New(slog.DiscardHandler))
+	err := x.open(dir, o)
+	if err != nil {
+		err = x.rebuild(dir, o, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("receipt index in %s: %w", dir, err)
+	}
+	return x, nil
+}
+
+// Close closes the database. Run must have returned.
+func (x *Index) Close() error { return x.db.Close() }
+
+// Height returns the highest fully indexed block.
+func (x *Index) Height() ledger.Height { return ledger.Height(x.height.Load()) }
+
+// Base returns the height at which the index starts, or 0 if the index covers the whole chain. The index has
+// the state at that height and all later history.
+func (x *Index) Base() ledger.Height { return ledger.Height(x.base.Load()) }
+
+// Notify signals that there may be a new block. It never blocks.
+func (x *Index) Notify() {
+	select {
+	case x.nudge <- struct{}{}:
+	default:
+	}
+}
+
+// Run indexes the blocks from src as they arrive. It returns nil when ctx ends, or an error if a block cannot
+// be read or written.
+func (x *Index) Run(ctx context.Context, src Source) error {
+	if next := x.Height() + 1; src.Base() > next {
+		return fmt.Errorf("receipt index: block %d is needed, but the oldest retained block is %d", next, src.Base())
+	}
+	for {
+		if err := x.catchUp(ctx, src); err != nil {
+			return fmt.Errorf("receipt index: %w", err)
+		}
+		more, err := x.prune()
+		if err != nil {
+			return fmt.Errorf("receipt index: %w", err)
+		}
+		if more && ctx.Err() == nil {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-x.nudge:
+		}
+	}
+}
+
+// catchUp indexes every block that src has.
+func (x *Index) catchUp(ctx context.Context, src Source) error {
+	for ctx.Err() == nil {
+		next := x.Height() + 1
+		b, err := src.Block(next)
+		if err != nil {
+			return fmt.Errorf("read block %d: %w", next, err)
+		}
+		if b == nil {
+			return nil
+		}
+		if len(b.Txs) != len(b.Results) {
+			return fmt.Errorf("block %d has %d transactions and %d results", next, len(b.Txs), len(b.Results))
+		}
+		if err := x.write(b); err != nil {
+			return fmt.Errorf("write block %d: %w", next, err)
+		}
+		if next%10_000 == 0 {
+			x.log.Info("indexing receipts", "height", next)
+		}
+	}
+	return nil
+}
+
+// WaitHeight blocks until height is indexed or ctx ends.
+func (x *Index) WaitHeight(ctx context.Context, height ledger.Height) error {
+	return x.wait(ctx, func() bool { return x.Height() >= height })
+}
+
+// wait blocks until `done` returns true or ctx ends. It calls `done` again after each added or pruned block.
+func (x *Index) wait(ctx context.Context, done func() bool) error {
+	for {
+		x.mu.Lock()
+		advanced := x.advanced
+		x.mu.Unlock()
+		if done() {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-advanced:
+		}
+	}
+}
+
+// WaitReceipt blocks until the receipt of hash exists or ctx ends. If the optional `pending` callback returns
+// true, WaitReceipt skips the database lookup and waits for a later block. The callback must therefore return
+// false for every transaction in a block that Source.Block has returned.
+func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func() bool) (*wire.Receipt, error) {
+	ready := make(chan *wire.Receipt, 1)
+	x.mu.Lock()
+	x.waiting[hash] = append(x.waiting[hash], ready)
+	x.mu.Unlock()
+	defer x.removeWaiter(hash, ready)
+	if pending == nil || !pending() {
+		if r, err := x.Receipt(hash); r != nil || err != nil {
+			return r, err
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case r := <-ready:
+		return r, nil
+	}
+}
+
+func (x *Index) removeWaiter(hash crypto.Hash, ready chan *wire.Receipt) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	left := slices.DeleteFunc(x.waiting[hash], func(c chan *wire.Receipt) bool { return c == ready })
+	if len(left) == 0 {
+		delete(x.waiting, hash)
+		return
+	}
+	x.waiting[hash] = left
+}
+
+// wake makes every goroutine that is blocked in Index.wait recheck its condition. The caller must hold mu.
+func (x *Index) wake() {
+	close(x.advanced)
+	x.advanced = make(chan struct{})
+}
+
+// publish makes block b visible to queries, and wakes the goroutines that are waiting for it.
+func (x *Index) publish(b *ledger.ExecutedBlock) error {
+	x.height.Store(uint64(b.Height))
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.wake()
+	for i, tx := range b.Txs {
+		waiters := x.waiting[tx.Hash]
+		if len(waiters) == 0 {
+			continue
+		}
+		r, err := newReceipt(recordOf(tx, &b.Results[i]), ledger.Place{Height: b.Height, Index: uint32(i)}, b.Hash, b.Time)
+		if err != nil {
+			return err
+		}
+		for _, c := range waiters {
+			select {
+			case c <- r:
+			default: // a duplicate transaction; the waiter keeps the first receipt
+			}
+		}
+	}
+	return nil
+}

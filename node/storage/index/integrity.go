@@ -1,0 +1,222 @@
+package index
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+)
+
+// databaseName is the name of the database in the index's directory.
+const databaseName = "index"
+
+// openDatabase opens the database, and reports whether keys may be missing from it.
+func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys bool, err error) {
+	if err := removeDiscarded(dir); err != nil {
+		return nil, false, fmt.Errorf("remove the previous database: %w", err)
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, false, err
+	}
+	if mayLackKeys, err = markUnchecked(dir); err != nil {
+		return nil, false, err
+	}
+	if db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes); err != nil {
+		return nil, false, fmt.Errorf("open database: %w; if its files are damaged, delete the directory to rebuild the index from the blocks", err)
+	}
+	return db, mayLackKeys || db.Dropped(), nil
+}
+
+// damageError describes corruption of the index.
+type damageError struct{ what string }
+
+func (e *damageError) Error() string { return e.what }
+
+// open opens the database and loads its cursor. On failure, it closes the database.
+func (x *Index) open(dir string, o Options) error {
+	db, mayLackKeys, err := openDatabase(dir, o.BufferBytes)
+	if err != nil {
+		return err
+	}
+	x.db, x.current = db, newCurrentState(db)
+	x.counts, x.unspent = keyCounts{}, 0
+	x.base.Store(0)
+	if err = x.begin(o, mayLackKeys); err == nil {
+		err = markChecked(dir)
+	}
+	if err != nil {
+		return errors.Join(err, db.Close())
+	}
+	if o.Failed != nil { // not earlier: damage found while opening is repaired by rebuilding
+		db.OnFailure(o.Failed)
+	}
+	return nil
+}
+
+// begin loads the cursor, or initialises a new index. If keys may be missing, it counts the keys and compares
+// the result with the cursor's counts. Counting is enough, because the database's checksums detect damage to
+// the keys that are present.
+func (x *Index) begin(o Options, mayLackKeys bool) error {
+	raw, err := x.db.Get(keyMeta)
+	if err != nil {
+		return &damageError{fmt.Sprintf("the cursor cannot be read: %v", err)}
+	}
+	m, err := x.cursor(raw)
+	if err != nil {
+		return err
+	}
+	if raw == nil || mayLackKeys {
+		found, err := x.count(m.Counts)
+		if err != nil {
+			return &damageError{fmt.Sprintf("in the index database, the keys cannot be read: %v", err)}
+		}
+		if differences := compare(&found, m.Counts); differences != "" {
+			return &damageError{differences}
+		}
+	}
+	if raw == nil && o.Start != nil {
+		start, err := o.Start()
+		if err != nil {
+			return err
+		}
+		return x.start(start)
+	}
+	if raw == nil {
+		return x.write(&ledger.ExecutedBlock{Events: o.Genesis})
+	}
+	for i, s := range spaces {
+		x.counts[s.letter] = m.Counts[i]
+	}
+	x.unspent = m.Unspent
+	x.base.Store(m.Base)
+	x.height.Store(m.Height)
+	if m.Format == formatRekeyed {
+		return x.rekey(&m, rekeyBatchSize)
+	}
+	return nil
+}
+
+// cursor decodes the cursor and checks its format and network. It returns the zero record if raw is
+// nil.
+func (x *Index) cursor(raw []byte) (m metaRecord, err error) {
+	if raw == nil {
+		return m, nil
+	}
+	m, err = decodeMeta(raw)
+	network := m.Network
+	older, isOlder := errors.AsType[*olderError](err)
+	switch {
+	case isOlder:
+		network = older.network
+	case errors.Is(err, errNewer):
+		return m, err
+	case err != nil:
+		return m, &damageError{fmt.Sprintf("the cursor is damaged: %v", err)}
+	}
+	if network != x.net.Hash {
+		return m, errors.New("it belongs to another network: use a separate directory for each network")
+	}
+	return m, err
+}
+
+// progressEvery is how often progress is logged while keys are counted.
+const progressEvery = time.Second
+
+// count counts the keys of all key spaces in parallel. `expected` is used only to log progress.
+func (x *Index) count(expected []uint64) (found keyCounts, err error) {
+	var n atomic.Uint64
+	counts, problems := make([]uint64, len(spaces)), make([]error, len(spaces))
+	var group sync.WaitGroup
+	for i, s := range spaces {
+		group.Go(func() { counts[i], problems[i] = countSpace(x.db, s.letter, &n) })
+	}
+	counted := make(chan struct{})
+	go func() {
+		group.Wait()
+		close(counted)
+	}()
+	var all uint64
+	for _, c := range expected {
+		all += c
+	}
+	progress := time.NewTicker(progressEvery)
+	defer progress.Stop()
+	for {
+		select {
+		case <-progress.C:
+			x.log.Info("checking the receipt index", "keys", n.Load(), "of", all)
+		case <-counted:
+			for i, s := range spaces {
+				found[s.letter] = counts[i]
+			}
+			return found, errors.Join(problems...)
+		}
+	}
+}
+
+// countSpace counts the keys that start with the given letter, and periodically adds its progress to n.
+func countSpace(db dbm.DB, letter byte, n *atomic.Uint64) (keys uint64, err error) {
+	it, err := db.Iterator([]byte{letter}, []byte{letter + 1})
+	if err != nil {
+		return 0, err
+	}
+	defer it.Close()
+	const step = 4096
+	for ; it.Valid(); it.Next() {
+		if keys++; keys%step == 0 {
+			n.Add(step)
+		}
+	}
+	return keys, it.Error()
+}
+
+// compare describes each key space in which the number of keys found differs from `counted`, the cursor's
+// counts. If `counted` is nil, no keys are expected.
+func compare(found *keyCounts, counted []uint64) string {
+	var differences []string
+	for i, s := range spaces {
+		want := uint64(0)
+		if counted != nil {
+			want = counted[i]
+		}
+		if got := found[s.letter]; got != want {
+			differences = append(differences, fmt.Sprintf("%s: %d of %d", s.name, got, want))
+		}
+	}
+	return strings.Join(differences, ", ")
+}
+
+// rebuild empties the index if the error `cause` reports damage or an outdated format. It returns any other error
+// unchanged.
+func (x *Index) rebuild(dir string, o Options, cause error) error {
+	damage, damaged := errors.AsType[*damageError](cause)
+	older, outdated := errors.AsType[*olderError](cause)
+	if !damaged && !outdated {
+		return cause
+	}
+	if o.Start != nil { // keep the old index if it cannot be rebuilt
+		start, err := o.Start()
+		if err != nil {
+			return fmt.Errorf("%w; the index cannot be rebuilt: %w", cause, err)
+		}
+		o.Start = func() (*Start, error) { return start, nil }
+	}
+	if damaged {
+		x.log.Warn("the receipt index is damaged; rebuilding it from the blocks", "directory", dir, "found", damage.what)
+	} else {
+		x.log.Info("the receipt index was written by an earlier version; rebuilding it from the blocks; each block can be queried once it is reindexed",
+			"directory", dir, "format", older.format, "newFormat", formatVersion)
+	}
+	if err := discardDatabase(dir); err != nil {
+		return err
+	}
+	return x.open(dir, o)
+}

@@ -1,0 +1,70 @@
+package index
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// Checkpoint copies the index to dir, which must be empty or absent. It is safe to call during Run.
+func (x *Index) Checkpoint(dir string) error {
+	db, can := x.db.(interface{ Checkpoint(dir string) error })
+	if !can {
+		return fmt.Errorf("receipt index: its database %T does not support checkpoints", x.db)
+	}
+	if err := db.Checkpoint(filepath.Join(dir, databaseName+dbm.DBFileSuffix)); err != nil {
+		return fmt.Errorf("receipt index: checkpoint: %w", err)
+	}
+	return nil
+}
+
+// Doubt marks the index in dir, so that the next call to Open checks for missing database keys. Call Doubt if the
+// database has lost table files.
+func Doubt(dir string) error {
+	_, err := markUnchecked(dir)
+	return err
+}
+
+// Undo rolls back b, which must be the block at Height, so that it can be indexed again with different results.
+// The Run method must not be active.
+//
+// To find the keys to delete, Undo indexes the block again on the previous state.
+func (x *Index) Undo(b *ledger.ExecutedBlock) error {
+	if b.Height != x.Height() || b.Height <= x.Base() {
+		return fmt.Errorf("receipt index: it is at block %d and cannot roll back block %d", x.Height(), b.Height)
+	}
+	if x.unspent > 0 { // the block may have overwritten an earlier block's key
+		return fmt.Errorf("receipt index: cannot roll back a block; delete %s to rebuild the index from the blocks", x.dir)
+	}
+	before := b.Height - 1
+	x.writes.reset()
+	x.current = newCurrentState(x.db)
+	x.current.height = before
+	w := &writer{writes: &x.writes, height: b.Height, state: x.current.begin(), db: x.db}
+	w.block(b)
+	w.flush()
+	if w.err != nil {
+		return fmt.Errorf("receipt index: roll back block %d: %w", b.Height, w.err)
+	}
+	for _, s := range spaces {
+		x.counts[s.letter] -= w.counts[s.letter]
+	}
+	batch := x.db.NewBatch()
+	defer batch.Close()
+	err := x.writes.deleteFrom(batch)
+	x.writes.reset()
+	w.put(keyMeta, &metaRecord{formatVersion, x.net.Hash, uint64(before), x.counts.list(), 0, x.base.Load()})
+	if err = errors.Join(err, w.err, x.writes.into(batch)); err == nil {
+		err = batch.WriteSync()
+	}
+	if err != nil {
+		return fmt.Errorf("receipt index: roll back block %d: %w", b.Height, err)
+	}
+	x.current = newCurrentState(x.db)
+	x.height.Store(uint64(before))
+	return nil
+}

@@ -1,0 +1,221 @@
+// Package prune removes blocks that are outside the retention period, with everything stored about
+// them: CometBFT's blocks, states and results, and the receipt index's records.
+//
+// The retained history always starts at one of the node's snapshots, so lost data can be rebuilt from
+// that snapshot and the later blocks. The validator set links that prove a snapshot (package
+// chainproof) are written with the snapshot, and are never pruned.
+//
+// Pruning runs in the background in small steps, and resumes after an interruption. The index is pruned before the
+// blocks, so if a block is missing, the index's base height shows whether that block was pruned.
+package prune
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sort"
+	"time"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	"github.com/cometbft/cometbft/evidence"
+	sm "github.com/cometbft/cometbft/state"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+)
+
+const (
+	// pollInterval is how often an idle pruner checks for work.
+	pollInterval = time.Second
+	// step is the number of heights that are removed at once.
+	step = 100
+	// restFactor is the ratio of idle time to working time.
+	restFactor = 2
+	// retryInterval is the delay after an error.
+	retryInterval = time.Minute
+	// warnInterval is how often the pruner warns about a lagging Reader.
+	warnInterval = 24 * time.Hour
+)
+
+// Index is the receipt index.
+type Index interface {
+	Base() ledger.Height
+	Prune(ctx context.Context, upTo ledger.Height) error
+}
+
+// Archive is the block archive, which keeps blocks after the node has pruned them.
+type Archive interface {
+	// Sealed returns the height up to which the node's blocks are listed in the archive.
+	Sealed() ledger.Height
+	// Confirm returns nil only if blocks `first` to `last` are currently intact in the archive.
+	Confirm(first, last ledger.Height) error
+}
+
+// Options configure a Pruner.
+type Options struct {
+	// Keep is the retention window. The zero value keeps all stored blocks, and removes only expired headers
+	// below the first block.
+	Keep   config.Keep
+	Blocks sm.BlockStore
+	States sm.Store
+	// BlockDB and StateDB are the databases of Blocks and States. CometBFT never removes the headers
+	// that it keeps for evidence, so the pruner deletes them directly.
+	BlockDB, StateDB cometdb.DB
+	Index            Index
+	// Snapshots returns the heights of the node's snapshots in ascending order.
+	Snapshots func() []ledger.Height
+	// Headers is the number of earlier headers that a snapshot's proof needs.
+	Headers int64
+	// Readers returns the services that read every block, by name.
+	Readers func() map[string]Reader
+	// Archive, if not nil, must contain a block before that block is pruned.
+	Archive Archive
+	Log     *slog.Logger
+}
+
+// Reader is a service that reads every block at its own pace.
+type Reader struct {
+	Above ledger.Height // it still needs the blocks above this height
+	// If Always is true, the pruner keeps all blocks that the reader has not read, however far behind it is. If
+	// Always is false, those blocks are kept for up to twice the retention period.
+	Always bool
+}
+
+// Pruner removes old blocks.
+type Pruner struct {
+	Options
+	warned  map[string]time.Time // when each lagging reader was last logged
+	cleared int64                // states and results below this height have been removed; 0 if unknown
+}
+
+// New returns a Pruner.
+func New(o Options) *Pruner { return &Pruner{Options: o, warned: map[string]time.Time{}} }
+
+// Run prunes until ctx ends.
+func (p *Pruner) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		began := time.Now()
+		more, err := p.Step(ctx)
+		rest := restFactor * time.Since(began)
+		if !more {
+			rest = max(rest, pollInterval)
+		}
+		if err != nil && ctx.Err() == nil {
+			rest = retryInterval
+			p.Log.Error("pruning failed and will be retried", "err", err, "again", rest)
+		}
+		awake.Sleep(ctx, rest)
+	}
+}
+
+// Step prunes a few blocks or headers, and reports whether more can be pruned.
+func (p *Pruner) Step(ctx context.Context) (more bool, err error) {
+	state, err := p.States.Load()
+	if err != nil || state.LastBlockHeight == 0 {
+		return false, err
+	}
+	// Remove expired headers first, because the expire method needs the remaining headers to be consecutive.
+	if more, err := p.expire(&state); more || err != nil || p.Keep == (config.Keep{}) {
+		return more, err
+	}
+	base, first := p.base(&state), p.Blocks.Base()
+	if end := min(base, ledger.Height(first+step)); p.Archive != nil && int64(end) > first {
+		if err := p.Archive.Confirm(ledger.Height(first), end-1); err != nil {
+			return false, fmt.Errorf("cannot verify the archived copy: %w", err)
+		}
+	}
+	if first := p.Index.Base(); base > first {
+		if err := p.Index.Prune(ctx, min(base, first+step)); err != nil {
+			return false, err
+		}
+	}
+	// A rebuilt index may start at a later height than the oldest block to keep.
+	if last := min(int64(base), int64(p.Index.Base()), first+step); last > first {
+		if _, _, err := p.Blocks.PruneBlocks(last, state); err != nil {
+			return true, err
+		}
+		from := p.cleared
+		if from == 0 { // the previous process may have been killed between pruning blocks and states
+			from = max(1, first-step)
+		}
+		if err := p.States.PruneStates(from, last, comet.FirstHeader(p.Blocks)); err != nil { // keeps the validators of every retained header
+			return true, err
+		}
+		p.cleared = last
+		return true, nil
+	}
+	return false, nil
+}
+
+// base returns the height of the newest snapshot below which no block is needed, or 0.
+func (p *Pruner) base(state *sm.State) ledger.Height {
+	limit := p.lastExpired(state, 1)
+	for name, reader := range p.Readers() {
+		at, floor := reader.Above, ledger.Height(0)
+		if at >= limit {
+			continue
+		}
+		if !reader.Always {
+			floor = p.lastExpired(state, 2) // a stalled reader must not fill the disk
+		}
+		if now := time.Now(); now.Sub(p.warned[name]) > warnInterval {
+			p.warned[name] = now
+			text := "pruning is delayed by a lagging reader"
+			if at < floor {
+				text = "pruning blocks that a reader still needs, because it lags by more than twice storage.keep"
+				if p.Archive != nil {
+					text += "; the blocks remain in the archive"
+				}
+			}
+			p.Log.Warn(text, "reader", name, "height", at)
+		}
+		limit = min(limit, max(at, floor))
+	}
+	if p.Archive != nil {
+		limit = min(limit, p.Archive.Sealed())
+	}
+	snapshots := p.Snapshots()
+	above, _ := slices.BinarySearch(snapshots, limit+1)
+	above = min(above, len(snapshots)-1) // a joining node may be fetching the second newest, and needs the later blocks
+	if above <= 0 {
+		return 0
+	}
+	return snapshots[above-1]
+}
+
+// lastExpired returns the highest block whose age exceeds `times` retention periods.
+func (p *Pruner) lastExpired(state *sm.State, times int64) ledger.Height {
+	top, first := state.LastBlockHeight, p.Blocks.Base()
+	last := top - p.Headers
+	if p.Keep.Blocks > 0 {
+		last = min(last, top-times*int64(p.Keep.Blocks))
+	}
+	if p.Keep.Period > 0 {
+		oldest := state.LastBlockTime.Add(-time.Duration(times) * p.Keep.Period)
+		young := sort.Search(int(top-first), func(i int) bool {
+			meta := p.Blocks.LoadBlockMeta(first + int64(i))
+			return meta == nil || !meta.Header.Time.Before(oldest)
+		})
+		last = min(last, first+int64(young)-1)
+	}
+	return ledger.Height(max(last, 0))
+}
+
+// expire removes pruned blocks' headers and commits once evidence can no longer refer to them.
+func (p *Pruner) expire(state *sm.State) (more bool, err error) {
+	base, oldest := p.Blocks.Base(), comet.FirstHeader(p.Blocks)
+	next := oldest
+	for ; next < min(base, oldest+step); next++ {
+		meta := p.Blocks.LoadBlockMeta(next)
+		if meta != nil && !evidence.IsEvidenceExpired(state.LastBlockHeight, state.LastBlockTime, next, meta.Header.Time, state.ConsensusParams.Evidence) {
+			break
+		}
+	}
+	if next == oldest {
+		return false, nil
+	}
+	return true, comet.RemoveHeaders(p.BlockDB, p.StateDB, oldest, next)
+}

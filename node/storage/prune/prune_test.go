@@ -1,0 +1,273 @@
+package prune
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	cometdb "github.com/cometbft/cometbft-db"
+	cmtstate "github.com/cometbft/cometbft/proto/tendermint/state"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+)
+
+// hourly is a chain with a block each hour.
+type hourly struct {
+	sm.BlockStore
+	base int64
+}
+
+func (c hourly) Base() int64 { return c.base }
+
+func (c hourly) LoadBlockMeta(height int64) *types.BlockMeta {
+	return &types.BlockMeta{Header: types.Header{Height: height, Time: time.Unix(height*3600, 0)}}
+}
+
+// What stays begins with the last snapshot of which nobody needs what was before it.
+func TestBase(t *testing.T) {
+	const top = 1000
+	for name, test := range map[string]struct {
+		keep    config.Keep
+		first   int64
+		readers map[string]Reader
+		want    ledger.Height // with an archive up to 950
+		newest  ledger.Height // snapshot; 0: the last block's
+	}{
+		"a number of blocks":                    {config.Keep{Blocks: 200}, 1, nil, 800, 0},
+		"a few more":                            {config.Keep{Blocks: 201}, 1, nil, 700, 0},
+		"a time":                                {config.Keep{Period: 300 * time.Hour}, 1, nil, 600, 0},
+		"a time, with some blocks removed":      {config.Keep{Period: 300*time.Hour + time.Second}, 450, nil, 600, 0},
+		"more than there is":                    {config.Keep{Period: 2000 * time.Hour}, 1, nil, 0, 0},
+		"less than the next snapshot needs":     {config.Keep{Blocks: 1}, 1, nil, 900, 0},
+		"a reader that is behind":               {config.Keep{Blocks: 200}, 1, map[string]Reader{"webhook": {Above: 650}, "explorer": {Above: 990, Always: true}}, 600, 0},
+		"a reader that has never come":          {config.Keep{Blocks: 200}, 1, map[string]Reader{"webhook": {}}, 600, 0},
+		"a reader that has been away for weeks": {config.Keep{Period: 100 * time.Hour}, 1, map[string]Reader{"webhook": {Above: 10}}, 700, 0},
+		"a reader that must have every block":   {config.Keep{Period: 100 * time.Hour}, 1, map[string]Reader{"explorer": {Above: 310, Always: true}}, 300, 0},
+		"less than newcomers need":              {config.Keep{Blocks: 1}, 1, nil, 800, 900},
+	} {
+		p := New(Options{
+			Keep: test.keep, Blocks: hourly{base: test.first}, Headers: 50, Log: slog.New(slog.DiscardHandler),
+			Archive: &archived{sealed: 950},
+			Readers: func() map[string]Reader { return test.readers },
+			Snapshots: func() (heights []ledger.Height) {
+				for h := ledger.Height(100); h <= cmp.Or(test.newest, top); h += 100 {
+					heights = append(heights, h)
+				}
+				return heights
+			},
+		})
+		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != test.want {
+			t.Errorf("%s: the blocks may begin at %d, and not at %d", name, got, test.want)
+		}
+		p.Archive = &archived{sealed: 250}
+		if got := p.base(&sm.State{LastBlockHeight: top, LastBlockTime: time.Unix(top*3600, 0)}); got != min(test.want, 200) {
+			t.Errorf("%s, with an archive of 250 blocks: the blocks may begin at %d", name, got)
+		}
+	}
+}
+
+// leftovers is a chain of which headers are left from 50 on, and blocks from 200 on.
+type leftovers struct {
+	hourly
+	t *testing.T
+}
+
+func (c leftovers) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height < 50 {
+		return nil
+	}
+	return c.hourly.LoadBlockMeta(height)
+}
+
+func (c leftovers) PruneBlocks(int64, sm.State) (uint64, int64, error) {
+	c.t.Error("blocks are removed, and headers stay that nobody needs")
+	return 0, 0, errors.New("unexpected")
+}
+
+type oneState struct {
+	sm.Store
+	state sm.State
+}
+
+func (s oneState) Load() (sm.State, error) { return s.state, nil }
+
+type indexAt ledger.Height
+
+func (x indexAt) Base() ledger.Height                      { return ledger.Height(x) }
+func (indexAt) Prune(context.Context, ledger.Height) error { return nil }
+
+// After a long absence headers that were kept for evidence go before more blocks do: what those
+// leave would be taken for the first that there are.
+func TestHeadersGoFirst(t *testing.T) {
+	blocks, states := cometdb.NewMemDB(), cometdb.NewMemDB()
+	info, err := (&cmtstate.ValidatorsInfo{LastHeightChanged: 1}).Marshal()
+	if err := errors.Join(err, states.Set([]byte("validatorsKey:150"), info), blocks.Set([]byte("H:50"), []byte("header"))); err != nil {
+		t.Fatal(err)
+	}
+	state := sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}
+	state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 100, MaxAgeDuration: 100 * time.Hour}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 100}, Blocks: leftovers{hourly{base: 200}, t}, States: oneState{state: state}, BlockDB: blocks, StateDB: states,
+		Index: indexAt(500), Readers: func() map[string]Reader { return nil }, Snapshots: func() []ledger.Height { return nil },
+	})
+	if more, err := p.Step(t.Context()); !more || err != nil {
+		t.Errorf("more %v, %v", more, err)
+	}
+	if left, err := blocks.Has([]byte("H:50")); left || err != nil {
+		t.Errorf("the header is left: %v, %v", left, err)
+	}
+}
+
+// killed is a chain with blocks from base on. Its states have what is below too, where the process
+// ended between the removal of the two.
+type killed struct {
+	hourly
+	base int64
+}
+
+func (c *killed) Base() int64 { return c.base }
+
+func (c *killed) PruneBlocks(to int64, _ sm.State) (uint64, int64, error) {
+	pruned := uint64(to - c.base)
+	c.base = to
+	return pruned, to, nil
+}
+
+type results struct {
+	oneState
+	left map[int64]bool
+	fail error // once
+}
+
+func (s *results) PruneStates(from, to, _ int64) error {
+	if err := s.fail; err != nil {
+		s.fail = nil
+		return err
+	}
+	for h := from; h < to; h++ {
+		delete(s.left, h)
+	}
+	return nil
+}
+
+// Results of blocks that are gone go with the next ones, after a kill as after an error.
+func TestResultsLeftBehind(t *testing.T) {
+	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
+	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
+	for h := int64(201); h <= 1000; h++ {
+		states.left[h] = true
+	}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 100}, Blocks: &killed{base: 301}, States: states, Index: indexAt(700),
+		Readers: func() map[string]Reader { return nil }, Snapshots: func() []ledger.Height { return []ledger.Height{700, 1000} },
+	})
+	for more, step := true, 0; more; step++ {
+		var err error
+		if step == 2 {
+			states.fail = errors.New("disk")
+		}
+		if more, err = p.Step(t.Context()); (err != nil) != (step == 2) {
+			t.Fatal(err)
+		}
+	}
+	for h := range states.left {
+		if h < 700 {
+			t.Errorf("the results of block %d are left", h)
+		}
+	}
+}
+
+// An index that was made anew from a later snapshot, since the first was damaged, lets no block go
+// that is to be kept.
+func TestIndexBeginsLater(t *testing.T) {
+	states := &results{oneState{state: sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}}, map[int64]bool{}, nil}
+	states.state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 1000, MaxAgeDuration: 1000 * time.Hour}
+	blocks := &killed{base: 200}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 5000}, Blocks: blocks, States: states, Index: indexAt(500),
+		Readers: func() map[string]Reader { return nil }, Snapshots: func() []ledger.Height { return []ledger.Height{500, 900, 1000} },
+	})
+	if more, err := p.Step(t.Context()); more || err != nil || blocks.base != 200 {
+		t.Errorf("the first block is %d: %v, %v", blocks.base, more, err)
+	}
+}
+
+// A node that keeps all its blocks removes none, though headers from before them are too old.
+func TestKeepAll(t *testing.T) {
+	state := sm.State{LastBlockHeight: 1000, LastBlockTime: time.Unix(1000*3600, 0)}
+	state.ConsensusParams.Evidence = types.EvidenceParams{MaxAgeNumBlocks: 960, MaxAgeDuration: 960 * time.Hour}
+	p := New(Options{Blocks: leftovers{hourly{base: 200}, t}, States: oneState{state: state}, Index: indexAt(500)})
+	if more, err := p.Step(t.Context()); more || err != nil {
+		t.Errorf("more %v, %v", more, err)
+	}
+}
+
+// While a double vote can be punished, the validators of its height stay: a pruner that begins again
+// takes none from the headers that an earlier one has left.
+func TestValidatorsForEvidence(t *testing.T) {
+	c := chaintest.New(t, rand.New(rand.NewPCG(7, 7)), 400)
+	index := indexAt(150)
+	for range 2 {
+		p := New(Options{
+			Keep: config.Keep{Blocks: 1}, Blocks: c.BlockStore, States: c.Store, Index: &index,
+			Readers: func() map[string]Reader { return nil }, Snapshots: func() []ledger.Height { return nil },
+		})
+		for more := true; more; {
+			var err error
+			if more, err = p.Step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		index += 100
+	}
+	for h := int64(1); h <= 400; h++ {
+		if _, err := c.LoadValidators(h); err != nil || c.LoadBlockMeta(h) == nil {
+			t.Fatalf("block %d: %v", h, err)
+		}
+	}
+}
+
+// archived is an archive that records which blocks it was asked to confirm.
+type archived struct {
+	sealed      ledger.Height
+	first, last ledger.Height
+	err         error
+}
+
+func (a *archived) Sealed() ledger.Height { return a.sealed }
+
+func (a *archived) Confirm(first, last ledger.Height) error {
+	a.first, a.last = first, last
+	return a.err
+}
+
+// fromBase is a chain without headers below its base, which fails the test if it is pruned.
+type fromBase struct{ leftovers }
+
+func (c fromBase) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height < c.base {
+		return nil
+	}
+	return c.hourly.LoadBlockMeta(height)
+}
+
+func TestUnconfirmedBlocksAreNotPruned(t *testing.T) {
+	archive := &archived{sealed: 950, err: errors.New("a file is missing")}
+	p := New(Options{
+		Keep: config.Keep{Blocks: 200}, Blocks: fromBase{leftovers{hourly{base: 200}, t}}, Index: indexAt(800), Archive: archive,
+		States:    oneState{state: sm.State{LastBlockHeight: 1000}},
+		Readers:   func() map[string]Reader { return nil },
+		Snapshots: func() []ledger.Height { return []ledger.Height{800, 900, 1000} },
+	})
+	if _, err := p.Step(t.Context()); !errors.Is(err, archive.err) || archive.first != 200 || archive.last != 299 {
+		t.Errorf("asked to confirm blocks %d to %d: %v", archive.first, archive.last, err)
+	}
+}

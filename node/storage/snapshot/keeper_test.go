@@ -1,0 +1,122 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+)
+
+// Of many snapshots those stay with which newcomers begin, and those from which this node could
+// make everything anew, now or once older blocks are removed.
+func TestUsefulSnapshots(t *testing.T) {
+	for name, test := range map[string]struct {
+		base   ledger.Height
+		pruned bool
+		want   []ledger.Height
+	}{
+		"the whole chain":                  {1, false, []ledger.Height{900, 1000}},
+		"a node that has joined":           {300, false, []ledger.Height{300, 900, 1000}},
+		"a chain that is to be pruned":     {1, true, []ledger.Height{300, 600, 900, 1000}},
+		"one that has been":                {400, true, []ledger.Height{400, 600, 800, 900, 1000}},
+		"one that is being pruned to 400":  {333, true, []ledger.Height{400, 600, 800, 900, 1000}},
+		"one with little above the newest": {1000, true, []ledger.Height{900, 1000}},
+	} {
+		k := &Keeper{Options: Options{Base: func() ledger.Height { return test.base }, Pruned: test.pruned}}
+		var all []*Snapshot
+		for h := ledger.Height(100); h <= 1000; h += 100 {
+			all = append(all, &Snapshot{Manifest: &Manifest{Height: h}})
+		}
+		stay, others := k.partition(all)
+		var got []ledger.Height
+		for _, s := range stay {
+			got = append(got, s.Height)
+		}
+		if !slices.Equal(got, test.want) || len(stay)+len(others) != len(all) {
+			t.Errorf("%s: %v stay, and not %v", name, got, test.want)
+		}
+	}
+}
+
+// runKeeper runs a keeper of a small state at height 7 until the test ends.
+func runKeeper(t *testing.T, o Options) *Keeper {
+	tree, err := smt.Build(7, rows(10))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := t.TempDir()
+	err = store.Restore(state, store.Options{}, 7, 1_700_000_000, tree.Root(), func(set func(key, value []byte) error) error {
+		for key, value := range rows(10) {
+			if err := set(key, value); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := store.Open(state, store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Dir, o.Network, o.Store, o.Log = t.TempDir(), &ledger.Network{}, s, slog.New(slog.DiscardHandler)
+	k, err := NewKeeper(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		k.Run(t.Context())
+	}()
+	t.Cleanup(func() {
+		<-ended
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return k
+}
+
+func TestTakeNowReportsEachFailure(t *testing.T) {
+	k := runKeeper(t, Options{CheckSpace: func() error { return errors.New("the disk is nearly full") }})
+	var previous error
+	for range 2 {
+		_, err := k.TakeNow(t.Context(), func(string) {})
+		if err == nil || err == previous || !strings.Contains(err.Error(), "nearly full") {
+			t.Error(err)
+		}
+		previous = err
+	}
+}
+
+// On a halted chain, the proof never arrives. The status must not repeat, or the client would never time out.
+func TestTakeNowOnHaltedChain(t *testing.T) {
+	k := runKeeper(t, Options{CheckSpace: func() error { return nil }, Prove: func(ctx context.Context, _ ledger.Height) (*chainproof.Proof, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}})
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var last string
+	_, err := k.TakeNow(ctx, func(status string) {
+		if status == last {
+			t.Errorf("repeated %q", status)
+		}
+		if last = status; strings.Contains(status, "(1 chunks so far) and commit the two blocks") {
+			time.AfterFunc(3*pollInterval, cancel)
+		}
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+}

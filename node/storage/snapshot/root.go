@@ -1,0 +1,127 @@
+package snapshot
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/tallystick/tallystick/crypto/smt"
+)
+
+const (
+	// maxLeavesInMemory is the largest number of leaves that are hashed in memory. That many leaves take 16 MiB.
+	maxLeavesInMemory = 1 << 18
+	leafBytes         = 64
+	// branches is the number of files among which the state tree's leaves are divided if there are more than
+	// maxLeavesInMemory leaves. The next byte of a leaf's path in the tree selects its file.
+	branches = 256
+)
+
+// rootHasher computes the root of a state in bounded memory, because a forged snapshot may contain any
+// number of keys. Leaves that do not fit are spilled to files.
+type rootHasher struct {
+	dir       string // for the spill files
+	maxLeaves int    // in memory
+	depth     int    // of this subtree, in bytes of the path
+	leaves    []smt.Leaf
+	parts     []*part // nil while all leaves are in memory
+}
+
+// part is a file of leaves.
+type part struct {
+	*bufio.Writer
+	file *os.File
+}
+
+func (r *rootHasher) add(leaf smt.Leaf) error {
+	if r.parts == nil {
+		if len(r.leaves) < r.maxLeaves {
+			r.leaves = append(r.leaves, leaf)
+			return nil
+		}
+		if err := r.spill(); err != nil {
+			return err
+		}
+	}
+	p := r.parts[leaf.Path[r.depth]]
+	if _, err := p.Write(leaf.Path[:]); err != nil {
+		return err
+	}
+	_, err := p.Write(leaf.Hash[:])
+	return err
+}
+
+// spill moves the leaves to files. All later leaves are written there too.
+func (r *rootHasher) spill() error {
+	for range branches {
+		file, err := os.CreateTemp(r.dir, "leaves-")
+		if err != nil {
+			return err
+		}
+		r.parts = append(r.parts, &part{bufio.NewWriter(file), file})
+	}
+	for _, leaf := range r.leaves {
+		if err := r.add(leaf); err != nil {
+			return err
+		}
+	}
+	r.leaves = r.leaves[:0]
+	return nil
+}
+
+// sum returns the subtree of all leaves.
+func (r *rootHasher) sum() (smt.Subtree, error) {
+	if r.parts == nil {
+		return smt.SubtreeOf(r.leaves, 8*r.depth), nil
+	}
+	level := make([]smt.Subtree, branches)
+	for i, p := range r.parts {
+		below := &rootHasher{dir: r.dir, maxLeaves: r.maxLeaves, depth: r.depth + 1, leaves: r.leaves[:0]}
+		err := below.read(p)
+		if err == nil {
+			level[i], err = below.sum()
+		}
+		if err := errors.Join(err, below.close()); err != nil {
+			return smt.Subtree{}, err
+		}
+		r.leaves = below.leaves // reuse the buffer
+	}
+	for ; len(level) > 1; level = level[:len(level)/2] {
+		for i := range len(level) / 2 {
+			level[i] = smt.Join(level[2*i], level[2*i+1])
+		}
+	}
+	return level[0], nil
+}
+
+// read adds the leaves of a file.
+func (r *rootHasher) read(p *part) error {
+	if err := p.Flush(); err != nil {
+		return err
+	}
+	if _, err := p.file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	from := bufio.NewReader(p.file)
+	var record [leafBytes]byte
+	for {
+		if _, err := io.ReadFull(from, record[:]); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if err := r.add(smt.Leaf{Path: [32]byte(record[:32]), Hash: [32]byte(record[32:])}); err != nil {
+			return err
+		}
+	}
+}
+
+// close removes the files.
+func (r *rootHasher) close() (err error) {
+	for _, p := range r.parts {
+		err = errors.Join(err, p.file.Close(), os.Remove(p.file.Name()))
+	}
+	r.parts = nil
+	return err
+}

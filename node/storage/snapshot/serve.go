@@ -1,0 +1,38 @@
+package snapshot
+
+import (
+	abci "github.com/cometbft/cometbft/abci/types"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// Offers lists the snapshots for a peer that is joining.
+func (k *Keeper) Offers() (offers []*abci.Snapshot) {
+	for _, s := range k.All() {
+		offers = append(offers, &abci.Snapshot{Height: uint64(s.Height), Format: Format, Chunks: uint32(s.Chunks()), Hash: s.Hash[:], Metadata: s.Text})
+	}
+	return offers
+}
+
+// Chunk returns a chunk for a peer that is joining, or nil if the chunk is unavailable, in which case the peer asks
+// another node.
+func (k *Keeper) Chunk(height uint64, chunk uint32) []byte {
+	for _, s := range k.All() {
+		if uint64(s.Height) == height {
+			data, err := s.Chunk(int(chunk))
+			if err != nil {
+				k.Log.Warn("cannot read a snapshot chunk", "height", height, "err", err)
+			}
+			return data
+		}
+	}
+	return nil
+}
+
+// Heights returns the heights of the snapshots in ascending order.
+func (k *Keeper) Heights() (heights []ledger.Height) {
+	for _, s := range k.All() {
+		heights = append(heights, s.Height)
+	}
+	return heights
+}

@@ -1,0 +1,88 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/archive"
+)
+
+// Archives is a Source that reads several archives. Blocks in more than one archive must match.
+type Archives []*archive.Archive
+
+// part is one file of an archive.
+type part struct {
+	of *archive.Archive
+	archive.Range
+}
+
+// The `containing` method returns every archive range that contains the block at height.
+func (s Archives) containing(height ledger.Height) (parts []part) {
+	for _, a := range s {
+		for _, r := range a.Ranges {
+			if r.First <= height && height <= r.Last {
+				parts = append(parts, part{a, r})
+			}
+		}
+	}
+	return parts
+}
+
+// Blocks implements Source.
+func (s Archives) Blocks(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
+	for next := from; next <= to; {
+		parts, last := s.containing(next), to
+		if len(parts) == 0 {
+			return fmt.Errorf("no archive has block %d: add an archive that contains it", next)
+		}
+		for _, p := range parts {
+			last = min(last, p.Last)
+		}
+		hashes := map[ledger.Height]crypto.Hash{}
+		err := parts[0].blocks(ctx, next, last, func(b *archive.Block) error {
+			hashes[ledger.Height(b.Height)] = crypto.Hash(b.Hash())
+			return use(b)
+		})
+		for _, p := range parts[1:] {
+			if err != nil {
+				break
+			}
+			err = p.blocks(ctx, next, last, func(b *archive.Block) error {
+				if hashes[ledger.Height(b.Height)] != crypto.Hash(b.Hash()) {
+					return differs(b.Height, Record, "the block differs between %s and %s", p.of.Dir, parts[0].of.Dir)
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			return err
+		}
+		next = last + 1
+	}
+	return nil
+}
+
+// The `blocks` method verifies the range's whole file, and then reads the blocks between heights `from` and `to`.
+func (p part) blocks(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
+	if err := p.of.Check(p.Range); err != nil {
+		return err
+	}
+	return p.of.Blocks(p.Range, func(b *archive.Block) error {
+		height := ledger.Height(b.Height)
+		if height == p.Last && (crypto.Hash(b.Hash()) != p.Block || b.Time.Unix() != int64(p.Time)) {
+			return differs(b.Height, Record, "the manifest of %s has a different hash or time for the block", p.of.Dir)
+		}
+		if height < from || height > to {
+			return ctx.Err()
+		}
+		return use(b)
+	})
+}
+
+// Compare implements Source. An archive contains only blocks.
+func (Archives) Compare(*Outcome) error { return nil }
+
+// Finish implements Source.
+func (Archives) Finish(context.Context) error { return nil }

@@ -1,0 +1,210 @@
+package audit
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+)
+
+// Report describes an audit's scope and result.
+type Report struct {
+	Source  string      `json:"source"`
+	Network string      `json:"network"`
+	Genesis crypto.Hash `json:"genesis"` // the SHA-256 of its document
+
+	First ledger.Height `json:"first"` // the first verified block; above Last if there is none
+	Top
+
+	Transactions uint64  `json:"transactions"`
+	Signatures   uint64  `json:"signatures"` // transaction signatures
+	Votes        uint64  `json:"votes"`      // validators' commit signatures
+	Evidence     uint64  `json:"evidence"`
+	Seconds      float64 `json:"seconds"`
+
+	Assets     []Asset     `json:"assets"`
+	Periods    []*Period   `json:"periods"`    // one per month, in ascending order
+	Difference *Difference `json:"difference"` // the first failed check; null if the chain is valid
+}
+
+// Top is the last verified block.
+type Top struct {
+	Last ledger.Height   `json:"last"`
+	Hash crypto.Hash     `json:"hash"`
+	Time ledger.UnixTime `json:"time"`
+	Root crypto.Hash     `json:"root"` // the state root after the block
+}
+
+// Asset compares an asset's supply with the sum of its balances.
+type Asset struct {
+	Address  crypto.Address `json:"address"`
+	Symbol   string         `json:"symbol"`
+	Decimals uint8          `json:"decimals"`
+	Supply   ledger.Amount  `json:"supply"`
+	Balances ledger.Amount  `json:"balances"` // their sum
+}
+
+// Period summarises one month.
+type Period struct {
+	Month        string `json:"month"` // in UTC, such as 2026-12
+	Blocks       uint64 `json:"blocks"`
+	Transactions uint64 `json:"transactions"`
+	Issues       uint64 `json:"issues"`
+	Redemptions  uint64 `json:"redemptions"`
+	Clawbacks    uint64 `json:"clawbacks"`
+	Freezes      uint64 `json:"freezes"`      // of accounts, holders and balances
+	Votes        uint64 `json:"votes"`        // of members on proposals
+	PowerChanges uint64 `json:"powerChanges"` // of validators
+
+	Amounts map[crypto.Address]*Amounts `json:"amounts"` // by asset; omits assets with no such activity
+}
+
+// Amounts holds an asset's totals for a period. Each total is capped at 2^128 - 1.
+type Amounts struct {
+	Issued     ledger.Amount `json:"issued"`
+	Redeemed   ledger.Amount `json:"redeemed"`
+	ClawedBack ledger.Amount `json:"clawedBack"`
+}
+
+// newReport starts a report. When auditing from the genesis, it counts the genesis events.
+func newReport(o *Options) *Report {
+	r := &Report{Source: o.Name, Network: o.Genesis.Doc.ChainID, Genesis: o.Genesis.Hash, First: 1, Assets: []Asset{}, Periods: []*Period{}}
+	if o.Start != nil {
+		r.Last = ledger.Height(o.Start.State.LastBlockHeight)
+		r.First = r.Last + 1
+		return r
+	}
+	r.period(ledger.UnixTime(o.Genesis.Doc.GenesisTime.Unix())).count(o.Genesis.Events)
+	return r
+}
+
+// add counts a verified block.
+func (r *Report) add(b *readBlock, done *ledger.ExecutedBlock) {
+	r.Top = Top{done.Height, done.Hash, done.Time, done.Root}
+	p := r.period(done.Time)
+	p.Blocks++
+	p.Transactions += uint64(len(done.Txs))
+	r.Transactions += uint64(len(done.Txs))
+	r.Evidence += uint64(len(b.Evidence.Evidence))
+	for _, s := range b.Commit.Signatures {
+		if s.BlockIDFlag != types.BlockIDFlagAbsent {
+			r.Votes++
+		}
+	}
+	p.count(done.Events)
+	for i := range done.Results {
+		if done.Txs[i].Recovered() {
+			r.Signatures += uint64(done.Txs[i].SignatureCount())
+		}
+		p.count(done.Results[i].Events)
+	}
+}
+
+// period returns the month that contains a time. Times must not decrease between calls.
+func (r *Report) period(at ledger.UnixTime) *Period {
+	month := time.Unix(int64(at), 0).UTC().Format("2006-01")
+	if n := len(r.Periods); n > 0 && r.Periods[n-1].Month == month {
+		return r.Periods[n-1]
+	}
+	p := &Period{Month: month, Amounts: map[crypto.Address]*Amounts{}}
+	r.Periods = append(r.Periods, p)
+	return p
+}
+
+func (p *Period) count(events []ledger.Event) {
+	for i := range events {
+		e := &events[i]
+		switch m := e.Type.Movement(); {
+		case m.Issues():
+			p.Issues++
+			add(&p.of(e.Asset).Issued, e.Amount)
+		case m.Redeems():
+			p.Redemptions++
+			add(&p.of(e.Asset).Redeemed, e.Amount)
+		}
+		switch e.Type {
+		case ledger.EventClawback:
+			p.Clawbacks++
+			add(&p.of(e.Asset).ClawedBack, e.Amount)
+		case ledger.EventAccountFrozen, ledger.EventHolderFrozen:
+			p.Freezes++
+		case ledger.EventBalanceFrozen:
+			if !e.Amount.IsZero() { // zero lifts the freeze
+				p.Freezes++
+			}
+		case ledger.EventVoteCast:
+			p.Votes++
+		case ledger.EventPowerMoved, ledger.EventValidatorPunished:
+			p.PowerChanges++
+		}
+	}
+}
+
+func (p *Period) of(asset crypto.Address) *Amounts {
+	if p.Amounts[asset] == nil {
+		p.Amounts[asset] = &Amounts{}
+	}
+	return p.Amounts[asset]
+}
+
+func add(to *ledger.Amount, more ledger.Amount) {
+	sum, ok := to.Add(more)
+	if !ok {
+		sum = ledger.MaxAmount
+	}
+	*to = sum
+}
+
+// checkSupplies checks that each asset's balances add up to its supply.
+func (r *Report) checkSupplies(state *store.View) error {
+	sums, bad := map[crypto.Address]ledger.Amount{}, error(nil)
+	prefix := bytes.TrimSuffix(ledger.KeyBalances(crypto.Address{}), make([]byte, crypto.AddressSize))
+	err := state.Scan(prefix, nil, func(key, value []byte) bool {
+		b, err := ledger.DecodeBalance(value)
+		asset := crypto.Address(key[len(key)-crypto.AddressSize:])
+		sum, ok1 := sums[asset].Add(b.Available)
+		sum, ok2 := sum.Add(b.Held)
+		if sums[asset] = sum; err == nil && !(ok1 && ok2) {
+			err = differs(int64(r.Last), Supply, "the sum of the balances of %s overflows", asset)
+		}
+		bad = err
+		return err == nil
+	})
+	if err := cmp.Or(err, bad); err != nil {
+		return err
+	}
+	r.Assets = []Asset{}
+	prefix = ledger.KeyAssets()
+	err = state.Scan(prefix, nil, func(key, value []byte) bool {
+		a, err := ledger.DecodeAsset(value)
+		if err != nil {
+			bad = err
+			return false
+		}
+		address := crypto.Address(key[len(prefix):])
+		r.Assets = append(r.Assets, Asset{address, a.Symbol, a.Decimals, a.Supply, sums[address]})
+		if sums[address] != a.Supply && bad == nil {
+			bad = differs(int64(r.Last), Supply, "the balances of %s add up to %s, but its supply is %s", a.Symbol, sums[address], a.Supply)
+		}
+		delete(sums, address)
+		return true
+	})
+	slices.SortFunc(r.Assets, func(a, b Asset) int { return cmp.Compare(a.Symbol, b.Symbol) })
+	for _, address := range slices.SortedFunc(maps.Keys(sums), crypto.Address.Compare) {
+		if bad == nil {
+			bad = differs(int64(r.Last), Supply, "there are balances of %s, which is not an asset", address)
+		}
+	}
+	if err := cmp.Or(err, bad); err != nil {
+		return fmt.Errorf("add up the balances: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,367 @@
+package doctor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const (
+	setClock      = "correct the clock, preferably with NTP"
+	notVoting     = "this validator is not voting; the chain halts if a third or more of the voting power is missing"
+	chainHalted   = "no blocks are committed, so all transactions stay pending"
+	clockBehind   = "a node whose clock is more than a minute behind rejects blocks and does not vote"
+	checkPeer     = "ask its operator whether the node is running, check its address in p2p.peers, and check the firewalls on both sides"
+	skippedChecks = "members, votes and versions were not checked"
+)
+
+// unresponsiveServers finds servers of a running node that do not respond.
+func unresponsiveServers(e *evidence) (out []Finding) {
+	for _, s := range e.serverErrors {
+		f := Finding{Severity: Failure, Problem: fmt.Sprintf("the node is running, but its %s server does not respond: %v", s.server, s.err),
+			Cost: "the server is unavailable, and the checks that need it were skipped", Remedy: "check the node's log: it may still be starting, or a command such as `tally rollback` may be running; otherwise restart the node"}
+		if refused, ok := errors.AsType[*client.Error](s.err); ok && (strings.HasPrefix(refused.Name, "key") || refused.Name == "scopeMissing") {
+			f = Finding{Severity: Unknown, Problem: "the node requires an API key: " + refused.Message, Cost: skippedChecks,
+				Remedy: "pass --api-key-file with a key that has the scopes read and admin"}
+		} else if client.IsNotPermitted(s.err) {
+			f = Finding{Severity: Unknown, Problem: "the API key is bound to accounts, so it cannot read the state of the network", Cost: skippedChecks,
+				Remedy: "pass --api-key-file with a key that was created without --account"}
+		} else if s.server == "JSON-RPC" && e.settings.RPC.TLSCert != "" {
+			f = Finding{Severity: Unknown, Problem: fmt.Sprintf("cannot query the node's JSON-RPC server over TLS: %v", s.err), Cost: skippedChecks,
+				Remedy: "pass --rpc https://… with the host name in the certificate, and --rpc-ca with the CA certificate to trust"}
+		} else if e.settings.Signer.Listen != "" {
+			f.Remedy = "start the validator's remote signer if it is offline, because a starting node waits for the signer to connect to signer.listen; otherwise check the node's log"
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// The `halted` check finds the reason why a running node is not committing blocks or not voting.
+func halted(e *evidence) []Finding {
+	const stale = "the node serves stale data, rejects transactions, and does not vote"
+	switch s := e.status; {
+	case s == nil:
+		return nil
+	case s.Halted != "":
+		return []Finding{{Severity: Failure, Problem: "the node has halted: " + s.Halted, Cost: stale,
+			Remedy: "install the required release, and start it with the same home directory"}}
+	case strings.HasPrefix(s.Reason, monitor.CommitStuck):
+		problem, remedy, _ := strings.Cut(s.Reason, "; ")
+		return []Finding{{Severity: Failure, Problem: problem, Cost: "the node commits no blocks, and a validator does not vote", Remedy: remedy}}
+	case retention.IsGap(s.Reason):
+		problem, _, _ := strings.Cut(s.Reason, "; ")
+		return []Finding{{Severity: Failure, Problem: "the node cannot catch up: " + problem, Cost: stale, Remedy: retention.Remedy}}
+	case s.CatchingUp:
+		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
+			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
+	case e.chainReason() == "":
+		return nil
+	case !e.stalled():
+		if e.pauseReason() != "" || e.rotatedKeyProblem() != "" {
+			return nil // reported by pausedVoting or rotatedKey
+		}
+		return []Finding{{Severity: Failure, Problem: s.Reason, Cost: notVoting, Remedy: "start the validator's signer, and check its log"}}
+	default:
+		return []Finding{{Severity: Failure, Problem: e.chainReason(), Cost: chainHalted,
+			Remedy: "contact the operators of the validators whose votes are missing: the chain resumes when more than two thirds of the voting power votes. " +
+				"A restored validator may have paused voting: " + e.resumeAdvice()}}
+	}
+}
+
+// resumeAdvice says how to restart a chain that has halted because voting is paused.
+func (e *evidence) resumeAdvice() string {
+	if e.archiveAhead() || e.archive.err != nil {
+		return "resolve the archive finding first"
+	}
+	return "see `tally resume-votes --help`"
+}
+
+// chainReason returns the reason in the node's status, without any trailing message about a rotated key.
+func (e *evidence) chainReason() string {
+	reason := e.status.Reason
+	if rotated := e.rotatedKeyProblem(); rotated != "" {
+		reason, _, _ = strings.Cut(reason, rotated)
+	}
+	return strings.TrimSuffix(reason, "; ")
+}
+
+// stalled reports whether the network has stopped committing blocks.
+func (e *evidence) stalled() bool {
+	return e.chainReason() != "" && e.now.Sub(time.Unix(int64(e.status.BlockTime), 0)) >= 3*e.settings.Consensus.HeartbeatInterval
+}
+
+// pauseReason returns why this validator's voting is paused, or "" if voting is not paused. A damaged pause
+// file is ignored because the node rewrites it.
+func (e *evidence) pauseReason() string {
+	var hold signer.VoteHold
+	text, err := os.ReadFile(e.home.ValidatorPauseFile())
+	if err != nil || json.Unmarshal(text, &hold) != nil || hold.Resumed >= hold.Height {
+		return ""
+	}
+	return hold.Reason
+}
+
+// pausedVoting finds a validator that has paused voting.
+func pausedVoting(e *evidence) []Finding {
+	reason := e.pauseReason()
+	if reason == "" || e.rotatedKeyProblem() != "" { // with a rotated key, the pause cannot end and does not matter
+		return nil
+	}
+	return []Finding{{Severity: Warning, Problem: "this validator has paused voting: " + reason, Cost: notVoting,
+		Remedy: "make sure that no other machine runs with this validator's key, then wait: voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice()}}
+}
+
+// unregisteredKey finds a node whose consensus key is not the one that its member registered.
+func unregisteredKey(e *evidence) (out []Finding) {
+	owner, err := nodehome.ReadOrganisation(e.home)
+	if err != nil || e.status == nil || e.rotatedKeyProblem() != "" {
+		return nil
+	}
+	remedy := "start the node on the machine that has the key registered with `tally member rotate-key`; if there is no such machine, stop this node, install that key as " +
+		e.home.ValidatorKeyFile() + ", and start the node. Never run two machines with the same key: double-signing costs the validator its voting power"
+	if e.settings.Signer.Listen != "" {
+		remedy = "stop the node and its signer, set signer.key and signer.id for the signer that holds the key registered with `tally member rotate-key`, and start both"
+	}
+	for _, m := range e.members {
+		if m.Member != owner.Admin || slices.Equal(m.ConsensusAddress, e.status.ValidatorAddress) {
+			continue
+		}
+		if v := e.validator(&m); v != nil && v.Signed == 0 { // otherwise another of the member's nodes is voting
+			out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("this node's consensus key has the address 0x%x, but the validator of %s uses 0x%x", []byte(e.status.ValidatorAddress), m.Name, []byte(m.ConsensusAddress)),
+				Cost: notVoting, Remedy: remedy})
+		}
+	}
+	return out
+}
+
+// missingValidators finds other members' validators that are not signing blocks.
+func missingValidators(e *evidence) (out []Finding) {
+	if e.validators == nil {
+		return nil
+	}
+	owner, _ := nodehome.ReadOrganisation(e.home) // unregisteredKey reports this member's validator
+	for i := range e.validators.Items {
+		v := &e.validators.Items[i]
+		if slices.Equal(v.ConsensusAddress, e.status.ValidatorAddress) || v.Member != nil && *v.Member == owner.Admin || !e.missing(v) {
+			continue
+		}
+		if m := e.memberOf(e.status.NodeID); m != nil && e.validator(m) == v && e.rotatedKeyProblem() != "" {
+			continue // reported by rotatedKey
+		}
+		name := fmt.Sprintf("0x%x", []byte(v.ConsensusAddress))
+		if v.Member != nil {
+			name = "of " + v.Name
+		}
+		f := Finding{Severity: Warning, Problem: fmt.Sprintf("the validator %s is not signing blocks: %s", name, e.lastSigned(v)), Cost: e.costOfMissing(),
+			Remedy: "ask its operator to run `tally doctor`: its signer may be offline, or its voting may be paused"}
+		if e.unreachable(v) {
+			f.Problem += ". None of its member's nodes is connected" + e.lastConnected(v)
+			f.Remedy = checkPeer
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// The `missing` method reports whether a validator has stopped signing. If the validator's node is a configured
+// peer and is disconnected, a few missed blocks are conclusive. Otherwise more missed blocks are required, because
+// the validator may be slow to vote or may have just joined. The result is false if the examined node is itself
+// behind, because that node's view is out of date.
+func (e *evidence) missing(v *wire.Validator) bool {
+	if e.status.CatchingUp || e.status.Halted != "" {
+		return false
+	}
+	lost := e.unreachable(v) && slices.ContainsFunc(e.settings.P2P.Peers, func(address string) bool {
+		id, _, _ := strings.Cut(address, "@")
+		m := e.memberOf(id)
+		return m != nil && m.Member == *v.Member
+	})
+	return lost && missedLast(v, e.validators, shortWindow) || missedLast(v, e.validators, longWindow) && e.voters[string(v.ConsensusAddress)]
+}
+
+// unreachable reports whether the member that runs a validator has no connected nodes. It returns false on a
+// network without members, because the owners of nodes are then unknown.
+func (e *evidence) unreachable(v *wire.Validator) bool {
+	return v.Member != nil && !slices.ContainsFunc(e.peers, func(p wire.Peer) bool {
+		m := e.memberOf(p.NodeID)
+		return m != nil && m.Member == *v.Member
+	})
+}
+
+// lastConnected describes when any node of a validator's member was last connected, or returns "" if unknown.
+func (e *evidence) lastConnected(v *wire.Validator) string {
+	var last time.Time
+	for id, at := range e.disconnectedAt {
+		if m := e.memberOf(id); m != nil && m.Member == *v.Member && at.After(last) {
+			last = at
+		}
+	}
+	if last.IsZero() {
+		return ""
+	}
+	return " (last connected at " + last.UTC().Format(time.RFC3339) + ")"
+}
+
+// costOfMissing describes the total missing voting power, and whether losing one more validator could
+// halt the chain.
+func (e *evidence) costOfMissing() string {
+	if e.stalled() {
+		return chainHalted
+	}
+	var missing, largest uint64
+	for i := range e.validators.Items {
+		if v := &e.validators.Items[i]; e.missing(v) {
+			missing += v.Power
+		} else {
+			largest = max(largest, v.Power)
+		}
+	}
+	text := fmt.Sprintf("%.0f%% of the voting power is missing; the chain halts at a third or more", 100*float64(missing)/float64(e.validators.TotalPower))
+	if 3*(missing+largest) >= e.validators.TotalPower {
+		text += ", so losing one more validator could halt it"
+	}
+	return text
+}
+
+// missingPeers finds disconnected peers in p2p.peers, except those that missingValidators reports.
+func missingPeers(e *evidence) (out []Finding) {
+	if e.validators == nil {
+		return nil
+	}
+	for _, address := range e.settings.P2P.Peers {
+		id, _, _ := strings.Cut(address, "@")
+		if id == e.status.NodeID || slices.ContainsFunc(e.peers, func(p wire.Peer) bool { return p.NodeID == id }) {
+			continue // founders share one list, which includes this node
+		}
+		missing := "is not connected"
+		if since, known := e.disconnectedAt[id]; known {
+			missing = "has been disconnected since " + since.UTC().Format(time.RFC3339)
+		}
+		f := Finding{Severity: Warning, Problem: "the peer " + address + " " + missing, Cost: "this node receives blocks from fewer peers",
+			Remedy: checkPeer}
+		switch m := e.memberOf(id); {
+		case len(e.members) > 0 && (m == nil || m.Status != "active"):
+			f.Problem += ", and no active member lists it"
+			f.Cost, f.Remedy = "none, because an unlisted node is not allowed to connect", "remove the peer from p2p.peers, or ask the member that runs it to list its node ID with `tally member nodes set`"
+		case m != nil:
+			if v := e.validator(m); v != nil && e.unreachable(v) && e.missing(v) {
+				continue // reported by missingValidators
+			}
+			f.Problem = fmt.Sprintf("the node of %s (%s) %s", m.Name, address, missing)
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// validator returns a member's validator, or nil.
+func (e *evidence) validator(m *wire.Member) *wire.Validator {
+	if e.validators == nil {
+		return nil
+	}
+	for i, v := range e.validators.Items {
+		if v.Member != nil && *v.Member == m.Member {
+			return &e.validators.Items[i]
+		}
+	}
+	return nil
+}
+
+// lastSigned describes the last block that a validator signed.
+func (e *evidence) lastSigned(v *wire.Validator) string {
+	if v.LastSigned == nil {
+		return fmt.Sprintf("it has signed none of the last %d blocks", e.validators.Window)
+	}
+	text := "it last signed at "
+	if v.Signed == 0 { // the search can miss a slightly later signature
+		text += "about "
+	}
+	text += fmt.Sprint("height ", *v.LastSigned)
+	if at, known := e.signed[*v.LastSigned]; known {
+		text += " (" + at.UTC().Format(time.RFC3339) + ")"
+	}
+	return text
+}
+
+// The `clocks` check finds wrong clocks on this node and its peers.
+func clocks(e *evidence) []Finding {
+	out := e.clockSetBack()
+	for _, id := range slices.Sorted(maps.Keys(e.clockOffsets)) {
+		ahead := e.clockOffsets[id].Round(time.Millisecond)
+		if e.status != nil && id == e.status.NodeID {
+			out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("this machine's clock is %s", describeSkew(ahead)),
+				Cost: skewImpact(ahead), Remedy: setClock})
+			continue
+		}
+		name := "the node " + id
+		if m := e.memberOf(id); m != nil {
+			name += " of " + m.Name
+		}
+		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("the clock of %s is %s", name, describeSkew(ahead)),
+			Cost: skewImpact(ahead), Remedy: "ask its operator to correct the clock"})
+	}
+	return out
+}
+
+// skewImpact describes the impact of a clock offset.
+func skewImpact(ahead time.Duration) string {
+	if ahead < 0 {
+		return clockBehind
+	}
+	return "if most clocks are ahead, blocks get future timestamps, and the chain must wait for real time to catch up"
+}
+
+// describeSkew describes a clock's offset from the majority.
+func describeSkew(ahead time.Duration) string {
+	if ahead < 0 {
+		return (-ahead).String() + " behind most others"
+	}
+	return ahead.String() + " ahead of most others"
+}
+
+// The `versions` check reports a running node whose release either differs from this binary's or does not support a
+// scheduled upgrade.
+func versions(e *evidence) (out []Finding) {
+	if e.status == nil {
+		return nil
+	}
+	if e.version != "" && e.status.Version != e.version {
+		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("the node runs release %s, but this binary is %s", e.status.Version, e.version),
+			Cost: "the installed release is not the one that is running", Remedy: "restart the node with the release that you want"})
+	}
+	if u := e.upgrade; u != nil && len(e.status.Protocols) > 0 && !slices.Contains(e.status.Protocols, u.Version) && e.status.Halted == "" {
+		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("protocol version %d (%s) is scheduled for block %d, but the node's release does not support it", u.Version, u.Name, u.Height),
+			Cost: "the node will halt before that block", Remedy: "before that block, install a release that supports the protocol version and restart the node"})
+	}
+	return out
+}
+
+// readiness reports the problems listed by /readyz that no other check has reported.
+func readiness(e *evidence) (out []Finding) {
+	if e.ready == nil {
+		return nil
+	}
+	for _, reason := range e.ready.Reasons {
+		if s := e.status; s != nil && (s.Halted != "" && strings.Contains(s.Halted, reason) || s.Reason != "" && strings.Contains(s.Reason, reason)) {
+			continue
+		}
+		if e.status != nil && strings.HasPrefix(reason, monitor.CommitStuck) && strings.HasPrefix(e.status.Reason, monitor.CommitStuck) {
+			continue // the same reason with a different duration
+		}
+		out = append(out, Finding{Severity: Failure, Problem: "the node is not ready: " + reason, Cost: "clients should not use this node", Remedy: "if the problem persists, check the node's log"})
+	}
+	return out
+}

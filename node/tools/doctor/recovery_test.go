@@ -1,0 +1,107 @@
+package doctor
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/crypto/mnemonic"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archiver"
+	"github.com/tallystick/tallystick/node/validator/fork"
+)
+
+// rotate announces the key of a new home for validator i's member, and returns that key's file.
+func (n *network) rotate(i int) (keyFile string) {
+	n.t.Helper()
+	next := nodehome.Dir(n.t.TempDir())
+	identity, err := nodehome.Init(next, config.Default())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	admin, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	backend := n.nodes[i].Backend()
+	op := &ledger.RotateValidatorKey{ConsensusKey: ledger.ConsensusKey(identity.ConsensusKey)}
+	tx, _ := ledger.Sign(backend.Network(), ledger.Body{Sender: admin.Address(), Op: op}, ledger.SchemeBodyHash, admin)
+	if verdict, err := backend.Submit(n.t.Context(), tx.Raw); err != nil || verdict.Code != ledger.Applied {
+		n.t.Fatalf("rotate the key: %v, %v", verdict.Code, err)
+	}
+	return next.ValidatorKeyFile()
+}
+
+func TestRotatedKey(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 1)
+	home := n.Home(0)
+	n.start(0)
+	until(t, home, "a healthy node", func(r *Report) bool { return healthy(r) && r.Height > 0 })
+	current := n.rotate(0)
+	diagnosed := func(r *Report) bool {
+		return r.finds("votes", "consensus key was rotated", "Devnet 1 now uses", "priv_validator_key.json") && r.Findings[0].Severity == Failure
+	}
+	until(t, home, "the running node is not ready because of its key", func(r *Report) bool {
+		e := &evidence{}
+		err := e.queryMetrics(t.Context(), "http://"+n.nodes[0].MetricsAddress())
+		return err == nil && diagnosed(r) && strings.Contains(strings.Join(e.ready.Reasons, ""), "consensus key was rotated")
+	})
+	n.stop(0)
+	if r := examine(t, home); !diagnosed(r) || len(r.Findings) != 1 {
+		t.Errorf("the stopped node:\n%s", r.Text())
+	}
+	if err := os.Rename(current, home.ValidatorKeyFile()); err != nil {
+		t.Fatal(err)
+	}
+	n.start(0)
+	until(t, home, "the rotation is complete", func(r *Report) bool { return healthy(r) && r.Height > 0 })
+}
+
+func TestArchiveAndConflicts(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 1)
+	home := n.Home(0)
+	dir, aside := filepath.Join(string(home), "archive"), filepath.Join(t.TempDir(), "aside")
+	move := func(from, to string) {
+		t.Helper()
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(what, check string, words ...string) {
+		t.Helper()
+		if r := examine(t, home); check == "" && !healthy(r) || check != "" && !r.finds(check, words...) {
+			t.Errorf("%s:\n%s", what, r.Text())
+		}
+	}
+	setting(t, home, func(c *config.Config) { c.Storage.Archive = "archive" })
+	expect("before the first start", "")
+	n.start(0)
+	until(t, home, "three blocks", func(r *Report) bool { return r.Height >= 3 })
+	n.stop(0)
+	if err := archiver.Create(t.Context(), home, dir, archiver.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	expect("the archive is up to date", "")
+
+	move(dir, aside)
+	expect("the archive is not mounted", "archive", dir, "cannot be read")
+	if text := examine(t, home).Text(); strings.Contains(text, cannotStart) {
+		t.Errorf("the node does start without its archive:\n%s", text)
+	}
+	move(aside, dir)
+
+	if err := fork.SaveConflict(home.ConflictsDir(), fork.Conflict{Peer: "0123456789012345678901234567890123456789", Height: 2, LocalHash: []byte{1}, PeerHash: []byte{2}}); err != nil {
+		t.Fatal(err)
+	}
+	expect("a conflict is stored", "history", "0123456789012345678901234567890123456789")
+
+	move(home.DataDir(), aside)
+	expect("the data is lost", "history", "has stored blocks before")
+	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
+}

@@ -1,0 +1,93 @@
+package doctor
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	cmtstore "github.com/cometbft/cometbft/proto/tendermint/store"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/monitor/liveness"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+// blockRangeKey is the key under which CometBFT's block store keeps its first and last height.
+const blockRangeKey = "blockStore"
+
+// storedChain is the chain state read from a stopped node's databases.
+type storedChain struct {
+	height      ledger.Height // of the last block
+	heightKnown bool
+	powers      []uint64             // of the validators; nil if unknown
+	rotated     *liveness.RotatedKey // nil unless the node's key is known to have been replaced
+}
+
+// readStoredChain reads the databases of a stopped node. It ignores read errors, because other checks (stores,
+// keys and genesis) report the cause.
+func readStoredChain(home nodehome.Dir) (s storedChain) {
+	var err error
+	s.height, err = lastBlock(home)
+	s.heightKnown = err == nil
+	_ = store.Inspect(home.LedgerDir(), func(state ledger.Reader) (err error) {
+		if s.powers, err = votingPowers(home, state); err != nil {
+			return err
+		}
+		identity, err := nodehome.ReadIdentity(home)
+		if err != nil {
+			return err
+		}
+		var key ledger.ConsensusKey
+		copy(key[:], identity.ConsensusKey)
+		s.rotated, err = liveness.FindRotatedKey(state, key.Address())
+		return err
+	})
+	return s
+}
+
+// lastBlock returns the height of the block store, which is 0 if the store is missing.
+func lastBlock(home nodehome.Dir) (ledger.Height, error) {
+	if _, err := os.Stat(filepath.Join(home.DataDir(), "blockstore.db")); errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	var blocks cmtstore.BlockStoreState
+	err := pebbledb.Inspect("blockstore", home.DataDir(), func(db *pebbledb.DB) error {
+		value, err := db.Get([]byte(blockRangeKey))
+		if err != nil {
+			return err
+		}
+		return blocks.Unmarshal(value)
+	})
+	return ledger.Height(blocks.Height), err
+}
+
+// votingPowers returns the members' powers. On a network without members, it returns the genesis
+// validators' powers.
+func votingPowers(home nodehome.Dir, state ledger.Reader) (powers []uint64, err error) {
+	members, err := ledger.ReadMembers(state)
+	if err != nil {
+		return nil, err
+	}
+	for _, address := range members {
+		m, _, err := ledger.ReadMember(state, address)
+		if err != nil {
+			return nil, err
+		}
+		powers = append(powers, m.Power)
+	}
+	if len(members) > 0 {
+		return powers, nil
+	}
+	g, err := genesis.Read(home.GenesisFile())
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range g.Doc.Validators {
+		powers = append(powers, uint64(v.Power))
+	}
+	return powers, nil
+}

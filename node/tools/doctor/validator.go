@@ -1,0 +1,47 @@
+package doctor
+
+import (
+	"github.com/tallystick/tallystick/node/monitor/liveness"
+	"github.com/tallystick/tallystick/node/setup/mediantime"
+)
+
+// rotatedKeyProblem describes this node's rotated consensus key, or returns "".
+func (e *evidence) rotatedKeyProblem() string {
+	switch {
+	case e.status != nil:
+		return liveness.RotatedKeyProblem(e.status.Reason)
+	case !e.running && e.stored.rotated != nil:
+		return e.stored.rotated.Problem()
+	}
+	return ""
+}
+
+// rotatedKey finds a consensus key that the node's member has replaced.
+func rotatedKey(e *evidence) []Finding {
+	problem := e.rotatedKeyProblem()
+	if problem == "" {
+		return nil
+	}
+	f := Finding{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: liveness.RotatedKeyRemedy(e.settings.Signer.Listen != "")}
+	if k := e.stored.rotated; !e.running && !k.OnlyNode {
+		f.Severity, f.Cost = Warning, "unless another of the member's nodes has the current key, "+notVoting
+	}
+	return []Finding{f}
+}
+
+// exposedPowers finds voting powers that are exposed to CometBFT's median-time advisory.
+func exposedPowers(e *evidence) []Finding {
+	powers := e.stored.powers
+	if e.validators != nil {
+		powers = nil
+		for _, v := range e.validators.Items {
+			powers = append(powers, v.Power)
+		}
+	}
+	warning := mediantime.Warning(powers)
+	if warning == "" {
+		return nil
+	}
+	return []Finding{{Severity: Warning, Problem: warning, Cost: "a delayed block time postpones the expiry of holds and transactions, and an invalid one halts the chain",
+		Remedy: mediantime.Advice + ". Voting powers are changed with a proposal (`tally proposal create`)"}}
+}

@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/tallystick/tallystick/node/api/webhook"
+)
+
+// stuckReasons explains each value of the reason label of webhook.StuckMetric.
+var stuckReasons = []struct{ label, problem, remedy string }{
+	{webhook.StuckFailing, "its receiver is unreachable, times out or rejects every delivery",
+		"find the error in the node's log and fix the receiver; delivery resumes automatically"},
+	{webhook.StuckTooLarge, "its receiver rejects a single notice as too large (HTTP 413)",
+		"raise the request size limit of the receiver or its proxy above the size in the node's log; delivery resumes automatically"},
+	{webhook.StuckPruned, "this node does not retain the blocks after the webhook's cursor",
+		"fetch the missed notices from another node, then stop this node, advance the cursor in data/webhooks/ and restart it"},
+}
+
+// stuckWebhooks reports the webhooks of a running node that make no progress.
+func stuckWebhooks(e *evidence) (out []Finding) {
+	for _, reason := range stuckReasons {
+		stuck := byLastLabel(e.metrics, fmt.Sprintf("%s{reason=%q,webhook", webhook.StuckMetric, reason.label))
+		for _, name := range slices.Sorted(maps.Keys(stuck)) {
+			out = append(out, Finding{
+				Severity: Warning, Problem: fmt.Sprintf("webhook %s is stuck: %s", name, reason.problem),
+				Cost: "the receiver is not notified of later transactions", Remedy: reason.remedy,
+			})
+		}
+	}
+	return out
+}

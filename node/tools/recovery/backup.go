@@ -1,0 +1,155 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/backupcheck"
+	"github.com/tallystick/tallystick/node/storage/checkpoint"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// Backup copies the data of the node in home into dir, and returns the number of bytes that it had to copy. The
+// node may be running. Backup omits the keys and the last-sign state. It refuses to replace an existing backup with
+// data that is corrupt or does not continue that backup's history.
+func Backup(ctx context.Context, home, dir string, progress backup.Progress) (b *backup.Backup, copied int64, err error) {
+	home, err1 := filepath.Abs(home)
+	dir, err2 := filepath.Abs(dir)
+	if err := errors.Join(err1, err2); err != nil {
+		return nil, 0, err
+	}
+	from := nodehome.Dir(home)
+	defer func() {
+		if r := recover(); r != nil { // pebble and CometBFT panic on corrupt data
+			err = sourceDamaged(ctx, from, fmt.Errorf("%v", r))
+		}
+		if named, is := errors.AsType[*fs.PathError](err); is && strings.HasPrefix(named.Path, dir) {
+			home = dir
+		}
+		err = disk.Advise(err, home)
+	}()
+	if err := datadir.CheckOutside(from, dir); err != nil {
+		return nil, 0, err
+	}
+	next, err := newManifest(from)
+	if err != nil {
+		return nil, 0, err
+	}
+	release, err := checkpoint.Lock(ctx, from)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { err = errors.Join(err, release()) }()
+	w, err := backup.NewWriter(dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer func() { err = errors.Join(err, w.Close()) }()
+	if b, copied, err = writeGeneration(ctx, from, w, next, progress); err != nil {
+		return nil, copied, err
+	}
+	if err := checkpoint.LastBackup(from).Record(b.Time); err != nil {
+		return nil, copied, fmt.Errorf("the backup is complete, but its time could not be recorded for monitoring: %w", err)
+	}
+	return b, copied, nil
+}
+
+// newManifest identifies the node in home.
+func newManifest(home nodehome.Dir) (*backup.Manifest, error) {
+	g, err := datadir.ReadGenesis(home)
+	if err != nil {
+		return nil, err
+	}
+	key, err := nodehome.ReadNodeKey(home)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(home.LedgerDir()); errors.Is(err, fs.ErrNotExist) {
+		return nil, errNoBlocks
+	}
+	return &backup.Manifest{Network: g.Network.ID, NetworkHash: g.Network.Hash, NodeID: string(key.ID())}, nil
+}
+
+// writeGeneration takes a checkpoint of home and stores it. The caller holds the checkpoint lock.
+func writeGeneration(ctx context.Context, home nodehome.Dir, w *backup.Writer, next *backup.Manifest, progress backup.Progress) (*backup.Backup, int64, error) {
+	if err := backupcheck.SameNode(w.Current, next); err != nil {
+		return nil, 0, err
+	}
+	source, err := checkpoint.Create(ctx, home, checkpoint.DefaultTimeouts, progress)
+	if err != nil {
+		return nil, 0, err
+	}
+	next.Time = time.Now().UTC()
+	last, base, err := prepareCheckpoint(source)
+	if err != nil {
+		return nil, 0, sourceDamaged(ctx, home, err)
+	}
+	next.Base, next.Height, next.Hash = ledger.Height(base), last.Height, last.Hash
+	if err := checkpoint.AddBaseSnapshot(home, source, base); err != nil {
+		return nil, 0, err
+	}
+	if err := checkReplaces(home, source, w.Current); err != nil {
+		return nil, 0, err
+	}
+	// The backup's files have the same hashes as the checkpoint's, so verifying the checkpoint also
+	// verifies the backup.
+	verify := func() error {
+		if _, err := verifyCopy(ctx, source, next, progress); !errors.Is(err, errTooFewBlocks) {
+			return sourceDamaged(ctx, home, err)
+		}
+		return nil
+	}
+	return w.Write(ctx, string(source), *next, verify, progress)
+}
+
+// checkReplaces checks that source, a checkpoint of home, may replace the existing backup.
+func checkReplaces(home, source nodehome.Dir, existing *backup.Manifest) error {
+	settings, err := config.Load(source.ConfigFile())
+	if err != nil {
+		return err
+	}
+	snapshots, err := snapshot.List(source.SnapshotsDir())
+	if err != nil {
+		return err
+	}
+	keep, _ := config.ParseKeep(settings.Storage.Keep) // validated by Load
+	return datadir.ReadChain(source, func(chain comet.Chain) error {
+		candidate := backupcheck.Source{Chain: chain, HasSnapshot: len(snapshots) > 0, Keep: keep, Archive: config.In(string(home), settings.Storage.Archive)}
+		return candidate.MayReplace(existing)
+	})
+}
+
+// sourceDamaged reports an error from reading a checkpoint as damage to the node's data, unless the cause is
+// cancellation, a disk or permission problem, or a node without blocks. It returns nil if err is nil.
+func sourceDamaged(ctx context.Context, home nodehome.Dir, err error) error {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errNoBlocks) || disk.Advice(err, string(home)) != "" {
+		return err
+	}
+	return fmt.Errorf("the data of the node in %s failed verification and was not backed up: %w; "+
+		"stop the node and recover it with `tally restore` or `tally join`", home, err)
+}
+
+// NotInBackup lists the node's files that a backup omits: secrets, and files at configurable paths.
+func NotInBackup(c config.Config, home string) []string {
+	files := []string{nodehome.Dir(home).KeysDir()}
+	for _, file := range []string{c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile, c.Explorer.KeysFile, c.Webhooks.File, c.Storage.Archive} {
+		if file != "" && !slices.Contains(files, config.In(home, file)) {
+			files = append(files, config.In(home, file))
+		}
+	}
+	return files
+}

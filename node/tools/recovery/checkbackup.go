@@ -1,0 +1,158 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	sm "github.com/cometbft/cometbft/state"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/backup"
+	"github.com/tallystick/tallystick/node/storage/backupcheck"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// errTooFewBlocks means that a backup passed every other check, but has too few blocks to prove its state.
+var errTooFewBlocks = errors.New("the backup has fewer than three blocks, so no signed state root exists yet: back up again later")
+
+// CheckBackup verifies the current generation of the backup in dir, and returns the last block
+// whose state is signed by the validators. It needs no keys and no network.
+func CheckBackup(ctx context.Context, dir string, progress backup.Progress) (*Block, error) {
+	return checkGeneration(ctx, dir, backup.Open, progress)
+}
+
+// CheckPreviousBackup is CheckBackup for the previous generation.
+func CheckPreviousBackup(ctx context.Context, dir string, progress backup.Progress) (*Block, error) {
+	return checkGeneration(ctx, dir, backup.OpenPrevious, progress)
+}
+
+func checkGeneration(ctx context.Context, dir string, open func(string) (*backup.Backup, error), progress backup.Progress) (signed *Block, err error) {
+	b, err := open(dir)
+	if err != nil {
+		return nil, disk.Advise(err, dir)
+	}
+	scratch, remove, err := b.Scratch()
+	if err != nil {
+		return nil, fmt.Errorf("create a scratch directory: %w; set TMPDIR to a writable directory", err)
+	}
+	defer func() { err = disk.Advise(errors.Join(err, remove()), scratch) }()
+	linkTables := func(path string) backup.Method {
+		if filepath.Ext(path) == ".sst" { // pebble never modifies a table
+			return backup.Link
+		}
+		return backup.Copy
+	}
+	if err := b.Extract(ctx, scratch, linkTables, progress); err != nil {
+		return nil, err
+	}
+	signed, err = verifyCopy(ctx, nodehome.Dir(scratch), b.Manifest, progress)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, errTooFewBlocks) && disk.Advice(err, scratch) == "" {
+		err = fmt.Errorf("the backup in %s is %w: %w", dir, backup.ErrDamaged, err)
+	}
+	return signed, err
+}
+
+// verifyCopy reads all data in a disposable copy of a home, described by the manifest m, and verifies the state
+// against the genesis document. It returns the last block whose state is signed. The copy is unusable
+// afterwards.
+func verifyCopy(ctx context.Context, home nodehome.Dir, m *backup.Manifest, progress backup.Progress) (signed *Block, err error) {
+	defer func() {
+		if r := recover(); r != nil { // pebble and CometBFT panic on corrupt data
+			signed, err = nil, fmt.Errorf("%v", r)
+		}
+	}()
+	g, err := datadir.ReadGenesis(home)
+	if err != nil {
+		return nil, err
+	}
+	if g.Network.Hash != m.NetworkHash {
+		return nil, errors.New("the manifest and the genesis document belong to different networks")
+	}
+	if err := verifyFiles(ctx, home, progress); err != nil {
+		return nil, err
+	}
+	progress("Verifying the state.")
+	height, _, err := ledgerHead(home)
+	if err != nil {
+		return nil, err
+	}
+	var state sm.State
+	err = datadir.ReadChain(home, func(chain comet.Chain) error {
+		state, err = verifyChain(ctx, home, chain, g, m, height, progress)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	signed = lastBlockOf(state)
+	if err := store.Rollback(home.LedgerDir(), store.Options{}, signed.Height, ledger.UnixTime(state.LastBlockTime.Unix())); err != nil {
+		return nil, err
+	}
+	_, root, err := ledgerHead(home)
+	if err == nil && !bytes.Equal(root, state.AppHash) {
+		err = fmt.Errorf("the state after block %d has root %x, but the validators signed %x", signed.Height, root, state.AppHash)
+	}
+	return signed, err
+}
+
+// verifyFiles reads every database and snapshot in home.
+func verifyFiles(ctx context.Context, home nodehome.Dir, progress backup.Progress) error {
+	dirs, err := databaseDirs(home)
+	if err != nil {
+		return err
+	}
+	for _, dir := range dirs {
+		if err := backupcheck.Database(ctx, string(home), dir, progress); err != nil {
+			return err
+		}
+	}
+	return backupcheck.Snapshots(home.SnapshotsDir(), func(s *snapshot.Snapshot) error {
+		_, err := VerifySnapshot(home.GenesisFile(), s, home.DataDir())
+		return err
+	}, progress)
+}
+
+// ledgerHead returns the height and root of the committed state. Opening the store recomputes the
+// root from every entry.
+func ledgerHead(home nodehome.Dir) (ledger.Height, []byte, error) {
+	s, err := store.Open(home.LedgerDir(), store.Options{})
+	if err != nil {
+		return 0, nil, err
+	}
+	height, root := s.Height(), s.Root()
+	return height, root[:], s.Close()
+}
+
+// verifyChain checks every block in home, whose ledger is at the height `executed`. It then takes the newest
+// signed state root at or below that height, and proves that root from the genesis. A root is signed once two
+// more blocks exist: the first contains the root, and the second contains the signatures.
+func verifyChain(ctx context.Context, home nodehome.Dir, chain comet.Chain, g *genesis.Document, m *backup.Manifest, executed ledger.Height, progress backup.Progress) (state sm.State, err error) {
+	if last, err := lastStored(chain); err != nil || *last != (Block{m.Height, m.Hash}) {
+		return state, fmt.Errorf("the last stored block is not block %d with hash %s", m.Height, m.Hash)
+	}
+	if state, err = chain.States.Load(); err != nil {
+		return state, err
+	}
+	if err := backupcheck.Blocks(ctx, chain, state, progress); err != nil {
+		return state, err
+	}
+	newest := min(int64(executed), chain.Height()-2)
+	switch {
+	case executed <= m.Height && chain.Height()-2 < chain.Base():
+		return state, errTooFewBlocks
+	case executed > m.Height || newest < chain.Base():
+		return state, fmt.Errorf("the ledger is at block %d, but the stored blocks are %d to %d", executed, chain.Base(), chain.Height())
+	}
+	_, state, err = snapshot.ProveHeight(g, chainproof.Links(home.LinksDir()), chain, newest)
+	return state, err
+}

@@ -1,0 +1,85 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	cosmosdb "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+// prepareCheckpoint adjusts a checkpoint so that a node can start from it, and returns the checkpoint's last
+// block and first height. CometBFT cannot start if its block store is more than one block ahead of its state,
+// so later blocks are dropped. Opening each database also converts its write-ahead log, which can be large,
+// into a compact table.
+func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
+	dirs, err := databaseDirs(home)
+	if err != nil {
+		return nil, 0, err
+	}
+	open := map[string]*comet.DB{}
+	defer func() {
+		for _, db := range open {
+			err = errors.Join(err, db.Close())
+		}
+	}()
+	for _, dir := range dirs {
+		db, err := openAtRest(filepath.Join(string(home), dir))
+		if err != nil {
+			return nil, 0, fmt.Errorf("open %s: %w", dir, err)
+		}
+		open[dir] = comet.NewDB(dir, db)
+		if at := filepath.Join(string(home), filepath.Dir(dir)); db.Dropped() && at == home.IndexDir() {
+			if err := index.Doubt(at); err != nil {
+				return nil, 0, err
+			}
+		}
+	}
+	blockDB, stateDB := open[comet.DBPath("data", comet.BlockDB)], open[comet.DBPath("data", comet.StateDB)]
+	if blockDB == nil || stateDB == nil {
+		return nil, 0, errNoBlocks
+	}
+	blocks := comet.NewChain(blockDB, stateDB)
+	state, err := blocks.States.Load()
+	if err != nil {
+		return nil, 0, err
+	}
+	for blocks.Height() > state.LastBlockHeight+1 {
+		if err := blocks.DeleteLatestBlock(); err != nil {
+			return nil, 0, err
+		}
+	}
+	last, err = lastStored(blocks)
+	return last, blocks.Base(), err
+}
+
+func openAtRest(dir string) (*pebbledb.DB, error) {
+	return pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))
+}
+
+// databaseDirs returns the directories of all databases, relative to home.
+func databaseDirs(home nodehome.Dir) (dirs []string, err error) {
+	files := os.DirFS(string(home))
+	for _, pattern := range []string{"data/*" + cosmosdb.DBFileSuffix, "data/*/*" + cosmosdb.DBFileSuffix} {
+		paths, err := fs.Glob(files, pattern)
+		if err != nil {
+			return nil, err
+		}
+		for _, path := range paths {
+			if info, err := fs.Stat(files, path); err == nil && info.IsDir() { // explorer.db is a file
+				dirs = append(dirs, filepath.FromSlash(path))
+			}
+		}
+	}
+	return dirs, nil
+}
+
+var errNoBlocks = errors.New("this node has no blocks, so there is nothing to back up: if it has lost its data, recover it with `tally restore` or `tally join`")

@@ -1,0 +1,120 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/version"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/peers"
+	"github.com/tallystick/tallystick/node/peers/statesync"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// ErrNoSnapshot means that no peer has a valid snapshot.
+var ErrNoSnapshot = statesync.ErrNoSnapshot
+
+const (
+	// peerTimeout is how long Join waits for a peer.
+	peerTimeout = 10 * time.Minute
+	// peerSilence is how long Join waits for a peer before it prints a progress message.
+	peerSilence = 10 * time.Second
+)
+
+// JoinReporter receives the progress of Join.
+type JoinReporter struct {
+	control.Reporter
+	Chunks func(downloaded, total int)
+}
+
+// Join fetches a snapshot from the peers of a node that has no blocks, verifies the snapshot against the genesis
+// document, and restores it. Join resumes after an interruption.
+func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, report JoinReporter) (*Block, error) {
+	return restoreInto(c, home, func(h *emptyHome) (*Block, error) {
+		var proven *snapshot.Proven
+		o := statesync.Options{
+			Dir: filepath.Join(h.home.JoinDir(), "fetched"), Log: log,
+			Prove: func(s *snapshot.Snapshot) (err error) {
+				if proven, err = s.Prove(h.genesis); err == nil {
+					report.Notify(fmt.Sprintf("Snapshot of height %d: its proof is valid. Downloading the state.", s.Height))
+				}
+				return err
+			},
+			Restore: func(*snapshot.Snapshot) error {
+				report.Notify("Restoring the state.")
+				return datadir.StageSnapshot(h.home, proven, c.State)
+			},
+			Progress:     func(s *snapshot.Snapshot, downloaded int) { report.Chunks(downloaded, s.Chunks()) },
+			Disconnected: report.disconnected,
+			CheckSpace:   func() error { return disk.CheckFree(h.home.DataDir()) },
+		}
+		if err := h.fetchSnapshot(ctx, o); err != nil {
+			return nil, err
+		}
+		return lastBlockOf(proven.CometState), nil
+	})
+}
+
+// The `disconnected` method reports that Join is waiting for a peer, and returns an error after peerTimeout.
+func (r JoinReporter) disconnected(silence time.Duration) error {
+	if silence >= peerTimeout {
+		return fmt.Errorf("no peer has answered for %s: check p2p.peers, make sure that a member lists this node's ID, and then run the command again to resume", peerTimeout)
+	}
+	if silence >= peerSilence {
+		r.Progress(fmt.Sprintf("Waiting for a peer to accept the connection (for up to %s).", peerTimeout))
+	}
+	return nil
+}
+
+// fetchSnapshot runs state sync over temporary connections to the node's peers.
+func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) error {
+	key, err := nodehome.ReadNodeKey(h.home)
+	if err != nil {
+		return err
+	}
+	settings, err := comet.Config(h.config, h.home, o.Log)
+	if err != nil {
+		return fmt.Errorf("configuration: %w", err)
+	}
+	info := p2p.DefaultNodeInfo{
+		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.FirstProtocol),
+		DefaultNodeID:   key.ID(), ListenAddr: settings.P2P.ListenAddress, Network: h.genesis.Doc.ChainID,
+		Version: version.TMCoreSemVer, Moniker: settings.Moniker,
+	}
+	reactor := statesync.NewReactor()
+	for _, channel := range reactor.GetChannels() {
+		info.Channels = append(info.Channels, channel.ID)
+	}
+	transport := p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings.P2P))
+	sw := p2p.NewSwitch(settings.P2P, transport)
+	sw.SetLogger(comet.Logger{Log: o.Log, Quiet: func() bool { return true }}) // peers.Dial logs the failures
+	sw.SetNodeInfo(info)
+	sw.SetNodeKey(key)
+	sw.AddReactor("STATESYNC", reactor)
+	if err := sw.Start(); err != nil {
+		return fmt.Errorf("connect to peers: %w", err)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	dialled := make(chan struct{})
+	go func() {
+		defer close(dialled)
+		peers.Dial(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log)
+	}()
+	err = reactor.Fetch(ctx, o)
+	cancel()
+	err = errors.Join(err, sw.Stop()) // unblocks a dial that is in progress
+	<-dialled
+	return errors.Join(err, transport.Close())
+}

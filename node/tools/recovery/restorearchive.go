@@ -1,0 +1,145 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/disk"
+)
+
+// RestoreArchives appends the archived blocks that the node in home lacks. The node may be empty or already
+// have blocks. Each block is verified, saved and executed as if a peer had sent it. Archives of a different
+// history are rejected. RestoreArchives resumes after an interruption, calls `progress` for each height, and
+// returns the node's last block. The node indexes the blocks at its next start.
+func RestoreArchives(ctx context.Context, c config.Config, home string, archives []*archive.Archive, o Options, progress func(now, last ledger.Height)) (*Block, error) {
+	g, err := genesis.Read(nodehome.Dir(home).GenesisFile())
+	if err != nil {
+		return nil, err
+	}
+	r := &archiveRestore{archives: archives, progress: progress}
+	for _, a := range archives { // before anything is written
+		if err := a.Of(g); err != nil {
+			return nil, err
+		}
+		r.last = max(r.last, a.Last())
+	}
+	if err := withOffline(c, home, o, func(n *offline) error { return r.run(ctx, n) }); err != nil {
+		return nil, err
+	}
+	return lastBlockOf(r.state), nil
+}
+
+type archiveRestore struct {
+	archives []*archive.Archive
+	last     ledger.Height // the highest archived block
+	progress func(now, last ledger.Height)
+
+	dataDir  string
+	chain    comet.Chain
+	executor *sm.BlockExecutor
+	state    sm.State
+}
+
+// run executes the archived blocks that follow the node's last block.
+func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
+	defer func() { // CometBFT panics if it cannot write
+		if p := recover(); p != nil {
+			err = n.Damaged(fmt.Errorf("%v", p))
+		}
+	}()
+	r.dataDir, r.chain, r.executor = n.Home.DataDir(), n.engine.Chain, n.engine.Executor()
+	if r.state, err = r.chain.States.Load(); err != nil {
+		return err
+	}
+	if err := r.checkHistory(); err != nil {
+		return err
+	}
+	for next := r.next(); next <= r.last; next = r.next() {
+		a, blocks, err := r.find(next)
+		if err != nil {
+			return err
+		}
+		if err := a.Blocks(blocks, func(b *archive.Block) error { return r.apply(ctx, b) }); err != nil {
+			return fmt.Errorf("archive %s: %w", a.Dir, err)
+		}
+	}
+	return r.checkHistory() // several archives may contradict each other
+}
+
+// checkHistory checks that each archive has the same history as the node. It compares one block: the highest
+// block that ends an archived range and that the node also has. The apply method checks later blocks.
+func (r *archiveRestore) checkHistory() error {
+	for _, a := range r.archives {
+		for _, blocks := range slices.Backward(a.Ranges) {
+			meta := r.chain.LoadBlockMeta(int64(blocks.Last))
+			if meta == nil {
+				continue
+			}
+			if !bytes.Equal(meta.BlockID.Hash, blocks.Block[:]) {
+				return fmt.Errorf("archive %s: %w", a.Dir, differentHistory(meta.Header.Height))
+			}
+			break
+		}
+	}
+	return nil
+}
+
+func differentHistory(height int64) error {
+	return fmt.Errorf("its block %d differs from the node's, so they belong to different histories: compare both blocks with another member's copy "+
+		"(`tally block show %[1]d`); if the archive is right, restore it into a node without blocks", height)
+}
+
+func (r *archiveRestore) next() ledger.Height { return ledger.Height(r.state.LastBlockHeight) + 1 }
+
+// find returns an intact range that contains a block.
+func (r *archiveRestore) find(height ledger.Height) (*archive.Archive, archive.Range, error) {
+	a, blocks, err := archive.Find(r.archives, height)
+	if a == nil && err == nil {
+		err = fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
+			"or start from a snapshot (`tally join`, `tally snapshot import`)", height-1, height)
+	}
+	return a, blocks, err
+}
+
+// apply verifies and executes a block, as CometBFT does during block sync.
+func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
+	if ctx.Err() != nil || b.Height <= r.state.LastBlockHeight {
+		return ctx.Err()
+	}
+	if !b.LastBlockID.Equals(r.state.LastBlockID) {
+		return differentHistory(r.state.LastBlockHeight)
+	}
+	if err := disk.CheckFree(r.dataDir); err != nil {
+		return err
+	}
+	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
+	if err != nil {
+		return fmt.Errorf("block %d: %w", b.Height, err)
+	}
+	id := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
+	if err = r.state.Validators.VerifyCommit(r.state.ChainID, id, b.Height, b.Commit); err == nil {
+		err = r.executor.ValidateBlock(r.state, b.Block)
+	}
+	if err != nil {
+		return fmt.Errorf("block %d does not continue the node's chain: %w", b.Height, err)
+	}
+	r.chain.SaveBlock(b.Block, parts, b.Commit)
+	state, err := r.executor.ApplyVerifiedBlock(r.state, id, b.Block)
+	if err != nil {
+		return fmt.Errorf("execute block %d: %w", b.Height, err)
+	}
+	r.state = state
+	r.progress(ledger.Height(b.Height), r.last)
+	return nil
+}

@@ -1,0 +1,357 @@
+package fork
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/p2p"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cosmos/gogoproto/proto"
+)
+
+// link is a guard's connection to a simulated peer, which responds only when told to.
+type link struct {
+	p2p.Peer
+	t      *testing.T
+	guard  *Guard
+	gate   p2p.Reactor
+	remote *chain
+	legacy bool
+	values sync.Map
+
+	mu                             sync.Mutex
+	stopped                        bool
+	requests, delivered, previewed []proto.Message
+}
+
+func (l *link) ID() p2p.ID            { return peerID }
+func (l *link) Set(key string, v any) { l.values.Store(key, v) }
+func (l *link) Get(key string) any    { v, _ := l.values.Load(key); return v }
+
+func (l *link) NodeInfo() p2p.NodeInfo {
+	if l.legacy {
+		return p2p.DefaultNodeInfo{}
+	}
+	return p2p.DefaultNodeInfo{Channels: []byte{Channel}}
+}
+
+func (l *link) IsRunning() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !l.stopped
+}
+
+func (l *link) TrySend(e p2p.Envelope) bool {
+	l.add(&l.requests, e.Message)
+	return true
+}
+
+func (l *link) add(list *[]proto.Message, m proto.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	*list = append(*list, m)
+}
+
+func (l *link) take(list *[]proto.Message) (taken []proto.Message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	taken, *list = *list, nil
+	return taken
+}
+
+// grow replaces the local chain. Timers call IsRunning before they read it, so l.mu orders the two.
+func (l *link) grow(local, to *chain) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	*local = *to
+}
+
+type linkSwitch struct{ p2p.Switcher }
+
+func (linkSwitch) StopPeerGracefully(p p2p.Peer) {
+	l := p.(*link)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stopped = true
+}
+
+// recorder is a gated reactor. Like block sync, it rejects blocks that it did not request.
+type recorder struct{ p2p.Reactor }
+
+func (recorder) Receive(e p2p.Envelope) { l := e.Src.(*link); l.add(&l.delivered, e.Message) }
+
+func (recorder) FilterMsgBytes(byte, p2p.Peer, []byte) error { return errors.New("unsolicited") }
+
+func connect(t *testing.T, g *Guard, remote *chain, legacy bool) *link {
+	l := &link{t: t, guard: g, remote: remote, legacy: legacy}
+	l.gate = Gate(recorder{}, func(e p2p.Envelope) { l.add(&l.previewed, e.Message) })
+	g.SetSwitch(linkSwitch{})
+	g.AddPeer(g.InitPeer(l))
+	t.Cleanup(func() { linkSwitch{}.StopPeerGracefully(l) })
+	return l
+}
+
+func (l *link) send(messages ...proto.Message) []proto.Message {
+	for _, m := range messages {
+		l.gate.Receive(p2p.Envelope{Src: l, Message: m})
+	}
+	return messages
+}
+
+func (l *link) status() proto.Message { return &bcproto.StatusResponse{Height: l.remote.Height()} }
+
+// respond answers the outstanding requests.
+func (l *link) respond() {
+	for _, request := range l.take(&l.requests) {
+		if r, is := request.(*bcproto.BlockRequest); is {
+			l.respondWithBlock(r.Height)
+			continue
+		}
+		back := &link{}
+		newGuard(l.t, l.remote).Receive(p2p.Envelope{Src: back, Message: recoded(l.t, request)})
+		l.guard.Receive(p2p.Envelope{Src: l, Message: recoded(l.t, back.requests[0])})
+	}
+}
+
+func (l *link) respondWithBlock(height int64) {
+	if height < l.remote.base {
+		l.send(&bcproto.NoBlockResponse{Height: height})
+		return
+	}
+	block, err := l.remote.blocks[height-1].ToProto()
+	must(l.t, err)
+	response := &bcproto.BlockResponse{Block: block}
+	encoded, err := proto.Marshal(response.Wrap())
+	must(l.t, err)
+	filter := l.gate.(p2p.MsgBytesFilter)
+	must(l.t, filter.FilterMsgBytes(blocksync.BlocksyncChannel, l, encoded))
+	l.send(response)
+	if l.guard.Refuses(string(peerID)) {
+		return
+	}
+	if filter.FilterMsgBytes(blocksync.BlocksyncChannel, l, encoded) == nil {
+		l.t.Error("a second block bypasses the block sync reactor's filter")
+	}
+}
+
+func recoded(t *testing.T, m proto.Message) proto.Message {
+	encoded, err := proto.Marshal(m)
+	must(t, err)
+	decoded := proto.Clone(&message{})
+	must(t, proto.Unmarshal(encoded, decoded))
+	return decoded
+}
+
+func (l *link) expect(want ...proto.Message) {
+	l.t.Helper()
+	if got := l.take(&l.delivered); !slices.Equal(got, want) {
+		l.t.Errorf("delivered %d messages, want %d in the order sent", len(got), len(want))
+	}
+}
+
+// advance moves the bubble's fake clock.
+func advance(d time.Duration) {
+	<-time.After(d)
+	synctest.Wait()
+}
+
+// forBothReleases runs a test against a peer with the channel and one without it.
+func forBothReleases(t *testing.T, name string, test func(t *testing.T, legacy bool)) {
+	for _, legacy := range []bool{false, true} {
+		t.Run(fmt.Sprintf("%s/legacy=%t", name, legacy), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t, legacy) })
+		})
+	}
+}
+
+func TestOnlyADifferentHashDisconnects(t *testing.T) {
+	common := new(chain).extended(t, "common", 3)
+	ours, other := common.extended(t, "ours", 6), common.extended(t, "other", 9)
+	pruned, forged := other.extended(t, "", 9), common.extended(t, "forged", 6)
+	pruned.base = 8
+	adjacent := other.extended(t, "", 9)
+	adjacent.base = 7 // the peer will send votes for this block, and has pruned its parent
+	forged.commits[5].Signatures[0].Signature[0]++
+	forged = forged.extended(t, "forged", 9)
+	for name, c := range map[string]struct {
+		remote           *chain
+		diverged, stored int
+	}{
+		"same history, ahead":  {ours.extended(t, "ours", 9), 0, 0},
+		"same history, behind": {common, 0, 0},
+		"no blocks":            {new(chain), 0, 0},
+		"no common height":     {pruned, 0, 0},
+		"diverged, ahead":      {other, 1, 1},
+		"diverged, behind":     {other.extended(t, "", 5), 1, 1},
+		"diverged, adjacent":   {adjacent, 1, 1},
+		"forged signatures":    {forged, 1, 0},
+	} {
+		forBothReleases(t, name, func(t *testing.T, legacy bool) {
+			l := connect(t, newGuard(t, ours), c.remote, legacy)
+			sent := l.send(other.vote(7, 0), other.vote(7, 1))
+			l.expect()
+			sent = append(sent, l.send(l.status())...)
+			l.respond()
+			sent = append(sent, l.send(other.vote(7, 2))...)
+			advance(disconnectAfter)
+			if c.diverged == 1 {
+				sent = nil
+			}
+			l.expect(sent...)
+			if l.IsRunning() != (c.diverged == 0) || len(l.take(&l.previewed)) > 0 {
+				t.Errorf("connected: %t, or messages were previewed", l.IsRunning())
+			}
+			want := fmt.Sprintf("tallystick_conflicting_history=%d tallystick_diverged_peers=%d ", c.stored, c.diverged)
+			if got := metrics(t, l.guard); got != want {
+				t.Errorf("metrics %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestPeerThatConnectedBeforeTheFork(t *testing.T) {
+	common := new(chain).extended(t, "common", 3)
+	other := common.extended(t, "other", 9)
+	pruned := other.extended(t, "", 9)
+	pruned.base = 5
+	for name, atFirst := range map[string]*chain{"ahead": other, "pruned": pruned, "syncs later": new(chain)} {
+		forBothReleases(t, name, func(t *testing.T, legacy bool) {
+			ours := common.extended(t, "", 3)
+			l := connect(t, newGuard(t, ours), atFirst, legacy)
+			sent := l.send(l.status())
+			l.respond()
+			l.remote = other
+			l.grow(ours, common.extended(t, "ours", 5))
+			l.expect(append(sent, l.send(&cmtcons.NewRoundStep{Height: 10})...)...)
+			l.send(other.vote(6, 0))
+			l.respond()
+			l.expect()
+			conflicts, err := ReadConflicts(l.guard.options.ConflictsDir)
+			must(t, err)
+			if len(conflicts) != 1 || conflicts[0].Peer != peerID || !bytes.Equal(conflicts[0].PeerHash, other.blocks[4].Hash()) || !l.guard.verify(conflicts[0].PeerCommit) {
+				t.Errorf("stored %v", conflicts)
+			}
+		})
+	}
+}
+
+func TestCatchingUpAndKeepingUpNeedNoRequests(t *testing.T) {
+	all := new(chain).extended(t, "common", 9)
+	forBothReleases(t, "", func(t *testing.T, legacy bool) {
+		ours := all.extended(t, "", 2)
+		l := connect(t, newGuard(t, ours), all.extended(t, "", 6), legacy)
+		sent := l.send(l.status())
+		l.respond()
+		l.expect(sent...)
+		for h := int64(3); h <= 9; h++ {
+			l.expect(l.send(&cmtcons.NewRoundStep{Height: max(h, 7)}, &cmtcons.BlockPart{Height: h}, all.vote(h, 0))...)
+			l.grow(ours, all.extended(t, "", h))
+		}
+		if requests := l.take(&l.requests); len(requests) > 0 {
+			t.Errorf("sent %v", requests)
+		}
+	})
+}
+
+func TestSilentPeerIsPreviewedAndThenAdmitted(t *testing.T) {
+	ours := new(chain).extended(t, "ours", 3)
+	forBothReleases(t, "timeout", func(t *testing.T, legacy bool) {
+		l := connect(t, newGuard(t, ours), ours, legacy)
+		sent := l.send(ours.vote(3, 0))
+		advance(previewAfter)
+		sent = append(sent, l.send(ours.vote(3, 1))...)
+		if got := l.take(&l.previewed); !slices.Equal(got, sent) {
+			t.Errorf("previewed %d of %d messages", len(got), len(sent))
+		}
+		l.expect()
+		advance(responseTimeout)
+		l.expect(append(sent, l.send(ours.vote(3, 2))...)...)
+	})
+	forBothReleases(t, "full queue", func(t *testing.T, legacy bool) {
+		l := connect(t, newGuard(t, ours), ours, legacy)
+		part := &cmtcons.BlockPart{Height: 4, Part: cmtproto.Part{Bytes: make([]byte, 1<<20)}}
+		l.expect(l.send(slices.Repeat([]proto.Message{part}, maxQueuedBytes>>20)...)...)
+	})
+}
+
+func TestPollingFindsALaterForkAndARepairedPeerReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		common := new(chain).extended(t, "common", 3)
+		ours := common.extended(t, "", 3)
+		g := newGuard(t, ours)
+		l := connect(t, g, common, false)
+		l.respond()
+		l.remote = common.extended(t, "other", 4)
+		l.grow(ours, common.extended(t, "ours", 4))
+		advance(pollEvery)
+		l.respond()
+		if !g.Refuses(string(peerID)) {
+			t.Error("the diverged peer may reconnect at once")
+		}
+		advance(refuseFor)
+		if l.IsRunning() || g.Refuses(string(peerID)) {
+			t.Error("the peer is still connected, or can never reconnect")
+		}
+		connect(t, g, ours, false).respond()
+		if got := metrics(t, g); got != "tallystick_conflicting_history=1 tallystick_diverged_peers=0 " {
+			t.Error(got)
+		}
+	})
+}
+
+// blocked is a reactor whose queue is full, like consensus after it has halted for an upgrade.
+type blocked struct {
+	p2p.Reactor
+	entered, release chan struct{}
+}
+
+func (b blocked) Receive(p2p.Envelope) {
+	close(b.entered)
+	<-b.release
+}
+
+// The switch starts receiving before it calls AddPeer, which runs on its only accept routine.
+func TestAddPeerDoesNotWaitForABlockedReactor(t *testing.T) {
+	g, l := newGuard(t, new(chain)), &link{stopped: true}
+	reactor := blocked{entered: make(chan struct{}), release: make(chan struct{})}
+	defer close(reactor.release)
+	l.gate = Gate(reactor, nil)
+	g.InitPeer(l)
+	go l.send(&cmtcons.NewRoundStep{Height: 1})
+	<-reactor.entered
+	added := make(chan struct{})
+	go func() {
+		g.AddPeer(l)
+		close(added)
+	}()
+	select {
+	case <-added:
+	case <-time.After(10 * time.Second):
+		t.Fatal("AddPeer is blocked")
+	}
+}
+
+func TestMessageEncoding(t *testing.T) {
+	encoded, err := (&message{kind: kindRequest, height: 200}).Marshal()
+	if got := fmt.Sprintf("%x", encoded); err != nil || got != "0100000000000000c8" {
+		t.Errorf("encoded %s, %v", got, err)
+	}
+	const seven = "\x00\x00\x00\x00\x00\x00\x00"
+	for in, valid := range map[string]bool{
+		"": false, "\x01": false, "\x01" + seven + "\x00": false, "\x01" + seven + "\x01x": false, "\x02\x80" + seven: false,
+		"\x02" + seven + "\x01\xff": false, "\x02" + seven + "\x01\x08\x01": false, "\x02" + seven + "\x00": true, "\x03future": true,
+	} {
+		if err := new(message).Unmarshal([]byte(in)); (err == nil) != valid {
+			t.Errorf("%x: %v", in, err)
+		}
+	}
+}

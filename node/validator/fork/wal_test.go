@@ -1,0 +1,112 @@
+package fork
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
+)
+
+// record encodes a consensus message as the WAL stores it. from is "" for the node's own.
+func record(t *testing.T, from p2p.ID, m proto.Message) []byte {
+	info := &cmtcons.MsgInfo{Msg: *m.(p2p.Wrapper).Wrap().(*cmtcons.Message), PeerID: string(from)}
+	data, err := (&cmtcons.TimedWALMessage{Msg: &cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}}}).Marshal()
+	must(t, err)
+	prefix := binary.BigEndian.AppendUint32(nil, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))
+	return append(binary.BigEndian.AppendUint32(prefix, uint32(len(data))), data...)
+}
+
+func firstPart(t *testing.T, block *types.Block) proto.Message {
+	parts, err := block.MakePartSet(types.BlockPartSizeBytes)
+	must(t, err)
+	part, err := parts.GetPart(0).ToProto()
+	must(t, err)
+	return &cmtcons.BlockPart{Height: block.Height, Part: *part}
+}
+
+func TestCleanWALRemovesOnlyAQuorumForAForeignBlock(t *testing.T) {
+	common := new(chain).extended(t, "common", 2)
+	ours, other := common.extended(t, "ours", 3), common.extended(t, "other", 4)
+	next := ours.extended(t, "ours", 4)
+	forged := other.vote(4, 2).(*cmtcons.Vote)
+	forged.Vote.Signature = make([]byte, 64)
+	for name, c := range map[string]struct {
+		history *chain
+		third   proto.Message
+		removed bool
+	}{
+		"foreign block":    {other, other.vote(4, 2), true},
+		"next block":       {next, next.vote(4, 2), false},
+		"repeated vote":    {other, other.vote(4, 1), false},
+		"forged signature": {other, forged, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// The votes span a rotation, and the head ends with a torn record.
+			own, unrelated := record(t, "", c.history.vote(4, 3)), record(t, peerID, ours.vote(3, 0))
+			part, torn := record(t, peerID, firstPart(t, c.history.blocks[3])), own[:20]
+			head := filepath.Join(t.TempDir(), "wal")
+			files := map[string][]byte{
+				head + ".000": slices.Concat(record(t, peerID, c.history.vote(4, 0)), own, record(t, peerID, c.history.vote(4, 1))),
+				head:          slices.Concat(unrelated, record(t, peerID, c.third), part, torn),
+			}
+			for path, data := range files {
+				must(t, os.WriteFile(path, data, 0o600))
+			}
+			g := newGuard(t, ours)
+			must(t, g.CleanWAL(head))
+			must(t, g.CleanWAL(head))
+			if c.removed {
+				files = map[string][]byte{head + ".000": own, head: slices.Concat(unrelated, part, torn)}
+			}
+			for path, want := range files {
+				if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("%s has %d bytes, want %d: %v", path, len(got), len(want), err)
+				}
+			}
+			conflicts, err := ReadConflicts(g.options.ConflictsDir)
+			must(t, err)
+			if (len(conflicts) == 1) != c.removed {
+				t.Fatalf("stored %v", conflicts)
+			}
+			if c.removed && (len(conflicts[0].PeerVotes) != 3 || !bytes.Equal(conflicts[0].PeerChild.Hash(), other.blocks[3].Hash())) {
+				t.Errorf("incomplete evidence: %#v", conflicts[0])
+			}
+		})
+	}
+}
+
+// The WAL's framing and the names of its rotated files are private to CometBFT.
+func TestReadsCometBFTsWAL(t *testing.T) {
+	head := filepath.Join(t.TempDir(), "wal")
+	wal, err := consensus.NewWAL(head)
+	must(t, err)
+	must(t, wal.Start())
+	must(t, wal.WriteSync(consensus.EndHeightMessage{Height: 1}))
+	wal.Group().RotateFile()
+	must(t, wal.WriteSync(consensus.EndHeightMessage{Height: 2}))
+	must(t, wal.Stop())
+	wal.Wait()
+
+	files, err := readWAL(head, 1)
+	must(t, err)
+	var heights []int64
+	for _, file := range files {
+		for _, r := range file.records {
+			if end := r.Message.GetEndHeight(); end != nil {
+				heights = append(heights, end.Height)
+			}
+		}
+	}
+	if want := []int64{2, 0, 1}; !slices.Equal(heights, want) {
+		t.Errorf("got the markers %v, want %v", heights, want)
+	}
+}

@@ -1,0 +1,113 @@
+package validator
+
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/fork"
+)
+
+// installForkGuard makes the node compare histories with its peers, and keeps it from signing at heights that
+// it has lost. The caller must wrap the consensus reactor in fork.Gate.
+func (v *Validator) installForkGuard(owner func(nodeID string) string, r *prometheus.Registry) error {
+	floor, err := v.signingFloor()
+	if err != nil {
+		return err
+	}
+	if floor.Height > 0 {
+		v.engine.Consensus.SetPrivValidator(floor.Restrict(v.engine.Signer()))
+	}
+	data, e := v.o.Data, v.engine
+	v.guard = fork.New(fork.Options{
+		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,
+		ConflictsDir: data.Home.ConflictsDir(), Floor: floor, Owner: owner, Log: v.log,
+	})
+	if err := v.guard.CleanWAL(data.Home.ConsensusLogFile()); err != nil {
+		return err
+	}
+	v.guard.Register(r)
+	e.SetReactor("HISTORY", v.guard)
+	for _, name := range []string{comet.BlockSyncReactor, comet.EvidenceReactor} {
+		reactor, _ := e.Switch().Reactor(name)
+		e.SetReactor(name, fork.Gate(reactor, nil))
+	}
+	if v.engine.Chain.Height() > 0 {
+		v.markStarted()
+	}
+	return nil
+}
+
+// Diverged reports whether a peer has been found to have a conflicting history.
+func (v *Validator) Diverged(nodeID string) bool { return v.guard.Refuses(nodeID) }
+
+// signingFloor finds the blocks that this node is known to have lost.
+func (v *Validator) signingFloor() (fork.Floor, error) {
+	height := v.engine.Chain.Height()
+	floor, err := archiveFloor(v.o.Data.Config, v.o.Data.Home, v.o.Data.Genesis, height)
+	if err != nil && height > 0 {
+		// An archive outage must not stop a validator. A validator restored from a backup still waits for
+		// `tally resume-votes`, which fails if the archive is unreadable.
+		v.log.Warn("cannot check the archive for blocks that this node has lost", "err", err)
+	}
+	if floor.Height > 0 || height > 0 {
+		return floor, nil
+	}
+	marker, err := fork.NewMarker(v.o.Data.Home.StartedFile(), v.o.Data.Genesis.Doc)
+	if err != nil || !marker.Started() {
+		return fork.Floor{}, err
+	}
+	return fork.LostData(marker), nil
+}
+
+func archiveFloor(c config.Config, home nodehome.Dir, g *genesis.Document, height int64) (fork.Floor, error) {
+	if c.Storage.Archive == "" {
+		return fork.Floor{}, nil
+	}
+	return fork.ArchiveFloor(config.In(string(home), c.Storage.Archive), g, height)
+}
+
+// markStarted records that the node has blocks. Failure is not fatal, because the home directory may be
+// read-only except for its data directory.
+func (v *Validator) markStarted() {
+	marker, err := fork.NewMarker(v.o.Data.Home.StartedFile(), v.o.Data.Genesis.Doc)
+	if err == nil {
+		err = marker.Write()
+	}
+	if err != nil {
+		v.log.Warn("this node could start a new history if it loses its data directory; make the home directory writable and restart the node", "err", err)
+	}
+}
+
+// missingBlocks returns an error if this node is a validator and must not sign its next block, because the
+// network is known to have committed that block already.
+func (v *Validator) missingBlocks() error {
+	next := v.engine.Chain.Height() + 1
+	missing := v.guard.Floor().Check(next)
+	if missing == nil {
+		return nil
+	}
+	if validators, err := v.engine.Chain.LoadValidators(next); err == nil && !validators.HasAddress(v.engine.PubKey.Address()) {
+		return nil
+	}
+	return missing
+}
+
+// reportMissingBlocks logs missing blocks, and stops a sole validator that has no peer to
+// fetch them from.
+func (v *Validator) reportMissingBlocks() {
+	missing := v.missingBlocks()
+	if missing == nil {
+		return
+	}
+	hasPeers := slices.ContainsFunc(comet.PeerIDs(v.o.Data.Config.P2P.Peers), func(id string) bool { return id != string(v.o.NodeKey.ID()) })
+	if !hasPeers && v.engine.Consensus.GetRoundState().Validators.Size() == 1 {
+		v.o.Fail(missing)
+		return
+	}
+	v.log.Warn("this validator does not vote until it has fetched the missing blocks from its peers", "reason", missing)
+}

@@ -1,0 +1,432 @@
+package remotesigner
+
+import (
+	"bytes"
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/cometbft/cometbft/crypto"
+	cometed25519 "github.com/cometbft/cometbft/crypto/ed25519"
+	cometencoding "github.com/cometbft/cometbft/crypto/encoding"
+	"github.com/cometbft/cometbft/p2p"
+	cmtprivval "github.com/cometbft/cometbft/proto/tendermint/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/validator/signer"
+)
+
+const (
+	// responseTimeout limits a request. Consensus and the processing of peers' messages block meanwhile.
+	responseTimeout = 2 * time.Second
+	// reconnectTimeout is how long requests wait for a disconnected signer, which may be restarting. After
+	// that, they fail immediately until a signer connects.
+	reconnectTimeout = 3 * time.Second
+	// pingInterval must be below the 5 s after which some signers close an idle connection.
+	pingInterval = 2 * time.Second
+	// maxHandshakes limits the number of unauthenticated connections.
+	maxHandshakes = 16
+)
+
+// ErrWrongSigner means that a signer connected but does not match this node. The configuration of the node
+// or the signer must be corrected.
+var ErrWrongSigner = errors.New("signer rejected")
+
+// errUnknownSigner means that a signer with another ID connected. The configured signer may still connect.
+var errUnknownSigner = fmt.Errorf("%w", ErrWrongSigner)
+
+// ErrUnreachable means that the signer is disconnected or not responding.
+var ErrUnreachable = signer.ErrUnreachable
+
+// ClientOptions configure a Client. Signer and OnConnect are optional.
+type ClientOptions struct {
+	// Listen is the host:port to which signers connect.
+	Listen string
+	// NodeKey authenticates the node to signers.
+	NodeKey crypto.PrivKey
+	// ChainID is the network's ID.
+	ChainID string
+	// Public is the validator's public key.
+	Public ed25519.PublicKey
+	// Signer is the only accepted signer ID. If it is empty, the first signer with the validator's key is
+	// accepted.
+	Signer p2p.ID
+	Log    *slog.Logger
+	// OnConnect is called whenever a signer connects. It must not block.
+	OnConnect func()
+}
+
+// Client is the node's side of the protocol, and implements types.PrivValidator. It is safe for concurrent
+// use, and sends one request at a time.
+type Client struct {
+	ClientOptions
+	listener   net.Listener
+	handshakes chan struct{} // semaphore of size maxHandshakes
+	routines   sync.WaitGroup
+	quit       chan struct{}
+	closing    sync.Once
+
+	requesting sync.Mutex // held during a request
+
+	mu             sync.Mutex    // guards the fields below
+	active         *connection   // nil if no signer is connected
+	disconnectedAt time.Time     // when the last signer disconnected
+	refused        error         // why the last connection was rejected
+	changed        chan struct{} // closed and replaced when any of these fields changes
+}
+
+var _ types.PrivValidator = (*Client)(nil)
+
+// Listen starts accepting connections from signers.
+func Listen(o ClientOptions) (*Client, error) {
+	listener, err := net.Listen("tcp", o.Listen)
+	if err != nil {
+		return nil, fmt.Errorf("listen for the remote signer: %w", err)
+	}
+	if o.OnConnect == nil {
+		o.OnConnect = func() {}
+	}
+	c := &Client{
+		ClientOptions: o, listener: listener, handshakes: make(chan struct{}, maxHandshakes), quit: make(chan struct{}),
+		disconnectedAt: time.Now(), changed: make(chan struct{}),
+	}
+	c.routines.Go(c.accept)
+	c.routines.Go(c.ping)
+	return c, nil
+}
+
+// Address returns the listen address.
+func (c *Client) Address() string { return c.listener.Addr().String() }
+
+// Connected reports whether a signer is connected.
+func (c *Client) Connected() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.active != nil
+}
+
+// Close disconnects the signer and cancels pending requests.
+func (c *Client) Close() error {
+	var err error
+	c.closing.Do(func() {
+		close(c.quit)
+		err = c.listener.Close()
+		c.drop(nil, nil)
+	})
+	c.routines.Wait()
+	c.drop(nil, nil) // a signer may have connected meanwhile
+	return err
+}
+
+// accept accepts connections until the listener is closed.
+func (c *Client) accept() {
+	for {
+		raw, err := c.listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil { // a temporary error, such as too many open files
+			if !c.pause(100 * time.Millisecond) {
+				return
+			}
+			continue
+		}
+		select {
+		case c.handshakes <- struct{}{}:
+			c.routines.Go(func() {
+				defer func() { <-c.handshakes }()
+				c.admit(raw)
+			})
+		default:
+			_ = raw.Close() // a signer will redial
+		}
+	}
+}
+
+// pause sleeps, and returns false if the client is closed first.
+func (c *Client) pause(d time.Duration) bool {
+	select {
+	case <-c.quit:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// admit authenticates a new connection, and makes it the active connection if it comes from the validator's
+// signer.
+func (c *Client) admit(raw net.Conn) {
+	stop := make(chan struct{})
+	defer close(stop)
+	go func() { // Close must not wait for a stalled handshake
+		select {
+		case <-c.quit:
+			_ = raw.Close()
+		case <-stop:
+		}
+	}()
+	link, err := handshake(raw, c.NodeKey)
+	if err != nil {
+		c.Log.Debug("remote signer handshake failed", "from", raw.RemoteAddr().String(), "err", err)
+		return
+	}
+	if err = c.check(link); err == nil {
+		err = c.use(link)
+	}
+	if err != nil {
+		c.reject(link, err)
+		_ = link.Close()
+		return
+	}
+	c.Log.Info("remote signer connected", "signer", link.other, "from", link.RemoteAddr().String())
+	c.OnConnect()
+}
+
+// use makes a checked connection the active one, unless another connection is already active.
+func (c *Client) use(link *connection) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.active != nil {
+		return errSecond(link)
+	}
+	c.active, c.refused = link, nil
+	c.change()
+	return nil
+}
+
+func errSecond(link *connection) error {
+	return fmt.Errorf("%w: %s connected while another signer is active; a validator must have only one", ErrWrongSigner, link.signer())
+}
+
+// reject records why a signer was rejected, and logs the reason unless it is a repeat.
+func (c *Client) reject(link *connection, cause error) {
+	c.mu.Lock()
+	logged := c.refused != nil && c.refused.Error() == cause.Error()
+	c.refused = cause
+	c.change()
+	c.mu.Unlock()
+	if !logged {
+		c.Log.Error("rejected a remote signer's connection", "signer", link.other, "from", link.RemoteAddr().String(), "err", cause)
+	}
+}
+
+// check returns the reason why a connection cannot sign for this node, or nil.
+func (c *Client) check(link *connection) error {
+	who := link.signer()
+	if c.Signer != "" && link.other != c.Signer {
+		return fmt.Errorf("%w: %s does not match signer.id, %s; if your signer's ID changes at every start, as Horcrux's does, "+
+			"leave signer.id empty and restrict signer.listen with a firewall", errUnknownSigner, who, c.Signer)
+	}
+	if c.alive() {
+		return errSecond(link)
+	}
+	m, err := link.ask(cmtprivval.Message{Sum: &cmtprivval.Message_PubKeyRequest{PubKeyRequest: &cmtprivval.PubKeyRequest{ChainId: c.ChainID}}}, responseTimeout)
+	if err != nil {
+		return fmt.Errorf("%w: %s did not return its public key: %w", ErrUnreachable, who, err)
+	}
+	answer := m.GetPubKeyResponse()
+	if answer == nil {
+		return fmt.Errorf("%w: %s did not return its public key", ErrWrongSigner, who)
+	}
+	if answer.Error != nil {
+		return fmt.Errorf("%w: %s returned an error: %s", ErrWrongSigner, who, sanitize(answer.Error.Description))
+	}
+	key, err := cometencoding.PubKeyFromProto(answer.PubKey)
+	if err != nil {
+		return fmt.Errorf("%w: %s returned an invalid public key: %w", ErrWrongSigner, who, err)
+	}
+	if !bytes.Equal(key.Bytes(), c.Public) {
+		return fmt.Errorf("%w: %s has the consensus key 0x%x, but this validator's key is 0x%x", ErrWrongSigner, who, key.Bytes(), []byte(c.Public))
+	}
+	return nil
+}
+
+// alive pings the active signer and reports whether it responds. If the signer's host has crashed, the
+// connection appears open until it is used.
+func (c *Client) alive() bool {
+	c.mu.Lock()
+	active := c.active
+	c.mu.Unlock()
+	if active == nil {
+		return false
+	}
+	_, err := c.try(active, pingMessage)
+	return err == nil
+}
+
+var pingMessage = cmtprivval.Message{Sum: &cmtprivval.Message_PingRequest{PingRequest: &cmtprivval.PingRequest{}}}
+
+// try sends a request on a connection, and drops the connection if the request fails.
+func (c *Client) try(link *connection, m cmtprivval.Message) (cmtprivval.Message, error) {
+	c.requesting.Lock()
+	defer c.requesting.Unlock()
+	answer, err := link.ask(m, responseTimeout)
+	if err != nil {
+		c.drop(link, err)
+	}
+	return answer, err
+}
+
+// ping keeps the connection open and detects a dead signer.
+func (c *Client) ping() {
+	for c.pause(pingInterval) {
+		c.alive()
+	}
+}
+
+// drop closes the active connection and logs the cause. If link is not nil, drop does so only if link is
+// still the active connection.
+func (c *Client) drop(link *connection, cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.active == nil || link != nil && c.active != link {
+		return
+	}
+	_ = c.active.Close()
+	select {
+	case <-c.quit:
+	default:
+		c.Log.Warn("remote signer disconnected", "signer", c.active.other, "reason", cause)
+	}
+	c.active, c.refused, c.disconnectedAt = nil, nil, time.Now()
+	c.change()
+}
+
+// change wakes the goroutines that are blocked in Client.current. The caller must hold mu.
+func (c *Client) change() {
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// current waits for an active connection until ctx ends. Unless keepWaiting is set, it fails immediately
+// when a misconfigured signer is rejected.
+func (c *Client) current(ctx context.Context, keepWaiting bool) (*connection, error) {
+	for {
+		c.mu.Lock()
+		active, refused, changed := c.active, c.refused, c.changed
+		c.mu.Unlock()
+		if active != nil {
+			return active, nil
+		}
+		if !keepWaiting && errors.Is(refused, ErrWrongSigner) && !errors.Is(refused, errUnknownSigner) {
+			return nil, refused
+		}
+		select {
+		case <-changed:
+		case <-c.quit:
+			return nil, fmt.Errorf("%w: the node is shutting down", ErrUnreachable)
+		case <-ctx.Done():
+			if refused != nil {
+				return nil, refused
+			}
+			return nil, fmt.Errorf("%w: no signer has connected to %s", ErrUnreachable, c.Address())
+		}
+	}
+}
+
+// WaitReady waits until the validator's signer connects or ctx ends. It returns ErrWrongSigner immediately
+// if a misconfigured signer connects.
+func (c *Client) WaitReady(ctx context.Context) error {
+	_, err := c.current(ctx, false)
+	return err
+}
+
+// request sends a request, and retries if the connection breaks. Retrying is safe, because a signer returns
+// the same signature for a repeated request. The method holds no lock while it waits for a signer, because
+// admitting a new connection requires pinging the old one. Every error wraps ErrUnreachable.
+func (c *Client) request(m cmtprivval.Message) (link *connection, answer cmtprivval.Message, err error) {
+	c.mu.Lock()
+	deadline := time.Now().Add(reconnectTimeout)
+	if c.active == nil {
+		deadline = c.disconnectedAt.Add(reconnectTimeout)
+	}
+	c.mu.Unlock()
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	for {
+		if link, err = c.current(ctx, true); err != nil {
+			if !errors.Is(err, ErrUnreachable) {
+				err = fmt.Errorf("%w: %w", ErrUnreachable, err)
+			}
+			return nil, answer, err
+		}
+		if answer, err = c.try(link, m); err == nil {
+			return link, answer, nil
+		}
+		if wait, is := errors.AsType[net.Error](err); is && wait.Timeout() { // a retry would time out too
+			return nil, answer, fmt.Errorf("%w: %s did not respond within %s", ErrUnreachable, link.signer(), responseTimeout)
+		}
+	}
+}
+
+// sign sends a signing request and verifies the signature against the validator's key. The `read` function
+// extracts the sign bytes and the signature, or the signer's error, from the response.
+func (c *Client) sign(req cmtprivval.Message, read func(answer *cmtprivval.Message) (message, signature []byte, refused *cmtprivval.RemoteSignerError)) error {
+	link, answer, err := c.request(req)
+	if err != nil {
+		return err
+	}
+	message, signature, refused := read(&answer)
+	if refused != nil {
+		return fmt.Errorf("the remote signer refused to sign: %s", sanitize(refused.Description))
+	}
+	if !ed25519.Verify(c.Public, message, signature) {
+		err = fmt.Errorf("%w: %s returned an invalid signature for this validator's key", ErrUnreachable, link.signer())
+		c.drop(link, err) // free the slot for the real signer
+	}
+	return err
+}
+
+// GetPubKey implements types.PrivValidator.
+func (c *Client) GetPubKey() (crypto.PubKey, error) { return cometed25519.PubKey(c.Public), nil }
+
+// SignVote implements types.PrivValidator. The signer may change only the vote's timestamp.
+func (c *Client) SignVote(chainID string, vote *cmtproto.Vote) error {
+	signed := *vote
+	req := cmtprivval.Message{Sum: &cmtprivval.Message_SignVoteRequest{SignVoteRequest: &cmtprivval.SignVoteRequest{Vote: vote, ChainId: chainID}}}
+	err := c.sign(req, func(answer *cmtprivval.Message) (message, signature []byte, refused *cmtprivval.RemoteSignerError) {
+		a := answer.GetSignedVoteResponse()
+		signed.Timestamp, signed.Signature = a.GetVote().Timestamp, a.GetVote().Signature
+		return types.VoteSignBytes(chainID, &signed), signed.Signature, a.GetError()
+	})
+	if err == nil {
+		*vote = signed
+	}
+	return err
+}
+
+// SignProposal implements types.PrivValidator, as SignVote does.
+func (c *Client) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
+	signed := *proposal
+	req := cmtprivval.Message{Sum: &cmtprivval.Message_SignProposalRequest{SignProposalRequest: &cmtprivval.SignProposalRequest{Proposal: proposal, ChainId: chainID}}}
+	err := c.sign(req, func(answer *cmtprivval.Message) (message, signature []byte, refused *cmtprivval.RemoteSignerError) {
+		a := answer.GetSignedProposalResponse()
+		signed.Timestamp, signed.Signature = a.GetProposal().Timestamp, a.GetProposal().Signature
+		return types.ProposalSignBytes(chainID, &signed), signed.Signature, a.GetError()
+	})
+	if err == nil {
+		*proposal = signed
+	}
+	return err
+}
+
+// sanitize replaces control characters in untrusted text, and truncates it.
+func sanitize(text string) string {
+	const maxRunes = 500
+	out := make([]rune, 0, len(text))
+	for _, r := range text {
+		if r < ' ' || r == 0x7f {
+			r = ' '
+		}
+		if out = append(out, r); len(out) == maxRunes {
+			break
+		}
+	}
+	return string(out)
+}

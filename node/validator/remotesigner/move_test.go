@@ -1,0 +1,216 @@
+package remotesigner
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
+
+// signAt has a home sign a prevote at a height.
+func signAt(t *testing.T, h Home, height int64, n byte) error {
+	t.Helper()
+	o, err := Open(h, nil, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(o.Keeper.SignVote(chainID, vote(cmtproto.PrevoteType, height, 0, n, 1)), o.Close())
+}
+
+func must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+// refused wants an error that says something.
+func refused(t *testing.T, what string, err error, says string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), says) {
+		t.Errorf("%s: %v; want %q", what, err, says)
+	}
+}
+
+// A key moves to one machine, with what it signed, and whoever tries it in another way is told.
+func TestMoves(t *testing.T) {
+	dir := t.TempDir()
+	old, next, third := Home(filepath.Join(dir, "old")), Home(filepath.Join(dir, "next")), Home(filepath.Join(dir, "third"))
+	before := must(Init(old, nil, nil, Unknown))(t)
+	if err := signAt(t, old, 7, 1); err != nil {
+		t.Fatal(err)
+	}
+	_, err := Invite(old)
+	refused(t, "an invitation where a key is", err, "already contains a signer")
+	invitation := must(Invite(next))(t)
+	if again := must(Invite(next))(t); again != invitation {
+		t.Error("a second invitation differs")
+	}
+	refused(t, "a start before the key is there", signAt(t, next, 8, 1), "no signer found in")
+
+	running := must(Open(old, nil, 0))(t)
+	_, err = Send(old.dir(), invitation, quiet)
+	refused(t, "a key that is in use", err, "another process")
+	if err := running.Close(); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Send(old.dir(), "0x12", quiet)
+	refused(t, "a shortened invitation", err, "64 hexadecimal digits")
+
+	// The key alone, copied by hand, signs nothing.
+	copied := Home(filepath.Join(dir, "copied"))
+	if err := errors.Join(os.CopyFS(string(copied), os.DirFS(string(old))), os.Remove(copied.RecordFile())); err != nil {
+		t.Fatal(err)
+	}
+	if err := signAt(t, copied, 8, 1); !errors.Is(err, ErrNoSignState) {
+		t.Errorf("a key without its record: %v", err)
+	}
+	_, err = Send(copied.dir(), invitation, quiet)
+	refused(t, "moving a key without its record", err, ErrNoSignState.Error())
+
+	key, err := os.ReadFile(old.dir().ValidatorKeyFile())
+	if err != nil {
+		t.Fatal(err)
+	}
+	sealed := must(Send(old.dir(), invitation, quiet))(t)
+	refused(t, "the old signer", signAt(t, old, 8, 1), nodehome.ErrMoved.Error())
+	// A crash after the key was sealed, or somebody who puts it back.
+	if err := os.WriteFile(old.dir().ValidatorKeyFile(), key, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	refused(t, "the old signer with its key put back", signAt(t, old, 8, 1), nodehome.ErrMoved.Error())
+	if again := must(Send(old.dir(), invitation, quiet))(t); string(again.Sealed) != string(sealed.Sealed) {
+		t.Error("the same key is sealed twice")
+	}
+	if _, err := os.Stat(old.dir().ValidatorKeyFile()); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the key is still there: %v", err)
+	}
+	elsewhere := must(Invite(third))(t)
+	_, err = Send(old.dir(), elsewhere, quiet)
+	refused(t, "a second machine", err, "cannot be sent to another")
+	_, err = Receive(third, sealed, nil, nil)
+	refused(t, "a file for another machine", err, "is sealed for the invitation")
+	_, err = Receive(third, &SealedKey{For: elsewhere, Sealed: sealed.Sealed}, nil, nil)
+	refused(t, "a file that says it is for this machine", err, "is damaged")
+
+	opener, err := os.ReadFile(next.invitationFile())
+	if err != nil {
+		t.Fatal(err)
+	}
+	after := must(Receive(next, sealed, nil, nil))(t)
+	if after.ConsensusKey != before.ConsensusKey || after.ID == before.ID {
+		t.Errorf("%+v was moved, and %+v is there", before, after)
+	}
+	if err := os.WriteFile(next.invitationFile(), opener, 0o600); err != nil { // as after a crash just before its end
+		t.Fatal(err)
+	}
+	refused(t, "a second vote on the new machine", signAt(t, next, 7, 2), "already signed a different")
+	if err := signAt(t, next, 8, 1); err != nil {
+		t.Error(err)
+	}
+	_, err = Receive(next, sealed, nil, nil)
+	refused(t, "the same file again", err, "already contains a signer")
+	running = must(Open(next, nil, 0))(t)
+	_, err = Receive(next, sealed, nil, nil)
+	refused(t, "the same file for a signer that runs", err, "another process")
+	if err := running.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Remove(next.file()); err != nil { // somebody makes room for it
+		t.Fatal(err)
+	}
+	_, err = Receive(next, sealed, nil, nil)
+	refused(t, "the old record again", err, "has no open invitation")
+}
+
+// A node's own key moves to a signer in the same way, and the node then does not start with it.
+func TestMovesFromANode(t *testing.T) {
+	dir := t.TempDir()
+	node, next := nodehome.Dir(filepath.Join(dir, "node")), Home(filepath.Join(dir, "next"))
+	identity := must(nodehome.Init(node, config.Default()))(t)
+	if err := os.Mkdir(node.LedgerDir(), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	sealed := must(Send(node, must(Invite(next))(t), quiet))(t)
+	after := must(Receive(next, sealed, nil, nil))(t)
+	if want := "0x" + strings.TrimPrefix(after.ConsensusKey, "0x"); want != after.ConsensusKey || len(identity.ConsensusKey) != 32 {
+		t.Errorf("%s came of 0x%x", after.ConsensusKey, identity.ConsensusKey)
+	}
+	if _, err := nodehome.ReadIdentity(node); !errors.Is(err, nodehome.ErrMoved) {
+		t.Errorf("the node has its key still: %v", err)
+	}
+	_, err := Invite(Home(node))
+	refused(t, "a signer in a node's directory", err, "is a node's directory")
+
+	// The member gives its validator another key, which is with the node again.
+	other := nodehome.Dir(filepath.Join(dir, "other"))
+	must(nodehome.Init(other, config.Default()))(t)
+	if err := os.Rename(other.ValidatorKeyFile(), node.ValidatorKeyFile()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := nodehome.ReadIdentity(node); err != nil {
+		t.Errorf("a key that was never moved: %v", err)
+	}
+	_, err = Send(node, sealed.For, quiet)
+	refused(t, "the moved key, where another one is", err, "a different key has been installed")
+	key := must(os.ReadFile(node.ValidatorKeyFile()))(t)
+	if err := os.WriteFile(node.ValidatorKeyFile(), key[1:], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Send(node, sealed.For, quiet)
+	refused(t, "the moved key, if its replacement is damaged", err, "cannot be read")
+	if _, err := os.Stat(node.ValidatorKeyFile()); err != nil {
+		t.Error(err)
+	}
+}
+
+// A record that is lost is replaced by what people know.
+func TestLostRecord(t *testing.T) {
+	h := Home(t.TempDir())
+	must(Init(h, nil, nil, Unknown))(t)
+	for _, content := range []string{"", "{", "{}", "null", `{"step": 3}`} {
+		if err := os.WriteFile(h.RecordFile(), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := signAt(t, h, 10, 1); !errors.Is(err, ErrNoSignState) {
+			t.Errorf("the record %q: %v", content, err)
+		}
+	}
+	if err := os.RemoveAll(filepath.Dir(h.RecordFile())); err != nil {
+		t.Fatal(err)
+	}
+	if err := signAt(t, h, 10, 1); !errors.Is(err, ErrNoSignState) {
+		t.Errorf("without data: %v", err)
+	}
+	o := must(Open(h, nil, 20))(t)
+	if err := o.Keeper.SignVote(chainID, vote(cmtproto.PrevoteType, 20, 0, 1, 1)); err == nil {
+		t.Error("it signs at a height up to which it may have signed")
+	}
+	if err := errors.Join(o.Keeper.SignVote(chainID, vote(cmtproto.PrevoteType, 21, 0, 1, 1)), o.Close()); err != nil {
+		t.Error(err)
+	}
+	if err := signAt(t, h, 22, 1); err != nil {
+		t.Error(err)
+	}
+	o = must(Open(h, nil, 22))(t)
+	if err := o.Keeper.SignVote(chainID, vote(cmtproto.PrecommitType, 22, 5, 1, 1)); err == nil {
+		t.Error("it signs in a later round of the height up to which it may have signed")
+	}
+	if err := o.Close(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,30 @@
+// Package signer prevents a validator from double signing after its data is lost, restored or copied.
+//
+// Double signing is voting for two different blocks at the same height, round and step. It endangers
+// consensus, and the ledger penalizes it. CometBFT's file signer refuses to sign below its last-sign
+// state, but that file can be stale after a power loss or a restore.
+//
+// # Last-sign state
+//
+// Signer wraps the file signer. Before consensus starts, it advances the last-sign state to the
+// validator's latest vote in the consensus WAL (wal.go), in the chain's commits and at connected peers
+// (peers.go). Every vote is synced to the WAL before it is sent, so the WAL alone is enough after a
+// crash. Peers cannot forge a vote, because it carries this validator's signature.
+//
+// # Paused voting
+//
+// If the network has a vote that is missing from the local WAL, the node's data is stale. The validator may
+// have been locked on a block, and may have cast other unknown votes. Voting is therefore paused until a few
+// more blocks are committed without this validator (votehold.go). The pause is stored in a file, and so
+// survives a restart. If paused validators halt the chain, their operators can agree to Resume.
+//
+// # Duplicate keys
+//
+// A vote that was cast after this process started, but not by this process, comes from another machine
+// with the same key, and stops the node. The vote's timestamp distinguishes it from the old votes that
+// peers send back after every restart.
+//
+// A process listens briefly before its first signature, so it detects a copy that is already running.
+// Two copies that start at the same moment both sign until they see each other's votes. That case is
+// detected but not prevented.
+package signer

@@ -1,0 +1,77 @@
+package signer
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// ErrUnreachable means that the remote signer is disconnected or not responding. Options.Remote returns it.
+var ErrUnreachable = errors.New("the remote signer is unreachable")
+
+// signVote signs a vote with the local or remote key and saves the last-sign state. The caller must hold
+// mu.
+func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
+	if s.Remote == nil {
+		return s.file.SignVote(chainID, vote)
+	}
+	asked := *vote
+	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
+	err := s.signRemotely(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
+	if s.missed = nil; errors.Is(err, ErrUnreachable) {
+		s.missed = &asked
+		return fmt.Errorf("%w: %w", ErrPaused, err) // the remote signer client has already logged this
+	}
+	return err
+}
+
+// signProposal is like signVote. A missed proposal is not retried, because the next proposer replaces it.
+func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error {
+	if s.Remote == nil {
+		return s.file.SignProposal(chainID, proposal)
+	}
+	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
+	return s.signRemotely(ProposalHRS(proposal), message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
+}
+
+// signRemotely accepts at most one signature per height, round and step, regardless of the remote signer's own
+// state. It saves the signature before returning it, and serves repeated requests from that copy. The `message`
+// function returns the sign bytes with the current timestamp, which the signer may change. The caller must hold mu.
+func (s *Signer) signRemotely(at HRS, message func() []byte, signature *[]byte, when *time.Time, sign func() error) error {
+	record := &s.file.LastSignState
+	if at == RecordHRS(record) {
+		return SignAgain(record, message(), signature, when)
+	}
+	if _, err := record.CheckHRS(at.Height, at.Round, at.Step); err != nil {
+		return err
+	}
+	if err := sign(); err != nil {
+		return err
+	}
+	if err := s.raise(signedVote{signed{at, *signature}, message()}); err != nil {
+		s.fatal = err
+		s.Stop(err)
+		return err
+	}
+	return nil
+}
+
+// Missed retries the latest vote that failed because the remote signer was unreachable. It returns nil if
+// there is none or signing fails. Consensus never retries a vote, but the network may be waiting for it.
+func (s *Signer) Missed() *types.Vote {
+	s.mu.Lock()
+	vote := s.missed
+	s.missed = nil
+	s.mu.Unlock()
+	if vote == nil || s.SignVote(s.ChainID, vote) != nil {
+		return nil
+	}
+	late, err := types.VoteFromProto(vote)
+	if err != nil {
+		return nil
+	}
+	return late
+}

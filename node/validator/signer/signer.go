@@ -1,0 +1,304 @@
+package signer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cometbft/cometbft/crypto"
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// ErrPaused means that the validator is deliberately not signing. Consensus continues without the vote.
+// The cause is logged once, so callers need not log each occurrence.
+var ErrPaused = errors.New("voting is paused")
+
+const (
+	// A vote is attributed to another machine only if its timestamp is more than clockSlack after the start
+	// of this process. The slack is needed because a vote inherits its block's time if that time is ahead of
+	// the clock, and the data may have come from a machine with a different clock.
+	clockSlack = 5 * time.Second
+	// listenFor delays the first signature of a process, so that votes from another machine with the same
+	// key have time to arrive.
+	listenFor = 500 * time.Millisecond
+)
+
+// Chain is the part of CometBFT's block store that the signer reads.
+type Chain interface {
+	Height() int64
+	LoadBlockCommit(height int64) *types.Commit
+	LoadSeenCommit(height int64) *types.Commit
+}
+
+// Options configure a Signer.
+type Options struct {
+	// ChainID is included in every signed message.
+	ChainID string
+	// PauseFile stores the VoteHold while voting is paused.
+	PauseFile string
+	// Lost means that the last-sign state was missing. Voting pauses unless the WAL contains a vote.
+	Lost bool
+	// Started is the start time of this process. Earlier votes are not attributed to another machine.
+	Started time.Time
+	// Remote is the remote signer, or nil if the key is local. The last-sign state is kept locally in both
+	// cases.
+	Remote types.PrivValidator
+	Log    *slog.Logger
+	// Stop is called when the node must shut down. It must not block.
+	Stop func(error)
+}
+
+// Signer is a validator key with double-sign protection. It is safe for concurrent use.
+type Signer struct {
+	Options
+	address  types.Address
+	public   crypto.PubKey
+	walHead  string // current file of the consensus WAL; set by ReadWAL
+	unlogged int64  // height of the last-sign state if the WAL lacks that height, or 0; set by ReadWAL
+	chain    Chain  // set by Open
+
+	cast ownSignatures
+
+	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
+
+	mu     sync.Mutex      // guards the fields below; held during disk writes
+	file   *privval.FilePV // holds the last-sign state
+	hold   *VoteHold       // nil unless voting is paused
+	fatal  error           // why signing has stopped permanently, such as a duplicate key
+	missed *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
+}
+
+var _ types.PrivValidator = (*Signer)(nil)
+
+// New wraps CometBFT's file signer. Call ReadWAL and then Open before consensus starts.
+func New(file *privval.FilePV, o Options) *Signer {
+	return &Signer{Options: o, file: file, address: file.Key.Address, public: file.Key.PubKey}
+}
+
+// ReadWAL advances the last-sign state to the latest vote in the consensus WAL, whose current file is `head`.
+// The `height` argument is a lower bound on the chain's height. Call ReadWAL before opening the block store,
+// because recovery from a corrupt store moves the WAL aside.
+func (s *Signer) ReadWAL(head string, height int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.walHead = head
+	logged, ended, err := newestInWAL(head, s.ChainID, s.file.Key.PubKey, height)
+	if err != nil {
+		return err
+	}
+	if last := s.file.LastSignState.Height; ended < last-1 && (logged == nil || logged.at.Height < last) {
+		s.unlogged = last
+	}
+	if logged == nil {
+		return nil
+	}
+	s.Lost = false
+	if logged.at.Compare(RecordHRS(&s.file.LastSignState)) <= 0 {
+		return nil
+	}
+	s.Log.Info("the last-sign state was behind the consensus WAL; advancing it", "last", logged.at.String())
+	return s.raise(*logged)
+}
+
+// Open loads any stored pause, and checks the chain for unknown votes. An unknown vote is one that this
+// validator's key signed but that this node has no record of. Call Open after ReadWAL.
+func (s *Signer) Open(chain Chain) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.chain = chain
+	s.hold, err = readHold(s.PauseFile)
+	if errors.Is(err, errDamaged) { // the height of the pause is unknown
+		s.Log.Warn("voting is paused again, because the record of an earlier pause is damaged", "reason", err)
+		s.Lost, err = true, nil
+	}
+	if err != nil {
+		return err
+	}
+	s.Lost = s.Lost && s.hold == nil // an existing pause keeps its height
+	if record := &s.file.LastSignState; record.Height > 0 {
+		s.cast.set(signed{RecordHRS(record), record.Signature})
+	}
+	// A precommit locks the validator for the later rounds of its height, and only the WAL records the
+	// lock.
+	if s.unlogged > chain.Height() {
+		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost", s.unlogged))
+	}
+	s.seeChain()
+	return nil
+}
+
+// SeeChain checks the validator's latest signature in the chain's commits. Call it between block sync and
+// consensus. Not every commit includes every vote, so an unknown vote can be several blocks back, and
+// peers may not report it.
+func (s *Signer) SeeChain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.seeChain()
+}
+
+// seeChain implements SeeChain, skipping commits below the last-sign state. The caller must hold mu.
+func (s *Signer) seeChain() {
+	s.checkOwnVote(newestIn(s.chain, s.address, s.file.LastSignState.Height-1))
+}
+
+// GetPubKey implements types.PrivValidator.
+func (s *Signer) GetPubKey() (crypto.PubKey, error) { return s.public, nil }
+
+// Listen delays the first signature by listenFor, or until the `quit` channel is closed.
+func (s *Signer) Listen(quit <-chan struct{}) { s.listening.Store(&quit) }
+
+func (s *Signer) listen() {
+	quit := s.listening.Swap(nil)
+	if quit == nil {
+		return
+	}
+	select {
+	case <-*quit:
+	case <-time.After(listenFor):
+	}
+}
+
+// SignVote implements types.PrivValidator.
+func (s *Signer) SignVote(chainID string, vote *cmtproto.Vote) error {
+	s.listen()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := VoteHRS(vote)
+	if err := s.checkMaySign(at); err != nil {
+		return err
+	}
+	if err := s.signVote(chainID, vote); err != nil {
+		if s.hold != nil {
+			if s.hold.Waiting < at.Height {
+				s.waitsAt(at.Height)
+			}
+			return fmt.Errorf("%w: %w", ErrPaused, err)
+		}
+		return err
+	}
+	s.cast.add(signed{at, vote.Signature}) // recorded before any peer can send the vote back
+	return nil
+}
+
+// SignProposal implements types.PrivValidator.
+func (s *Signer) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
+	s.listen()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.checkMaySign(ProposalHRS(proposal)); err != nil {
+		return err
+	}
+	return s.signProposal(chainID, proposal)
+}
+
+// checkMaySign returns the reason why signing at an HRS is forbidden, or nil. The caller must hold mu.
+func (s *Signer) checkMaySign(at HRS) error {
+	if s.fatal != nil {
+		return s.fatal
+	}
+	if at == RecordHRS(&s.file.LastSignState) {
+		return nil // the file signer returns the stored signature or refuses
+	}
+	if s.Lost {
+		s.Lost = false
+		s.holdFor(at.Height-1, "its last-sign state is lost")
+	}
+	return s.checkHold(at.Height)
+}
+
+// See checks whether a vote from a peer or a commit was signed with this validator's key but is unknown to
+// this node.
+func (s *Signer) See(vote *types.Vote) {
+	if vote == nil || !bytes.Equal(vote.ValidatorAddress, s.address) {
+		return
+	}
+	if s.cast.knows(VoteHRS(vote.ToProto()), vote.Signature) || vote.Verify(s.ChainID, s.public) != nil {
+		return // the common case avoids mu, so that disk writes do not delay the peer's messages
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.checkOwnVote(vote)
+}
+
+// checkOwnVote handles a vote with this validator's signature, and ignores a nil vote. An unknown vote pauses
+// voting. If the vote was cast after this process started, it also stops the node. The caller must hold mu.
+func (s *Signer) checkOwnVote(vote *types.Vote) {
+	if vote == nil || s.fatal != nil {
+		return
+	}
+	at := VoteHRS(vote.ToProto())
+	if s.cast.knows(at, vote.Signature) {
+		return
+	}
+	s.pauseForUnknownVote(vote, at)
+	// A future timestamp comes from a wrong clock, and is no evidence of another machine.
+	if vote.Timestamp.After(s.Started.Add(clockSlack)) && vote.Timestamp.Before(time.Now().Add(clockSlack)) {
+		s.fatal = fmt.Errorf("another machine is signing with this validator's key: it cast a %s, at %s; "+
+			"make sure that only one of the two machines runs, and restart that node", at, vote.Timestamp.UTC().Format(time.RFC3339))
+		s.Stop(s.fatal)
+	}
+}
+
+// pauseForUnknownVote pauses voting and then advances the last-sign state to the vote. In the opposite
+// order, a crash could leave the vote recorded without the pause. The caller must hold mu.
+func (s *Signer) pauseForUnknownVote(vote *types.Vote, at HRS) {
+	s.holdFor(at.Height, fmt.Sprintf("its data is stale: the network has its %s, but this node has no record of that vote", at))
+	if at.Compare(RecordHRS(&s.file.LastSignState)) > 0 {
+		own := signed{at, vote.Signature}
+		if err := s.raise(signedVote{own, types.VoteSignBytes(s.ChainID, vote.ToProto())}); err != nil {
+			s.fatal = err
+			s.Stop(err)
+			return
+		}
+		s.cast.set(own)
+	}
+}
+
+// SeeCommits calls See for this validator's votes in the commits at heights [from, to].
+func (s *Signer) SeeCommits(from, to int64) {
+	for height := from; height <= to; height++ {
+		s.See(s.ownIn(s.chain.LoadBlockCommit(height)))
+	}
+}
+
+// raise saves a signature as the last-sign state. The caller must hold mu.
+func (s *Signer) raise(to signedVote) (err error) {
+	defer func() { // CometBFT panics if it cannot write the file
+		if r := recover(); r != nil {
+			err = fmt.Errorf("write the last-sign state: %v", r)
+		}
+	}()
+	record := &s.file.LastSignState
+	record.Height, record.Round, record.Step = to.at.Height, to.at.Round, to.at.Step
+	record.Signature, record.SignBytes = to.signature, to.bytes
+	record.Save()
+	return nil
+}
+
+// signedVote is a signature and its sign bytes.
+type signedVote struct {
+	signed
+	bytes []byte
+}
+
+// ownIn returns this validator's vote in a commit, or nil.
+func (s *Signer) ownIn(commit *types.Commit) *types.Vote { return VoteIn(commit, s.address) }
+
+// VoteIn returns a validator's vote in a commit, or nil.
+func VoteIn(commit *types.Commit, address types.Address) *types.Vote {
+	if commit == nil {
+		return nil
+	}
+	for i, c := range commit.Signatures {
+		if c.BlockIDFlag != types.BlockIDFlagAbsent && bytes.Equal(c.ValidatorAddress, address) {
+			return commit.GetVote(int32(i))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,484 @@
+package signer
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+const chainID = "test"
+
+// validator is a key with its directory, in which processes begin one after the other.
+type validator struct {
+	t     *testing.T
+	key   ed25519.PrivKey
+	dir   string
+	began time.Time // of the process
+	lost  bool      // the record
+	bare  bool      // it has lost its log
+	chain commits
+	log   bytes.Buffer
+	stops []error
+	*Signer
+}
+
+// commits is a chain of which only the commits matter.
+type commits map[int64]*types.Commit
+
+func (c commits) Height() (top int64) {
+	for h := range c {
+		top = max(top, h)
+	}
+	return top
+}
+func (c commits) LoadBlockCommit(h int64) *types.Commit { return c[h] }
+func (c commits) LoadSeenCommit(h int64) *types.Commit  { return c[h] }
+
+func newValidator(t *testing.T) *validator {
+	v := &validator{t: t, key: ed25519.GenPrivKey(), dir: t.TempDir(), began: time.Now().Add(-time.Hour), chain: commits{}}
+	privval.NewFilePV(v.key, v.path("key"), v.path("state")).Save()
+	v.start()
+	return v
+}
+
+func (v *validator) path(name string) string { return filepath.Join(v.dir, name) }
+
+// start begins another process in the directory, some time after the last.
+func (v *validator) start() {
+	v.t.Helper()
+	file := privval.LoadFilePVEmptyState(v.path("key"), v.path("state"))
+	if !v.lost {
+		file = privval.LoadFilePV(v.path("key"), v.path("state"))
+	}
+	if last := file.LastSignState.Height; last > 0 && !v.bare { // consensus was there
+		v.ends(last - 1)
+	}
+	v.began = v.began.Add(time.Minute)
+	v.Signer = New(file, Options{
+		ChainID: chainID, PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
+		Log: slog.New(slog.NewTextHandler(io.MultiWriter(&v.log, v.t.Output()), nil)), Stop: func(err error) { v.stops = append(v.stops, err) },
+	})
+	if err := errors.Join(v.ReadWAL(v.path("cs.wal/wal"), v.chain.Height()), v.Open(v.chain)); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// forget has another process begin with the record of an earlier time.
+func (v *validator) forget(record []byte) {
+	v.t.Helper()
+	v.put(record)
+	v.start()
+}
+
+func (v *validator) record() []byte {
+	v.t.Helper()
+	data, err := os.ReadFile(v.path("state"))
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	return data
+}
+
+func (v *validator) put(record []byte) {
+	v.t.Helper()
+	if err := os.WriteFile(v.path("state"), record, 0o600); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// block is the ID of some block; 0 is none.
+func block(n byte) types.BlockID {
+	if n == 0 {
+		return types.BlockID{}
+	}
+	hash := bytes.Repeat([]byte{n}, 32)
+	return types.BlockID{Hash: hash, PartSetHeader: types.PartSetHeader{Total: 1, Hash: hash}}
+}
+
+// ask is what consensus asks to be signed, some time after the process began.
+func (v *validator) ask(kind cmtproto.SignedMsgType, height int64, round int32, n byte) *types.Vote {
+	return &types.Vote{
+		Type: kind, Height: height, Round: round, BlockID: block(n), ValidatorAddress: v.key.PubKey().Address(),
+		Timestamp: v.began.Add(10 * time.Second).UTC(),
+	}
+}
+
+// vote asks for a signature.
+func (v *validator) vote(kind cmtproto.SignedMsgType, height int64, round int32, n byte) (*types.Vote, error) {
+	v.t.Helper()
+	vote := v.ask(kind, height, round, n)
+	recoverable, err := types.SignAndCheckVote(vote, v.Signer, chainID, false)
+	if !recoverable {
+		v.t.Fatalf("consensus would panic: %v", err)
+	}
+	return vote, err
+}
+
+const prevote, precommit = cmtproto.PrevoteType, cmtproto.PrecommitType
+
+// must gives a vote that nothing is against.
+func (v *validator) must(kind cmtproto.SignedMsgType, height int64, round int32, n byte) *types.Vote {
+	v.t.Helper()
+	vote, err := v.vote(kind, height, round, n)
+	if err != nil {
+		v.t.Fatalf("%v at %d/%d: %v", kind, height, round, err)
+	}
+	if err := vote.Verify(chainID, v.key.PubKey()); err != nil {
+		v.t.Fatal(err)
+	}
+	return vote
+}
+
+func (v *validator) withholds(kind cmtproto.SignedMsgType, height int64, round int32) {
+	v.t.Helper()
+	if _, err := v.vote(kind, height, round, 1); !errors.Is(err, ErrPaused) {
+		v.t.Fatalf("%v at %d/%d: %v, want it withheld", kind, height, round, err)
+	}
+}
+
+// elsewhere signs a vote with the key at a time, without the signer.
+func (v *validator) elsewhere(kind cmtproto.SignedMsgType, height int64, round int32, n byte, at time.Time) *types.Vote {
+	v.t.Helper()
+	vote := v.ask(kind, height, round, n)
+	vote.Timestamp = at.UTC()
+	signature, err := v.key.Sign(types.VoteSignBytes(chainID, vote.ToProto()))
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	vote.Signature = signature
+	return vote
+}
+
+func commitOf(votes ...*types.Vote) *types.Commit {
+	c := &types.Commit{Height: votes[0].Height, Round: votes[0].Round, BlockID: votes[0].BlockID}
+	for _, vote := range votes {
+		c.Signatures = append(c.Signatures, vote.CommitSig())
+	}
+	return c
+}
+
+// What a validator cast before a restart comes back from everywhere, and stops nobody.
+func TestOwnVotesComeBack(t *testing.T) {
+	v := newValidator(t)
+	var cast []*types.Vote
+	vote := func(height int64) {
+		cast = append(cast, v.must(prevote, height, 0, 1), v.must(precommit, height, 0, 1))
+		v.chain[height] = commitOf(cast[len(cast)-1])
+	}
+	for _, until := range []int64{remembered + 10, remembered + 20} {
+		for v.chain.Height() < until {
+			vote(v.chain.Height() + 1)
+		}
+		for _, old := range cast {
+			v.See(old)
+		}
+		v.SeeCommits(1, v.chain.Height())
+		vote(v.chain.Height() + 1)
+		v.start()
+	}
+	if len(v.stops) > 0 || v.hold != nil {
+		t.Errorf("it stops with %v, or holds back: %+v", v.stops, v.hold)
+	}
+}
+
+// Where peers have a vote that the node has forgotten, it votes again when a later height
+// is committed without it, restarted or not, and never on what it has voted on.
+func TestForgottenVoteHoldsBack(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	seen := v.must(precommit, 20, 1, 1)
+	v.forget(old)
+	v.See(seen)
+	for range 2 {
+		v.withholds(prevote, 11, 0) // it still fetches blocks
+		v.withholds(prevote, 20, 2)
+		v.withholds(precommit, 21, 0)
+		v.See(seen)
+		if _, err := v.vote(precommit, 20, 1, 2); err == nil {
+			t.Fatal("it signed another block at the same place")
+		}
+		v.start()
+	}
+	if why, height := v.Paused(); !strings.Contains(why, "precommit at height 20, round 1") || height != 21 {
+		t.Errorf("held back at %d: %q", height, why)
+	}
+	v.withholds(prevote, 20+quietHeights, 0)
+	v.must(prevote, 21+quietHeights, 0, 1)
+	v.start()
+	v.must(precommit, 21+quietHeights, 0, 1)
+	if _, err := os.Stat(v.path("hold")); !errors.Is(err, os.ErrNotExist) || len(v.stops) > 0 {
+		t.Errorf("the hold is still there, %v, or the node was stopped: %v", err, v.stops)
+	}
+	if n := strings.Count(v.log.String(), "voting is paused"); n != 1 {
+		t.Errorf("the log says %d times that votes are held back", n)
+	}
+}
+
+// The commits of later heights may themselves have forgotten votes.
+func TestForgottenVoteInCommit(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	first, second := v.must(precommit, 20, 0, 1), v.must(precommit, 23, 0, 1)
+	v.forget(old)
+	v.See(first)
+	v.chain[23] = commitOf(second)
+	v.withholds(prevote, 24, 0)
+	v.withholds(prevote, 23+quietHeights, 0)
+	v.must(prevote, 24+quietHeights, 0, 1)
+
+	v.chain[30] = commitOf(v.must(precommit, 30, 0, 1))
+	v.forget(old) // a chain that is newer than the record
+	v.withholds(prevote, 30+quietHeights, 0)
+	v.must(prevote, 31+quietHeights, 0, 1)
+}
+
+// Commits of later heights may lack the validator's vote, and peers may say nothing of it:
+// the chain itself has it, some blocks back, stored before the start or fetched after it.
+func TestForgottenVoteSomeBlocksBack(t *testing.T) {
+	for name, fetched := range map[string]bool{"stored": false, "fetched": true} {
+		t.Run(name, func(t *testing.T) {
+			v, other := newValidator(t), newValidator(t)
+			v.must(precommit, 10, 0, 1)
+			old := v.record()
+			chain := commits{20: commitOf(v.must(precommit, 20, 0, 1))}
+			for height := int64(21); height < 20+quietHeights; height++ {
+				chain[height] = commitOf(other.must(precommit, height, 0, 1))
+			}
+			if !fetched {
+				v.chain = chain
+			}
+			v.forget(old)
+			if fetched {
+				maps.Copy(v.chain, chain)
+				v.SeeChain()
+			}
+			v.withholds(prevote, 20+quietHeights, 0)
+			v.must(prevote, 21+quietHeights, 0, 1)
+		})
+	}
+}
+
+// A vote that was cast elsewhere while this process runs stops the node.
+func TestAnotherMachine(t *testing.T) {
+	for name, see := range map[string]func(*validator, *types.Vote){
+		"from a peer": func(v *validator, vote *types.Vote) { v.See(vote) },
+		"in a commit": func(v *validator, vote *types.Vote) {
+			v.chain[vote.Height] = commitOf(vote)
+			v.SeeCommits(vote.Height-3, vote.Height)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := newValidator(t)
+			v.must(prevote, 10, 0, 1)
+			v.must(precommit, 10, 0, 1)
+			see(v, v.elsewhere(precommit, 10, 0, 1, v.began.Add(time.Minute))) // the same block at another time
+			if len(v.stops) != 1 || !strings.Contains(v.stops[0].Error(), "another machine") {
+				t.Fatalf("it stops with %v", v.stops)
+			}
+			if _, err := v.vote(prevote, 50, 0, 1); err == nil {
+				t.Error("it still signs")
+			}
+			v.start() // the other still runs
+			see(v, v.elsewhere(precommit, 11, 0, 1, v.began.Add(time.Second)))
+			v.withholds(prevote, 12, 0)
+			see(v, v.elsewhere(precommit, 12, 0, 1, v.began.Add(time.Minute)))
+			if len(v.stops) != 2 {
+				t.Errorf("it stops with %v", v.stops)
+			}
+		})
+	}
+}
+
+// What is not signed by the key, or of another validator, means nothing.
+func TestVotesOfOthers(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	forged := v.elsewhere(precommit, 20, 0, 1, v.began.Add(time.Minute))
+	forged.Round = 1
+	v.See(forged)
+	other := newValidator(t)
+	v.See(other.must(precommit, 20, 0, 1))
+	v.See(nil)
+	v.must(precommit, 11, 0, 1)
+	if len(v.stops) > 0 || v.hold != nil {
+		t.Errorf("it stops with %v, or holds back: %+v", v.stops, v.hold)
+	}
+}
+
+// Without any record, some heights are left out.
+func TestLostRecord(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	v.lost = true
+	v.start()
+	v.withholds(prevote, 11, 0)
+	v.withholds(prevote, 11, 5)
+	v.start()
+	v.withholds(precommit, 10+quietHeights, 5)
+	v.must(prevote, 11+quietHeights, 0, 1)
+}
+
+// With a record and no log the validator knows what it has signed, and not which block that binds it
+// to: four of them could commit two blocks, and none would have signed twice.
+func TestLostLog(t *testing.T) {
+	v := newValidator(t)
+	v.must(prevote, 20, 0, 1)
+	v.must(precommit, 20, 0, 1)
+	if err := os.RemoveAll(v.path("cs.wal")); err != nil {
+		t.Fatal(err)
+	}
+	v.bare = true
+	v.start()
+	v.bare = false // killed again when consensus has begun another log
+	v.start()
+	v.withholds(prevote, 20, 1)
+	if why, _ := v.Paused(); !strings.Contains(why, "signed at height 20") {
+		t.Errorf("the reason does not reveal how far the chain had got: %s", why)
+	}
+	v.withholds(prevote, 20+quietHeights, 0)
+	v.must(prevote, 21+quietHeights, 0, 2)
+}
+
+// Where a round waits for a vote that nobody has any more, operators take the record away too.
+func TestResumeWithoutLogAndRecord(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 20, 0, 1)
+	if err := os.RemoveAll(v.path("cs.wal")); err != nil {
+		t.Fatal(err)
+	}
+	v.bare = true
+	v.start()
+	v.withholds(prevote, 20, 0)
+	if err := Resume(v.path("hold"), 0, 20); err != nil {
+		t.Fatal(err)
+	}
+	v.start()
+	if _, err := v.vote(prevote, 20, 0, 2); err == nil {
+		t.Error("it signs before what its record has")
+	}
+	v.lost = true
+	v.start()
+	v.must(prevote, 20, 0, 2)
+}
+
+// A hold whose file is empty, as after a loss of power, begins anew.
+func TestDamagedHold(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	for _, damaged := range []string{"", `{"height": 1`} {
+		if err := os.WriteFile(v.path("hold"), []byte(damaged), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := Resume(v.path("hold"), 0, 11); err == nil || !strings.Contains(err.Error(), "start the node") {
+			t.Errorf("resume with %q: %v", damaged, err)
+		}
+		v.start()
+		v.withholds(prevote, 11, 0)
+	}
+	v.must(prevote, 11+quietHeights, 0, 1)
+}
+
+// Operators end a hold where the chain stands still, and nowhere else.
+func TestResume(t *testing.T) {
+	v := newValidator(t)
+	refuses := func(height int64, want string) {
+		t.Helper()
+		if err := Resume(v.path("hold"), 0, height); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("resume at %d: %v, want something with %q", height, err, want)
+		}
+	}
+	refuses(20, "nothing to resume")
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	seen := v.must(precommit, 20, 1, 1)
+	v.forget(old)
+	v.See(seen)
+	refuses(20, "nothing to resume")
+	v.withholds(prevote, 15, 0)
+	refuses(15, "fetch their blocks")
+	v.withholds(prevote, 20, 2)
+	refuses(21, "at height 20")
+	if err := Resume(v.path("hold"), 20, 20); err == nil || !strings.Contains(err.Error(), "blocks up to 20") {
+		t.Errorf("after an archive has supplied that block: %v", err)
+	}
+	if err := Resume(v.path("hold"), 0, 20); err != nil {
+		t.Fatal(err)
+	}
+	refuses(20, "already")
+	v.start()
+	v.See(seen)
+	if _, err := v.vote(precommit, 20, 1, 2); err == nil {
+		t.Error("it signed another block at the same place")
+	}
+	if again := v.must(precommit, 20, 1, 1); !bytes.Equal(again.Signature, seen.Signature) {
+		t.Error("the same vote has another signature")
+	}
+	v.must(prevote, 20, 2, 2)
+	v.must(prevote, 21, 0, 2)
+	v.must(prevote, 21+quietHeights, 0, 2)
+	if why, _ := v.Paused(); why != "" || v.hold != nil {
+		t.Errorf("it still holds back: %q", why)
+	}
+}
+
+// A node that is killed while it writes down that it has forgotten a vote still knows so.
+func TestKilledWhileForgetting(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	seen := v.must(precommit, 20, 1, 1)
+	v.forget(old)
+	v.See(seen)
+	v.put(old) // the hold was written, and the record was not
+	v.start()
+	v.See(seen)
+	v.withholds(prevote, 20, 2)
+}
+
+// A vote whose time is still to come was cast by a clock that was wrong then: it is
+// forgotten, and no sign of another machine.
+func TestVoteOfAWrongClock(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	v.forget(old)
+	v.See(v.elsewhere(precommit, 20, 0, 1, time.Now().Add(time.Hour)))
+	v.withholds(prevote, 20, 1)
+	if len(v.stops) > 0 {
+		t.Errorf("it stops with %v", v.stops)
+	}
+}
+
+// Another machine votes on the very height at which this process begins. Its vote is on its way
+// when consensus first asks for one here.
+func TestAnotherMachineVotesMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newValidator(t)
+		v.must(precommit, 6, 0, 1)
+		v.start()
+		v.Listen(nil)
+		other := v.elsewhere(precommit, 7, 0, 1, v.began.Add(time.Second))
+		go func() {
+			time.Sleep(100 * time.Millisecond)
+			v.See(other)
+		}()
+		if vote, err := v.vote(precommit, 7, 0, 0); err == nil {
+			t.Fatalf("it signed %v beside %v", vote, other)
+		}
+	})
+}

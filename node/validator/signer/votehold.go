@@ -1,0 +1,160 @@
+package signer
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/jsonfile"
+)
+
+// quietHeights is the number of blocks that must be committed without the validator after its latest
+// unknown vote. One block would be enough to guard against votes cast in the past. Four blocks also help to
+// detect another machine that is using the key: some commits may omit that machine's votes, so several
+// proposers get a chance to include one.
+const quietHeights = 4
+
+// VoteHold describes a pause in voting. It is stored as JSON until the pause ends.
+type VoteHold struct {
+	// Height is the height of the latest unknown vote.
+	Height int64 `json:"height"`
+	// Reason is a description for the operator.
+	Reason string `json:"reason"`
+	// Waiting is the latest height at which a vote was withheld, or 0.
+	Waiting int64 `json:"waiting"`
+	// Resumed is the height up to which the operators have overridden the pause with Resume, or 0.
+	Resumed int64 `json:"resumed,omitempty"`
+}
+
+// errDamaged means that the VoteHold file is empty or corrupt, for example after a power loss.
+var errDamaged = errors.New("the file is damaged: start the node to recreate it")
+
+// overridden reports whether the operators have ended the pause with Resume.
+func (h *VoteHold) overridden() bool { return h.Resumed >= h.Height }
+
+// readHold returns the stored VoteHold, or nil if the file does not exist.
+func readHold(file string) (*VoteHold, error) {
+	data, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	h := new(VoteHold)
+	if err == nil {
+		if err = jsonfile.Unmarshal(data, h); err != nil {
+			err = fmt.Errorf("%w: %w", errDamaged, err)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the voting pause file %s: %w", file, err)
+	}
+	return h, nil
+}
+
+func (h *VoteHold) write(file string) error {
+	data, err := json.MarshalIndent(h, "", "  ")
+	if err == nil {
+		err = atomicfile.Write(file, 0o600, atomicfile.Bytes(append(data, '\n')))
+	}
+	if err != nil {
+		return fmt.Errorf("write the voting pause file %s: %w", file, err)
+	}
+	return nil
+}
+
+// holdFor starts or extends a pause for an unknown vote at a height. The caller must hold mu.
+func (s *Signer) holdFor(height int64, reason string) {
+	h, logged := VoteHold{Height: height, Reason: reason}, false
+	if s.hold != nil {
+		if s.hold.Height >= height {
+			return
+		}
+		h.Waiting, h.Resumed, logged = s.hold.Waiting, s.hold.Resumed, !s.hold.overridden()
+	}
+	s.hold = &h
+	if !logged && !h.overridden() {
+		s.Log.Warn("voting is paused until more blocks are committed without this validator (double-sign protection)", "reason", reason, "height", height)
+	}
+	if err := h.write(s.PauseFile); err != nil {
+		s.Stop(err)
+	}
+}
+
+// checkHold returns an error if voting is paused at a height. The caller must hold mu.
+func (s *Signer) checkHold(height int64) error {
+	if s.hold == nil {
+		return nil
+	}
+	fresh := height != s.hold.Waiting
+	if fresh && !s.hold.overridden() { // the latest commits may include votes that no peer has relayed
+		s.checkOwnVote(s.ownIn(s.chain.LoadBlockCommit(height - 2)))
+		s.checkOwnVote(s.ownIn(s.chain.LoadSeenCommit(height - 1)))
+	}
+	switch {
+	case s.fatal != nil:
+		return s.fatal
+	case height > s.hold.Height+quietHeights:
+		return s.release(height)
+	case s.hold.overridden():
+		return nil
+	case fresh:
+		s.waitsAt(height)
+	}
+	return ErrPaused
+}
+
+// waitsAt records the height at which a vote is withheld. The caller must hold mu.
+func (s *Signer) waitsAt(height int64) {
+	s.hold.Waiting = height
+	if err := s.hold.write(s.PauseFile); err != nil {
+		s.Stop(err)
+	}
+}
+
+// release ends the pause. The caller must hold mu.
+func (s *Signer) release(height int64) error {
+	if err := os.Remove(s.PauseFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if !s.hold.overridden() {
+		s.Log.Info("voting has resumed", "height", height)
+	}
+	s.hold = nil
+	return nil
+}
+
+// Paused returns the reason for the pause and the height of the withheld vote, or "" if voting is not paused.
+func (s *Signer) Paused() (reason string, height int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.hold == nil || s.hold.overridden() || s.hold.Waiting == 0 {
+		return "", 0
+	}
+	return s.hold.Reason, s.hold.Waiting
+}
+
+// Resume lets a stopped validator vote at the given height, even though the record of its earlier votes is
+// lost. The `file` argument is the validator's Options.PauseFile. Resume succeeds only if voting is paused at
+// that height and the node's latest block is below that height.
+func Resume(file string, latest, height int64) error {
+	h, err := readHold(file)
+	if err != nil {
+		return err
+	}
+	switch {
+	case h == nil || h.Waiting == 0:
+		return errors.New("voting is not paused: there is nothing to resume")
+	case h.Waiting <= latest:
+		return fmt.Errorf("this node has received blocks up to %d since voting was paused: start it, and use the height that `tally status` then shows", latest)
+	case h.overridden():
+		return fmt.Errorf("voting has already been resumed at height %d: start the node", h.Waiting)
+	case h.Waiting != height:
+		return fmt.Errorf("voting is paused at height %d, not %d", h.Waiting, height)
+	case h.Waiting < h.Height:
+		return fmt.Errorf("the network has reached height %d, but this node is at %d: connect it to the other nodes so that it can fetch their blocks", h.Height, h.Waiting)
+	}
+	h.Resumed = height
+	return h.write(file)
+}

@@ -1,0 +1,201 @@
+package signer
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"testing"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/crypto/merkle"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtcrypto "github.com/cometbft/cometbft/proto/tendermint/crypto"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/comet/wal"
+)
+
+// writes appends messages to the validator's consensus log as CometBFT does.
+func (v *validator) writes(messages ...consensus.WALMessage) {
+	v.t.Helper()
+	log, err := consensus.NewWAL(v.path("cs.wal/wal"))
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	if err := log.Start(); err != nil {
+		v.t.Fatal(err)
+	}
+	for _, m := range messages {
+		if err := log.WriteSync(m); err != nil {
+			v.t.Fatal(err)
+		}
+	}
+	if err := log.Stop(); err != nil {
+		v.t.Fatal(err)
+	}
+	log.Wait()
+}
+
+// ends notes the end of a height in the log. It leaves no goroutine behind, as CometBFT's log does.
+func (v *validator) ends(height int64) {
+	v.t.Helper()
+	if err := os.MkdirAll(v.path("cs.wal"), 0o700); err != nil {
+		v.t.Fatal(err)
+	}
+	log, err := os.OpenFile(v.path("cs.wal/wal"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	if err == nil {
+		err = consensus.NewWALEncoder(log).Encode(&consensus.TimedWALMessage{Msg: consensus.EndHeightMessage{Height: height}})
+	}
+	if err = errors.Join(err, log.Close()); err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// message is something that consensus had from a peer, or from itself.
+func message(t *testing.T, m cmtcons.Message, peer string) consensus.WALMessage {
+	t.Helper()
+	out, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: m, PeerID: peer}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func (v *validator) logged(vote *types.Vote, peer string) consensus.WALMessage {
+	v.t.Helper()
+	return message(v.t, cmtcons.Message{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: vote.ToProto()}}}, peer)
+}
+
+// A record that is older than the own log is raised to the log's newest vote, with its
+// signature, and holds nothing back.
+func TestLogRaisesRecord(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	first, last := v.must(prevote, 20, 0, 1), v.must(precommit, 20, 0, 1)
+	v.writes(v.logged(first, ""), v.logged(last, ""), v.logged(v.elsewhere(precommit, 30, 0, 1, v.began), "peer"))
+	for _, lost := range []bool{false, true} {
+		v.lost = lost
+		v.forget(old)
+		v.See(last)
+		v.See(first)
+		if again := v.must(precommit, 20, 0, 1); !bytes.Equal(again.Signature, last.Signature) || !again.Timestamp.Equal(last.Timestamp) {
+			t.Error("the same vote is another one")
+		}
+		if _, err := v.vote(precommit, 20, 0, 2); err == nil {
+			t.Error("it signed another block at the same place")
+		}
+		if _, err := v.vote(prevote, 20, 0, 2); err == nil {
+			t.Error("it signed before what it has signed")
+		}
+		v.must(prevote, 20, 1, 2)
+	}
+	if len(v.stops) > 0 || v.hold != nil {
+		t.Errorf("it stops with %v, or holds back: %+v", v.stops, v.hold)
+	}
+}
+
+// A proposal counts too, if it is of this key.
+func TestProposalInLog(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	old := v.record()
+	for height, key := range map[int64]*validator{20: v, 30: newValidator(t)} {
+		p := types.NewProposal(height, 0, -1, block(1))
+		encoded := p.ToProto()
+		if err := key.SignProposal(chainID, encoded); err != nil {
+			t.Fatal(err)
+		}
+		v.writes(message(t, cmtcons.Message{Sum: &cmtcons.Message_Proposal{Proposal: &cmtcons.Proposal{Proposal: *encoded}}}, ""))
+	}
+	// The newest proposal is of another key, as after a rotation: its height says nothing.
+	v.forget(old)
+	if _, err := v.vote(prevote, 19, 0, 1); err == nil {
+		t.Error("it voted before what it has proposed")
+	}
+	v.must(prevote, 21, 0, 1)
+
+	v.writes(v.logged(v.must(prevote, 40, 0, 1), ""))
+	p := types.NewProposal(41, 0, -1, block(1)).ToProto()
+	if err := v.SignProposal(chainID, p); err != nil {
+		t.Fatal(err)
+	}
+	v.writes(message(t, cmtcons.Message{Sum: &cmtcons.Message_Proposal{Proposal: &cmtcons.Proposal{Proposal: *p}}}, ""))
+	v.forget(old)
+	other := types.NewProposal(41, 0, -1, block(2)).ToProto()
+	if err := v.SignProposal(chainID, other); err == nil {
+		t.Error("it proposed another block at the same place")
+	}
+	v.must(prevote, 41, 0, 1)
+}
+
+// What a power loss has torn hides nothing that stands behind it, and older files are read
+// as far as the newer ones tell nothing.
+func TestTornLog(t *testing.T) {
+	v := newValidator(t)
+	old := v.record()
+	v.writes(v.logged(v.must(prevote, 20, 0, 1), ""))
+	file := v.path("cs.wal/wal")
+	whole, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, torn := range map[string][]byte{"cut": whole[:len(whole)-5], "zeros": append(bytes.Clone(whole), make([]byte, 4096)...)} {
+		if err := os.WriteFile(file, torn, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		v.writes(v.logged(v.elsewhere(prevote, 21, 0, 1, v.began), ""))
+		v.forget(old)
+		if _, err := v.vote(prevote, 21, 0, 2); err == nil {
+			t.Errorf("%s: the vote behind it is not found", name)
+		}
+	}
+	if err := os.Rename(file, file+".000"); err != nil {
+		t.Fatal(err)
+	}
+	v.writes(consensus.EndHeightMessage{Height: 20}) // the chain has lost it
+	v.forget(old)
+	if _, err := v.vote(prevote, 21, 0, 2); err == nil {
+		t.Error("the vote in the older file is not found")
+	}
+	if files, err := wal.Files(file); err != nil || len(files) != 2 || files[0] != file {
+		t.Errorf("the log's files are %v, %v", files, err)
+	}
+}
+
+// A peer's block part may hold what looks like a record of the log, and be torn: what a
+// peer has written there is not taken for our own.
+func TestForgedRecord(t *testing.T) {
+	v := newValidator(t)
+	v.must(precommit, 10, 0, 1)
+	forger := newValidator(t)
+	forged := forger.must(precommit, 1<<40, 0, 1)
+	forged.ValidatorAddress = v.key.PubKey().Address()
+	forger.writes(forger.logged(forged, ""))
+	record, err := os.ReadFile(forger.path("cs.wal/wal"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	payload := append(append(make([]byte, 100), record...), make([]byte, 20_000)...)
+	part := cmtproto.Part{Bytes: payload, Proof: cmtcrypto.Proof{Total: 1, LeafHash: merkle.HashFromByteSlices([][]byte{payload})}}
+	v.writes(message(t, cmtcons.Message{Sum: &cmtcons.Message_BlockPart{BlockPart: &cmtcons.BlockPart{Height: 11, Part: part}}}, "peer"))
+	file := v.path("cs.wal/wal")
+	whole, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, whole[:len(whole)-1000], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	seen := false
+	wal.EachIntact(whole[:len(whole)-1000], func(found *cmtcons.WALMessage) {
+		m := found.GetMsgInfo().GetMsg()
+		seen = seen || bytes.Equal(m.GetVote().GetVote().GetSignature(), forged.Signature)
+	})
+	if !seen {
+		t.Fatal("the forged record is not found at all")
+	}
+	v.start()
+	v.must(prevote, 11, 0, 1)
+}

@@ -1,0 +1,196 @@
+// Package validator signs a node's votes and proposals, and protects it from double-signing and from
+// signing on a forked history. Every node has a consensus key. A node whose key is not in the
+// validator set runs the same code, but is never asked to sign.
+//
+// This package connects the protections to CometBFT. They are implemented in signer (the last-sign
+// state), fork (comparison of histories) and remotesigner (keys on another host or in an HSM).
+package validator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	"github.com/cometbft/cometbft/types"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/validator/fork"
+	"github.com/tallystick/tallystick/node/validator/remotesigner"
+	"github.com/tallystick/tallystick/node/validator/signer"
+)
+
+const (
+	// checkInterval is how often the node checks whether the chain is waiting for this validator.
+	checkInterval = time.Second
+	// recentCommits is how many commits the node searches for this validator's signatures.
+	recentCommits = 16
+)
+
+// Options are the inputs of Open.
+type Options struct {
+	Data     *datadir.Dir
+	NodeKey  *p2p.NodeKey
+	Started  time.Time       // when this node began to open
+	Stopping <-chan struct{} // closed when the node begins to stop
+	Fail     func(error)     // stops the node
+	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
+	// provides its own double-sign protection.
+	External bool
+}
+
+// Validator holds a node's consensus key, or its connection to a remote signer.
+type Validator struct {
+	o         Options
+	log       *slog.Logger
+	signer    *signer.Signer
+	remote    *remotesigner.Client // nil if the key is in the home directory
+	committed chan ledger.Height   // capacity 1
+
+	attached chan struct{} // closed when Attach has set the fields below
+	engine   *comet.Engine
+	guard    *fork.Guard
+}
+
+// Open loads the consensus key and the last-sign state, and updates the state from the WAL. With a
+// remote signer, it waits for the signer to connect.
+func Open(o Options) (*Validator, error) {
+	v := &Validator{o: o, log: o.Data.Log, committed: make(chan ledger.Height, 1), attached: make(chan struct{})}
+	if err := v.openSigner(); err != nil {
+		return nil, errors.Join(err, v.Close())
+	}
+	return v, nil
+}
+
+func (v *Validator) openSigner() error {
+	data := v.o.Data
+	key, lost, err := v.loadKey()
+	if err != nil {
+		return err
+	}
+	if lost != nil {
+		v.log.Warn("the last-sign state is lost; the node rebuilds it from the consensus WAL if possible, and otherwise voting is paused for a few blocks; "+
+			"make sure that no other machine runs with this validator's key", "reason", lost)
+	}
+	v.signer = signer.New(key, signer.Options{
+		ChainID: data.Genesis.Doc.ChainID, PauseFile: data.Home.ValidatorPauseFile(), Lost: lost != nil, Started: v.o.Started,
+		Log: v.log, Stop: v.o.Fail,
+	})
+	if v.remote != nil {
+		v.signer.Remote = v.remote
+	}
+	if v.o.External {
+		return nil
+	}
+	return v.signer.ReadWAL(data.Home.ConsensusLogFile(), int64(data.Ledger.Height()))
+}
+
+// Signer returns the signer to give to CometBFT.
+func (v *Validator) Signer() types.PrivValidator { return v.signer }
+
+// Attach installs double-sign protection and fork protection in an engine that has not started. The `owner`
+// function returns the name of the member that runs a given node.
+func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r *prometheus.Registry) error {
+	defer close(v.attached)
+	v.engine = e
+	if err := v.installForkGuard(owner, r); err != nil {
+		return err
+	}
+	if v.o.External {
+		e.SetReactor(comet.ConsensusReactor, fork.Gate(e.Reactor, nil))
+		return nil
+	}
+	if err := v.signer.Open(e.Chain.BlockStore); err != nil {
+		return err
+	}
+	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
+		return signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a)
+	})
+	peers.SetLogger(e.Log)
+	e.SetReactor("SIGNER", fork.Gate(peers, peers.Receive))
+	e.SetReactor(comet.ConsensusReactor, fork.Gate(signer.NewReactor(e.Reactor, v.signer, peers, v.o.Stopping), v.previewVote))
+	return nil
+}
+
+// previewVote passes a peer's vote to double-sign protection while the vote is still queued, waiting for this
+// node to compare its history with the peer's.
+func (v *Validator) previewVote(e p2p.Envelope) {
+	if m, ok := e.Message.(*cmtcons.Vote); ok && m.Vote != nil {
+		if vote, err := types.VoteFromProto(m.Vote); err == nil {
+			v.signer.See(vote)
+		}
+	}
+}
+
+// Committed notifies the validator of a new block. It does not block.
+func (v *Validator) Committed(height ledger.Height) {
+	select {
+	case v.committed <- height:
+	default: // the next notification covers this block too
+	}
+}
+
+// SyncStatus reports whether the node is catching up and whether the chain is halted.
+type SyncStatus interface {
+	CatchingUp() bool
+	Stalled() bool
+}
+
+// Run checks this validator's signatures in new commits until ctx ends. It also logs a message if the chain
+// is halted while voting is paused.
+func (v *Validator) Run(ctx context.Context, status SyncStatus) {
+	v.reportMissingBlocks()
+	markStarted := sync.OnceFunc(v.markStarted)
+	ticker := time.NewTicker(checkInterval)
+	defer ticker.Stop()
+	logged, checked := "", int64(0)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case height := <-v.committed:
+			markStarted()
+			// The latest block's commit is included in the next block.
+			if last := int64(height) - 1; !v.o.External && !status.CatchingUp() {
+				v.signer.SeeCommits(max(checked, last-recentCommits)+1, last)
+				checked = last
+			}
+		case <-ticker.C:
+			if reason := v.Paused(); reason != "" && reason != logged && status.Stalled() {
+				v.log.Warn("the chain is halted", "reason", reason)
+				logged = reason
+			}
+		}
+	}
+}
+
+// Paused explains why this validator is not voting and what to do, or returns "".
+func (v *Validator) Paused() string {
+	if err := v.missingBlocks(); err != nil {
+		return "this validator is not voting: " + err.Error()
+	}
+	if v.remote != nil && !v.remote.Connected() {
+		return fmt.Sprintf("this validator cannot vote: its remote signer is disconnected; no signer that matches signer.key and signer.id has connected to signer.listen (%s)", v.remote.Address())
+	}
+	reason, height := v.signer.Paused()
+	if reason == "" {
+		return ""
+	}
+	return fmt.Sprintf("voting is paused at height %d until a few blocks are committed without this validator: %s; "+
+		"if the network needs this vote, see `tally resume-votes --help`", height, reason)
+}
+
+// Close disconnects the remote signer, if there is one.
+func (v *Validator) Close() error {
+	if v.remote == nil {
+		return nil
+	}
+	return v.remote.Close()
+}

@@ -1,0 +1,149 @@
+package eth
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/visible"
+)
+
+// getOwnLogs is getLogs for a bound key. Its limits count only the key's own transactions and logs.
+func (a *API) getOwnLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) ([]*Log, error) {
+	from, to, err := a.logRange(f)
+	if err != nil {
+		return nil, err
+	}
+	logs, last, err := a.ownLogs(ctx, req.Binding(), f, from, to)
+	if err == nil && last < to {
+		err = tooManyLogs(from, last+1)
+	}
+	return logs, err
+}
+
+// ownLogs returns the key's logs that match a filter, from the blocks `from` to last. last is below `to` if the
+// range exceeds a limit, but the first block is always complete.
+func (a *API) ownLogs(ctx context.Context, b *apikey.Binding, f *Filter, from, to ledger.Height) (logs []*Log, last ledger.Height, err error) {
+	logs = []*Log{}
+	if f.Never() {
+		return logs, to, nil
+	}
+	places, last, err := a.ownPlaces(b, from, to)
+	if err != nil {
+		return nil, 0, err
+	}
+	for len(places) > 0 && ctx.Err() == nil {
+		height, n := places[0].Height, 1
+		for n < len(places) && places[n].Height == height {
+			n++
+		}
+		results, err := a.ownResults(b, places[:n])
+		if err != nil {
+			return nil, 0, err
+		}
+		found := slices.DeleteFunc(NewLogs(results), func(l *Log) bool { return !f.Matches(l) })
+		if len(logs)+len(found) > maxLogs && height > from {
+			return logs, height - 1, nil
+		}
+		logs, places = append(logs, found...), places[n:]
+	}
+	return logs, last, ctx.Err()
+}
+
+// ownPlaces returns the chain positions that involve the key's accounts, in order, from the blocks `from` to
+// last. last is below `to` if the range has more than maxLogPlaces, but the first block is always complete.
+func (a *API) ownPlaces(b *apikey.Binding, from, to ledger.Height) (places []ledger.Place, last ledger.Height, err error) {
+	if to == 0 { // a pruned node has the genesis, but not its entries in the index
+		return []ledger.Place{ledger.FirstPlace(0)}, 0, nil
+	}
+	limit := maxLogPlaces + 1
+	if from == to {
+		limit = math.MaxInt
+	}
+	accounts := b.Accounts()
+	for i := range accounts {
+		found, err := a.node.Places(native.PlaceQuery{Account: &accounts[i], From: ledger.FirstPlace(from), To: ledger.LastPlace(to), Limit: limit})
+		if err != nil {
+			return nil, 0, err
+		}
+		if len(found) > 0 {
+			places = inChainOrder(append(places, found...))
+			places = places[:min(len(places), limit)]
+		}
+	}
+	if len(places) < limit {
+		return places, to, nil
+	}
+	incomplete := places[limit-1].Height
+	if incomplete == from {
+		return a.ownPlaces(b, from, from)
+	}
+	return slices.DeleteFunc(places, func(p ledger.Place) bool { return p.Height == incomplete }), incomplete - 1, nil
+}
+
+// inChainOrder sorts positions and removes duplicates.
+func inChainOrder(places []ledger.Place) []ledger.Place {
+	slices.SortFunc(places, ledger.Place.Compare)
+	return slices.Compact(places)
+}
+
+// ownResults returns what the key can see at some positions of one block, with the receipts numbered from 0.
+func (a *API) ownResults(b *apikey.Binding, places []ledger.Place) (*feed.BlockResults, error) {
+	own := &feed.BlockResults{}
+	for _, p := range places {
+		at, err := a.node.ResultsAt(p)
+		if err == nil && at == nil {
+			err = native.PrunedError(feed.ErrNotKept) // since the position was read
+		}
+		if err != nil {
+			return nil, err
+		}
+		own.Height, own.Hash, own.Time = at.Height, at.Hash, at.Time
+		// Only in block 0 do block-level events move funds to another owner.
+		if p.Height == 0 {
+			own.Events = a.genesisBalances.of(b, at.Events)
+		}
+		for _, r := range at.Receipts {
+			shown := *visible.Receipt(b, r)
+			shown.Index = uint32(len(own.Receipts))
+			own.Receipts = append(own.Receipts, &shown)
+		}
+	}
+	return own, nil
+}
+
+// balanceIndex indexes the genesis balances by account, so that a key's search from block 0 does not scan every
+// account's balances. It is built on first use.
+type balanceIndex struct {
+	once      sync.Once
+	byAccount map[crypto.Address][]int32 // indexes into the genesis events
+}
+
+// of returns the events among those of the genesis that credit the key's accounts, in order.
+func (x *balanceIndex) of(b *apikey.Binding, genesis []ledger.Event) []ledger.Event {
+	x.once.Do(func() {
+		x.byAccount = map[crypto.Address][]int32{}
+		for i := range genesis {
+			if e := &genesis[i]; e.Type.Movement().ChangesOwner() {
+				x.byAccount[e.To] = append(x.byAccount[e.To], int32(i))
+			}
+		}
+	})
+	var indexes []int32
+	for _, account := range b.Accounts() {
+		indexes = append(indexes, x.byAccount[account]...)
+	}
+	slices.Sort(indexes)
+	own := make([]ledger.Event, len(indexes))
+	for i, at := range indexes {
+		own[i] = genesis[at]
+	}
+	return own
+}

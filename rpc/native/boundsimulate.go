@@ -1,0 +1,163 @@
+package native
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/visible"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func (a *API) boundSimulate(_ context.Context, req *jsonrpc.Request, body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
+	height, err := a.reached(asked)
+	if err != nil {
+		return nil, err
+	}
+	state, time, err := a.node.StateAt(height)
+	if err != nil {
+		return nil, err
+	}
+	b := req.Binding()
+	if ledger.CheckBody(a.node.Network(), &body) == ledger.Applied { // an invalid body is rejected regardless of state
+		if state, err = stateFor(b, state, &body); err != nil {
+			return nil, err
+		}
+		if state == nil {
+			return nil, jsonrpc.KindBound.Plain()
+		}
+	}
+	out, at, err := a.simulateOn(b, state, height, time, &body)
+	if err != nil {
+		return nil, err
+	}
+	if e := PayeeRefusal(ledger.Code(out.Code), at); e != nil {
+		out.Code, out.Message = e.Data.Code, e.Message
+	}
+	out.Events = slices.DeleteFunc(out.Events, func(e wire.Event) bool {
+		return e.Type == ledger.EventAccountCreated && !visible.Event(b, &e.Event)
+	})
+	return out, nil
+}
+
+// stateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
+// accounts and holds, on public data such as assets, and on whether the payees can receive. If that cannot be
+// ensured, or the operation is not listed here, stateFor returns nil.
+func stateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
+	if !ownsAll(b, body.Authorisers()) {
+		return nil, nil
+	}
+	var holds []crypto.Address
+	switch o := body.Op.(type) {
+	case *ledger.Transfer, *ledger.CreateHold, *ledger.SetKeys, *ledger.Issue, *ledger.Redeem,
+		*ledger.CreateAsset, *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.SetMetadata, *ledger.ChangeIssuer:
+		return state, nil
+	case *ledger.ReleaseHold:
+		holds = append(holds, o.Hold)
+	case *ledger.CaptureHold:
+		holds = append(holds, o.Hold)
+	case *ledger.Settle:
+		for _, c := range o.Captures {
+			holds = append(holds, c.Hold)
+		}
+	default:
+		return nil, nil
+	}
+	masked := &maskedState{state, map[string][]byte{}}
+	for _, id := range holds {
+		hold, err := ownHold(b, state, id)
+		if hold == nil {
+			masked.replaced[string(ledger.KeyHold(id))] = nil
+		} else if !b.Allows(hold.From) {
+			err = masked.unfreeze(hold.From, hold.Asset)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return masked, nil
+}
+
+func ownsAll(b *apikey.Binding, accounts []crypto.Address) bool {
+	return !slices.ContainsFunc(accounts, func(a crypto.Address) bool { return !b.Allows(a) })
+}
+
+// maskedState hides what a capture or release would otherwise reveal: whether another customer's hold exists, and
+// whether the payer of the key's own hold is frozen.
+type maskedState struct {
+	ledger.Reader
+	replaced map[string][]byte
+}
+
+func (m *maskedState) Get(key []byte) ([]byte, error) {
+	if value, ok := m.replaced[string(key)]; ok {
+		return value, nil
+	}
+	return m.Reader.Get(key)
+}
+
+// unfreeze shows an existing account as active and approved, with no member that could be suspended and no freeze.
+func (m *maskedState) unfreeze(address, asset crypto.Address) error {
+	key := ledger.KeyAccount(address)
+	value, err := m.Get(key)
+	if err != nil {
+		return err
+	}
+	account, err := ledger.DecodeAccount(value)
+	if err != nil {
+		return err
+	}
+	account.Status, account.Member = ledger.StatusActive, crypto.Address{}
+	m.replaced[string(key)] = ledger.EncodeAccount(&account)
+	m.replaced[string(ledger.KeyHolder(asset, address))] = ledger.EncodeHolder(&ledger.Holder{Approved: true})
+	return nil
+}
+
+// CheckRecipients is ledger.CheckRecipients for a key with the binding. A bound key is warned only about its own
+// holds. Anyone can compute hold IDs from an address and its nonces, so a warning about the others would reveal
+// another customer's activity. The mempool still rejects a payment to any hold.
+func (a *API) CheckRecipients(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Code, ledger.Location, error) {
+	if b == nil {
+		return ledger.CheckRecipients(a.node.Network(), state, body, HoldHistory(a.node))
+	}
+	return ledger.CheckRecipients(a.node.Network(), ownHoldsOnly{state, b}, body, func(payees []crypto.Address) int {
+		return slices.IndexFunc(payees, func(payee crypto.Address) bool {
+			own, _ := a.wasOwnHold(b, payee) // as in HoldHistory, unreadable history counts as empty
+			return own
+		})
+	})
+}
+
+// ownHoldsOnly is a state without the holds to which the key is not a party.
+type ownHoldsOnly struct {
+	ledger.Reader
+	binding *apikey.Binding
+}
+
+func (s ownHoldsOnly) Get(key []byte) ([]byte, error) {
+	if at := len(key) - len(crypto.Address{}); at > 0 && bytes.Equal(key, ledger.KeyHold(crypto.Address(key[at:]))) {
+		if hold, err := ownHold(s.binding, s.Reader, crypto.Address(key[at:])); hold == nil {
+			return nil, err
+		}
+	}
+	return s.Reader.Get(key)
+}
+
+// PayeeRefusal returns the error that a bound key gets if code says why a payee cannot receive, and nil for any
+// other code. The error is the same whether the payee is missing, closed, frozen or not approved.
+func PayeeRefusal(code ledger.Code, at ledger.Location) *jsonrpc.Error {
+	switch code {
+	case ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved, ledger.CodeRecipientFrozen:
+		e := RefusalAt(ledger.CodeRecipientInactive, at)
+		e.Message = "the recipient cannot receive this asset: check the address, or ask the recipient"
+		if place := at.String(); place != "" {
+			e.Message += " (" + place + ")"
+		}
+		return e
+	}
+	return nil
+}

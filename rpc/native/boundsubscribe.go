@@ -1,0 +1,55 @@
+package native
+
+import (
+	"context"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// boundReaders declares the kinds of subscription that a bound key can start. Each function returns a reader
+// whose notices are filtered for the key. Other kinds are denied.
+var boundReaders = map[string]func(*feed.Feed, *apikey.Binding, *feed.Filter, wire.Cursor) *feed.Reader{
+	FollowReceipts: (*feed.Feed).ReadBoundNotices,
+	FollowBlocks: func(f *feed.Feed, b *apikey.Binding, _ *feed.Filter, behind wire.Cursor) *feed.Reader {
+		return f.ReadBoundBlocks(b, behind)
+	},
+}
+
+// SubscriptionPolicies returns what a bound key gets from each kind of ledger_subscribe subscription.
+func SubscriptionPolicies() map[string]apikey.Policy {
+	policies := map[string]apikey.Policy{}
+	for _, kind := range subscriptionKinds {
+		policies[kind] = apikey.Undeclared
+		if boundReaders[kind] != nil {
+			policies[kind] = apikey.Filtered
+		}
+	}
+	return policies
+}
+
+func (a *API) boundSubscribe(ctx context.Context, req *jsonrpc.Request) (any, error) {
+	kind := req.OneOf(subscriptionKinds...)
+	filter, cursor := takeSubscribeOptions(req, kind)
+	if req.Err != nil {
+		return nil, req.Err
+	}
+	b, read := req.Binding(), boundReaders[kind]
+	if read == nil || filter.Member != nil || filter.Account != nil && !b.Allows(*filter.Account) {
+		return nil, jsonrpc.KindBound.Plain()
+	}
+	if err := req.NeedWebSocket(); err != nil {
+		return nil, err
+	}
+	if cursor == nil { // the default of CursorOf would reveal the number of transactions in the latest block
+		cursor = &wire.Cursor{Height: uint64(a.node.Height()), Index: wire.IndexBlockEnd}
+	}
+	behind, err := a.CursorOf(ctx, cursor)
+	if err != nil {
+		return nil, err
+	}
+	run := a.notices(read(a.Feed, b, &filter, behind), behind)
+	return req.Subscribe(jsonrpc.Subscription{Kind: kind, Method: noticeMethod, ReportsError: true, Run: run})
+}

@@ -1,0 +1,156 @@
+package native
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/visible"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// VisibleReceipt returns the part of a receipt that a key with the binding sees. It returns nil if the receipt is
+// nil or the key is not a party. It loads the transaction only to check whether the key is a co-signer.
+func (a *API) VisibleReceipt(b *apikey.Binding, r *wire.Receipt) (*wire.Receipt, error) {
+	if r == nil {
+		return nil, nil
+	}
+	if !visible.Named(b, r.Sender, r.Events) {
+		if tx, _, err := a.partyTo(context.Background(), b, r.Hash); tx == nil {
+			return nil, err
+		}
+	}
+	return visible.Receipt(b, r), nil
+}
+
+// partyTo returns a committed or pending transaction in full, with its events. It returns nil if the transaction
+// does not exist or the key is not a party.
+func (a *API) partyTo(ctx context.Context, b *apikey.Binding, hash crypto.Hash) (*wire.Transaction, []wire.Event, error) {
+	found, err := a.FindTransaction(ctx, hash)
+	if err != nil || found == nil {
+		return nil, nil, err
+	}
+	var events []wire.Event
+	if found.Height != 0 {
+		receipt, err := a.node.Receipt(hash)
+		if err != nil || receipt == nil {
+			return nil, nil, err
+		}
+		events = receipt.Events
+	}
+	tx := describe(a.node.Network(), found)
+	if tx == nil || !visible.Party(b, &tx.Tx, events) {
+		return nil, nil, nil
+	}
+	return tx, events, nil
+}
+
+func (a *API) boundTransaction(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.Transaction, error) {
+	tx, events, err := a.partyTo(ctx, req.Binding(), hash)
+	if tx == nil {
+		return nil, err
+	}
+	if tx.Tx, tx.Partial = visible.Body(req.Binding(), &tx.Tx, events); tx.Partial {
+		tx.BodyHash, tx.Signatures, tx.Raw = crypto.Hash{}, []wire.Signature{}, wire.Bytes{}
+		if ledger.CheckBody(a.node.Network(), &tx.Tx) != ledger.Applied { // nothing is left, as with a vote to freeze the account
+			return nil, jsonrpc.KindBound.With("the API key cannot see this operation: ledger_getReceipt returns its effect on your accounts")
+		}
+	}
+	return tx, nil
+}
+
+func (a *API) boundReceipt(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.Receipt, error) {
+	receipt, err := a.node.Receipt(hash)
+	if err != nil {
+		return nil, err
+	}
+	return a.VisibleReceipt(req.Binding(), receipt)
+}
+
+// boundWaitReceipt times out on another customer's transaction, as it does on an unknown one.
+func (a *API) boundWaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
+	return a.await(ctx, hash, timeout, func(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
+		receipt, err := a.node.WaitReceipt(ctx, hash)
+		if err == nil {
+			receipt, err = a.VisibleReceipt(req.Binding(), receipt)
+		}
+		if receipt != nil || err != nil {
+			return receipt, err
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	})
+}
+
+func (a *API) boundSendSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (any, error) {
+	receipt, err := a.sendRawTransactionSync(ctx, req, raw, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return signersReceipt(req.Binding(), receipt), nil
+}
+
+// signersReceipt returns the visible part of a receipt for a caller that has supplied the transaction's body. The
+// receipt keeps its body hash, which clients use to recognise their payment.
+func signersReceipt(b *apikey.Binding, r *wire.Receipt) *wire.Receipt {
+	seen := *visible.Receipt(b, r)
+	seen.BodyHash = r.BodyHash
+	return &seen
+}
+
+func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.ReceiptProof, error) {
+	tx, events, err := a.partyTo(ctx, req.Binding(), hash)
+	if tx == nil || tx.Height == nil {
+		return nil, err
+	}
+	if !visible.Whole(req.Binding(), &tx.Tx, events) {
+		return nil, jsonrpc.KindBound.With("the proof would contain other accounts' parts of the transaction: ledger_getReceipt returns yours")
+	}
+	return a.receiptProof(hash)
+}
+
+func (a *API) boundOutcome(ctx context.Context, req *jsonrpc.Request, body ledger.Body) (*wire.Outcome, error) {
+	b := req.Binding()
+	if b.Allows(body.Sender) || ledger.CheckBody(a.node.Network(), &body) != ledger.Applied {
+		return a.getOutcome(body)
+	}
+	if !visible.Party(b, &body, nil) {
+		return nil, jsonrpc.KindBound.Plain()
+	}
+	return a.coSignedOutcome(ctx, b, &body)
+}
+
+// coSignedOutcome returns the outcome of a body that another customer sends and the key's account must authorise.
+// Anyone can write such a body, so the answer must not depend on the sender's nonces. It depends only on whether
+// this body was committed, and on whether it has expired. A transaction whose nonce was spent by another
+// transaction therefore stays unknown until it expires.
+func (a *API) coSignedOutcome(ctx context.Context, b *apikey.Binding, body *ledger.Body) (*wire.Outcome, error) {
+	// The status is read first, so that the receipt lookup covers at least its height.
+	status, err := a.node.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	bodyHash := a.node.Network().BodyHash(body)
+	spender, err := a.node.ReceiptByNonce(body.Sender, body.Nonce)
+	_, pruned := errors.AsType[*NotKeptError](err)
+	if err != nil && !pruned {
+		return nil, err
+	}
+	o := &wire.Outcome{Outcome: wire.OutcomeUnknown, BodyHash: bodyHash, Height: status.Height}
+	switch {
+	case spender != nil && spender.BodyHash == bodyHash:
+		return wire.OutcomeOf(bodyHash, signersReceipt(b, spender)), nil
+	case pruned || status.EarliestHeight > 1:
+		o.Reason, o.Message = wire.ReasonNotRetained, "no block that this node retains includes the transaction, but an earlier or later block may"
+	case body.ValidUntil != 0 && uint64(body.ValidUntil) < status.BlockTime:
+		o.Outcome, o.Reason, o.Message = wire.OutcomeFailed, wire.ReasonExpired, expiredMessage
+	default:
+		o.Reason, o.Message = wire.ReasonOpen, fmt.Sprintf("the transaction was not paid up to block %d, and has not expired", status.Height)
+	}
+	return o, nil
+}

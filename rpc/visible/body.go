@@ -1,0 +1,70 @@
+package visible
+
+import (
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Body returns the part of a transaction's body that a party sees, given all of the transaction's events. If the
+// body or the events are incomplete, partial is true and the body has no memo. Body does not check that the key
+// is a party.
+func Body(b *apikey.Binding, body *ledger.Body, events []wire.Event) (seen ledger.Body, partial bool) {
+	seen = *body
+	if Any(b, body.Sender) {
+		return seen, false
+	}
+	events, fewerEvents := Events(b, body.Sender, events)
+	seen.Op, partial = operation(b, body.Op, events)
+	if partial = partial || fewerEvents; partial {
+		seen.Memo = ""
+	}
+	return seen, partial
+}
+
+// Whole reports whether the key may see everything in a transaction, including its raw bytes and its proof.
+func Whole(b *apikey.Binding, body *ledger.Body, events []wire.Event) bool {
+	_, partial := Body(b, body, events)
+	return !partial && Party(b, body, events)
+}
+
+// operation returns the part of an operation that a party other than the sender sees, given the events that it
+// sees. The fields of an operation that is not listed here, such as a vote, are all blank.
+func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (seen ledger.Operation, partial bool) {
+	switch o := op.(type) {
+	case *ledger.Transfer:
+		own := legs(b, o.Legs)
+		return &ledger.Transfer{Legs: own}, len(own) < len(o.Legs)
+	case *ledger.Settle:
+		own := &ledger.Settle{
+			Captures: captures(b, o.Captures, events),
+			Legs:     legs(b, o.Legs),
+			Holds:    keep(o.Holds, func(h *ledger.Hold) bool { return Hold(b, h) }),
+		}
+		return own, len(own.Captures) < len(o.Captures) || len(own.Legs) < len(o.Legs) || len(own.Holds) < len(o.Holds)
+	case *ledger.Issue, *ledger.Redeem, *ledger.Clawback, *ledger.ChangeIssuer,
+		*ledger.CreateHold, *ledger.CaptureHold, *ledger.ReleaseHold,
+		*ledger.AdmitAccount, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.CloseAccount,
+		*ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.FreezeHolder, *ledger.UnfreezeHolder, *ledger.FreezeBalance:
+		return op, false // these have a single effect, which concerns every party
+	case *ledger.Propose:
+		return &ledger.Propose{Actions: ledger.ActionList{}}, true
+	}
+	return ledger.NewOperation(op.Kind()), true
+}
+
+func legs(b *apikey.Binding, all []ledger.Leg) []ledger.Leg {
+	return keep(all, func(l *ledger.Leg) bool { return Any(b, l.From, l.To) })
+}
+
+// captures returns the captures that the key's accounts make, and those of holds in the given events.
+func captures(b *apikey.Binding, all []ledger.Capture, events []wire.Event) []ledger.Capture {
+	holds := map[crypto.Address]bool{}
+	for i := range events {
+		if events[i].Type == ledger.EventHoldCaptured {
+			holds[events[i].Other] = true
+		}
+	}
+	return keep(all, func(c *ledger.Capture) bool { return Any(b, c.By) || holds[c.Hold] })
+}

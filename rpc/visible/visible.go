@@ -1,0 +1,93 @@
+// Package visible decides how much of a transaction an API key that is bound to accounts can see. The JSON-RPC
+// server and the explorer both apply these rules.
+//
+// A key sees the whole of a transaction that one of its accounts sent. Of any other transaction, it sees only the
+// events and legs that name one of its accounts. If that is not all of them, the answer is partial. A partial
+// answer must also omit whatever describes the whole transaction: its memo, raw bytes, signatures, size, totals
+// and body hash. The body hash is omitted because it could confirm a guess of the other legs.
+//
+// A key that is not a party to a transaction must get the same answer as for a transaction that does not exist.
+//
+// Every function shows everything to an unbound key, whose binding is nil. No function modifies its arguments,
+// but a result can share memory with them.
+package visible
+
+import (
+	"slices"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Any reports whether one of the addresses is an account of the key. It ignores zero addresses.
+func Any(b *apikey.Binding, addresses ...crypto.Address) bool {
+	return b == nil || slices.ContainsFunc(addresses, func(a crypto.Address) bool { return !a.IsZero() && b.Allows(a) })
+}
+
+// Event reports whether the event names one of the key's accounts.
+func Event(b *apikey.Binding, e *ledger.Event) bool {
+	parties := e.Parties()
+	return Any(b, parties[:]...)
+}
+
+// Hold reports whether one of the key's accounts is the hold's payer, payee or arbiter.
+func Hold(b *apikey.Binding, h *ledger.Hold) bool { return Any(b, h.From, h.To, h.Arbiter) }
+
+// Events returns the events that the key sees of a transaction with the given sender, and whether any were
+// removed. For block-level events, pass the zero address as the sender.
+func Events(b *apikey.Binding, sender crypto.Address, events []wire.Event) (seen []wire.Event, partial bool) {
+	if Any(b, sender) {
+		return events, false
+	}
+	seen = keep(events, func(e *wire.Event) bool { return Event(b, &e.Event) })
+	return seen, len(seen) < len(events)
+}
+
+// Receipt returns the part of a receipt that the key sees. It does not check that the key is a party.
+func Receipt(b *apikey.Binding, r *wire.Receipt) *wire.Receipt {
+	events, partial := Events(b, r.Sender, r.Events)
+	if !partial {
+		return r
+	}
+	out := *r
+	out.Events, out.BodyHash, out.Partial = events, crypto.Hash{}, true
+	return &out
+}
+
+// Named reports whether one of the key's accounts sent the transaction or is named in one of its events. Such a
+// key is a party. If Named returns false, the key can still be a co-signer; see Party.
+func Named(b *apikey.Binding, sender crypto.Address, events []wire.Event) bool {
+	return Any(b, sender) || slices.ContainsFunc(events, func(e wire.Event) bool { return Event(b, &e.Event) })
+}
+
+// Party reports whether the key may know that a transaction exists: one of its accounts must authorise the
+// transaction, or is named in an event. Pending and refused transactions have no events, so their payees are not
+// parties.
+func Party(b *apikey.Binding, body *ledger.Body, events []wire.Event) bool {
+	return Named(b, body.Sender, events) || Any(b, body.Authorisers()...)
+}
+
+// Block returns a block without the fields that describe its transactions. The results hash is among them,
+// because it could confirm a guess of a small block's payments.
+func Block(b *apikey.Binding, block *wire.Block) *wire.Block {
+	if b == nil || block == nil {
+		return block
+	}
+	return &wire.Block{
+		Height: block.Height, Hash: block.Hash, ParentHash: block.ParentHash, Time: block.Time, Proposer: block.Proposer,
+		AppHash: block.AppHash, Transactions: []crypto.Hash{}, Partial: true,
+	}
+}
+
+// keep returns the items for which the predicate is true. The result is never nil.
+func keep[T any](items []T, predicate func(*T) bool) []T {
+	kept := []T{}
+	for i := range items {
+		if predicate(&items[i]) {
+			kept = append(kept, items[i])
+		}
+	}
+	return kept
+}
