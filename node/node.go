@@ -62,6 +62,9 @@ const (
 	// A block's time counts as stale once its age exceeds the idle block interval plus blockTimeMargin. The
 	// margin covers a commit, a failed round and small clock skew.
 	blockTimeMargin = 2 * time.Second
+	// indexWait is the longest time that Start waits for the receipt index. It is short, because the validator
+	// does not vote meanwhile, and rebuilding the whole index can take hours.
+	indexWait = 5 * time.Second
 )
 
 // Options are a node's inputs other than its configuration. The zero value works.
@@ -264,7 +267,7 @@ func (n *Node) Start(ctx context.Context) error {
 	if err := n.api.Listen(); err != nil {
 		return err
 	}
-	n.spawnFallible(n.runIndex)
+	n.startIndex(ctx)
 	n.spawn(n.engine.SignalPending, n.engine.PushVotes, n.sync.Run, n.monitor.WatchSigning, n.monitor.WatchPeers, n.api.WatchReloads)
 	n.spawn(func(ctx context.Context) { n.validator.Run(ctx, n.sync) })
 	if err := n.startServices(); err != nil {
@@ -288,6 +291,18 @@ func (n *Node) Start(ctx context.Context) error {
 	n.log.Info("node started", "nodeId", n.ID(), "networkId", n.Network().ID, "chainId", n.Network().ChainID,
 		"height", n.data.Ledger.Height(), "rpc", n.RPCAddress(), "metrics", n.MetricsAddress(), "p2p", c.P2P.Listen)
 	return nil
+}
+
+// startIndex starts the receipt index and waits for it to reach the ledger's height. A crash loses the index's
+// latest blocks, and until it has them again, clients would not find payments that the node has confirmed.
+func (n *Node) startIndex(ctx context.Context) {
+	ctx, cancel := awake.WithTimeout(ctx, indexWait)
+	defer cancel()
+	n.spawnFallible(func(ctx context.Context) error {
+		defer cancel() // a failed index ends the wait
+		return n.runIndex(ctx)
+	})
+	_ = n.data.Index.WaitHeight(ctx, n.data.Ledger.Height()) // after a timeout, /readyz reports the lag
 }
 
 // runIndex adds committed blocks to the receipt index until ctx ends.
