@@ -83,18 +83,18 @@ func TestVotesOnce(t *testing.T) {
 	n.Connect(2, 0, 1, twin)
 	n.Connect(copied, 0)
 	n.Connect(twin, 1, 2)
-	// Two copies that start together can both sign, so the first must have voted already.
-	// Without validator 2, every new commit contains its vote.
+	// Detection is certain only if the first copy has voted already, and keeps appearing in commits. Without
+	// validator 2, every new commit contains its vote.
 	for _, i := range []int{0, 1, copied} {
 		n.Start(i)
 	}
-	n.WaitHeight(1, n.WaitHeight(copied, 1).Height+3)
-	n.Start(2)
-	n.WaitCaughtUp(2)
+	n.WaitCaughtUp(0, 1, copied)
+	n.WaitHeight(1, n.Height()+2) // the earlier blocks may have been signed before the kill
 	n.Start(twin)
 	if code, log := n.WaitExit(twin); code <= 0 || !strings.Contains(log, "another machine is signing with this validator's key") {
 		t.Errorf("the second of two machines ends with exit code %d:\n%s", code, lastLines(log, shownLines))
 	}
+	n.Start(2)
 	n.WaitCaughtUp(0, 1, 2, copied)
 	n.VotedOnce()
 }
