@@ -378,7 +378,10 @@ func TestOtherSigners(t *testing.T) {
 		}
 		dir := t.TempDir()
 		file := privval.NewFilePV(key.PrivKey, filepath.Join(dir, "key"), filepath.Join(dir, "state"))
-		endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()))
+		// By default, the signer gives up after dialling for one second, and a node can take longer to start.
+		const redial = 100 * time.Millisecond
+		endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()),
+			privval.SignerDialerEndpointRetryWaitInterval(redial), privval.SignerDialerEndpointConnRetries(int(stallTimeout/redial)))
 		server := privval.NewSignerServer(endpoint, n.Ledger.ID, file)
 		if err := server.Start(); err != nil {
 			t.Fatal(err)
