@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
@@ -49,11 +49,16 @@ func startDevnet(t *testing.T, dir string, more ...string) string {
 	return ready.RPC[0]
 }
 
-// freeBase finds a base port whose ports for RPC, peers and metrics are free.
+// basesTried counts the base ports that freeBase has tried, so that parallel tests get different ones.
+var basesTried atomic.Int32
+
+// freeBase finds a base port whose ports for RPC, peers and metrics are free. The caller can use ten ports
+// at each of the offsets 0, 100, 200 and 300.
 func freeBase(t *testing.T) int {
 	t.Helper()
 	for range 100 {
-		base := 27_000 + rand.N(2_400) // docs/decisions/0005
+		slot := int(basesTried.Add(1)) % 70
+		base := 27_000 + slot/10*400 + slot%10*10 // docs/decisions/0005
 		if free(base) && free(base+100) && free(base+200) && free(base+300) {
 			return base
 		}

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestCustomers runs the shell blocks of docs/CUSTOMERS.md in one shell. It is not parallel, because it takes its
-// ports from the same range as TestFounding.
+// TestCustomers runs the shell blocks of docs/CUSTOMERS.md in one shell.
 func TestCustomers(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/CUSTOMERS.md"), "")
 	out := run(t, freshPorts(t, script))

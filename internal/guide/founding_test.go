@@ -6,13 +6,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +18,10 @@ import (
 	"github.com/tallystick/tallystick/internal/network"
 )
 
-func TestMain(m *testing.M) { network.Main(m) }
+func TestMain(m *testing.M) {
+	network.UsePorts(31_600, 1_168) // docs/decisions/0005; otherBase uses the lower part of the range
+	network.Main(m)
+}
 
 // TestFounding runs every command of docs/FOUNDING.md, in its order, in one shell,
 // with the real program. Only the ports are others: those of the guide may be taken.
@@ -81,21 +81,13 @@ func commands(t *testing.T, path string) []string {
 	return blocks
 }
 
-// freshPorts puts a free port in the place of each of the guide's.
+// freshPorts replaces each loopback address in a script with an unused one.
 func freshPorts(t *testing.T, script string) string {
 	t.Helper()
-	given, port := map[string]string{}, 31_600+rand.N(900) // docs/decisions/0005
+	given := map[string]string{}
 	return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(script, func(address string) string {
 		if given[address] == "" {
-			for given[address] == "" {
-				if port++; port == 32_768 {
-					t.Fatal("no free ports")
-				}
-				if l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port))); err == nil {
-					l.Close()
-					given[address] = l.Addr().String()
-				}
-			}
+			given[address] = network.FreeAddress(t)
 		}
 		return given[address]
 	})

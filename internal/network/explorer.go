@@ -45,7 +45,7 @@ func (n *Network) NewExplorer(db string) *Explorer {
 	if db == "" {
 		db = filepath.Join(dir, "explorer.db")
 	}
-	e := &Explorer{n: n, db: db, address: freeAddress(n.t), log: filepath.Join(dir, "explorer.log")}
+	e := &Explorer{n: n, db: db, address: FreeAddress(n.t), log: filepath.Join(dir, "explorer.log")}
 	n.t.Cleanup(func() {
 		e.Kill()
 		if n.t.Failed() {

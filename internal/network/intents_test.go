@@ -182,7 +182,7 @@ func (n *Network) runIntents(intents []*intent) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
 	slots := make(chan struct{}, intentSenders)
-	isolated := []string{"TALLY_P2P_LISTEN=" + freeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + freeAddress(n.t)}
+	isolated := []string{"TALLY_P2P_LISTEN=" + FreeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + FreeAddress(n.t)}
 	for i, in := range intents {
 		switch i % 300 {
 		case 50:

@@ -123,7 +123,7 @@ func New(t testing.TB, validators int, o Options) *Network {
 func (v *validator) shareHost(t testing.TB) {
 	t.Helper()
 	v.host = starts
-	v.rpc, v.metrics, v.listen = freeAddress(t), freeAddress(t), freeAddress(t)
+	v.rpc, v.metrics, v.listen = FreeAddress(t), FreeAddress(t), FreeAddress(t)
 	v.p2p = v.listen
 	v.client = newClient(v.rpc, nil)
 }
@@ -261,8 +261,8 @@ func nextPort() uint32 {
 	return ports.low + (ports.begin+ports.taken.Add(1))%ports.count
 }
 
-// freeAddress returns an unused loopback address.
-func freeAddress(t testing.TB) string {
+// FreeAddress returns an unused loopback address. Parallel tests get different ports, even if they listen later.
+func FreeAddress(t testing.TB) string {
 	t.Helper()
 	var problems bytes.Buffer
 	for range 100 {

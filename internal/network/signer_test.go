@@ -61,7 +61,7 @@ func (n *Network) keyApart(i int, home string, made signerIdentity, program []st
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.Signer = config.Signer{Listen: freeAddress(n.t), Key: made.ConsensusKey, ID: made.SignerID}
+	c.Signer = config.Signer{Listen: FreeAddress(n.t), Key: made.ConsensusKey, ID: made.SignerID}
 	if err := config.Write(v.home.ConfigFile(), c); err != nil {
 		n.t.Fatal(err)
 	}
@@ -337,7 +337,7 @@ func (s *apart) listensToo(twin int) (undo func()) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.Signer.Listen = freeAddress(n.t)
+	c.Signer.Listen = FreeAddress(n.t)
 	if err := config.Write(n.Home(twin).ConfigFile(), c); err != nil {
 		n.t.Fatal(err)
 	}
@@ -356,7 +356,7 @@ func TestOtherSigners(t *testing.T) {
 	const raw, ours = 2, 3
 	n := New(t, 4, Options{Config: slowBlocks})
 	for _, who := range []int{raw, ours} {
-		home, address := n.Home(who), freeAddress(t)
+		home, address := n.Home(who), FreeAddress(t)
 		c, err := config.Load(home.ConfigFile())
 		if err != nil {
 			t.Fatal(err)
