@@ -92,12 +92,12 @@ func (c *Client) AllAssets(ctx context.Context) ([]wire.Asset, error) {
 var errNoProgress = &Error{Name: NameAnswer, Message: "pagination made no progress: the node returned the same cursor twice"}
 
 // everyPage fetches all pages of a list. The parts function returns a page's items and the cursor of the next
-// page.
-func everyPage[P, T any](ctx context.Context, c *Client, method string, parts func(*P) (items []T, next *string)) ([]T, error) {
+// page. The arguments precede the page in each call.
+func everyPage[P, T any](ctx context.Context, c *Client, method string, parts func(*P) (items []T, next *string), args ...any) ([]T, error) {
 	all := []T{}
 	page := wire.Page{Limit: 1000}
 	for {
-		p, err := answer[P](ctx, c, method, page)
+		p, err := answer[P](ctx, c, method, append(args, page)...)
 		if err != nil {
 			return nil, err
 		}

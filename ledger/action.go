@@ -40,7 +40,12 @@ const (
 	ActionCancelUpgrade   ActionKind = 14
 	ActionResolution      ActionKind = 15
 
+	// actionKinds is the number of kinds that Propose accepts, each of which has a threshold in Params. It cannot
+	// grow, because that would change the typed data of Propose and the encoding of Params. Each later kind is
+	// proposed by a dedicated operation.
 	actionKinds = 15
+
+	ActionRecoverAdmin ActionKind = 16 // see ProposeRecovery
 )
 
 // Action is a state change that a proposal makes when it takes effect. actionSpecs lists the action types.
@@ -68,6 +73,7 @@ func (*ResumeAssetAction) ActionKind() ActionKind     { return ActionResumeAsset
 func (*ScheduleUpgradeAction) ActionKind() ActionKind { return ActionScheduleUpgrade }
 func (*CancelUpgradeAction) ActionKind() ActionKind   { return ActionCancelUpgrade }
 func (*ResolutionAction) ActionKind() ActionKind      { return ActionResolution }
+func (*RecoverAdminAction) ActionKind() ActionKind    { return ActionRecoverAdmin }
 
 // actionSpec describes a kind of action for the codecs.
 type actionSpec struct {
@@ -78,7 +84,7 @@ type actionSpec struct {
 }
 
 // actionSpecs lists the actions in the order of their numbers, without a gap.
-var actionSpecs = [actionKinds]*actionSpec{
+var actionSpecs = [...]*actionSpec{
 	action[AdmitMemberAction]("admitMember"),
 	action[SuspendMemberAction]("suspendMember"),
 	action[ReinstateMemberAction]("reinstateMember"),
@@ -94,7 +100,14 @@ var actionSpecs = [actionKinds]*actionSpec{
 	action[ScheduleUpgradeAction]("scheduleUpgrade"),
 	action[CancelUpgradeAction]("cancelUpgrade"),
 	action[ResolutionAction]("resolution"),
+	action[RecoverAdminAction]("recoverAdmin"),
 }
+
+// lastAction is the highest kind of action.
+const lastAction = ActionKind(len(actionSpecs))
+
+// proposable lists the actions that Propose accepts.
+var proposable = actionSpecs[:actionKinds]
 
 func action[T any, P interface {
 	*T
@@ -104,7 +117,7 @@ func action[T any, P interface {
 }
 
 func actionSpecOf(k ActionKind) *actionSpec {
-	if k == 0 || k > actionKinds {
+	if k == 0 || int(k) > len(actionSpecs) {
 		return nil
 	}
 	return actionSpecs[k-1]
@@ -118,9 +131,11 @@ func (k ActionKind) String() string {
 	return "unknown"
 }
 
-// ParseActionKind is the inverse of String.
-func ParseActionKind(name string) (ActionKind, bool) {
-	for _, s := range actionSpecs {
+// ParseActionKind is the inverse of String for the kinds that ActionKinds returns.
+func ParseActionKind(name string) (ActionKind, bool) { return findAction(proposable, name) }
+
+func findAction(among []*actionSpec, name string) (ActionKind, bool) {
+	for _, s := range among {
 		if s.name == name {
 			return s.kind, true
 		}
@@ -136,9 +151,13 @@ func NewAction(k ActionKind) Action {
 	return nil
 }
 
-// ActionKinds returns all action kinds in ascending order.
-func ActionKinds() []ActionKind {
-	kinds := make([]ActionKind, actionKinds)
+// ActionKinds returns the kinds that Propose accepts and that have an entry in Params.Thresholds, in ascending
+// order.
+func ActionKinds() []ActionKind { return AllActionKinds()[:actionKinds] }
+
+// AllActionKinds returns every kind of action that a proposal can contain, in ascending order.
+func AllActionKinds() []ActionKind {
+	kinds := make([]ActionKind, len(actionSpecs))
 	for i, s := range actionSpecs {
 		kinds[i] = s.kind
 	}
@@ -149,7 +168,7 @@ func ActionKinds() []ActionKind {
 // object whose only key is the action's name: [{"setPower":{…}}].
 type ActionList []Action
 
-// actionSchema has a field for every action. UnmarshalJSON checks that exactly one is set.
+// actionSchema has a field for every action that Propose accepts. UnmarshalJSON checks that exactly one is set.
 var actionSchema jsonfile.Schema
 
 // MarshalJSON encodes each action as an object whose only key is the action's name.
@@ -174,7 +193,7 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 			return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("an action must be an object with exactly one field, the action's name; found %d fields", len(item)))
 		}
 		for name, raw := range item { // item has exactly one entry
-			kind, known := ParseActionKind(name)
+			kind, known := findAction(actionSpecs[:], name)
 			if !known {
 				return jsonfile.At(data, fmt.Sprintf("[%d]", i), fmt.Errorf("%q is not an action", name))
 			}
@@ -187,20 +206,20 @@ func (l *ActionList) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// actions visits a proposal's action list, which must have 1 to MaxActions entries.
-func (v *visitor) actions(l *ActionList) {
+// actions visits a proposal's action list, which must have 1 to MaxActions entries of kinds up to `last`.
+func (v *visitor) actions(l *ActionList, last ActionKind) {
 	switch v.mode {
 	case modeEncode:
 		l.encode(v.w)
 	case modeDecode:
-		*l = v.d.actions()
+		*l = v.d.actions(last)
 	case modeTypedData:
 		l.sign(v.m)
 	case modeValidate:
 		v.refuse(len(*l) == 0, CodeInvalidField)
 		v.refuse(len(*l) > MaxActions, CodeLimitExceeded)
 		for _, a := range *l {
-			if a == nil {
+			if a == nil || a.ActionKind() > last {
 				v.refuse(true, CodeInvalidField)
 			} else {
 				a.fields(v)
@@ -221,11 +240,11 @@ func (l ActionList) encode(w *encoder) {
 	w.end(list)
 }
 
-func (d *decoder) actions() (actions ActionList) {
+func (d *decoder) actions(last ActionKind) (actions ActionList) {
 	l := d.list()
 	for len(l.rest) > 0 && !l.bad {
 		item := l.list()
-		a := NewAction(ActionKind(item.uintUpTo(actionKinds)))
+		a := NewAction(ActionKind(item.uintUpTo(uint64(last))))
 		if a == nil {
 			d.fail()
 			return nil
@@ -242,7 +261,7 @@ func (d *decoder) actions() (actions ActionList) {
 // each action's kind in the list's original order. This keeps the EIP-712 types fixed while allowing the
 // original list to be reconstructed.
 func (l ActionList) sign(m *message) {
-	for _, s := range actionSpecs {
+	for _, s := range proposable {
 		var own []Action
 		for _, a := range l {
 			if a.ActionKind() == s.kind {

@@ -110,14 +110,14 @@ func (s *state) runAlone(tx *Tx) (TxResult, error) {
 func (s *state) run(tx *Tx) TxResult {
 	if code := s.includable(tx); code != Applied {
 		bodyHash := tx.BodyHash
-		if code == CodeZeroAmount && tx.emptyCall {
-			bodyHash = crypto.Hash{} // keeps the result independent of whether the signer was recovered
+		if code == CodeZeroAmount && tx.emptyCall || s.supported(tx) != Applied {
+			bodyHash = crypto.Hash{} // as in releases that cannot decode tx, and whether or not its signer was recovered
 		}
 		return TxResult{Code: code, BodyHash: bodyHash}
 	}
 	sender := s.accountTable.edit(s.account(tx.Sender))
 	sender.Window = sender.Window.spend(tx.Nonce)
-	s.keep()
+	s.accountTable.keep() // the only table changed since the last state.keep
 	code := tx.Op.apply(s, &tx.Body)
 	if code != Applied {
 		s.undo()

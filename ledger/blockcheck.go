@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -41,7 +42,7 @@ func NewBlockCheck(net *Network, time UnixTime, r Reader) (*BlockCheck, error) {
 // reports only the results of the stateless checks. A call costs a few state reads.
 func (c *BlockCheck) Precheck(tx *Tx) (Code, error) {
 	if tx.Envelope != EnvelopeNative && (!tx.recovered || tx.sigFault != Applied) {
-		return first(tx.fault, tx.sigFault), nil
+		return c.s.verdict(cmp.Or(c.s.supported(tx), first(tx.fault, tx.sigFault)))
 	}
 	if _, code := c.s.unsigned(tx); code != Applied || c.s.err != nil {
 		return c.s.verdict(code)
@@ -83,7 +84,7 @@ func (c *BlockCheck) Admit(tx *Tx) (Code, error) {
 // that number exceeds MaxNewAccounts, tx is certain to be refused, so the result is 0. Earlier transactions
 // cannot prevent that refusal by creating some of the accounts, because the limit applies to the whole block.
 func (c *BlockCheck) newAccounts(tx *Tx) uint64 {
-	if c.s.params.AccountPolicy != PolicyOpen && tx.Op.Kind() != KindAdmitAccount {
+	if c.s.params.AccountPolicy != PolicyOpen && tx.Op.Kind() != KindAdmitAccount && tx.Op.Kind() != KindAdmitFor {
 		return 0
 	}
 	to := recipients(tx.Op)

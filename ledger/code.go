@@ -9,10 +9,10 @@ import "fmt"
 // nonce, but changed nothing else.
 //
 // Below firstRefusal, the numbers are in order of precedence: if several codes apply, the lowest is returned.
-// There are two exceptions. First, a transaction that is too long or has an unsupported type is not checked
-// further. Second, an Ethereum envelope identifies its sender only by its signature, so CodeInvalidSignature
-// takes precedence over every code that depends on the sender, including CodeZeroAmount for the settlement
-// asset.
+// There are two exceptions. First, a transaction that is too long, has an unsupported type or needs a later
+// protocol version is not checked further. Second, an Ethereum envelope identifies its sender only by its
+// signature, so CodeInvalidSignature takes precedence over every code that depends on the sender, including
+// CodeZeroAmount for the settlement asset.
 //
 // The precedence of refusals is the order of each operation's checks, which FORMATS.md
 // documents.
@@ -23,16 +23,17 @@ const (
 	Applied Code = 0
 
 	// Codes that depend only on the transaction's bytes.
-	CodeMalformed        Code = 1
-	CodeTooLarge         Code = 2
-	CodeUnsupportedType  Code = 3
-	CodeWrongNetwork     Code = 4
-	CodeUnsupportedCall  Code = 5
-	CodeInexactValue     Code = 6
-	CodeAmountOutOfRange Code = 7
-	CodeLimitExceeded    Code = 8
-	CodeInvalidField     Code = 9
-	CodeZeroAmount       Code = 10
+	CodeMalformed          Code = 1
+	CodeTooLarge           Code = 2
+	CodeUnsupportedType    Code = 3
+	CodeWrongNetwork       Code = 4
+	CodeUnsupportedCall    Code = 5
+	CodeInexactValue       Code = 6
+	CodeAmountOutOfRange   Code = 7
+	CodeLimitExceeded      Code = 8
+	CodeInvalidField       Code = 9
+	CodeZeroAmount         Code = 10
+	CodeUnlimitedAllowance Code = 11
 	// Codes that depend on the transaction's bytes, the state and the block time.
 	CodeUnknownSender     Code = 20
 	CodeSenderInactive    Code = 21
@@ -137,6 +138,21 @@ const (
 	CodeAdminUnfit     Code = 201
 	CodeTooManyMembers Code = 202
 	CodeNoNodes        Code = 203
+
+	CodeOddPower          Code = 204
+	CodeMemberNotActive   Code = 205
+	CodeMemberUnconfirmed Code = 206
+	CodeRecoveryPending   Code = 207
+	CodeNoRecovery        Code = 208
+
+	CodeUnknownAllowance  Code = 220
+	CodePayeeNotPermitted Code = 221
+	CodeExceedsAllowance  Code = 222
+	CodeSpenderFrozen     Code = 223
+	CodeInvalidSpender    Code = 224
+	CodeAllowanceTooLong  Code = 225
+	CodeTooManyAllowances Code = 226
+	CodeAllowanceHasTerms Code = 227
 )
 
 // firstRefusal is the lowest refusal code. A refused transaction is included in a
@@ -158,12 +174,13 @@ var codeTable = []CodeInfo{
 	{CodeTooLarge, "tooLarge", "the transaction is larger than 512 KiB"},
 	{CodeUnsupportedType, "unsupportedType", "this transaction type is not supported: use the native type 0x54, a legacy transaction with EIP-155 protection, or type 0x02 with an empty access list"},
 	{CodeWrongNetwork, "wrongNetwork", "the transaction has another network's chain ID, or is a legacy transaction without EIP-155 protection"},
-	{CodeUnsupportedCall, "unsupportedCall", "an Ethereum transaction can only send the settlement asset (value, no data) or call transfer(address,uint256) on an asset's address"},
+	{CodeUnsupportedCall, "unsupportedCall", "an Ethereum transaction can only send the settlement asset (value, no data) or call transfer on an asset's address; from protocol 3, it can also call approve and transferFrom"},
 	{CodeInexactValue, "inexactValue", "the value has more decimal places than the settlement asset"},
 	{CodeAmountOutOfRange, "amountOutOfRange", "the amount must be less than 2^128 smallest units"},
 	{CodeLimitExceeded, "limitExceeded", "a list or string in the transaction exceeds its length limit"},
 	{CodeInvalidField, "invalidField", "a field has an invalid value"},
 	{CodeZeroAmount, "zeroAmount", "the amount is zero (only a zero transfer of the settlement asset to oneself is allowed: it cancels the nonce)"},
+	{CodeUnlimitedAllowance, "unlimitedAllowance", "unlimited allowances are rejected, because one stolen spender key could then empty the account: approve a specific amount, below 2^128 - 1 smallest units"},
 	{CodeUnknownSender, "unknownSender", "the sender has no account on this ledger"},
 	{CodeSenderInactive, "senderInactive", "the sender's account is inactive: it is frozen or closed, or its member is suspended or removed"},
 	{CodeNonceSpent, "nonceSpent", "the sender has already spent this nonce"},
@@ -258,6 +275,19 @@ var codeTable = []CodeInfo{
 	{CodeAdminUnfit, "adminUnfit", "this address cannot be an admin account: it is an asset, is inactive, or is sponsored by another member"},
 	{CodeTooManyMembers, "tooManyMembers", "the network has reached its limit of 256 members, including removed ones"},
 	{CodeNoNodes, "noNodes", "a member with voting power must list at least one node, or no peer could connect to its validator"},
+	{CodeOddPower, "oddPower", "the voting power must be an even number"},
+	{CodeMemberNotActive, "memberNotActive", "only an active member can be recovered, because a suspended or removed member could not cancel the recovery"},
+	{CodeMemberUnconfirmed, "memberUnconfirmed", "the member cannot be recovered, because it is not a founder and has never signed a governance operation"},
+	{CodeRecoveryPending, "recoveryPending", "a recovery of this member's admin account is already pending"},
+	{CodeNoRecovery, "noRecovery", "no recovery of the sender's account is pending"},
+	{CodeUnknownAllowance, "unknownAllowance", "there is no such allowance: it was never granted, or it has been revoked, been used up or expired"},
+	{CodePayeeNotPermitted, "payeeNotPermitted", "the recipient is not one of the allowance's permitted payees"},
+	{CodeExceedsAllowance, "exceedsAllowance", "the amount exceeds what remains of the allowance in its current period"},
+	{CodeSpenderFrozen, "spenderFrozen", "the asset's issuer has frozen the spender, and must unfreeze it before it can use the allowance"},
+	{CodeInvalidSpender, "invalidSpender", "the spender must be an existing account that is not closed and is not the owner"},
+	{CodeAllowanceTooLong, "allowanceTooLong", "the allowance's expiry is more than 3660 days after the block time"},
+	{CodeTooManyAllowances, "tooManyAllowances", "the owner has reached its limit of 64 allowances: revoke one first"},
+	{CodeAllowanceHasTerms, "allowanceHasTerms", "approve cannot change a periodic or payee-restricted allowance: revoke it with approve(0), or change it with grantAllowance"},
 }
 
 // Codes returns every code in order of precedence.

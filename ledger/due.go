@@ -36,7 +36,7 @@ func (s *state) setDue(id dueID, there bool) {
 		s.fail(fmt.Errorf("state is corrupt: item %x, due at %d, is scheduled twice or is missing from the schedule", id.id, id.time))
 	}
 	if there {
-		s.dueTable.set(c, dueMark)
+		s.dueTable.set(c, mark)
 	} else {
 		s.dueTable.remove(c)
 	}
@@ -98,14 +98,22 @@ func (s *state) lateProposals(due []dueID) (late []dueID) {
 	return late
 }
 
-// processItem removes one item from the schedule and processes it.
+// processItem removes one item from the schedule and processes it. It skips an item that an earlier item of the
+// block has removed: a suspension cancels a recovery, and a completed recovery ends allowances.
 func (s *state) processItem(id dueID) {
+	if (id.kind == dueRecovery || id.kind == dueAllowance) && !s.dueTable.get(s, id).present {
+		return
+	}
 	s.unschedule(id)
 	switch id.kind {
 	case dueHold:
 		s.expireHold(id.id)
 	case dueProposal:
 		s.proposalDue(id.id)
+	case dueAllowance:
+		s.expireAllowance(id.id)
+	case dueRecovery:
+		s.checkRecovery(id.id)
 	default:
 		s.fail(fmt.Errorf("state is corrupt: due item of unknown kind %d", id.kind))
 	}
@@ -129,16 +137,16 @@ func parseKeyDue(key []byte) (id dueID, err error) {
 	return id, nil
 }
 
-// dueMark is the value of every scheduled item. The key contains all the information.
-const dueMark = 1
+// mark is the value of every record whose key contains all the information, such as a scheduled item.
+const mark = 1
 
-func writeDue(w *encoder, mark *byte) { w.out = append(w.out, *mark) }
+func writeMark(w *encoder, value *byte) { w.out = append(w.out, *value) }
 
-func decodeDue(value []byte) (byte, error) {
-	if len(value) != 1 || value[0] != dueMark {
-		return 0, fmt.Errorf("due record %x is not %d", value, dueMark)
+func decodeMark(value []byte) (byte, error) {
+	if len(value) != 1 || value[0] != mark {
+		return 0, fmt.Errorf("record %x is not %d", value, mark)
 	}
-	return dueMark, nil
+	return mark, nil
 }
 
 // writeDueFrom writes the record at KeyDueFrom, which is the key of the last item

@@ -8,11 +8,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// transferSelector is the first four bytes of keccak256("transfer(address,uint256)").
-var transferSelector = [4]byte{0xa9, 0x05, 0x9c, 0xbb}
-
-const transferCallBytes = 4 + 32 + 32
-
 // ethFields contains the fields of an Ethereum transaction that the ledger uses, or
 // needs in order to re-encode it. Gas and fee fields are preserved but otherwise
 // ignored, because the ledger charges no fees.
@@ -136,31 +131,47 @@ func (f *ethFields) writeDynamicFee(w *encoder) {
 	w.end(w.list())
 }
 
-// fromEthereum decodes the parts that both Ethereum envelopes share: the network, the transfer and the
-// signature. A zero amount that the sender pays to itself is a cancellation. The sender is not yet known, so
-// fromEthereum validates the body as if the recipient were the sender. RecoverSigners validates the body again
-// with the real sender.
+// fromEthereum decodes the parts that both Ethereum envelopes share: the network, the operation and the
+// signature. The sender is not yet known, so fromEthereum validates the body with a placeholder. RecoverSigners
+// validates the body again with the real sender.
 func (tx *Tx) fromEthereum(f *ethFields, parity byte) Code {
 	if f.chainID != tx.net.ChainID {
 		return CodeWrongNetwork
 	}
-	leg, code := f.movement(tx.net)
+	op, placeholder, code := tx.ethereumOperation(f)
 	if code != Applied {
 		return code
 	}
-	lenient := Body{Sender: leg.To, Nonce: Nonce(f.nonce), Op: &Transfer{Legs: []Leg{leg}}}
-	lenient.Op.(*Transfer).Legs[0].From = leg.To
-	tx.call = len(f.data) > 0
-	if code := tx.checkEthereum(&lenient); code != Applied {
+	if code := tx.checkEthereum(&Body{Sender: placeholder, Nonce: Nonce(f.nonce), Op: op}); code != Applied {
 		return code
 	}
 	r, s := f.r.Bytes32(), f.s.Bytes32()
 	copy(tx.ethSig[:32], r[:])
 	copy(tx.ethSig[32:64], s[:])
 	tx.ethSig[64] = parity
-	tx.Nonce = Nonce(f.nonce)
-	tx.Op = &Transfer{Legs: []Leg{leg}}
+	tx.Nonce, tx.Op = Nonce(f.nonce), op
+	tx.setPayer(crypto.Address{})
 	return Applied
+}
+
+// ethereumOperation returns the operation of an Ethereum transaction, and a placeholder for the sender with which
+// the body is valid if it can be valid at all. For a transfer, that is the recipient, because a zero amount that
+// the sender pays to itself is a cancellation.
+func (tx *Tx) ethereumOperation(f *ethFields) (op Operation, placeholder crypto.Address, code Code) {
+	if op, code = f.allowanceCall(); op != nil {
+		tx.kind = op.Kind()
+		return op, tx.net.VerifyingContract(), code
+	}
+	leg, code := f.movement(tx.net)
+	leg.From, tx.call = leg.To, len(f.data) > 0
+	return &Transfer{Legs: []Leg{leg}}, leg.To, code
+}
+
+// setPayer sets the payer if the operation of an Ethereum envelope is a transfer.
+func (tx *Tx) setPayer(payer crypto.Address) {
+	if t, ok := tx.Op.(*Transfer); ok {
+		t.Legs[0].From = payer
+	}
 }
 
 // movement converts a value transfer or a token call to a leg. The leg's `From` field is set later, once the
@@ -186,25 +197,6 @@ func (f *ethFields) movement(net *Network) (Leg, Code) {
 	return Leg{To: to, Asset: net.Settlement, Amount: amount}, Applied
 }
 
-func (f *ethFields) tokenTransfer(asset crypto.Address) (Leg, Code) {
-	if len(f.data) != transferCallBytes || !bytes.Equal(f.data[:4], transferSelector[:]) || !f.value.IsZero() {
-		return Leg{}, CodeUnsupportedCall
-	}
-	for _, b := range f.data[4:16] {
-		if b != 0 {
-			return Leg{}, CodeUnsupportedCall
-		}
-	}
-	leg := Leg{Asset: asset}
-	copy(leg.To[:], f.data[16:36])
-	amount, ok := AmountFromUint256(new(uint256.Int).SetBytes(f.data[36:]))
-	if !ok {
-		return Leg{}, CodeAmountOutOfRange
-	}
-	leg.Amount = amount
-	return leg, Applied
-}
-
 // checkEthereum is CheckBody for an Ethereum envelope. It accepts a token call with a zero amount, because
 // the validity of such a call depends on the protocol version and is checked later.
 func (tx *Tx) checkEthereum(body *Body) Code {
@@ -222,7 +214,7 @@ func (tx *Tx) recoverEthereum() Code {
 		return CodeInvalidSignature
 	}
 	tx.Sender = sender
-	tx.Op.(*Transfer).Legs[0].From = sender
+	tx.setPayer(sender)
 	if code := tx.checkEthereum(&tx.Body); code != Applied {
 		return code
 	}

@@ -53,6 +53,12 @@ const (
 	EventProposalPassed        EventType = 44
 	EventThresholdChanged      EventType = 45
 	EventPowerMoved            EventType = 46
+	EventAllowanceGranted      EventType = 47
+	EventAllowanceUsed         EventType = 48
+	EventAllowanceEnded        EventType = 49
+	EventRecoveryStarted       EventType = 50
+	EventRecoveryPostponed     EventType = 51
+	EventRecoveryEnded         EventType = 52
 )
 
 // Event is one effect of a transaction or block. Every account, asset and balance can be rebuilt from the
@@ -61,13 +67,13 @@ const (
 type Event struct {
 	Type      EventType
 	Account   crypto.Address // the account; assetCreated, issuerChanged: the issuer; holdCreated: the arbiter
-	From      crypto.Address
-	To        crypto.Address
+	From      crypto.Address // allowance events: the owner
+	To        crypto.Address // allowance events: the spender
 	Asset     crypto.Address
 	Amount    Amount // assetCreated: the cap
 	Reference string
-	Symbol    string
-	Name      string // metadataChanged: the URI
+	Symbol    string // allowanceEnded, recoveryEnded: the cause
+	Name      string // metadataChanged: the URI; allowance events: the purpose
 	Decimals  uint8
 	Flags     AssetFlags
 	Other     crypto.Address // a hold ID or a member, depending on the type; see eventSpecs
@@ -76,6 +82,8 @@ type Event struct {
 	Keys      string // authorityChanged: see ParseKeys; member events: the consensus key, if any
 	Nodes     string // memberAdmitted, nodesChanged: see ParseNodes
 	Hash      crypto.Hash
+	Spent     Amount // allowanceGranted, allowanceUsed: the total used in the current period
+	Remaining Amount // allowanceGranted, allowanceUsed: what the spender can still use in that period
 }
 
 // Attribute is one named field of an event as text: addresses in lower-case
@@ -172,6 +180,15 @@ var eventSpecs = []eventSpec{
 	{EventProposalPassed, "proposalPassed", noMovement, []field{number("proposal"), until("effect")}},
 	{EventThresholdChanged, "thresholdChanged", noMovement, []field{fieldActionName, number("numerator"), until("denominator")}},
 	{EventPowerMoved, "powerMoved", noMovement, []field{fieldMember, number("power")}},
+	{EventAllowanceGranted, "allowanceGranted", noMovement, []field{
+		fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAmount, fieldPeriod, fieldMonthly, fieldPayees, fieldExpiry,
+		fieldSpent, fieldRemaining, number("renews"),
+	}},
+	{EventAllowanceUsed, "allowanceUsed", noMovement, []field{fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAmount, fieldSpent, fieldRemaining, number("renews")}},
+	{EventAllowanceEnded, "allowanceEnded", noMovement, []field{fieldOwner, fieldSpender, fieldPurpose, fieldAsset, fieldAllowanceEnd}},
+	{EventRecoveryStarted, "recoveryStarted", noMovement, []field{fieldMember, fieldThreshold, fieldKeys, until("effect")}},
+	{EventRecoveryPostponed, "recoveryPostponed", noMovement, []field{fieldMember, until("effect")}},
+	{EventRecoveryEnded, "recoveryEnded", noMovement, []field{fieldMember, fieldRecoveryEnd}},
 }
 
 // eventSpecOf indexes eventSpecs by type.

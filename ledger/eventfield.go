@@ -34,11 +34,15 @@ func hashField(key string, at func(*Event) *crypto.Hash) field {
 }
 
 func amountField(key string) field {
+	return amountFieldAt(key, func(e *Event) *Amount { return &e.Amount })
+}
+
+func amountFieldAt(key string, at func(*Event) *Amount) field {
 	return field{
 		key:   key,
-		write: func(w *encoder, e *Event) { w.amount(e.Amount) },
-		text:  func(e *Event) string { return e.Amount.String() },
-		parse: func(e *Event, s string) bool { return e.Amount.UnmarshalText([]byte(s)) == nil },
+		write: func(w *encoder, e *Event) { w.amount(*at(e)) },
+		text:  func(e *Event) string { return at(e).String() },
+		parse: func(e *Event, s string) bool { return at(e).UnmarshalText([]byte(s)) == nil },
 	}
 }
 

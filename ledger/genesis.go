@@ -12,6 +12,9 @@ import (
 
 // Genesis is the ledger's part of a network's genesis document (app_state).
 type Genesis struct {
+	// Protocol is the protocol version of the first block. It is omitted for FirstProtocol, because releases 0.1.0
+	// and 0.2.0 reject a genesis that has this field.
+	Protocol   uint64           `json:"protocol,omitempty"`
 	NetworkID  string           `json:"networkId"`
 	ChainID    uint64           `json:"chainId"`
 	Settlement string           `json:"settlement"` // symbol of the settlement asset
@@ -125,7 +128,7 @@ func (g Genesis) MarshalJSON() ([]byte, error) {
 }
 
 // genesisSchema lists the fields of app_state.
-var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").
+var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").Optional("protocol").
 	Object("params", jsonfile.Required("accountPolicy", "maxNewAccounts", "maxMultiPartyLifetime", "maxBlockSignatures", "maxBlockLegs", "maxBlockBytes").
 		Optional("minProposalDelay", "keyRotationCooldown").
 		OptionalObject("thresholds", jsonfile.Required("action", "numerator", "denominator"))).
@@ -136,9 +139,9 @@ var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").
 	Object("balances", jsonfile.Required("account", "symbol", "amount")).
 	OptionalObject("holders", jsonfile.Required("account", "symbol"))
 
-// ParseGenesis strictly decodes app_state. The `members` and `holders` lists are optional. So are an account's
-// `keys`, `threshold` and `member` fields, and the parameters `minProposalDelay`, `keyRotationCooldown` and
-// `thresholds`. Unknown fields are errors.
+// ParseGenesis strictly decodes app_state. The `protocol`, `members` and `holders` fields are optional. So are an
+// account's `keys`, `threshold` and `member` fields, and the parameters `minProposalDelay`, `keyRotationCooldown`
+// and `thresholds`. Unknown fields are errors.
 func ParseGenesis(data []byte) (*Genesis, error) {
 	var g Genesis
 	if err := jsonfile.UnmarshalStrict(data, genesisSchema, &g); err != nil {
@@ -151,7 +154,7 @@ func ParseGenesis(data []byte) (*Genesis, error) {
 // field.
 func (g *Genesis) Build() (*GenesisState, error) {
 	b := genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: empty{}, tables: emptyTables}}
-	for _, step := range []func() error{b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure} {
+	for _, step := range []func() error{b.protocol, b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure} {
 		if err := step(); err != nil {
 			return nil, fmt.Errorf("genesis app_state: %w", err)
 		}
@@ -179,6 +182,19 @@ type empty struct{}
 func (empty) Get([]byte) ([]byte, error) { return nil, nil }
 
 func (empty) Scan(_, _ []byte, _ func(_, _ []byte) bool) error { return nil }
+
+// InitialProtocol returns the protocol version of the first block.
+func (g *Genesis) InitialProtocol() uint64 { return max(g.Protocol, FirstProtocol) }
+
+func (b *genesisBuilder) protocol() error {
+	switch version := b.g.InitialProtocol(); {
+	case version > Protocol:
+		return fmt.Errorf("protocol: is %d, but this release supports only versions up to %d: install a newer release", version, Protocol)
+	case version > FirstProtocol:
+		b.s.activate(version, "genesis")
+	}
+	return nil
+}
 
 func (b *genesisBuilder) params() error {
 	p := b.g.Params

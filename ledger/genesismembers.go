@@ -49,6 +49,9 @@ func (b *genesisBuilder) member(m *GenesisMember) error {
 	if err != nil {
 		return err
 	}
+	if b.s.evenPower(m.Power) != Applied {
+		return fmt.Errorf("power: %d is odd, but voting powers must be even from protocol %d", m.Power, ProtocolAllowances)
+	}
 	admin := b.s.account(m.Admin)
 	if !admin.present || admin.value.Member != m.Admin {
 		return fmt.Errorf("admin: %s must be listed in accounts, with its own address in the member field", m.Admin)

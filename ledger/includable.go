@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -22,6 +23,9 @@ func Includable(net *Network, time UnixTime, r Reader, tx *Tx) (Code, error) {
 // envelope is the exception, because only its signature identifies its sender.
 func (s *state) includable(tx *Tx) Code {
 	if tx.Envelope != EnvelopeNative {
+		if code := s.supported(tx); code != Applied {
+			return code
+		}
 		if code := s.emptyCall(tx); code != Applied {
 			return code
 		}
@@ -57,8 +61,8 @@ type claim struct {
 // unsigned performs the checks for block inclusion that need no signature recovery. The transaction must use
 // the native envelope, or its signers must already be recovered.
 func (s *state) unsigned(tx *Tx) (claim, Code) {
-	if tx.fault != Applied {
-		return claim{}, tx.fault
+	if code := cmp.Or(s.supported(tx), tx.fault); code != Applied {
+		return claim{}, code
 	}
 	if code := s.emptyCall(tx); code != Applied {
 		return claim{}, code

@@ -18,7 +18,10 @@ type HoldHistory func(addresses []crypto.Address) int
 // The history argument may be nil, and is consulted only for recipients that have no account.
 func CheckRecipients(net *Network, r Reader, body *Body, history HoldHistory) (Code, Location, error) {
 	steps := steps(body)
-	if o, ok := body.Op.(*AdmitAccount); ok {
+	switch o := body.Op.(type) {
+	case *AdmitAccount:
+		steps = []step{{to: o.Account}}
+	case *AdmitFor:
 		steps = []step{{to: o.Account}}
 	}
 	newHolds := newHoldIDs(net, body)

@@ -30,10 +30,18 @@ const (
 	prefixHolder   = "holder/"    // + asset address + account address
 	prefixMetadata = "metadata/"  // + asset address
 	prefixSymbol   = "symbol/"    // + symbol; the value is the asset's address
+
+	prefixAllowance     = "allowance/"   // + spender + owner + asset address + purpose
+	prefixAllowanceList = "allowances/"  // + owner
+	prefixRecovery      = "recovery/"    // + address of the admin account
+	prefixUnconfirmed   = "unconfirmed/" // + address of the admin account
 )
 
 // KeyAccount is the key of an account's record.
 func KeyAccount(a crypto.Address) []byte { return slices.Concat([]byte(prefixAccount), a[:]) }
+
+// KeyAccounts is the key prefix of the account records. The account's address follows it.
+func KeyAccounts() []byte { return []byte(prefixAccount) }
 
 // KeyBalance is the key of an account's balance of an asset.
 func KeyBalance(account, asset crypto.Address) []byte {
@@ -79,6 +87,29 @@ func KeyAssets() []byte { return []byte(prefixAsset) }
 // KeySymbol is the key that maps a symbol to its asset.
 func KeySymbol(symbol string) []byte { return []byte(prefixSymbol + symbol) }
 
+// KeyAllowance is the key of an allowance's record.
+func KeyAllowance(id AllowanceID) []byte { return appendAllowanceID([]byte(prefixAllowance), id) }
+
+// KeyAllowancesTo is the key prefix of the allowances granted to a spender. The owner's address follows it.
+func KeyAllowancesTo(spender crypto.Address) []byte {
+	return slices.Concat([]byte(prefixAllowance), spender[:])
+}
+
+// KeyAllowancesOf is the key of the list of allowances that an owner has granted.
+func KeyAllowancesOf(owner crypto.Address) []byte {
+	return slices.Concat([]byte(prefixAllowanceList), owner[:])
+}
+
+// KeyRecovery is the key of a member's pending recovery.
+func KeyRecovery(member crypto.Address) []byte {
+	return slices.Concat([]byte(prefixRecovery), member[:])
+}
+
+// KeyUnconfirmed is the key that marks a member as unconfirmed; see ReadUnconfirmed.
+func KeyUnconfirmed(member crypto.Address) []byte {
+	return slices.Concat([]byte(prefixUnconfirmed), member[:])
+}
+
 // The following functions append the part of a key that follows its table's prefix.
 // They let tables build keys in reusable buffers.
 
@@ -100,4 +131,8 @@ func appendBalanceID(dst []byte, id balanceID) []byte {
 
 func appendHolderID(dst []byte, id holderID) []byte {
 	return append(append(dst, id.asset[:]...), id.account[:]...)
+}
+
+func appendAllowanceID(dst []byte, id AllowanceID) []byte {
+	return append(append(append(append(dst, id.Spender[:]...), id.Owner[:]...), id.Asset[:]...), id.Purpose...)
 }

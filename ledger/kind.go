@@ -40,6 +40,17 @@ const (
 	KindWithdrawProposal   Kind = 27
 	KindRotateValidatorKey Kind = 28
 	KindSetNodes           Kind = 29
+
+	// From ProtocolAllowances.
+	KindGrantAllowance      Kind = 30
+	KindRevokeAllowance     Kind = 31
+	KindRevokeAllAllowances Kind = 32
+	KindApprove             Kind = 33
+	KindTransferFrom        Kind = 34
+	KindIssueFor            Kind = 35
+	KindAdmitFor            Kind = 36
+	KindProposeRecovery     Kind = 37
+	KindCancelRecovery      Kind = 38
 )
 
 // Each operation's kind.
@@ -72,6 +83,17 @@ func (*CastVote) Kind() Kind           { return KindCastVote }
 func (*WithdrawProposal) Kind() Kind   { return KindWithdrawProposal }
 func (*RotateValidatorKey) Kind() Kind { return KindRotateValidatorKey }
 func (*SetNodes) Kind() Kind           { return KindSetNodes }
+
+// The kinds of the operations from ProtocolAllowances.
+func (*GrantAllowance) Kind() Kind      { return KindGrantAllowance }
+func (*RevokeAllowance) Kind() Kind     { return KindRevokeAllowance }
+func (*RevokeAllAllowances) Kind() Kind { return KindRevokeAllAllowances }
+func (*Approve) Kind() Kind             { return KindApprove }
+func (*TransferFrom) Kind() Kind        { return KindTransferFrom }
+func (*IssueFor) Kind() Kind            { return KindIssueFor }
+func (*AdmitFor) Kind() Kind            { return KindAdmitFor }
+func (*ProposeRecovery) Kind() Kind     { return KindProposeRecovery }
+func (*CancelRecovery) Kind() Kind      { return KindCancelRecovery }
 
 // kindSpec describes a kind of operation for the codecs. Most of the description is
 // derived from the operation's fields method.
@@ -113,6 +135,15 @@ var kindSpecs = []*kindSpec{
 	operation[WithdrawProposal]("withdrawProposal"),
 	operation[RotateValidatorKey]("rotateValidatorKey"),
 	operation[SetNodes]("setNodes"),
+	operation[GrantAllowance]("grantAllowance"),
+	operation[RevokeAllowance]("revokeAllowance"),
+	operation[RevokeAllAllowances]("revokeAllAllowances"),
+	operation[Approve]("approve"),
+	operation[TransferFrom]("transferFrom"),
+	operation[IssueFor]("issueFor"),
+	operation[AdmitFor]("admitFor"),
+	operation[ProposeRecovery]("proposeRecovery"),
+	operation[CancelRecovery]("cancelRecovery"),
 }
 
 func operation[T any, P interface {
@@ -134,6 +165,8 @@ func capital(name string) string { return strings.ToUpper(name[:1]) + name[1:] }
 func init() {
 	for _, s := range actionSpecs {
 		s.typ = typeOf(capital(s.name)+"Action", s.empty())
+	}
+	for _, s := range proposable {
 		actionSchema = actionSchema.OptionalObject(s.name, s.typ.form)
 	}
 	for _, s := range kindSpecs {

@@ -14,7 +14,7 @@ import (
 type Location struct {
 	List    string         // "legs", "captures" or "holds"; empty if no list element is responsible
 	Index   int            // position in List, from 0
-	Role    string         // "recipient", "payer", "asset", "hold" or "account"; empty if there is no Address
+	Role    string         // "recipient", "payer", "owner", "asset", "hold" or "account"; empty if there is no Address
 	Address crypto.Address // the address that failed the check
 }
 
@@ -101,11 +101,13 @@ func (s *state) locateUnauthorized(body *Body, steps []step, signers []crypto.Ad
 func (m *step) locate(code Code) Location {
 	switch code {
 	case CodeRecipientIsAsset, CodeRecipientNotAdmitted, CodeRecipientInactive, CodeNewAccountLimit,
-		CodeRecipientNotApproved, CodeRecipientFrozen:
+		CodeRecipientNotApproved, CodeRecipientFrozen, CodePayeeNotPermitted:
 		return m.at("recipient", m.to)
 	case CodeSourceInactive, CodeInsufficientBalance, CodeSourceFrozen, CodeBalanceFrozen:
 		return m.at("payer", m.from)
-	case CodeUnknownAsset, CodeNotIssuer, CodeAssetPaused, CodeAssetRetired, CodeCapExceeded, CodeNotClawback:
+	case CodeUnknownAllowance, CodeExceedsAllowance:
+		return m.at("owner", m.from)
+	case CodeUnknownAsset, CodeNotIssuer, CodeAssetPaused, CodeAssetRetired, CodeCapExceeded, CodeNotClawback, CodeSpenderFrozen:
 		return m.at("asset", m.asset)
 	case CodeUnknownHold, CodeHoldDue, CodeExceedsHold:
 		return m.at("hold", m.hold)

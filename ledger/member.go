@@ -227,7 +227,7 @@ type memberList struct {
 
 func (m *memberList) fields(v *visitor) {
 	v.bool("moving", &m.moving)
-	values(v, &m.members, func(a *crypto.Address) { v.address("member", a) })
+	v.addresses("members", &m.members)
 	v.refuse(!strictlyAscending(m.members) || len(m.members) > MaxMembers, CodeInvalidField)
 }
 

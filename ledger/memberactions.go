@@ -89,7 +89,7 @@ func (a *AdmitMemberAction) record() Member {
 }
 
 // perform checks, in order, that the member limit is not reached, the admin account is eligible, the name is
-// free, and the consensus key has never been used.
+// free, the consensus key has never been used, and the power is even if it must be.
 func (a *AdmitMemberAction) perform(s *state) Code {
 	list := s.memberListTable.get(s, single{})
 	if len(list.value.members) >= MaxMembers {
@@ -110,6 +110,12 @@ func (a *AdmitMemberAction) perform(s *state) Code {
 		if code := s.takeKey(record.Key, a.Admin); code != Applied {
 			return code
 		}
+	}
+	if code := s.evenPower(a.Power); code != Applied {
+		return code
+	}
+	if s.protocol() >= ProtocolAllowances {
+		s.markUnconfirmed(a.Admin)
 	}
 	s.memberTable.set(known, record)
 	members := slices.Concat(list.value.members, []crypto.Address{a.Admin})
@@ -197,6 +203,7 @@ func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event Ev
 		return code
 	}
 	s.emit(Event{Type: event, Other: member})
+	s.cancelRecovery(member, RecoveryMemberInactive) // only an active member can have a pending recovery
 	s.membersChanged()
 	return Applied
 }
@@ -247,8 +254,8 @@ func (a *SetRolesAction) perform(s *state) Code {
 }
 
 // perform checks, in order, that the member exists, is not removed, has the validator role, has a consensus
-// key, and lists a node if the new power is above 0. It then checks that the target power would change, and
-// that the network would still have a validator.
+// key, and lists a node if the new power is above 0. It then checks that the target power would change and
+// is even if it must be, and that the network would still have a validator.
 func (a *SetPowerAction) perform(s *state) Code {
 	return s.changeMember(a.Member, func(m *Member) Code {
 		switch {
@@ -262,7 +269,7 @@ func (a *SetPowerAction) perform(s *state) Code {
 			return CodeNoChange
 		}
 		m.Target = a.Power
-		return Applied
+		return s.evenPower(a.Power)
 	}, Event{Type: EventPowerChanged, Other: a.Member, Number: a.Power})
 }
 

@@ -80,6 +80,7 @@ func (tx *Tx) decodeNative() Code {
 	if outer.bad || body.Op == nil {
 		return CodeMalformed
 	}
+	tx.kind = body.Op.Kind()
 	outer.fields(body.Op)
 	body.Memo = string(outer.bytes())
 	fields = fields[:len(fields)-len(outer.rest)]

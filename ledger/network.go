@@ -7,18 +7,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 )
 
-// Protocol is the latest protocol version that this package implements. Block headers
-// carry the active version as their application version; see FirstProtocol.
-const Protocol = protocolEmptyCalls
-
-// protocolEmptyCalls is the first protocol version in which a call of
-// transfer(address,uint256) may have a zero amount, as ERC-20 requires.
-const protocolEmptyCalls uint64 = 2
-
-// Protocols returns the protocol versions that this package implements, in ascending
-// order.
-func Protocols() []uint64 { return []uint64{FirstProtocol, protocolEmptyCalls} }
-
 // MaxChainID is the largest EIP-155 chain ID that MetaMask accepts.
 const MaxChainID uint64 = 4503599627370476
 

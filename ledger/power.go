@@ -60,17 +60,27 @@ const minTotalPower = 4
 // All increases are made before any decrease, so the total power never falls below the sum of the targets. At
 // least one target is MinFoundingPower or more. Members are processed in address order, and all reach their
 // targets within a few blocks.
+//
+// From ProtocolAllowances, every power stays even. The block that activates that version only rounds up the odd
+// powers, if there are any.
 func (s *state) movePower() {
 	list := s.memberListTable.get(s, single{})
 	if !list.value.moving {
 		return
 	}
 	members := s.allMembers()
+	even := s.protocol() >= ProtocolAllowances
+	if even && s.roundPowers(members) {
+		return
+	}
 	var total uint64
 	for _, m := range members {
 		total += m.value.Power
 	}
 	left := (total - 1) / 3 // some validator always has power, so total is above 0
+	if even {
+		left = max(left-left%2, 2) // without the minimum, a total below 8 could never change
+	}
 	for _, c := range members {
 		if m := &c.value; m.Power < m.targetPower() {
 			step := min(left, m.targetPower()-m.Power)

@@ -15,8 +15,8 @@ const maxPreviewBlocks = 1000
 // executes the actions until all powers have reached their targets. Each set
 // lists the non-zero powers in the order of the members' addresses.
 //
-// It applies the ledger's rules to a scratch state that contains only the given
-// members, and skips actions that cannot affect voting power. It returns nil if
+// It applies the rules from before ProtocolAllowances, which can produce odd powers, to a scratch state that
+// contains only the given members, and skips actions that cannot affect voting power. It returns nil if
 // no power would move, or if one of the remaining actions would fail.
 func PreviewPowers(members map[crypto.Address]Member, actions []Action) (sets [][]uint64) {
 	s := &state{reader: empty{}, tables: emptyTables}

@@ -81,7 +81,7 @@ func (p *Proposal) cast(member crypto.Address, veto bool) bool {
 
 func (p *Proposal) fields(v *visitor) {
 	v.address("proposer", &p.Proposer)
-	v.actions(&p.Actions)
+	v.actions(&p.Actions, lastAction)
 	small(v, "status", &p.Status)
 	v.uint("created", (*uint64)(&p.Created))
 	v.uint("due", (*uint64)(&p.Due))
@@ -148,7 +148,7 @@ func ParseActions(text string) (ActionList, error) {
 	digits, ok := strings.CutPrefix(text, "0x")
 	raw, err := hex.DecodeString(digits)
 	d := decoder{rest: raw}
-	actions := d.actions()
+	actions := d.actions(lastAction)
 	if !ok || err != nil || !d.done() {
 		return nil, fmt.Errorf("actions %q are not well formed", text)
 	}

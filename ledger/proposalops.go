@@ -13,10 +13,15 @@ type Propose struct {
 }
 
 func (o *Propose) fields(v *visitor) {
-	v.actions(&o.Actions)
-	v.uint("votingPeriod", &o.VotingPeriod)
-	v.uint("delay", &o.Delay)
-	v.refuse(o.VotingPeriod < MinVotingPeriod || o.VotingPeriod > MaxVotingPeriod || o.Delay > MaxProposalDelay, CodeInvalidField)
+	v.actions(&o.Actions, actionKinds)
+	v.votingTimes(&o.VotingPeriod, &o.Delay)
+}
+
+// votingTimes visits the voting period and the delay of a new proposal.
+func (v *visitor) votingTimes(period, delay *uint64) {
+	v.uint("votingPeriod", period)
+	v.uint("delay", delay)
+	v.refuse(*period < MinVotingPeriod || *period > MaxVotingPeriod || *delay > MaxProposalDelay, CodeInvalidField)
 }
 
 // CastVote is a member's vote on a proposal. It cannot be changed.
@@ -46,14 +51,15 @@ func (o *WithdrawProposal) fields(v *visitor) {
 // proposal is made and executed when the proposal passes.
 func (o *Propose) legs() int { return max(1, len(o.Actions)) }
 
-// votingMember returns the active member whose admin account is sender. The
-// includability check has already verified that the account may act.
+// votingMember returns the active member whose admin account sends a governance operation, and thereby confirms
+// its membership. The includability check has already verified that the account may act.
 func (s *state) votingMember(sender crypto.Address) (*cell[crypto.Address, Member], Code) {
 	c := s.member(sender)
 	switch {
 	case !c.present || c.value.Status != MemberActive:
 		return nil, CodeNotMember
 	}
+	s.confirm(sender)
 	return c, Applied
 }
 

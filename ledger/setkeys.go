@@ -9,7 +9,8 @@ import (
 
 // SetKeys replaces the sender's authority, which defines who can sign for the account,
 // with effect from the next transaction. The account keeps its address. The current
-// authority must authorise this transaction, like any other.
+// authority must authorise this transaction, like any other. The account's allowances stay in effect, and
+// a pending recovery is cancelled.
 type SetKeys struct {
 	Threshold uint64 `json:"threshold"` // 1 to the sum of the weights; 0 without keys
 	Keys      []Key  `json:"keys"`      // strictly ascending by address, at most MaxAuthorityKeys; empty for the account's own key
@@ -79,6 +80,7 @@ func (o *SetKeys) apply(s *state, b *Body) Code {
 	changed := s.accountTable.edit(c)
 	changed.Authority = o.authority()
 	s.emit(authorityChanged(b.Sender, &changed.Authority))
+	s.cancelRecovery(b.Sender, RecoveryKeysChanged)
 	return Applied
 }
 

@@ -22,8 +22,11 @@ func SimulateBody(net *Network, time UnixTime, r Reader, body *Body, signers []c
 		return TxResult{}, err
 	}
 	tx := &Tx{Envelope: EnvelopeNative, Body: *body, net: net, recovered: true, fault: CheckBody(net, body)}
+	if body.Op != nil {
+		tx.kind = body.Op.Kind()
+	}
 	if tx.fault != Applied {
-		return TxResult{Code: tx.fault}, nil
+		return s.runAlone(tx)
 	}
 	if signers == nil {
 		signers = s.minimalSigners(body)

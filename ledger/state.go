@@ -65,6 +65,11 @@ type tables struct {
 	dueFromTable      table[single, dueID]             // where the scan for due items starts
 	blockEventsTable  table[single, blockEventsRecord] // digest of the most recent block-level events
 	paramsTable       table[single, Params]
+
+	allowanceTable     table[AllowanceID, Allowance]
+	allowanceListTable table[crypto.Address, allowanceList]
+	recoveryTable      table[crypto.Address, Recovery]
+	unconfirmedTable   table[crypto.Address, byte]
 }
 
 // emptyTables is the initial value of a state's tables, before anything is read.
@@ -72,7 +77,7 @@ var emptyTables = tables{
 	accountTable:      newTable(prefixAccount, appendAddress, DecodeAccount, writeAccount),
 	assetTable:        newTable(prefixAsset, appendAddress, DecodeAsset, writeRecord),
 	balanceTable:      newTable(prefixBalance, appendBalanceID, DecodeBalance, writeBalance),
-	dueTable:          newTable(prefixDue, appendDueID, decodeDue, writeDue),
+	dueTable:          newTable(prefixDue, appendDueID, decodeMark, writeMark),
 	holdTable:         newTable(prefixHold, appendAddress, DecodeHold, writeRecord),
 	memberTable:       newTable(prefixMember, appendAddress, DecodeMember, writeRecord),
 	memberListTable:   newTable(KeyMembers, appendNothing, decodeMemberList, writeRecord),
@@ -87,6 +92,11 @@ var emptyTables = tables{
 	blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
 	holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
 	metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
+
+	allowanceTable:     newTable(prefixAllowance, appendAllowanceID, DecodeAllowance, writeRecord),
+	allowanceListTable: newTable(prefixAllowanceList, appendAddress, decodeAllowanceList, writeRecord),
+	recoveryTable:      newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
+	unconfirmedTable:   newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
 }
 
 // single is the ID of a singleton record.
@@ -104,13 +114,14 @@ type records interface {
 // The `all` method returns every table. The largest tables are listed in the order of their key prefixes.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
-		&s.accountTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable, &s.blockEventsTable,
-		&s.holdTable, &s.holderTable, &s.memberTable, &s.memberListTable, &s.metadataTable, &s.paramsTable, &s.proposalTable, &s.proposalListTable,
-		&s.protocolTable, &s.symbolTable, &s.upgradeTable, &s.keyOwnerTable,
+		&s.accountTable, &s.allowanceTable, &s.allowanceListTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable,
+		&s.blockEventsTable, &s.holdTable, &s.holderTable, &s.memberTable, &s.memberListTable, &s.metadataTable, &s.paramsTable,
+		&s.proposalTable, &s.proposalListTable, &s.protocolTable, &s.recoveryTable, &s.symbolTable, &s.unconfirmedTable,
+		&s.upgradeTable, &s.keyOwnerTable,
 	}
 }
 
-const tableCount = 18
+const tableCount = 22
 
 func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 	params, err := ReadParams(r)

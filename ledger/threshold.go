@@ -54,13 +54,16 @@ func (p *Params) Threshold(actions ActionList) Threshold {
 // if the action could otherwise be used to bypass other thresholds.
 //
 // Changing the set of voters can determine the outcome of any other vote, so an action that changes the voters
-// needs the highest of all thresholds. A vote to change a threshold must meet both the old and the new
-// threshold. A coalition therefore cannot lower a threshold that it does not reach, or raise a threshold so
-// high that it could not undo the change.
+// or a voter's keys needs the highest of all thresholds. A vote to change a threshold must meet both the old and
+// the new threshold. A coalition therefore cannot lower a threshold that it does not reach, or raise a threshold
+// so high that it could not undo the change.
 func (p *Params) needs(a Action) Threshold {
-	t := p.Thresholds[a.ActionKind()-1]
+	t := Threshold{1, 2}
+	if a.ActionKind() <= actionKinds {
+		t = p.Thresholds[a.ActionKind()-1]
+	}
 	switch a := a.(type) {
-	case *AdmitMemberAction, *SuspendMemberAction, *ReinstateMemberAction, *RemoveMemberAction:
+	case *AdmitMemberAction, *SuspendMemberAction, *ReinstateMemberAction, *RemoveMemberAction, *RecoverAdminAction:
 		for _, other := range p.Thresholds {
 			t = t.stricter(other)
 		}

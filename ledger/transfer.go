@@ -99,7 +99,7 @@ func (l *Leg) apply(s *state) Code {
 }
 
 // paying checks that the paying account may act. The account is known to exist, because it authorised the
-// transaction.
+// transaction or granted an allowance.
 func (s *state) paying(from crypto.Address) Code {
 	c := s.account(from)
 	if !c.present || c.value.Status != StatusActive || !s.memberActs(c.value.Member) {

@@ -62,6 +62,7 @@ type Tx struct {
 	Signers []crypto.Address
 
 	net       *Network
+	kind      Kind // the operation's kind, if it may be one that FirstProtocol lacks; set even if decoding fails
 	fault     Code // result of the stateless checks, or 0
 	sigFault  Code // result of the signature checks, or 0; set by RecoverSigners
 	recovered bool
@@ -71,9 +72,9 @@ type Tx struct {
 	ethSig    crypto.Signature // the signature over ethDigest
 }
 
-// Decode parses raw and performs the stateless checks in order of precedence, ending with the check for
-// CodeZeroAmount. The Tx is never nil. If the code is not Applied, the Tx still records Raw, Hash and the code,
-// so that a block that contains it can be executed. Decode retains raw without copying it.
+// Decode parses raw and performs the stateless checks in order of precedence. It accepts the operations of every
+// protocol version; see Tx.CheckProtocol. The Tx is never nil. If the code is not Applied, the Tx still records Raw,
+// Hash and the code, so that a block that contains it can be executed. Decode retains raw without copying it.
 func Decode(net *Network, raw []byte) (*Tx, Code) {
 	return DecodeHashed(net, raw, crypto.Keccak256(raw))
 }

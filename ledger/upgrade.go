@@ -76,10 +76,9 @@ func (s *state) cancelUpgrade(c *cell[single, Upgrade]) {
 	s.upgradeTable.remove(c)
 }
 
-// FirstProtocol is the protocol version of a state that has no version record. Every network starts with it, so
-// it appears in genesis documents and in headers before the first upgrade. FirstProtocol does not change when
-// the Protocol constant increases, because newer releases must still start older networks from genesis and read
-// their states.
+// FirstProtocol is the protocol version of a state that has no version record. A network starts with it unless
+// its genesis names a later version. FirstProtocol does not change when the Protocol constant increases, because
+// newer releases must still start older networks from genesis and read their states.
 const FirstProtocol uint64 = 1
 
 // protocol returns the active protocol version.
@@ -102,9 +101,7 @@ func (s *state) upgrade(without bool) {
 		s.cancelUpgrade(c)
 		return
 	}
-	version := s.protocolTable.get(s, single{})
-	s.protocolTable.set(version, c.value.Version)
-	s.emit(Event{Type: EventUpgradeApplied, Number: c.value.Version, Name: c.value.Name})
+	s.activate(c.value.Version, c.value.Name)
 	s.upgradeTable.remove(c)
 }
 
@@ -133,7 +130,7 @@ func (u *Upgrade) fields(v *visitor) {
 func decodeUpgrade(value []byte) (Upgrade, error) { return decodeRecord[Upgrade]("upgrade", value) }
 
 // writeProtocol writes the record at KeyProtocol: the version as an RLP integer. The
-// record is absent until the first upgrade.
+// record is absent under FirstProtocol.
 func writeProtocol(w *encoder, version *uint64) { w.uint(*version) }
 
 func decodeProtocol(value []byte) (uint64, error) {

@@ -126,6 +126,15 @@ func (v *visitor) addressOrNone(name string, a *crypto.Address) {
 	}
 }
 
+// addresses visits a list of addresses, none of which may be zero.
+func (v *visitor) addresses(name string, all *[]crypto.Address) {
+	if v.mode == modeTypedData {
+		addWords(v.m, name, "address[]", *all, func(a crypto.Address) ([32]byte, any) { return crypto.EncodeAddress(a), a.String() })
+		return
+	}
+	values(v, all, func(a *crypto.Address) { v.address(name, a) })
+}
+
 // amount visits an amount that must be above zero.
 func (v *visitor) amount(name string, a *Amount) {
 	v.amountOrZero(name, a)
@@ -179,6 +188,10 @@ func (v *visitor) bool(name string, b *bool) {
 	n := uint8(0)
 	if *b {
 		n = 1
+	}
+	if v.mode == modeTypedData {
+		v.m.add(name, "bool", crypto.EncodeUint(uint64(n)), func() any { return *b })
+		return
 	}
 	smallUpTo(v, name, &n, 1)
 	if v.mode == modeDecode {
@@ -283,7 +296,7 @@ func items[T any, P part[T]](v *visitor, name string, typ *structType, parts *[]
 	})
 }
 
-// values visits a list of non-struct values in a state record.
+// values visits a list of non-struct values. It does not support typed data.
 func values[T any](v *visitor, all *[]T, visit func(*T)) {
 	n := v.enter()
 	each(v, all, visit)
@@ -346,7 +359,7 @@ type structType struct {
 
 // typeOf returns the description of the type of x, which must be empty.
 func typeOf(name string, x fielded) *structType {
-	t := &structType{name: name}
+	t := &structType{name: name, form: jsonfile.Schema{}} // a nil schema would accept any field
 	x.fields(&visitor{mode: modeTypedData, m: &message{typ: t}})
 	t.hash = crypto.TypeHash(t.encoded())
 	return t

@@ -52,10 +52,11 @@ func appendEvents(out []byte, events []Event) (_ []byte, err error) {
 
 // The `numbers` set lists the event fields that are encoded as JSON numbers.
 var numbers = setOf("decimals", "flags", "threshold", "roles", "power", "expiry", "reason",
-	"proposal", "delay", "choice", "code", "failedAction", "effect", "value", "version", "height", "numerator", "denominator")
+	"proposal", "delay", "choice", "code", "failedAction", "effect", "value", "version", "height", "numerator", "denominator",
+	"period", "monthly", "renews")
 
 // The `addresses` set lists the event fields that are encoded as EIP-55 addresses.
-var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter")
+var addresses = setOf("account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender")
 
 func setOf(names ...string) map[string]bool {
 	set := make(map[string]bool, len(names))

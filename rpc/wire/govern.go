@@ -18,6 +18,31 @@ type Member struct {
 	NodeIDs          ledger.NodeIDs       `json:"nodeIds"`          // the nodes that may connect
 	RotatedAt        uint64               `json:"rotatedAt"`        // when it last rotated its consensus key; 0 if never
 	OpenProposals    uint64               `json:"openProposals"`
+	// Unconfirmed is true if the member was admitted by vote and has not yet signed a governance operation, so that
+	// its admin keys cannot be recovered. It is omitted before protocol 3.
+	Unconfirmed bool      `json:"unconfirmed,omitempty"`
+	Recovery    *Recovery `json:"recovery,omitempty"` // omitted unless a recovery is pending
+}
+
+// Recovery is a pending replacement of the keys of a member's admin account.
+type Recovery struct {
+	Threshold uint64       `json:"threshold"` // the new threshold
+	Keys      []ledger.Key `json:"keys"`      // the new keys, ascending by address
+	Started   uint64       `json:"started"`   // block time
+	Effect    uint64       `json:"effect"`    // block time at which the keys are replaced; a halt postpones it
+}
+
+// RecoveryOf returns the JSON form of a pending recovery.
+func RecoveryOf(r *ledger.Recovery) *Recovery {
+	return &Recovery{Threshold: r.Threshold, Keys: r.Keys, Started: uint64(r.Started), Effect: uint64(r.Effect)}
+}
+
+// Sponsored is one part of the result of ledger_getSponsored: what depends on a member. Each part covers a range of
+// the ledger's accounts, so add up the parts until Next is null.
+type Sponsored struct {
+	Accounts uint64           `json:"accounts"` // accounts that the member sponsors, except closed ones and its admin account
+	Assets   []crypto.Address `json:"assets"`   // assets, except retired ones, whose issuer the member sponsors
+	Next     *string          `json:"next"`
 }
 
 // MemberPage is the result of ledger_listMembers, sorted by member address.

@@ -1,0 +1,35 @@
+package client
+
+import (
+	"context"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Allowance returns an allowance as of the latest block. If it does not exist or has expired, the error has the
+// name NameNotFound.
+func (c *Client) Allowance(ctx context.Context, id ledger.AllowanceID) (*wire.Allowance, error) {
+	return required[wire.Allowance](ctx, c, "the allowance", "ledger_getAllowance", id)
+}
+
+// Allowances returns every allowance that matches the filter, fetching as many pages as needed.
+func (c *Client) Allowances(ctx context.Context, filter wire.AllowanceFilter) ([]wire.Allowance, error) {
+	return everyPage(ctx, c, "ledger_listAllowances", func(p *wire.AllowancePage) ([]wire.Allowance, *string) { return p.Items, p.Next }, filter)
+}
+
+// Sponsored returns the number of accounts that a member sponsors, and the assets that its accounts issue. The
+// node reads every account, so the call is slow on a large ledger.
+func (c *Client) Sponsored(ctx context.Context, member crypto.Address) (*wire.Sponsored, error) {
+	var total wire.Sponsored
+	var err error
+	total.Assets, err = everyPage(ctx, c, "ledger_getSponsored", func(p *wire.Sponsored) ([]crypto.Address, *string) {
+		total.Accounts += p.Accounts
+		return p.Assets, p.Next
+	}, member)
+	if err != nil {
+		return nil, err
+	}
+	return &total, nil
+}
