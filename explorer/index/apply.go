@@ -51,6 +51,9 @@ func (h *blockIndexer) apply(e *ledger.Event) error {
 	if m := e.Type.Movement(); !m.IsZero() {
 		return h.move(e, m)
 	}
+	if isAllowanceEvent(e.Type) {
+		return h.allowance(e)
+	}
 	switch e.Type {
 	case ledger.EventAccountCreated, ledger.EventAccountAdmitted, ledger.EventAccountFrozen, ledger.EventAccountUnfrozen,
 		ledger.EventAccountClosed, ledger.EventAuthorityChanged:
@@ -76,7 +79,11 @@ func (h *blockIndexer) addEvent(e *ledger.Event) error {
 	if err != nil {
 		return fmt.Errorf("event %s: %w", e.Type.Name(), err)
 	}
-	h.w.Add(store.Events, int64(h.position), h.n, int64(e.Type), optional(e.Asset), string(body))
+	asset := optional(e.Asset)
+	if isAllowanceEvent(e.Type) {
+		asset = nil // an allowance is a matter between two accounts, and is not listed among its asset's events
+	}
+	h.w.Add(store.Events, int64(h.position), h.n, int64(e.Type), asset, string(body))
 	return nil
 }
 

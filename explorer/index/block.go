@@ -62,7 +62,8 @@ func (h *blockIndexer) genesis(b *explorer.Block) error {
 	for _, name := range []string{"accounts", "assets", "members", "proposals", "holds"} {
 		h.counts[name] = 0 // creates the row
 	}
-	return h.create(store.KindParameters, parametersKey, &store.ParametersRecord{Protocol: 1, Params: *b.Params})
+	// If the network starts at a later protocol version, its first event is upgradeApplied.
+	return h.create(store.KindParameters, parametersKey, &store.ParametersRecord{Protocol: ledger.FirstProtocol, Params: *b.Params})
 }
 
 // blockEvents applies the block-level events. Power changes are applied after the transactions, and

@@ -82,6 +82,8 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 		w.Add(store.Members, key, v.Name, record)
 	case *store.ProposalRecord:
 		w.Add(store.Proposals, int64(binary.BigEndian.Uint64(key)), v.Proposer[:], int64(v.Status), record)
+	case *store.AllowanceRecord:
+		putAllowance(w, key, v, record)
 	case *store.ParametersRecord: // stored only in the versions table
 	default:
 		return fmt.Errorf("no table stores records of kind %d", kind)

@@ -17,6 +17,8 @@ func (h *blockIndexer) govern(e *ledger.Event) error {
 	case ledger.EventMemberSuspended, ledger.EventMemberReinstated, ledger.EventMemberRemoved, ledger.EventRolesChanged,
 		ledger.EventPowerChanged, ledger.EventPowerMoved, ledger.EventValidatorKeyChanged, ledger.EventNodesChanged, ledger.EventValidatorPunished:
 		return h.member(e)
+	case ledger.EventRecoveryStarted, ledger.EventRecoveryPostponed, ledger.EventRecoveryEnded:
+		return h.recovery(e)
 	case ledger.EventProposalCreated:
 		return h.newProposal(e)
 	case ledger.EventVoteCast, ledger.EventProposalPassed, ledger.EventProposalEnded:
@@ -85,6 +87,25 @@ func (h *blockIndexer) member(e *ledger.Event) error {
 		case ledger.EventNodesChanged:
 			m.Nodes, ok = ledger.ParseNodes(e.Nodes)
 			return ok
+		}
+		return true
+	})
+}
+
+// recovery starts, postpones or ends a member's pending recovery.
+func (h *blockIndexer) recovery(e *ledger.Event) error {
+	return change(h.ctx, h.state, store.KindMember, e.Other[:], e, func(m *store.MemberRecord) (ok bool) {
+		switch {
+		case (e.Type == ledger.EventRecoveryStarted) != (m.Recovery == nil):
+			return false
+		case e.Type == ledger.EventRecoveryStarted:
+			m.Recovery = &store.RecoveryRecord{Threshold: e.Number, Started: h.time, Effect: e.Until}
+			m.Recovery.Keys, ok = ledger.ParseKeys(e.Keys)
+			return ok
+		case e.Type == ledger.EventRecoveryPostponed:
+			m.Recovery.Effect = e.Until
+		default:
+			m.Recovery = nil
 		}
 		return true
 	})

@@ -143,6 +143,8 @@ func (r *rollback) deleteRecord(id recordID) {
 		r.exec("DELETE FROM holders WHERE asset = ? AND account = ?", key[:20], key[20:])
 	case store.KindHold:
 		r.exec("DELETE FROM holds WHERE hold = ?", key)
+	case store.KindAllowance:
+		r.exec("DELETE FROM allowances WHERE allowance = ?", key)
 	case store.KindMember:
 		r.exec("DELETE FROM members WHERE member = ?", key)
 		r.exec("DELETE FROM trigrams WHERE kind = ? AND key = ?", int64(store.TrigramMember), key)

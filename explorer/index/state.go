@@ -89,6 +89,8 @@ func emptyRecord(kind store.RecordKind) any {
 		return new(store.ProposalRecord)
 	case store.KindParameters:
 		return new(store.ParametersRecord)
+	case store.KindAllowance:
+		return new(store.AllowanceRecord)
 	}
 	panic(fmt.Sprintf("index: unknown record kind %d", kind))
 }

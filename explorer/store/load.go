@@ -16,6 +16,7 @@ import (
 // written only once.
 var ordered = map[*Table]int{
 	Subjects: 2, Entries: 5, Balances: 2, Versions: 3, Supplies: 3, TrigramRows: 3, ProposalWordRows: 2, NewAccounts: 1, Accounts: 1, Holders: 2, NewHolds: 1, Holds: 1,
+	Allowances: 1,
 }
 
 // sortRows sorts rows by their table's primary key.

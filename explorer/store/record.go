@@ -21,6 +21,7 @@ const (
 	KindMember     RecordKind = 5 // key: the member's address
 	KindProposal   RecordKind = 6 // key: the number, 8 bytes
 	KindParameters RecordKind = 7 // key: a zero byte
+	KindAllowance  RecordKind = 8 // key: see AllowanceKey
 )
 
 // AccountRecord is an account's state, except its balances and nonces.
@@ -103,7 +104,16 @@ type MemberRecord struct {
 	Target    uint64              `json:"target"`
 	Nodes     ledger.NodeIDs      `json:"nodes"`
 	RotatedAt ledger.UnixTime     `json:"rotatedAt,omitempty"`
-	Open      uint64              `json:"open"` // number of the member's proposals that have not ended
+	Open      uint64              `json:"open"`               // number of the member's proposals that have not ended
+	Recovery  *RecoveryRecord     `json:"recovery,omitempty"` // nil unless a recovery is pending
+}
+
+// RecoveryRecord is a pending replacement of the keys of a member's admin account.
+type RecoveryRecord struct {
+	Threshold uint64          `json:"threshold"`
+	Keys      []ledger.Key    `json:"keys"`
+	Started   ledger.UnixTime `json:"started"`
+	Effect    ledger.UnixTime `json:"effect"`
 }
 
 // ProposalRecord is a proposal's state.

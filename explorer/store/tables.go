@@ -22,12 +22,13 @@ var (
 	Memos            = &Table{"memos", []string{"position", "words"}, nil}
 	ProposalWordRows = &Table{"proposal_words", []string{"word", "proposal"}, nil}
 
-	Accounts  = &Table{"accounts", []string{"account", "created", "status", "member", "record"}, []string{"account"}}
-	Assets    = &Table{"assets", []string{"asset", "symbol", "created", "issuer", "status", "record"}, []string{"asset"}}
-	Holders   = &Table{"holders", []string{"asset", "account", "record"}, []string{"asset", "account"}}
-	Holds     = &Table{"holds", []string{"hold", "payer", "payee", "asset", "created", "status", "record"}, []string{"hold"}}
-	Members   = &Table{"members", []string{"member", "name", "record"}, []string{"member"}}
-	Proposals = &Table{"proposals", []string{"proposal", "proposer", "status", "record"}, []string{"proposal"}}
+	Accounts   = &Table{"accounts", []string{"account", "created", "status", "member", "record"}, []string{"account"}}
+	Assets     = &Table{"assets", []string{"asset", "symbol", "created", "issuer", "status", "record"}, []string{"asset"}}
+	Holders    = &Table{"holders", []string{"asset", "account", "record"}, []string{"asset", "account"}}
+	Holds      = &Table{"holds", []string{"hold", "payer", "payee", "asset", "created", "status", "record"}, []string{"hold"}}
+	Members    = &Table{"members", []string{"member", "name", "record"}, []string{"member"}}
+	Proposals  = &Table{"proposals", []string{"proposal", "proposer", "status", "record"}, []string{"proposal"}}
+	Allowances = &Table{"allowances", []string{"allowance", "owner", "spender", "ended", "record"}, []string{"allowance"}}
 
 	// NewAccounts and NewHolds accept only rows that do not exist yet.
 	NewAccounts = &Table{Accounts.name, Accounts.columns, nil}
@@ -49,5 +50,5 @@ var FromBlocks = map[*Table]string{
 	Supplies: "asset, position, n", Versions: "kind, key, height", AssetCounts: "asset", ValidatorKeys: "address",
 	Counts: "name", Statistics: "seconds, start", TrigramRows: "trigram, kind, key", Memos: "1", ProposalWordRows: "word, proposal",
 	Accounts: "account", Assets: "asset", Holders: "asset, account", Holds: "hold", Members: "member", Proposals: "proposal",
-	ValidatorPeriods: "kind, validator, start_height",
+	ValidatorPeriods: "kind, validator, start_height", Allowances: "allowance",
 }
