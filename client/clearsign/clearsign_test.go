@@ -63,7 +63,7 @@ func TestEveryFieldIsSaid(t *testing.T) {
 		fill(reflect.ValueOf(op).Elem(), 1)
 		everyChange(t, kind.String(), reflect.ValueOf(op).Elem(), func() string { return Offline.Operation(usd, op) })
 	}
-	for _, kind := range ledger.ActionKinds() {
+	for _, kind := range ledger.AllActionKinds() {
 		action := ledger.NewAction(kind)
 		fill(reflect.ValueOf(action).Elem(), 1)
 		everyChange(t, kind.String(), reflect.ValueOf(action).Elem(), func() string { return offlineAction(action) })
@@ -150,6 +150,8 @@ func another(v reflect.Value) {
 		v.SetUint(v.Uint() + 1)
 	case reflect.String:
 		v.SetString(v.String() + "!")
+	case reflect.Bool:
+		v.SetBool(!v.Bool())
 	case reflect.Struct:
 		fill(v, 77)
 	default:
@@ -332,6 +334,8 @@ func TestEverythingIsSaid(t *testing.T) {
 		switch o := op.(type) {
 		case *ledger.Transfer:
 			o.Legs = []ledger.Leg{{}}
+		case *ledger.TransferFrom:
+			o.Legs = []ledger.Leg{{}}
 		case *ledger.Settle:
 			o.Captures = []ledger.Capture{{}}
 		}
@@ -339,7 +343,7 @@ func TestEverythingIsSaid(t *testing.T) {
 			t.Errorf("%s is not said: %q", kind, text)
 		}
 	}
-	for _, kind := range ledger.ActionKinds() {
+	for _, kind := range ledger.AllActionKinds() {
 		if text := offlineAction(ledger.NewAction(kind)); text == kind.String() {
 			t.Errorf("%s is not said", kind)
 		}

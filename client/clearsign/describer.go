@@ -173,14 +173,25 @@ func (d Describer) proposal(part describe.Part) string {
 // Operation returns one line for each effect of op, or "" if op has no description.
 func (d Describer) Operation(sender crypto.Address, op ledger.Operation) string {
 	sentences := describe.Describer{Names: names(d)}.Whole(sender, op)
-	if propose, ok := op.(*ledger.Propose); ok { // the other sentences describe its actions
-		return "  " + d.render(sentences[0], true) + "\n" + d.Actions("    ", propose.Actions)
+	if actions := proposedActions(op); actions != nil { // the other sentences describe the actions
+		return "  " + d.render(sentences[0], true) + "\n" + d.Actions("    ", actions)
 	}
 	var t strings.Builder
 	for _, s := range sentences {
 		t.WriteString("  " + d.render(s, true) + "\n")
 	}
 	return t.String()
+}
+
+// proposedActions returns the actions that op proposes, or nil if op does not create a proposal.
+func proposedActions(op ledger.Operation) ledger.ActionList {
+	switch o := op.(type) {
+	case *ledger.Propose:
+		return o.Actions
+	case *ledger.ProposeRecovery:
+		return ledger.ActionList{o.Action()}
+	}
+	return nil
 }
 
 // Actions returns one line for each action of a proposal.

@@ -31,7 +31,7 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 	if body.Memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(body.Memo))
 	}
-	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.warnings(body.Op))
+	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.exposure(body.Op, now) + d.warnings(body.Op))
 	for _, address := range assets {
 		if a := find(address); a != nil {
 			fmt.Fprintf(&t, "asset       %s is %s, %s, with %d decimals, issued by %s\n", a.Symbol, address, safetext.Quote(a.Name), a.Decimals, a.Issuer)
@@ -82,6 +82,8 @@ func (d Describer) totals(body *ledger.Body) string {
 		legs = o.Legs
 	case *ledger.Settle:
 		legs = o.Legs
+	case *ledger.TransferFrom:
+		return d.ownerTotals(o.Legs)
 	}
 	if len(legs) < 2 {
 		return ""
@@ -124,7 +126,7 @@ func (d Describer) total(legs []ledger.Leg, matches func(ledger.Leg) bool) strin
 	return cmp.Or(strings.Join(texts, " and "), "nothing")
 }
 
-// warnings describes how pausing or retiring an asset affects other accounts.
+// warnings describes how pausing or retiring an asset, or recovering an admin account, affects other accounts.
 func (d Describer) warnings(op ledger.Operation) (text string) {
 	switch o := op.(type) {
 	case *ledger.PauseAsset:
@@ -137,8 +139,22 @@ func (d Describer) warnings(op ledger.Operation) (text string) {
 				text += d.pauseWarning(pause.Asset)
 			}
 		}
+	case *ledger.ProposeRecovery:
+		return d.recoveryWarning(o.Member)
+	case *ledger.CastVote:
+		if p := d.FindProposal(ledger.ProposalID(o.Proposal)); p != nil && len(p.Actions) > 0 {
+			if recovery, ok := p.Actions[0].(*ledger.RecoverAdminAction); ok { // always the only action
+				return d.recoveryWarning(recovery.Member)
+			}
+		}
 	}
 	return text
+}
+
+func (d Describer) recoveryWarning(member crypto.Address) string {
+	return "recovery    the new keys take control of the member " + d.Member(member) + ",\n" +
+		"            including its funds, assets and vote, and the allowances that it granted end:\n" +
+		"            confirm the new keys with the member through a channel that you trust\n"
 }
 
 func (d Describer) pauseWarning(address crypto.Address) string {

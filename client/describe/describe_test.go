@@ -34,6 +34,8 @@ func TestEverythingIsSaid(t *testing.T) {
 		switch o := op.(type) {
 		case *ledger.Transfer:
 			o.Legs = []ledger.Leg{{}}
+		case *ledger.TransferFrom:
+			o.Legs = []ledger.Leg{{}}
 		case *ledger.Settle:
 			o.Captures, o.Legs, o.Holds = []ledger.Capture{{}}, []ledger.Leg{{}}, []ledger.Hold{{}}
 		}
@@ -42,7 +44,7 @@ func TestEverythingIsSaid(t *testing.T) {
 			t.Errorf("%s is not said: %q", kind, text)
 		}
 	}
-	for _, kind := range ledger.ActionKinds() {
+	for _, kind := range ledger.AllActionKinds() {
 		if text := describer.Action(ledger.NewAction(kind)).String(); text == kind.String() {
 			t.Errorf("%s is not said", kind)
 		}

@@ -18,6 +18,10 @@ var events = map[ledger.EventType]string{
 	ledger.EventHoldCaptured: "{money} was captured from hold {hold} and paid from {from} to {to}{reference}",
 	ledger.EventHoldReleased: "{money} was released from hold {hold} to {from}{expired}",
 
+	ledger.EventAllowanceGranted: "{from} granted {to} an allowance to {granted}",
+	ledger.EventAllowanceUsed:    "{to} used {quantity} of its allowance from {from} to {right}, leaving {remaining}",
+	ledger.EventAllowanceEnded:   "The allowance from {from} for {to} to {right} {allowanceEnd}",
+
 	ledger.EventAccountCreated:   "The account {account} was opened",
 	ledger.EventAccountAdmitted:  "{member} admitted the account {account}",
 	ledger.EventAccountFrozen:    "The account {account} was frozen by {who}{reference}",
@@ -50,6 +54,10 @@ var events = map[ledger.EventType]string{
 	ledger.EventValidatorKeyChanged: "The validator of {member} has the new consensus key {key}",
 	ledger.EventNodesChanged:        "{member} set its authorised nodes to: {nodes}",
 	ledger.EventValidatorPunished:   "The validator of {member} double-signed and lost its voting power",
+
+	ledger.EventRecoveryStarted:   "A recovery of the admin account of {member} started: at {until}, unless its current keys cancel the recovery, they are replaced with these keys, with a threshold of {number}: {keys}",
+	ledger.EventRecoveryPostponed: "The recovery of the admin account of {member} was postponed until {until}, because the chain was halted",
+	ledger.EventRecoveryEnded:     "The recovery of the admin account of {member} {recoveryEnd}",
 
 	ledger.EventProposalCreated: "{member} created {proposal}, open until {until}{actions}",
 	ledger.EventVoteCast:        "{member} voted {choice} on {proposal}",
@@ -127,6 +135,16 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	"membership": func(_ Describer, e *ledger.Event) Sentence {
 		list, _ := ledger.ParseNodes(e.Nodes)
 		return membership(ledger.Roles(e.Flags), e.Number, e.Keys, list)
+	},
+	"granted":   Describer.granted,
+	"remaining": Describer.remaining,
+	"quantity":  func(d Describer, e *ledger.Event) Sentence { return Sentence{d.quantity(e.Amount, e.Asset)} },
+	"right":     func(d Describer, e *ledger.Event) Sentence { return d.right(e.AllowanceID().Purpose, e.Asset) },
+	"allowanceEnd": func(_ Describer, e *ledger.Event) Sentence {
+		return Sentence{plain(allowanceEnds[ledger.AllowanceEnd(e.Symbol)])}
+	},
+	"recoveryEnd": func(_ Describer, e *ledger.Event) Sentence {
+		return Sentence{plain(recoveryEnds[ledger.RecoveryEnd(e.Symbol)])}
 	},
 	"actions": func(d Describer, e *ledger.Event) Sentence { return d.proposed(e.Reference) },
 	"failure": func(_ Describer, e *ledger.Event) Sentence {

@@ -47,11 +47,15 @@ func (d Describer) operation(sender crypto.Address, op ledger.Operation, limit i
 		each(len(o.Captures), func(i int) Sentence { return d.capture(o.Captures[i]) })
 		each(len(o.Legs), func(i int) Sentence { return d.leg(o.Legs[i]) })
 		each(len(o.Holds), func(i int) Sentence { return d.newHold(&o.Holds[i]) })
+	case *ledger.TransferFrom:
+		each(len(o.Legs), func(i int) Sentence { return d.delegatedLeg(sender, o.Legs[i]) })
 	case *ledger.Propose:
-		each(1, func(int) Sentence { return d.propose(sender, o) })
+		each(1, func(int) Sentence { return d.propose(sender, o.VotingPeriod, o.Delay) })
 		each(len(o.Actions), func(i int) Sentence { return d.Action(o.Actions[i]) })
+	case *ledger.ProposeRecovery:
+		return []Sentence{d.propose(sender, o.VotingPeriod, o.Delay), d.Action(o.Action())}
 	default:
-		for _, describe := range []func(Part, ledger.Operation) Sentence{d.moneyOperation, d.assetOperation, d.accountOperation} {
+		for _, describe := range []func(Part, ledger.Operation) Sentence{d.moneyOperation, d.assetOperation, d.accountOperation, d.allowanceOperation} {
 			if s := describe(d.account(sender), op); s != nil {
 				return []Sentence{s}
 			}
@@ -76,10 +80,10 @@ func (d Describer) newHold(h *ledger.Hold) Sentence {
 	return s.referring(h.Reference)
 }
 
-func (d Describer) propose(sender crypto.Address, o *ledger.Propose) Sentence {
-	s := compose("% makes a proposal with a voting period of %", d.account(sender), plain(Duration(o.VotingPeriod)))
-	if o.Delay > 0 {
-		s = s.and(" and a veto period of % after it passes", plain(Duration(o.Delay)))
+func (d Describer) propose(sender crypto.Address, votingPeriod, delay uint64) Sentence {
+	s := compose("% makes a proposal with a voting period of %", d.account(sender), plain(Duration(votingPeriod)))
+	if delay > 0 {
+		s = s.and(" and a veto period of % after it passes", plain(Duration(delay)))
 	}
 	return s.and(":")
 }
@@ -157,6 +161,8 @@ func (d Describer) accountOperation(sender Part, op ledger.Operation) Sentence {
 		return compose("% votes % on %", sender, plain(Choice(o.Choice)), proposal(o.Proposal))
 	case *ledger.WithdrawProposal:
 		return compose("% withdraws %", sender, proposal(o.Proposal))
+	case *ledger.CancelRecovery:
+		return compose("% cancels the pending recovery of its admin account, and keeps its current keys", sender)
 	}
 	return nil
 }
@@ -188,6 +194,8 @@ func (d Describer) Action(action ledger.Action) Sentence {
 		return compose("Pause the asset %", d.asset(a.Asset))
 	case *ledger.ResumeAssetAction:
 		return compose("Resume the asset %", d.asset(a.Asset))
+	case *ledger.RecoverAdminAction:
+		return d.recoverAdmin(a)
 	}
 	return networkAction(action)
 }
