@@ -147,6 +147,7 @@ func (c *Chain) ApplyBlock(t testing.TB, block ledger.Block) *ledger.BlockResult
 		if r.Code != ledger.Applied && len(r.Events) > 0 {
 			t.Fatalf("transaction %d was not applied (%s) and has events", i, r.Code)
 		}
+		c.book.checkConsent(t, block.Txs[i], r.Events)
 		c.book.record(t, r.Events)
 	}
 	c.check(t)

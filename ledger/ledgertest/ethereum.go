@@ -47,6 +47,15 @@ func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.N
 		target, value = common.Address(asset), new(big.Int)
 		data = TokenCall(to, bigOf(amount))
 	}
+	return ethereumInner(net, envelope, nonce, target, value, data)
+}
+
+// EthereumCall returns the transaction that a wallet would build to call an asset's address with the call data.
+func EthereumCall(net *ledger.Network, envelope ledger.Envelope, nonce ledger.Nonce, asset crypto.Address, data []byte) types.TxData {
+	return ethereumInner(net, envelope, nonce, common.Address(asset), new(big.Int), data)
+}
+
+func ethereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.Nonce, target common.Address, value *big.Int, data []byte) types.TxData {
 	if envelope == ledger.EnvelopeLegacy {
 		return &types.LegacyTx{Nonce: uint64(nonce), GasPrice: big.NewInt(1), Gas: 21000, To: &target, Value: value, Data: data}
 	}
@@ -58,9 +67,25 @@ func EthereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.N
 
 // TokenCall returns the call data of transfer(address,uint256).
 func TokenCall(to crypto.Address, amount *big.Int) []byte {
-	selector := crypto.Keccak256([]byte("transfer(address,uint256)"))
+	return callData("transfer(address,uint256)", amount, to)
+}
+
+// ApproveCall returns the call data of approve(address,uint256).
+func ApproveCall(spender crypto.Address, amount *big.Int) []byte {
+	return callData("approve(address,uint256)", amount, spender)
+}
+
+// TransferFromCall returns the call data of transferFrom(address,address,uint256).
+func TransferFromCall(from, to crypto.Address, amount *big.Int) []byte {
+	return callData("transferFrom(address,address,uint256)", amount, from, to)
+}
+
+// callData encodes a call whose arguments are the addresses and then the amount.
+func callData(signature string, amount *big.Int, addresses ...crypto.Address) []byte {
+	selector := crypto.Keccak256([]byte(signature))
 	data := append([]byte(nil), selector[:4]...)
-	data = append(data, make([]byte, 12)...)
-	data = append(data, to[:]...)
+	for _, a := range addresses {
+		data = append(data, common.LeftPadBytes(a[:], 32)...)
+	}
 	return append(data, amount.FillBytes(make([]byte, 32))...)
 }

@@ -35,20 +35,12 @@ func anyOperation(t *rapid.T, sender crypto.Address) ledger.Operation {
 	if op := anyRegulated(t, name, sender); op != nil {
 		return op
 	}
+	if op := anyAllowanceOperation(t, name, sender); op != nil {
+		return op
+	}
 	switch name {
 	case "transfer":
-		op := &ledger.Transfer{}
-		for range rapid.IntRange(1, 4).Draw(t, "legs") {
-			from := sender
-			if rapid.Bool().Draw(t, "another pays") {
-				from = anyAddress(t, "from")
-			}
-			op.Legs = append(op.Legs, ledger.Leg{
-				From: from, To: anyAddress(t, "to"), Asset: anyAddress(t, "asset"),
-				Amount: AnyAmount(t, "amount"), Reference: AnyText(t, "reference", 0, ledger.MaxReferenceBytes),
-			})
-		}
-		return op
+		return &ledger.Transfer{Legs: anyLegs(t, sender)}
 	case "createAsset":
 		return &ledger.CreateAsset{
 			Symbol: rapid.StringMatching(`[A-Z0-9]{1,12}`).Draw(t, "symbol"), Name: AnyText(t, "name", 1, ledger.MaxNameBytes),
@@ -87,8 +79,25 @@ func anyOperation(t *rapid.T, sender crypto.Address) ledger.Operation {
 		return &ledger.ReleaseHold{Hold: anyAddress(t, "hold")}
 	case "settle":
 		return anySettle(t)
+	case "resumeAsset":
+		return &ledger.ResumeAsset{Asset: anyAddress(t, "asset")}
 	}
-	return &ledger.ResumeAsset{Asset: anyAddress(t, "asset")}
+	panic("ledgertest: no generator for " + name)
+}
+
+// anyLegs generates one to four random legs, about half of which the sender pays.
+func anyLegs(t *rapid.T, sender crypto.Address) (legs []ledger.Leg) {
+	for range rapid.IntRange(1, 4).Draw(t, "legs") {
+		from := sender
+		if rapid.Bool().Draw(t, "another pays") {
+			from = anyAddress(t, "from")
+		}
+		legs = append(legs, ledger.Leg{
+			From: from, To: anyAddress(t, "to"), Asset: anyAddress(t, "asset"),
+			Amount: AnyAmount(t, "amount"), Reference: AnyText(t, "reference", 0, ledger.MaxReferenceBytes),
+		})
+	}
+	return legs
 }
 
 // anySetKeys generates a random, valid set of keys for the sender.

@@ -11,13 +11,27 @@ import (
 
 // anyPropose generates a proposal with up to four random actions.
 func anyPropose(t *rapid.T) *ledger.Propose {
-	op := &ledger.Propose{
-		VotingPeriod: rapid.Uint64Range(ledger.MinVotingPeriod, ledger.MaxVotingPeriod).Draw(t, "votingPeriod"),
-		Delay:        rapid.Uint64Max(ledger.MaxProposalDelay).Draw(t, "delay"),
-	}
+	op := &ledger.Propose{}
+	op.VotingPeriod, op.Delay = anyVotingTimes(t)
 	for range rapid.IntRange(1, 4).Draw(t, "actions") {
 		op.Actions = append(op.Actions, anyAction(t))
 	}
+	return op
+}
+
+func anyVotingTimes(t *rapid.T) (period, delay uint64) {
+	return rapid.Uint64Range(ledger.MinVotingPeriod, ledger.MaxVotingPeriod).Draw(t, "votingPeriod"),
+		rapid.Uint64Max(ledger.MaxProposalDelay).Draw(t, "delay")
+}
+
+func anyProposeRecovery(t *rapid.T) *ledger.ProposeRecovery {
+	op := &ledger.ProposeRecovery{Member: anyAddress(t, "member")}
+	keys := anySetKeys(t, op.Member)
+	if len(keys.Keys) == 0 {
+		keys = &ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: otherAddress(t, op.Member), Weight: 1}}}
+	}
+	op.Threshold, op.Keys = keys.Threshold, keys.Keys
+	op.VotingPeriod, op.Delay = anyVotingTimes(t)
 	return op
 }
 
@@ -142,6 +156,10 @@ func anyGovernance(t *rapid.T, name string) ledger.Operation {
 		return &ledger.RotateValidatorKey{ConsensusKey: anyConsensusKey(t)}
 	case "setNodes":
 		return &ledger.SetNodes{NodeIDs: anyNodes(t)}
+	case "proposeRecovery":
+		return anyProposeRecovery(t)
+	case "cancelRecovery":
+		return &ledger.CancelRecovery{}
 	}
 	return nil
 }

@@ -65,11 +65,8 @@ func (h typedHold) hold() (ledger.Hold, error) {
 }
 
 func (m *typedMessage) settle() (ledger.Operation, error) {
-	op := &ledger.Settle{}
+	op := &ledger.Settle{Legs: m.legs()}
 	op.Captures = append(op.Captures, m.Captures...)
-	for _, l := range m.Legs {
-		op.Legs = append(op.Legs, ledger.Leg(l))
-	}
 	for _, typed := range m.Holds {
 		h, err := typed.hold()
 		if err != nil {

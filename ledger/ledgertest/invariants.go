@@ -20,8 +20,11 @@ import (
 //   - members, their powers, proposals, parameters and upgrades match the events
 //     exactly, every open proposal is scheduled exactly once, and no consensus key has
 //     ever belonged to two members (checkGovernance);
-//   - powers change by less than a third per block and never all reach zero, and
-//     CometBFT receives exactly the changes (checkPowers);
+//   - powers change by less than a third per block and never all reach zero, are even
+//     from protocol 3, and CometBFT receives exactly the changes (checkPowers);
+//   - allowances and recoveries match the events exactly, and nobody pays, issues or
+//     admits for another account without its signatures or its allowance
+//     (checkAllowances, checkRecoveries, checkConsent);
 //   - no (sender, nonce) pair is spent twice (checkSpending);
 //   - nobody but the sender spends a sender's nonce: every transaction that
 //     spends a nonce carries signatures that meet the sender's authority, and no
@@ -41,6 +44,8 @@ type book struct {
 	govern   *governBook
 	holds    map[crypto.Address]*ledger.Hold      // with their remaining amounts
 	holders  map[[2]crypto.Address]*ledger.Holder // by asset and account
+
+	allowances map[ledger.AllowanceID]ledger.Allowance
 }
 
 type bookAsset struct {
@@ -56,7 +61,7 @@ func newBook() *book {
 	return &book{
 		accounts: map[crypto.Address]bool{}, assets: map[crypto.Address]*bookAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 		people: map[crypto.Address]*bookAccount{}, govern: newGovernBook(), holds: map[crypto.Address]*ledger.Hold{},
-		holders: map[[2]crypto.Address]*ledger.Holder{},
+		holders: map[[2]crypto.Address]*ledger.Holder{}, allowances: map[ledger.AllowanceID]ledger.Allowance{},
 	}
 }
 
@@ -107,6 +112,8 @@ func (b *book) enter(t testing.TB, e ledger.Event) {
 		b.assets[e.Asset].paused = false
 	case ledger.EventHoldCreated, ledger.EventHoldCaptured, ledger.EventHoldReleased:
 		b.enterHold(t, e)
+	case ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
+		b.enterAllowance(t, e)
 	default:
 		if !b.enterRegulated(t, e) {
 			t.Fatalf("event of unknown type %d", e.Type)
@@ -132,6 +139,7 @@ func (c *Chain) check(t testing.TB) {
 	c.checkPeople(t)
 	c.checkGovernance(t)
 	c.checkHolds(t)
+	c.checkAllowances(t)
 	sums := c.checkBalances(t)
 	entries := c.State.Under("asset/")
 	if len(entries) != len(c.book.assets) {
@@ -269,6 +277,7 @@ func checkChanges(t testing.TB, before *State, changes []ledger.Change) {
 func (c *Chain) checkSpending(t testing.TB, block ledger.Block, result *ledger.BlockResult) {
 	t.Helper()
 	changed := map[crypto.Address]ledger.Authority{} // authorities changed earlier in this block
+	noteAuthorities(changed, result.Events)
 	for i, tx := range block.Txs {
 		if !result.Results[i].Code.SpendsNonce() {
 			continue
@@ -280,12 +289,7 @@ func (c *Chain) checkSpending(t testing.TB, block ledger.Block, result *ledger.B
 		if !c.signedBySender(t, tx, changed) {
 			t.Fatalf("transaction %d spends nonce %d of %s without its signatures", i, tx.Nonce, tx.Sender)
 		}
-		for _, e := range result.Results[i].Events {
-			if e.Type == ledger.EventAuthorityChanged {
-				keys, _ := ledger.ParseKeys(e.Keys)
-				changed[e.Account] = ledger.Authority{Keys: keys, Threshold: e.Number}
-			}
-		}
+		noteAuthorities(changed, result.Results[i].Events)
 	}
 	after := c.State.Clone()
 	after.Write(result.Changes)
@@ -295,6 +299,16 @@ func (c *Chain) checkSpending(t testing.TB, block ledger.Block, result *ledger.B
 			t.Fatal(err)
 		}
 		c.checkWindow(t, crypto.Address([]byte(e.Key)), &a.Window)
+	}
+}
+
+// noteAuthorities adds the authorities that the events changed to `changed`.
+func noteAuthorities(changed map[crypto.Address]ledger.Authority, events []ledger.Event) {
+	for _, e := range events {
+		if e.Type == ledger.EventAuthorityChanged {
+			keys, _ := ledger.ParseKeys(e.Keys)
+			changed[e.Account] = ledger.Authority{Keys: keys, Threshold: e.Number}
+		}
 	}
 }
 
@@ -309,12 +323,17 @@ func (c *Chain) signedBySender(t testing.TB, tx *ledger.Tx, changed map[crypto.A
 		account, _ := c.Account(t, tx.Sender)
 		authority = account.Authority
 	}
+	return signed(tx.Sender, authority, tx.Signers)
+}
+
+// signed reports whether the signers meet the account's authority.
+func signed(account crypto.Address, authority ledger.Authority, signers []crypto.Address) bool {
 	if len(authority.Keys) == 0 {
-		return slices.Contains(tx.Signers, tx.Sender)
+		return slices.Contains(signers, account)
 	}
 	var total uint64
 	for _, k := range authority.Keys {
-		if slices.Contains(tx.Signers, k.Address) {
+		if slices.Contains(signers, k.Address) {
 			total += uint64(k.Weight)
 		}
 	}

@@ -25,18 +25,24 @@ type governBook struct {
 	proposals map[ledger.ProposalID]*ledger.Proposal
 	upgrade   *ledger.Upgrade
 	protocol  uint64
+
+	recoveries    map[crypto.Address]*ledger.Recovery
+	unconfirmed   map[crypto.Address]bool   // tracked under every protocol version
+	admittedNodes map[crypto.Address]string // of admitted members that have neither voted nor rotated their key
 }
 
 func newGovernBook() *governBook {
 	return &governBook{
 		members: map[crypto.Address]*ledger.Member{}, owners: map[ledger.ConsensusAddress]crypto.Address{},
 		powers: map[crypto.Address]uint64{}, proposals: map[ledger.ProposalID]*ledger.Proposal{}, protocol: 1,
+		recoveries: map[crypto.Address]*ledger.Recovery{}, unconfirmed: map[crypto.Address]bool{}, admittedNodes: map[crypto.Address]string{},
 	}
 }
 
 // enter records an event and reports whether it was purely a governance event.
 func (b *governBook) enter(t testing.TB, e *ledger.Event) bool {
 	t.Helper()
+	b.trackConfirmation(e)
 	m := b.members[e.Other]
 	switch e.Type {
 	case ledger.EventMemberAdmitted:
@@ -63,6 +69,8 @@ func (b *governBook) enter(t testing.TB, e *ledger.Event) bool {
 		m.Target, b.powers[e.Other] = 0, 0
 	case ledger.EventPowerMoved:
 		b.powers[e.Other] = e.Number
+	case ledger.EventRecoveryStarted, ledger.EventRecoveryPostponed, ledger.EventRecoveryEnded:
+		b.enterRecovery(t, e)
 	default:
 		return b.enterProposal(t, e)
 	}
@@ -191,6 +199,7 @@ func (c *Chain) checkGovernance(t testing.TB) {
 	b := c.book.govern
 	c.checkMembers(t, b)
 	c.checkProposals(t, b)
+	c.checkRecoveries(t, b)
 	if params, err := ledger.ReadParams(c.State); err != nil || params != b.params {
 		t.Fatalf("the parameters are %+v (%v), the events make %+v", params, err, b.params)
 	}
@@ -229,6 +238,9 @@ func (c *Chain) checkMembers(t testing.TB, b *governBook) {
 		}
 		if got.Power != targetPowerOf(&got) {
 			moving = 1
+		}
+		if b.protocol >= ledger.ProtocolAllowances && (got.Power%2 != 0 || got.Target%2 != 0) {
+			t.Fatalf("member %s has an odd power under protocol %d: %+v", address, b.protocol, got)
 		}
 		if len(got.Nodes) == 0 && (got.Power > 0 || got.Target > 0) {
 			t.Fatalf("member %s has power and no node: %+v", address, got)

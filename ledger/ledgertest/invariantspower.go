@@ -2,39 +2,23 @@ package ledgertest
 
 import (
 	"maps"
-	"math/big"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// checkPowers checks that the powers of unpunished members change by less than
-// a third of their total, that some power remains, and that the updates for
+// checkPowers checks that the powers change gradually, that some power remains, and that the updates for
 // CometBFT are exactly the differences in the consensus keys' powers.
 func checkPowers(t testing.TB, before, after *State, result *ledger.BlockResult) {
 	t.Helper()
 	old, now := membersOf(t, before), membersOf(t, after)
-	punished := map[crypto.Address]bool{}
-	for _, e := range result.Events {
-		if e.Type == ledger.EventValidatorPunished {
-			punished[e.Other] = true
-		}
+	protocol, err := ledger.ReadProtocol(after)
+	if err != nil {
+		t.Fatal(err)
 	}
-	total, moved, left := new(big.Int), new(big.Int), new(big.Int)
-	for a, m := range now {
-		power, was := new(big.Int).SetUint64(m.Power), new(big.Int).SetUint64(old[a].Power)
-		left.Add(left, power)
-		if punished[a] {
-			continue
-		}
-		total.Add(total, was)
-		moved.Add(moved, new(big.Int).Abs(new(big.Int).Sub(power, was)))
-	}
-	if moved.Sign() > 0 && new(big.Int).Mul(moved, big.NewInt(3)).Cmp(total) >= 0 {
-		t.Fatalf("%s of %s moved in one block", moved, total)
-	}
-	if len(now) > 0 && left.Sign() == 0 {
+	checkPowerStep(t, old, now, result.Events, protocol >= ledger.ProtocolAllowances)
+	if len(now) > 0 && len(keyPowers(now)) == 0 {
 		t.Fatal("no power is left")
 	}
 	want := map[ledger.ConsensusKey]uint64{}
@@ -56,6 +40,34 @@ func checkPowers(t testing.TB, before, after *State, result *ledger.BlockResult)
 	}
 	if !maps.Equal(got, want) {
 		t.Fatalf("the updates are %v, the powers make %v", got, want)
+	}
+}
+
+// checkPowerStep checks that the powers of unpunished members change by less than a third of their total. If powers
+// must be even, a step of 2 is always allowed, and a block that starts with odd powers only rounds them up.
+func checkPowerStep(t testing.TB, old, now map[crypto.Address]ledger.Member, events []ledger.Event, even bool) {
+	t.Helper()
+	punished := map[crypto.Address]bool{}
+	for _, e := range events {
+		if e.Type == ledger.EventValidatorPunished {
+			punished[e.Other] = true
+		}
+	}
+	var total, moved, odd uint64 // MaxMembers powers of at most MaxPower cannot overflow
+	for a, m := range now {
+		if was := old[a].Power; !punished[a] {
+			total, moved, odd = total+was, moved+max(m.Power, was)-min(m.Power, was), odd+was%2
+		}
+	}
+	switch {
+	case even && odd > 0:
+		for a, m := range now {
+			if was := old[a].Power; !punished[a] && m.Power != was+was%2 {
+				t.Fatalf("the power of %s is rounded from %d to %d", a, was, m.Power)
+			}
+		}
+	case moved > 0 && 3*moved >= total && !(even && moved == 2):
+		t.Fatalf("%d of %d moved in one block", moved, total)
 	}
 }
 

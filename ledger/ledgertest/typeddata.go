@@ -39,6 +39,14 @@ type typedMessage struct {
 	URI      string           `json:"uri"`
 	Hash     crypto.Hash      `json:"hash"`
 	Reason   uint16           `json:"reason"`
+
+	Owner    crypto.Address   `json:"owner"`
+	Spender  crypto.Address   `json:"spender"`
+	Purpose  ledger.Purpose   `json:"purpose"`
+	Period   string           `json:"period"`
+	Monthly  bool             `json:"monthly"`
+	AnyPayee bool             `json:"anyPayee"`
+	Payees   []crypto.Address `json:"payees"`
 }
 
 type typedLeg struct {
@@ -81,11 +89,7 @@ func ParseTypedData(data []byte) (b ledger.Body, err error) {
 func (m *typedMessage) operation(primary string) (ledger.Operation, error) {
 	switch primary {
 	case "Transfer":
-		op := &ledger.Transfer{}
-		for _, l := range m.Legs {
-			op.Legs = append(op.Legs, ledger.Leg(l))
-		}
-		return op, nil
+		return &ledger.Transfer{Legs: m.legs()}, nil
 	case "CreateAsset":
 		return &ledger.CreateAsset{Symbol: m.Symbol, Name: m.Name, Decimals: m.Decimals, Cap: m.Cap, Flags: m.Flags}, nil
 	case "Issue":
@@ -117,5 +121,15 @@ func (m *typedMessage) operation(primary string) (ledger.Operation, error) {
 	case "Settle":
 		return m.settle()
 	}
-	return m.regulated(primary), nil // parseTypedGovernance handles the rest
+	if op := m.regulated(primary); op != nil {
+		return op, nil
+	}
+	return m.allowance(primary) // parseTypedGovernance handles the rest
+}
+
+func (m *typedMessage) legs() (legs []ledger.Leg) {
+	for _, l := range m.Legs {
+		legs = append(legs, ledger.Leg(l))
+	}
+	return legs
 }

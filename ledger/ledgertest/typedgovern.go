@@ -22,6 +22,10 @@ type typedGovernance struct {
 	Delay        string   `json:"delay"`
 	Order        []int    `json:"order"` // []uint8 would be base64
 
+	Member    crypto.Address `json:"member"`
+	Threshold string         `json:"threshold"`
+	Keys      []ledger.Key   `json:"keys"`
+
 	arrays map[string][]typedAction // keyed by action name
 }
 
@@ -70,6 +74,12 @@ func parseTypedGovernance(primary string, message json.RawMessage) (op ledger.Op
 		return &ledger.RotateValidatorKey{ConsensusKey: mustKey(m.ConsensusKey)}, nil
 	case "SetNodes":
 		return &ledger.SetNodes{NodeIDs: mustNodes(m.NodeIDs)}, nil
+	case "ProposeRecovery":
+		return &ledger.ProposeRecovery{
+			Member: m.Member, Threshold: mustNumber(m.Threshold), Keys: m.Keys, VotingPeriod: mustNumber(m.VotingPeriod), Delay: mustNumber(m.Delay),
+		}, nil
+	case "CancelRecovery":
+		return &ledger.CancelRecovery{}, nil
 	}
 	return nil, fmt.Errorf("typed data of unknown type %q", primary)
 }
