@@ -71,7 +71,15 @@ func readMember(r ledger.Reader, address crypto.Address) (*wire.Member, error) {
 		address := m.Key.Address()
 		out.ConsensusKey, out.ConsensusAddress = &m.Key, address[:]
 	}
-	return out, nil
+	recovery, pending, err := ledger.ReadRecovery(r, address)
+	if err != nil {
+		return nil, err
+	}
+	if pending {
+		out.Recovery = wire.RecoveryOf(&recovery)
+	}
+	out.Unconfirmed, err = ledger.ReadUnconfirmed(r, address)
+	return out, err
 }
 
 func (a *API) listValidators(state ledger.Reader, _ none) (*wire.Validators, error) {

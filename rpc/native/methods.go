@@ -30,6 +30,9 @@ var (
 	formID            = jsonrpc.NewForm("a subscription id returned by ledger_subscribe", jsonrpc.SchemaNamed("SubscriptionID"))
 	formWholeNumber   = jsonrpc.NewForm("a whole number up to 2^53 - 1", jsonrpc.SchemaNamed("Height"))
 	formStateKey      = jsonrpc.NewForm("a state key: 0x and 1 to 256 bytes in hex", jsonrpc.SchemaNamed("StateKey"))
+
+	formAllowanceID     = jsonrpc.NewForm(`an object {owner, spender, purpose, asset}: purpose is "pay", "issue" or "admit", and asset is an address that is omitted only for "admit"`, jsonrpc.SchemaOf[ledger.AllowanceID]())
+	formAllowanceFilter = jsonrpc.NewForm("an object {owner, spender} with at least one of the two addresses", jsonrpc.SchemaOf[wire.AllowanceFilter]())
 )
 
 var (
@@ -161,6 +164,21 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:       jsonrpc.Allow,
 		},
 
+		// Allowances.
+		{
+			Name: "ledger_getAllowance", Handle: jsonrpc.Answer1(takeAllowanceID, a.getAllowance), Summary: "Get an allowance with its terms and remaining amount.",
+			Description: "`spent`, `remaining` and `renews` are as of the latest block's time. There are no allowances before protocol 3.",
+			Params:      []jsonrpc.Param{jsonrpc.Required("allowance", formAllowanceID, "The allowance's owner, spender, purpose and asset.")},
+			Result:      jsonrpc.ReturnsOrNull("allowance", "there is no such allowance, or it has ended", jsonrpc.SchemaOf[wire.Allowance]()),
+			Bound:       jsonrpc.Check(jsonrpc.Answer1(takeOwnAllowanceID, a.getAllowance)),
+		}, {
+			Name: "ledger_listAllowances", Handle: jsonrpc.Answer2(takeAllowanceFilter, takeAllowancePage, a.listAllowances), Summary: "List the allowances that an owner has granted or a spender has received.",
+			Description: "The list is sorted by spender, owner, asset and purpose. Expired allowances are omitted, so a page can have fewer than `limit` items: continue until `next` is null.",
+			Params:      []jsonrpc.Param{jsonrpc.Required("filter", formAllowanceFilter, "The owner, the spender, or both."), paramPage},
+			Result:      jsonrpc.Returns("page", jsonrpc.SchemaOf[wire.AllowancePage]()),
+			Bound:       jsonrpc.Check(jsonrpc.Answer2(takeOwnAllowanceFilter, takeAllowancePage, a.listAllowances)),
+		},
+
 		// Members and their votes.
 		{
 			Name: "ledger_listMembers", Handle: reading(a, takeAddressPage, listMembers), Summary: "List members, including removed members, sorted by address.",
@@ -171,6 +189,15 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Name: "ledger_getMember", Handle: reading(a, (*jsonrpc.Request).Address, readMember), Summary: "Get a member by the address of its admin account.",
 			Params: []jsonrpc.Param{jsonrpc.Required("member", formAddress, "The member: the address of its admin account.")},
 			Result: jsonrpc.ReturnsOrNull("member", "there is no member with this admin account", jsonrpc.SchemaOf[wire.Member]()),
+			Bound:  jsonrpc.Deny,
+		}, {
+			Name: "ledger_getSponsored", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeSponsoredPage, a.getSponsored), Summary: "Count the accounts that a member sponsors, and list the assets that they issue.",
+			Description: "Each call reads up to `limit` of the ledger's accounts and assets, whoever sponsors them. Add up the parts until `next` is null. Each part uses the latest state, so the total can miss changes made between the calls.",
+			Params: []jsonrpc.Param{
+				jsonrpc.Required("member", formAddress, "The member: the address of its admin account."),
+				jsonrpc.Optional("page", formPage, "The part to return. Defaults to the first 100 records."),
+			},
+			Result: jsonrpc.ReturnsOrNull("sponsored", "there is no member with this admin account", jsonrpc.SchemaOf[wire.Sponsored]()),
 			Bound:  jsonrpc.Deny,
 		}, {
 			Name: "ledger_listValidators", Handle: reading(a, takeNone, a.listValidators), Summary: "List the next block's validators, with their voting power and recent signatures.",

@@ -93,7 +93,7 @@ var typeNames = map[reflect.Type]string{
 // fields.
 func isInput(t reflect.Type) bool {
 	return slices.Contains(native.OperationTypes, t) || slices.Contains(native.ActionTypes, t) ||
-		slices.Contains([]string{"Page", "PendingFilter", "Leg", "Key", "Capture", "Hold"}, t.Name())
+		slices.Contains([]string{"Page", "PendingFilter", "AllowanceID", "AllowanceFilter", "Leg", "Key", "Capture", "Hold"}, t.Name())
 }
 
 // schemas.of returns the schema of a Go type's JSON encoding.

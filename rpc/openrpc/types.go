@@ -97,6 +97,7 @@ func init() { // in init, because the maps refer to themselves through named
 	}
 	fieldSchemas["ProofValidator.signature"] = fixed(pattern("Ed25519, 64 bytes; 0x if the vote is missing", "^0x([0-9a-fA-F]{128})?$"))
 	addGovernance()
+	addAllowances()
 	addHistory()
 	addSubscriptions()
 	addEthereum()
@@ -182,7 +183,7 @@ func eventSchema(g *schemas) schema {
 		properties := schema{{"type", schema{{"type", "string"}, {"const", t.Name()}}}}
 		required := []string{"type"}
 		for _, a := range event.Attributes() {
-			properties = append(properties, member{a.Key, eventField(g, a.Key)})
+			properties = append(properties, member{a.Key, eventField(g, t, a.Key)})
 			required = append(required, a.Key)
 		}
 		one = append(one, g.ref("Event_"+t.Name(), fixed(schema{
@@ -192,15 +193,18 @@ func eventSchema(g *schemas) schema {
 	return schema{{"description", "One effect of a transaction. Every balance can be rebuilt from events alone."}, {"oneOf", one}}
 }
 
-func eventField(g *schemas, key string) schema {
+func eventField(g *schemas, t ledger.EventType, key string) schema {
+	if special, ok := fieldSchemas["Event_"+t.Name()+"."+key]; ok {
+		return special(g)
+	}
 	switch key {
-	case "account", "issuer", "from", "to", "asset", "member", "hold", "arbiter":
+	case "account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender":
 		return refTo[crypto.Address](g)
-	case "amount", "cap":
+	case "amount", "cap", "spent", "remaining":
 		return refTo[ledger.Amount](g)
 	case "hash":
 		return refTo[crypto.Hash](g)
-	case "power", "proposal", "expiry", "effect", "delay", "code", "failedAction", "version", "height", "numerator", "denominator", "value":
+	case "power", "proposal", "expiry", "effect", "delay", "code", "failedAction", "version", "height", "numerator", "denominator", "value", "renews":
 		return integer(0, ledger.MaxJSONInteger)
 	case "threshold":
 		return integer(0, maxThreshold)
@@ -279,9 +283,10 @@ func rolesSchema(*schemas) schema {
 // object with one property, named after the action.
 func actionListSchema(g *schemas) schema {
 	var one []schema
-	for i, name := range native.ActionNames() {
+	for _, kind := range ledger.AllActionKinds() {
+		name, action := kind.String(), g.of(reflect.TypeOf(ledger.NewAction(kind)).Elem())
 		one = append(one, schema{
-			{"type", "object"}, {"properties", schema{{name, g.of(native.ActionTypes[i])}}}, {"required", []string{name}}, {"additionalProperties", false},
+			{"type", "object"}, {"properties", schema{{name, action}}}, {"required", []string{name}}, {"additionalProperties", false},
 		})
 	}
 	return schema{{"type", "array"}, {"minItems", 1}, {"maxItems", ledger.MaxActions}, {"items", schema{{"oneOf", one}}}}

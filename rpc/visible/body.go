@@ -36,6 +36,9 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 	case *ledger.Transfer:
 		own := legs(b, o.Legs)
 		return &ledger.Transfer{Legs: own}, len(own) < len(o.Legs)
+	case *ledger.TransferFrom:
+		own := legs(b, o.Legs)
+		return &ledger.TransferFrom{Legs: own}, len(own) < len(o.Legs)
 	case *ledger.Settle:
 		own := &ledger.Settle{
 			Captures: captures(b, o.Captures, events),
@@ -46,7 +49,8 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 	case *ledger.Issue, *ledger.Redeem, *ledger.Clawback, *ledger.ChangeIssuer,
 		*ledger.CreateHold, *ledger.CaptureHold, *ledger.ReleaseHold,
 		*ledger.AdmitAccount, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.CloseAccount,
-		*ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.FreezeHolder, *ledger.UnfreezeHolder, *ledger.FreezeBalance:
+		*ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.FreezeHolder, *ledger.UnfreezeHolder, *ledger.FreezeBalance,
+		*ledger.GrantAllowance, *ledger.Approve, *ledger.RevokeAllowance, *ledger.IssueFor, *ledger.AdmitFor:
 		return op, false // these have a single effect, which concerns every party
 	case *ledger.Propose:
 		return &ledger.Propose{Actions: ledger.ActionList{}}, true

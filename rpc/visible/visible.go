@@ -35,6 +35,10 @@ func Event(b *apikey.Binding, e *ledger.Event) bool {
 // Hold reports whether one of the key's accounts is the hold's payer, payee or arbiter.
 func Hold(b *apikey.Binding, h *ledger.Hold) bool { return Any(b, h.From, h.To, h.Arbiter) }
 
+// Allowance reports whether one of the key's accounts is the allowance's owner or spender. A permitted payee does
+// not see the allowance.
+func Allowance(b *apikey.Binding, id ledger.AllowanceID) bool { return Any(b, id.Owner, id.Spender) }
+
 // Events returns the events that the key sees of a transaction with the given sender, and whether any were
 // removed. For block-level events, pass the zero address as the sender.
 func Events(b *apikey.Binding, sender crypto.Address, events []wire.Event) (seen []wire.Event, partial bool) {

@@ -193,15 +193,18 @@ type receiptRecord struct {
 // docs/FORMATS.md) share a slot:
 //
 //	Account    issuer, arbiter
+//	From       owner
+//	To         spender
 //	Amount     cap
 //	Reference  validator, actions, text
-//	Name       uri, status, action
-//	Decimals   choice
-//	Flags      roles, delay, code
+//	Symbol     cause (of an allowance's or recovery's end)
+//	Name       uri, status, action, purpose
+//	Decimals   choice, monthly
+//	Flags      roles, delay, code, period
 //	Other      hold, member
-//	Number     reason, cause (1 released, 2 expired), threshold, power, proposal, value, version, numerator
+//	Number     reason, cause (1 released, 2 expired), threshold, power, proposal, value, version, numerator, renews
 //	Until      expiry, failedAction, effect, height, denominator
-//	Keys       key
+//	Keys       key, payees
 type eventRecord struct {
 	Type                     uint8
 	Account, From, To, Asset []byte
@@ -217,6 +220,7 @@ type eventRecord struct {
 	Keys                     string `rlp:"optional"`
 	Nodes                    string `rlp:"optional"`
 	Hash                     []byte `rlp:"optional"`
+	Spent, Remaining         []byte `rlp:"optional"`
 }
 
 func recordOf(tx *ledger.Tx, result *ledger.TxResult) *receiptRecord {
@@ -243,6 +247,9 @@ func recordsOf(events []ledger.Event) []eventRecord {
 		}
 		if e.Hash != (crypto.Hash{}) {
 			out[i].Hash = e.Hash[:]
+		}
+		if !e.Spent.IsZero() || !e.Remaining.IsZero() { // RLP omits an optional slice only if it is nil
+			out[i].Spent, out[i].Remaining = e.Spent.Bytes(), e.Remaining.Bytes()
 		}
 	}
 	return out
@@ -272,11 +279,13 @@ func (r *eventRecord) event() (ledger.Event, error) {
 		ok = ok && (len(part.from) == 0 || len(part.from) == len(part.to))
 		copy(part.to[:], part.from)
 	}
-	amount, inRange := ledger.AmountFromBytes(r.Amount)
-	if !ok || !inRange {
+	var inRange [3]bool
+	e.Amount, inRange[0] = ledger.AmountFromBytes(r.Amount)
+	e.Spent, inRange[1] = ledger.AmountFromBytes(r.Spent)
+	e.Remaining, inRange[2] = ledger.AmountFromBytes(r.Remaining)
+	if !ok || inRange != [3]bool{true, true, true} {
 		return ledger.Event{}, fmt.Errorf("event record %+v is damaged", *r)
 	}
-	e.Amount = amount
 	return e, nil
 }
 

@@ -170,14 +170,16 @@ func (w *writer) apply(e *ledger.Event) {
 	case ledger.EventIssuerChanged:
 		w.asset(e.Asset, func(a *ledger.Asset) bool { a.Issuer = e.Account; return true })
 	case ledger.EventMetadataChanged, ledger.EventHolderApproved, ledger.EventHolderRevoked,
-		ledger.EventHolderFrozen, ledger.EventHolderUnfrozen, ledger.EventBalanceFrozen:
+		ledger.EventHolderFrozen, ledger.EventHolderUnfrozen, ledger.EventBalanceFrozen,
+		ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
 		// These events appear only in receipts and histories. Queries read their effects from the ledger's
 		// state.
 	case ledger.EventMemberAdmitted, ledger.EventMemberSuspended, ledger.EventMemberReinstated, ledger.EventMemberRemoved, ledger.EventRolesChanged,
 		ledger.EventPowerChanged, ledger.EventPowerMoved, ledger.EventValidatorKeyChanged, ledger.EventNodesChanged,
 		ledger.EventValidatorPunished, ledger.EventProposalCreated, ledger.EventVoteCast, ledger.EventProposalPassed,
 		ledger.EventProposalEnded, ledger.EventParameterChanged, ledger.EventThresholdChanged,
-		ledger.EventUpgradeScheduled, ledger.EventUpgradeCancelled, ledger.EventUpgradeApplied, ledger.EventResolution:
+		ledger.EventUpgradeScheduled, ledger.EventUpgradeCancelled, ledger.EventUpgradeApplied, ledger.EventResolution,
+		ledger.EventRecoveryStarted, ledger.EventRecoveryPostponed, ledger.EventRecoveryEnded:
 		// Governance events also appear only in receipts and histories.
 	default:
 		w.err = fmt.Errorf("event type %d is not known to the index", e.Type)
