@@ -133,6 +133,7 @@ type committed struct {
 	time       ledger.UnixTime // the block's time, or the genesis time at height 0
 	root       [32]byte
 	reader     ledger.Reader
+	protocol   uint64          // the active protocol version; an upgrade may change it in the next block
 	hasMembers bool            // the network has members
 	weights    weights         // for weighing transactions in the next block
 	maxBytes   uint64          // the next block's limit on transaction bytes
@@ -189,7 +190,7 @@ func (o Options) withDefaults() Options {
 
 // load reads the store's last commit.
 func (a *Application) load() (*committed, error) {
-	c := &committed{height: a.store.Height(), time: a.store.Time(), root: a.store.Root()}
+	c := &committed{height: a.store.Height(), time: a.store.Time(), root: a.store.Root(), protocol: ledger.FirstProtocol}
 	if c.height > 0 {
 		view := a.store.Latest()
 		net, err := ledger.ReadNetwork(view)
@@ -223,6 +224,9 @@ func (c *committed) read(net *ledger.Network, r ledger.Reader) error {
 		return fmt.Errorf("read members: %w", err)
 	}
 	c.hasMembers = len(members) > 0
+	if c.protocol, err = ledger.ReadProtocol(r); err != nil {
+		return fmt.Errorf("read protocol version: %w", err)
+	}
 	next, scheduled, err := ledger.ReadUpgrade(r)
 	if err != nil {
 		return fmt.Errorf("read upgrade: %w", err)

@@ -9,7 +9,6 @@ import (
 
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -21,11 +20,13 @@ type genesis struct {
 }
 
 // Info reports the store's last commit to CometBFT. It never reports state that exists
-// only in memory. CometBFT uses the application version from this response only before
-// the first block; later versions come from upgrades.
+// only in memory. CometBFT uses the application version from this response only if it has
+// not finished block 1. After a crash in that block, the store may already have committed
+// it, and then InitChain is not called to set the version.
 func (a *Application) Info(context.Context, *abci.RequestInfo) (*abci.ResponseInfo, error) {
-	res := &abci.ResponseInfo{Data: "tallystick", Version: a.options.Version, AppVersion: ledger.FirstProtocol}
-	if c := a.latest.Load(); c.height > 0 {
+	c := a.latest.Load()
+	res := &abci.ResponseInfo{Data: "tallystick", Version: a.options.Version, AppVersion: c.protocol}
+	if c.height > 0 {
 		res.LastBlockHeight = int64(c.height)
 		res.LastBlockAppHash = bytes.Clone(c.root[:])
 	}
@@ -43,29 +44,59 @@ func (a *Application) InitChain(_ context.Context, req *abci.RequestInitChain) (
 	if height := a.store.Height(); height != 0 {
 		return nil, fmt.Errorf("init chain: the store is already at height %d: it belongs to a chain that has already started", height)
 	}
-	params, err := checkGenesisRequest(req)
+	doc, state, err := a.buildGenesis(req)
 	if err != nil {
 		return nil, fmt.Errorf("init chain: %w", err)
-	}
-	doc, err := ledger.ParseGenesis(req.AppStateBytes)
-	if err != nil {
-		return nil, fmt.Errorf("init chain: %w", err)
-	}
-	state, err := doc.Build()
-	if err != nil {
-		return nil, fmt.Errorf("init chain: %w", err)
-	}
-	if state.Network.ID != req.ChainId {
-		return nil, fmt.Errorf("init chain: chain_id %q and app_state.networkId %q differ: they must be identical", req.ChainId, state.Network.ID)
 	}
 	validators, err := FoundingValidators(doc.Members, req.Validators)
+	if err == nil {
+		err = CheckFoundingPowers(doc.InitialProtocol(), req.Validators)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("init chain: %w", err)
 	}
 	if err := a.holdGenesis(state, ledger.UnixTime(req.Time.Unix())); err != nil {
 		return nil, a.fail(fmt.Errorf("init chain: %w", err))
 	}
+	// CometBFT ignores the document's application version for block 1's header, unless the response repeats it.
+	params := versionUpdate(doc.InitialProtocol())
 	return &abci.ResponseInitChain{ConsensusParams: params, Validators: validators, AppHash: bytes.Clone(a.genesis.root[:])}, nil
+}
+
+// buildGenesis validates the genesis document, except for its validators, and builds the initial state.
+func (a *Application) buildGenesis(req *abci.RequestInitChain) (*ledger.Genesis, *ledger.GenesisState, error) {
+	if err := checkGenesisRequest(req); err != nil {
+		return nil, nil, err
+	}
+	doc, err := ledger.ParseGenesis(req.AppStateBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	state, err := doc.Build()
+	if err != nil {
+		return nil, nil, err
+	}
+	protocol, stated := doc.InitialProtocol(), req.ConsensusParams.Version.GetApp()
+	switch {
+	case state.Network.ID != req.ChainId:
+		return nil, nil, fmt.Errorf("chain_id %q and app_state.networkId %q differ: they must be identical", req.ChainId, state.Network.ID)
+	case stated != 0 && stated != protocol:
+		return nil, nil, fmt.Errorf("consensus_params.version.app is %d, but app_state starts the network with protocol version %d: they must be identical", stated, protocol)
+	case !a.supportsProtocol(protocol):
+		return nil, nil, fmt.Errorf("the network starts with protocol version %d, but this binary supports only %s: install a newer release", protocol, versions(a.options.Protocols))
+	}
+	return doc, state, nil
+}
+
+// CheckFoundingPowers returns an error if the protocol version requires even voting powers and a validator listed in
+// the genesis document has an odd one. The ledger checks only its members' powers, and a network may have no members.
+func CheckFoundingPowers(protocol uint64, listed []abci.ValidatorUpdate) error {
+	for i, v := range listed {
+		if protocol >= ledger.ProtocolAllowances && v.Power%2 != 0 {
+			return fmt.Errorf("validators[%d].power: %d is odd, but voting powers must be even from protocol %d", i, v.Power, ledger.ProtocolAllowances)
+		}
+	}
+	return nil
 }
 
 // FoundingValidators returns the initial validator set, in the same order as the members argument.
@@ -131,29 +162,24 @@ func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime
 	return nil
 }
 
-// checkGenesisRequest validates CometBFT's part of the genesis document. It returns the
-// consensus parameters to set, or nil to keep those in the document.
-func checkGenesisRequest(req *abci.RequestInitChain) (*cmtproto.ConsensusParams, error) {
+// checkGenesisRequest validates CometBFT's part of the genesis document.
+func checkGenesisRequest(req *abci.RequestInitChain) error {
 	p := req.ConsensusParams
 	switch {
 	case req.InitialHeight > 1:
-		return nil, fmt.Errorf("initial_height is %d: the first block of this ledger is 1", req.InitialHeight)
+		return fmt.Errorf("initial_height is %d: the first block of this ledger is 1", req.InitialHeight)
 	case req.Time.Unix() <= 0:
-		return nil, fmt.Errorf("genesis_time is %s: it must be set to a time after 1970", req.Time.Format(time.RFC3339))
+		return fmt.Errorf("genesis_time is %s: it must be set to a time after 1970", req.Time.Format(time.RFC3339))
 	case p == nil || p.Block == nil:
-		return nil, fmt.Errorf("consensus_params.block is missing")
+		return fmt.Errorf("consensus_params.block is missing")
 	case p.Block.MaxBytes != -1:
-		return nil, fmt.Errorf("consensus_params.block.max_bytes is %d: it must be -1, because the ledger enforces the block size itself (app_state.params.maxBlockBytes), so that large transactions do not delay small ones", p.Block.MaxBytes)
+		return fmt.Errorf("consensus_params.block.max_bytes is %d: it must be -1, because the ledger enforces the block size itself (app_state.params.maxBlockBytes), so that large transactions do not delay small ones", p.Block.MaxBytes)
 	case p.Block.MaxGas != -1:
-		return nil, fmt.Errorf("consensus_params.block.max_gas is %d: it must be -1, because this ledger has no gas", p.Block.MaxGas)
+		return fmt.Errorf("consensus_params.block.max_gas is %d: it must be -1, because this ledger has no gas", p.Block.MaxGas)
 	case p.Abci != nil && p.Abci.VoteExtensionsEnableHeight != 0:
-		return nil, fmt.Errorf("consensus_params.abci.vote_extensions_enable_height is %d: it must be 0, because this ledger has no vote extensions", p.Abci.VoteExtensionsEnableHeight)
-	case p.Version == nil || p.Version.App == 0:
-		return &cmtproto.ConsensusParams{Version: &cmtproto.VersionParams{App: ledger.FirstProtocol}}, nil
-	case p.Version.App != ledger.FirstProtocol:
-		return nil, fmt.Errorf("consensus_params.version.app is %d: a network must start with protocol version %d", p.Version.App, ledger.FirstProtocol)
+		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height is %d: it must be 0, because this ledger has no vote extensions", p.Abci.VoteExtensionsEnableHeight)
 	}
-	return nil, nil
+	return nil
 }
 
 // join merges the changes of genesis and block 1, sorted by key. Block 1's writes

@@ -99,12 +99,8 @@ func (a *Application) checkProtocol() error {
 	if c.net == nil {
 		return nil
 	}
-	version, err := ledger.ReadProtocol(c.reader)
-	if err != nil {
-		return err
-	}
-	if !a.supportsProtocol(version) {
-		return starting(a.outdatedBy(ledger.Upgrade{Version: version, Height: c.height}, c))
+	if !a.supportsProtocol(c.protocol) {
+		return starting(a.outdatedBy(ledger.Upgrade{Version: c.protocol, Height: c.height}, c))
 	}
 	if err := a.outdated(c); err != nil {
 		return starting(err)

@@ -29,7 +29,7 @@ import (
 // createFlags are the flags of `tally genesis create`.
 type createFlags struct {
 	networkID, time    string
-	chainID            uint64
+	chainID, protocol  uint64
 	policy, settlement string
 	file, output       string
 }
@@ -39,15 +39,17 @@ func newGenesisCreate() *cobra.Command {
 		Use:   "create CARD...",
 		Short: "Create a genesis document from the founders' cards",
 		Long: "Create the genesis document of a network whose founding members are described by the cards. The same flags and cards, in any order, always produce identical bytes, so every founder can create the document independently. An existing file is never replaced.\n\n" +
+			"--protocol latest starts the network with all the features of this release, such as allowances. Every founder then needs a release that supports that protocol version. Founders with different releases get identical bytes only if they give the version as a number.\n\n" +
 			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. Its ISSUER is a member's name or admin address.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
-		Example: "  tally genesis create --network-id eu-clearing --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
+		Example: "  tally genesis create --network-id eu-clearing --protocol latest --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
 			"  tally genesis create --network-id eu-clearing --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
 	c.Flags().StringVar(&f.networkID, "network-id", "", "the network's `ID`: 1 to 50 letters, digits, dots, hyphens or underscores; never reuse the ID of another network")
 	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "the chain `ID` for Ethereum wallets; derived from the network ID if omitted")
+	protocolFlag(c, &f.protocol)
 	c.Flags().StringVar(&f.time, "time", "", "the genesis `TIME`, such as 2026-03-01T08:00:00Z; defaults to the time of the latest card")
 	c.Flags().StringVar(&f.policy, "policy", "", "the account `POLICY`: admitted (the default; a member must admit each account) or open (any address can receive funds)")
 	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, as `SYMBOL:DECIMALS:NAME:ISSUER`")
@@ -104,7 +106,7 @@ func writeNew(path string, data []byte) error {
 }
 
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
-	founding := genesis.Founding{NetworkID: f.networkID, ChainID: f.chainID, Cards: cards, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
+	founding := genesis.Founding{NetworkID: f.networkID, ChainID: f.chainID, Protocol: f.protocol, Cards: cards, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
 	if f.file != "" {
 		if err := readStartFile(f.file, &founding); err != nil {
 			return founding, exitError(exitConfig, err, "")
@@ -264,7 +266,7 @@ func readStartFile(path string, f *genesis.Founding) error {
 
 func genesisText(r *genesis.Report) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nstarts      %s\n", r.Hash, r.NetworkID, r.ChainID, describe.UTC(r.Time))
+	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nprotocol    %d\nstarts      %s\n", r.Hash, r.NetworkID, r.ChainID, r.Protocol, describe.UTC(r.Time))
 	signed := "each with a card that has three valid signatures"
 	if !r.Signed {
 		signed = "without cards"

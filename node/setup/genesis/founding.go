@@ -22,6 +22,7 @@ import (
 type Founding struct {
 	NetworkID string
 	ChainID   uint64       // derived from NetworkID if 0
+	Protocol  uint64       // of the first block; ledger.FirstProtocol if 0
 	Time      time.Time    // genesis time; defaults to the time of the latest card
 	Cards     []*card.Card // in any order
 	Params    ledger.GenesisParams
@@ -61,8 +62,15 @@ func (f Founding) spec() (Spec, error) {
 		Settlement: f.Settlement, Params: f.Params,
 		Assets: f.Assets, Balances: f.Balances,
 	}}
+	if f.Protocol > ledger.FirstProtocol { // otherwise the field is omitted, so that every release can read the document
+		spec.Ledger.Protocol = f.Protocol
+	}
 	latest := time.Time{}
 	for _, c := range cards {
+		if f.Protocol >= ledger.ProtocolAllowances && c.Power%2 != 0 {
+			return Spec{}, fmt.Errorf("the card of %s requests the odd voting power %d, but powers must be even from protocol %d: "+
+				"ask its owner for a new card from `tally member card --power %d`", c, c.Power, ledger.ProtocolAllowances, c.Power+1)
+		}
 		spec.Ledger.Members = append(spec.Ledger.Members, c.Member())
 		spec.Ledger.Accounts = append(spec.Ledger.Accounts, ledger.GenesisAccount{Address: c.Admin, Member: c.Admin})
 		if c.Power > 0 {

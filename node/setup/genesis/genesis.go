@@ -79,7 +79,7 @@ func (g Spec) Document() ([]byte, error) {
 		GenesisTime:     g.Time.UTC().Round(time.Millisecond),
 		ChainID:         g.Ledger.NetworkID,
 		InitialHeight:   1,
-		ConsensusParams: consensusParams(),
+		ConsensusParams: consensusParams(g.Ledger.InitialProtocol()),
 		AppState:        state,
 	}
 	for i, v := range g.Validators {
@@ -123,16 +123,16 @@ func withCards(document []byte, cards []*card.Card) []byte {
 	return b.Bytes()
 }
 
-// consensusParams returns the CometBFT parameters of every network. CometBFT's block limits are disabled
-// because the ledger enforces its own.
-func consensusParams() *types.ConsensusParams {
+// consensusParams returns the CometBFT parameters of a network that starts with the given protocol version.
+// CometBFT's block limits are disabled because the ledger enforces its own.
+func consensusParams(protocol uint64) *types.ConsensusParams {
 	p := types.DefaultConsensusParams()
 	p.Block.MaxBytes, p.Block.MaxGas = -1, -1
 	p.Evidence = types.EvidenceParams{
 		MaxAgeNumBlocks: evidenceBlocks, MaxAgeDuration: evidenceAge, MaxBytes: evidenceBytes,
 	}
 	p.Validator.PubKeyTypes = []string{types.ABCIPubKeyTypeEd25519}
-	p.Version.App = ledger.FirstProtocol
+	p.Version.App = protocol
 	return p
 }
 
@@ -229,15 +229,9 @@ func Parse(data []byte) (*Document, error) {
 			return nil, err
 		}
 	}
-	if len(doc.AppState) == 0 {
-		return nil, errors.New("app_state: is missing")
-	}
-	state, err := ledger.ParseGenesis(doc.AppState)
+	state, err := parseAppState(data, &doc)
 	if err != nil {
-		return nil, jsonfile.At(data, "app_state", errors.Unwrap(err))
-	}
-	if state.NetworkID != doc.ChainID {
-		return nil, fmt.Errorf("chain_id: is %q, but app_state.networkId is %q: they must be the same", doc.ChainID, state.NetworkID)
+		return nil, err
 	}
 	built, err := state.Build()
 	if err != nil {
@@ -261,6 +255,24 @@ func Parse(data []byte) (*Document, error) {
 		Doc: &doc, Ledger: state, Network: built.Network, Events: built.Events, Params: built.Params, Cards: cards,
 		Hash: sha256.Sum256(data), text: data, Validators: len(validators),
 	}, nil
+}
+
+// parseAppState decodes app_state, and checks that the fields that CometBFT's part repeats have the same values.
+func parseAppState(data []byte, doc *types.GenesisDoc) (*ledger.Genesis, error) {
+	if len(doc.AppState) == 0 {
+		return nil, errors.New("app_state: is missing")
+	}
+	state, err := ledger.ParseGenesis(doc.AppState)
+	switch version := doc.ConsensusParams.Version.App; {
+	case err != nil:
+		return nil, jsonfile.At(data, "app_state", errors.Unwrap(err))
+	case state.NetworkID != doc.ChainID:
+		return nil, fmt.Errorf("chain_id: is %q, but app_state.networkId is %q: they must be the same", doc.ChainID, state.NetworkID)
+	case state.InitialProtocol() != version:
+		return nil, fmt.Errorf("consensus_params.version.app: is %d, but app_state.protocol is %d (%d if omitted): they must be the same",
+			version, state.InitialProtocol(), ledger.FirstProtocol)
+	}
+	return state, nil
 }
 
 // checkKnownFields rejects a misspelt field, which CometBFT would treat as missing.
@@ -305,8 +317,8 @@ func checkParams(doc *types.GenesisDoc) error {
 		return fmt.Errorf("consensus_params.block.max_bytes: is %d, want -1: block size is limited by params.maxBlockBytes instead", p.Block.MaxBytes)
 	case p.Block.MaxGas != -1:
 		return fmt.Errorf("consensus_params.block.max_gas: is %d, want -1: the ledger does not use gas", p.Block.MaxGas)
-	case p.Version.App != ledger.FirstProtocol:
-		return fmt.Errorf("consensus_params.version.app: is %d, but networks begin with protocol %d", p.Version.App, ledger.FirstProtocol)
+	case p.Version.App > ledger.Protocol: // before app_state is parsed, which may have fields that this release does not know
+		return fmt.Errorf("consensus_params.version.app: is %d, but this release supports only protocol versions up to %d: install a newer release", p.Version.App, ledger.Protocol)
 	case !slices.Equal(p.Validator.PubKeyTypes, []string{types.ABCIPubKeyTypeEd25519}):
 		return fmt.Errorf("consensus_params.validator.pub_key_types: is %v, want [%s]", p.Validator.PubKeyTypes, types.ABCIPubKeyTypeEd25519)
 	case p.ABCI.VoteExtensionsEnableHeight != 0:
@@ -327,7 +339,7 @@ func founders(doc *types.GenesisDoc, state *ledger.Genesis) ([]abci.ValidatorUpd
 	}
 	validators, err := app.FoundingValidators(state.Members, listed)
 	if err == nil && len(validators) == 0 {
-		validators = listed
+		validators, err = listed, app.CheckFoundingPowers(state.InitialProtocol(), listed)
 	}
 	if err == nil && len(validators) == 0 {
 		err = errors.New("validators: at least one validator is required")

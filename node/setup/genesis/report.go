@@ -21,7 +21,8 @@ type Report struct {
 	Hash          string            `json:"hash"`
 	NetworkID     string            `json:"networkId"`
 	ChainID       uint64            `json:"chainId"`
-	Time          uint64            `json:"time"` // genesis time in seconds; no block is earlier
+	Protocol      uint64            `json:"protocol"` // the protocol version of the first block
+	Time          uint64            `json:"time"`     // genesis time in seconds; no block is earlier
 	AccountPolicy string            `json:"accountPolicy"`
 	Signed        bool              `json:"signed"` // every member's card is in the document
 	Members       []MemberReport    `json:"members"`
@@ -95,7 +96,7 @@ func (g *Document) report() *Report {
 	l := g.Ledger
 	r := &Report{
 		Hash: hex.EncodeToString(g.Hash[:]), NetworkID: l.NetworkID, ChainID: l.ChainID, Time: uint64(g.Doc.GenesisTime.Unix()),
-		AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
+		Protocol: l.InitialProtocol(), AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
 		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
 		Accounts: len(l.Accounts), Balances: len(l.Balances), members: l.Members, cards: g.Cards,
 	}

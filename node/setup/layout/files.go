@@ -105,8 +105,25 @@ func Open(l *Network) (_ *Files, err error) {
 		return nil, fmt.Errorf("the existing network has %d validators, not %d: omit --validators to resume it, or start over with --reset",
 			record.Validators, l.Validators)
 	}
+	if err := f.checkProtocol(l.Protocol); err != nil {
+		return nil, err
+	}
 	l.Validators = record.Validators
 	return f, f.readIdentities(record.Validators)
+}
+
+// checkProtocol returns an error if a protocol version is requested, and the existing network was created with
+// another.
+func (f *Files) checkProtocol(requested uint64) error {
+	if requested == 0 {
+		return nil
+	}
+	state, err := genesis.Check(f.Home(0).GenesisFile())
+	if err == nil && state.InitialProtocol() != requested {
+		err = fmt.Errorf("the existing network was created with protocol %d, not %d: omit --protocol to resume it, or start over with --reset",
+			state.InitialProtocol(), requested)
+	}
+	return err
 }
 
 // acquire creates and locks the directory. It rejects a directory that contains unrelated files.
@@ -224,6 +241,7 @@ func (f *Files) create(l Network) error {
 	if err != nil {
 		return err
 	}
+	founding.Protocol = l.Protocol
 	for i := range l.Validators {
 		c, err := f.CreateMember(i, l.Address(i, PeerPorts), record.NetworkID)
 		if err != nil {

@@ -18,6 +18,8 @@ import (
 type Network struct {
 	// Validators is the number of validators, from 1 to MaxValidators. It defaults to 4.
 	Validators int
+	// Protocol is the protocol version of the first block. A new network defaults to ledger.FirstProtocol.
+	Protocol uint64
 	// Dir stores the network between runs. It is required.
 	Dir string
 	// BasePort is the first validator's JSON-RPC port, 8545 by default. The other validators use
