@@ -20,8 +20,12 @@ func (c *Client) Allowances(ctx context.Context, filter wire.AllowanceFilter) ([
 }
 
 // Sponsored returns the number of accounts that a member sponsors, and the assets that its accounts issue. The
-// node reads every account, so the call is slow on a large ledger.
+// node reads every account, so the call is slow on a large ledger. If the member does not exist, the error has the
+// name NameNotFound.
 func (c *Client) Sponsored(ctx context.Context, member crypto.Address) (*wire.Sponsored, error) {
+	if _, err := c.Member(ctx, member); err != nil { // everyPage would take a null result for an empty page
+		return nil, err
+	}
 	var total wire.Sponsored
 	var err error
 	total.Assets, err = everyPage(ctx, c, "ledger_getSponsored", func(p *wire.Sponsored) ([]crypto.Address, *string) {

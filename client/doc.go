@@ -23,6 +23,12 @@
 // SubmitAndWait. To survive a crash, store the bytes before they are sent (PayOptions.Record).
 // docs/PAYMENTS.md explains the rule.
 //
+// # Allowances
+//
+// To pay under an allowance, pass a ledger.TransferFrom to Pay, with the spender as the
+// sender and only signer. The same rules for outcomes and retries apply. Allowance and
+// Allowances read the terms and the remaining amount.
+//
 // # Several nodes
 //
 // Dial takes the HTTP or WebSocket addresses of one or more nodes and rejects nodes of
@@ -42,7 +48,7 @@
 // NameNotPermitted, and is not retried. Other customers' transactions and holds look like missing ones. A
 // receipt or transaction from which the node has removed other customers' data has Partial set.
 //
-// Pay simulates the operation, so the key must be bound to the sender and to every payer. To sign together
+// Pay simulates the operation, so the key must be bound to every account that signs. To sign together
 // with another customer, use Build, Sign and SubmitAndWait.
 //
 // # Errors

@@ -160,6 +160,9 @@ type Verdict struct {
 
 	// Location is the leg and address that caused a rejection. API.Admit sets it.
 	Location ledger.Location
+	// UpgradeHint is the result of the function UpgradeHint if the protocol version caused a rejection, and otherwise
+	// empty. API.Admit sets it.
+	UpgradeHint string
 }
 
 // accepted reports whether the transaction is pending or committed. The transaction that uses the nonce can be

@@ -19,12 +19,15 @@ func (a *API) boundSimulate(_ context.Context, req *jsonrpc.Request, body ledger
 		return nil, err
 	}
 	state, time, err := a.node.StateAt(height)
+	if err == nil {
+		err = a.checkProtocol(&body, height)
+	}
 	if err != nil {
 		return nil, err
 	}
 	b := req.Binding()
 	if ledger.CheckBody(a.node.Network(), &body) == ledger.Applied { // an invalid body is rejected regardless of state
-		if state, err = stateFor(b, state, &body); err != nil {
+		if state, err = StateFor(b, state, &body); err != nil {
 			return nil, err
 		}
 		if state == nil {
@@ -44,50 +47,47 @@ func (a *API) boundSimulate(_ context.Context, req *jsonrpc.Request, body ledger
 	return out, nil
 }
 
-// stateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
-// accounts and holds, on public data such as assets, and on whether the payees can receive. If that cannot be
-// ensured, or the operation is not listed here, stateFor returns nil.
-func stateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
+// StateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
+// accounts, holds and allowances, on public data such as assets, and on whether the payees can receive. If that
+// cannot be ensured, or the operation is not listed here, StateFor returns nil. An unbound key gets the real state.
+func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
+	if b == nil {
+		return state, nil
+	}
 	if !ownsAll(b, body.Authorisers()) {
 		return nil, nil
 	}
-	var holds []crypto.Address
+	masked := &maskedState{state, map[string][]byte{}}
+	if spender, grants := spenderOf(body.Op); grants {
+		return masked, masked.hideInactive(b, spender)
+	}
 	switch o := body.Op.(type) {
 	case *ledger.Transfer, *ledger.CreateHold, *ledger.SetKeys, *ledger.Issue, *ledger.Redeem,
-		*ledger.CreateAsset, *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.SetMetadata, *ledger.ChangeIssuer:
+		*ledger.CreateAsset, *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.SetMetadata, *ledger.ChangeIssuer,
+		*ledger.RevokeAllowance, *ledger.RevokeAllAllowances, *ledger.CancelRecovery:
 		return state, nil
+	case *ledger.TransferFrom, *ledger.IssueFor, *ledger.AdmitFor:
+		return masked, masked.showOwnersAble(b, body)
 	case *ledger.ReleaseHold:
-		holds = append(holds, o.Hold)
+		return masked, masked.maskHold(b, o.Hold)
 	case *ledger.CaptureHold:
-		holds = append(holds, o.Hold)
+		return masked, masked.maskHold(b, o.Hold)
 	case *ledger.Settle:
 		for _, c := range o.Captures {
-			holds = append(holds, c.Hold)
+			if err := masked.maskHold(b, c.Hold); err != nil {
+				return nil, err
+			}
 		}
-	default:
-		return nil, nil
+		return masked, nil
 	}
-	masked := &maskedState{state, map[string][]byte{}}
-	for _, id := range holds {
-		hold, err := ownHold(b, state, id)
-		if hold == nil {
-			masked.replaced[string(ledger.KeyHold(id))] = nil
-		} else if !b.Allows(hold.From) {
-			err = masked.unfreeze(hold.From, hold.Asset)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return masked, nil
+	return nil, nil
 }
 
 func ownsAll(b *apikey.Binding, accounts []crypto.Address) bool {
 	return !slices.ContainsFunc(accounts, func(a crypto.Address) bool { return !b.Allows(a) })
 }
 
-// maskedState hides what a capture or release would otherwise reveal: whether another customer's hold exists, and
-// whether the payer of the key's own hold is frozen.
+// maskedState replaces the records that a simulation would otherwise reveal. A nil value hides a record.
 type maskedState struct {
 	ledger.Reader
 	replaced map[string][]byte
@@ -98,6 +98,17 @@ func (m *maskedState) Get(key []byte) ([]byte, error) {
 		return value, nil
 	}
 	return m.Reader.Get(key)
+}
+
+// maskHold hides whether another customer's hold exists, and whether the payer of the key's own hold is frozen.
+func (m *maskedState) maskHold(b *apikey.Binding, id crypto.Address) error {
+	hold, err := ownHold(b, m.Reader, id)
+	if hold == nil {
+		m.replaced[string(ledger.KeyHold(id))] = nil
+	} else if !b.Allows(hold.From) {
+		err = m.unfreeze(hold.From, hold.Asset)
+	}
+	return err
 }
 
 // unfreeze shows an existing account as active and approved, with no member that could be suspended and no freeze.
@@ -147,8 +158,9 @@ func (s ownHoldsOnly) Get(key []byte) ([]byte, error) {
 	return s.Reader.Get(key)
 }
 
-// PayeeRefusal returns the error that a bound key gets if code says why a payee cannot receive, and nil for any
-// other code. The error is the same whether the payee is missing, closed, frozen or not approved.
+// PayeeRefusal returns the error that a bound key gets if code says why a payee cannot receive funds or a
+// spender cannot receive an allowance, and nil for any other code. The error is the same whether the account is
+// missing, closed, frozen or not approved.
 func PayeeRefusal(code ledger.Code, at ledger.Location) *jsonrpc.Error {
 	switch code {
 	case ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved, ledger.CodeRecipientFrozen:
@@ -157,6 +169,10 @@ func PayeeRefusal(code ledger.Code, at ledger.Location) *jsonrpc.Error {
 		if place := at.String(); place != "" {
 			e.Message += " (" + place + ")"
 		}
+		return e
+	case ledger.CodeInvalidSpender:
+		e := Refusal(code)
+		e.Message = "the spender must be an active account other than the owner: check the address, or ask the spender"
 		return e
 	}
 	return nil

@@ -33,6 +33,9 @@ func (a *API) boundOffer(ctx context.Context, b *apikey.Binding, raw []byte) (Ve
 	if !ownsAll(b, tx.Authorisers()) {
 		return a.offerCoSigned(ctx, b, tx)
 	}
+	if err := a.checkSpender(b, &tx.Body); err != nil {
+		return Verdict{}, err
+	}
 	v, err := a.offer(ctx, raw)
 	if err != nil || !isRefusal(v.Code) {
 		return v, err // the checks for inclusion read only the authorisers
@@ -64,7 +67,7 @@ func (a *API) nonceConflict(tx *ledger.Tx) (Verdict, error) {
 func (a *API) explainRefusal(b *apikey.Binding, tx *ledger.Tx) (Verdict, error) {
 	state, time, err := a.node.StateAt(a.node.Height())
 	if err == nil {
-		state, err = stateFor(b, state, &tx.Body)
+		state, err = StateFor(b, state, &tx.Body)
 	}
 	if err != nil || state == nil {
 		return Verdict{}, cmp.Or[error](err, jsonrpc.KindWithheld.Plain())

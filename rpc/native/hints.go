@@ -19,4 +19,13 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeUnauthorized:        "sign the result of ledger_typedData for exactly this transaction, with the keys of the sender and of every paying account",
 	ledger.CodeInsufficientBalance: "ledger_getBalance returns the available balance",
 	ledger.CodeUnknownAsset:        "ledger_listAssets lists the assets and their addresses",
+
+	ledger.CodeUnknownAllowance:  "ledger_listAllowances lists the allowances by owner or spender; only the owner can grant one",
+	ledger.CodePayeeNotPermitted: "ledger_getAllowance returns the permitted payees",
+	ledger.CodeExceedsAllowance:  "ledger_getAllowance returns the remaining amount and when it renews; the legs of one owner add up",
+	ledger.CodeTooManyAllowances: "ledger_listAllowances lists the owner's allowances",
+	ledger.CodeOddPower:          "round the power up or down by one",
+	ledger.CodeMemberNotActive:   "if the member is suspended, reinstate it first",
+	ledger.CodeMemberUnconfirmed: "the member's current keys must first sign a proposal, a vote or a change of its nodes or consensus key",
+	ledger.CodeRecoveryPending:   "ledger_getMember returns the pending recovery",
 }

@@ -42,7 +42,8 @@ func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 		o.Outcome = wire.OutcomeFailed
 		o.Reason, o.Message = wire.ReasonExpired, expiredMessage
 	case unspent:
-		o.Reason, o.Message = wire.ReasonOpen, fmt.Sprintf("the transaction was not paid up to block %d, and a later block can include it", height)
+		o.Reason = wire.ReasonOpen
+		o.Message, err = a.openMessage(&body, height)
 	case pruned:
 		o.Reason, o.Message = wire.ReasonNotRetained, fmt.Sprintf("the transaction may have been paid before block %d, the earliest that this node retains", missing.From)
 	case nonce == ledger.CodeNonceTooLow:
@@ -51,7 +52,18 @@ func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 	default:
 		return nil, fmt.Errorf("nonce %d of %s is spent but has no receipt", body.Nonce, body.Sender)
 	}
-	return o, nil
+	return o, err
+}
+
+// openMessage describes a transaction that is not paid and has not expired. A transaction that needs a protocol
+// upgrade has not failed: anyone who has its bytes can submit them after the upgrade.
+func (a *API) openMessage(body *ledger.Body, height ledger.Height) (string, error) {
+	message := fmt.Sprintf("the transaction was not paid up to block %d, and a later block can include it", height)
+	hint, err := a.upgradeHintAt(height, body.Op.Kind().Protocol())
+	if hint != "" {
+		message += " after an upgrade; " + hint
+	}
+	return message, err
 }
 
 // nonceWindow returns an account's spent nonces as of the end of a block, and that block's time.

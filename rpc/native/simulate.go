@@ -13,6 +13,9 @@ func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation
 		return nil, err
 	}
 	state, time, err := a.node.StateAt(height)
+	if err == nil {
+		err = a.checkProtocol(&body, height)
+	}
 	if err != nil {
 		return nil, err
 	}

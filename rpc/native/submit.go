@@ -22,9 +22,11 @@ func (a *API) typedData(ctx context.Context, _ *jsonrpc.Request, body ledger.Bod
 	}, nil
 }
 
-// signable rejects a body that can never be included, regardless of its
-// signatures.
+// signable rejects a body that needs a protocol upgrade or can never be included, regardless of its signatures.
 func (a *API) signable(ctx context.Context, body *ledger.Body) error {
+	if err := a.checkProtocol(body, a.node.Height()); err != nil {
+		return err
+	}
 	if code := ledger.CheckBody(a.node.Network(), body); code != ledger.Applied {
 		return RefusalAt(code, ledger.LocateInvalid(body, code))
 	}
@@ -45,6 +47,9 @@ func (a *API) sendTransaction(ctx context.Context, req *jsonrpc.Request) (any, e
 	body, signatures := takeSigned(req)
 	if req.Err != nil {
 		return nil, req.Err
+	}
+	if err := a.checkProtocol(&body, a.node.Height()); err != nil {
+		return nil, err
 	}
 	raw, err := encodeSigned(a.node.Network(), &body, signatures)
 	if err != nil {
@@ -110,7 +115,7 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 func (a *API) offer(ctx context.Context, raw []byte) (Verdict, error) {
 	verdict, err := a.node.Submit(ctx, raw)
 	if err == nil && verdict.Code != ledger.Applied {
-		verdict.Location = a.locate(ctx, raw, verdict)
+		verdict.Location, verdict.UpgradeHint = a.locate(ctx, raw, verdict), a.explainProtocol(raw, verdict)
 	}
 	return verdict, err
 }
@@ -162,9 +167,13 @@ func Refusal(code ledger.Code) *jsonrpc.Error {
 	}}
 }
 
-// refusalOf is like RefusalAt, but also names the transaction that already uses the nonce, if known.
+// refusalOf is like RefusalAt, but also names the transaction that already uses the nonce, if known. It
+// explains a rejection that the protocol version caused.
 func refusalOf(v Verdict) *jsonrpc.Error {
 	e := RefusalAt(v.Code, v.Location)
+	if v.UpgradeHint != "" {
+		e.Message, e.Data.Hint = v.UpgradeHint, "the same bytes can be committed after the upgrade; "+askOutcome
+	}
 	if v.HolderHash != nil {
 		e.Message += fmt.Sprintf(" (transaction %s)", *v.HolderHash)
 		e.Data.Hash, e.Data.BodyHash = v.HolderHash, v.HolderBodyHash

@@ -50,8 +50,8 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 		*ledger.CreateHold, *ledger.CaptureHold, *ledger.ReleaseHold,
 		*ledger.AdmitAccount, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.CloseAccount,
 		*ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.FreezeHolder, *ledger.UnfreezeHolder, *ledger.FreezeBalance,
-		*ledger.GrantAllowance, *ledger.Approve, *ledger.RevokeAllowance, *ledger.IssueFor, *ledger.AdmitFor:
-		return op, false // these have a single effect, which concerns every party
+		*ledger.GrantAllowance, *ledger.Approve, *ledger.RevokeAllowance, *ledger.RevokeAllAllowances, *ledger.IssueFor, *ledger.AdmitFor:
+		return op, false // their fields concern every party
 	case *ledger.Propose:
 		return &ledger.Propose{Actions: ledger.ActionList{}}, true
 	}
