@@ -53,6 +53,7 @@ func (l *List) With(status Status) []*Row {
 type Node interface {
 	Status(context.Context) (*wire.Status, error)
 	Account(context.Context, crypto.Address, *ledger.Height) (*wire.Account, error)
+	Allowance(context.Context, ledger.AllowanceID) (*wire.Allowance, error)
 	Simulate(context.Context, ledger.Body) (*wire.Simulation, error)
 	Pay(context.Context, crypto.Address, ledger.Operation, client.PayOptions, ...client.Signer) (*wire.Receipt, error)
 }

@@ -52,6 +52,7 @@ func TestParse(t *testing.T) {
 
 // fakeNode has fixed accounts, and answers Pay with the pay function.
 type fakeNode struct {
+	Node
 	catchingUp bool
 	accounts   map[crypto.Address]*wire.Account
 	pay        func(account crypto.Address) error
@@ -90,7 +91,7 @@ func ignoreProgress(int, int) {}
 
 func TestCheckNeverGuesses(t *testing.T) {
 	node := &fakeNode{accounts: map[crypto.Address]*wire.Account{address(1): {Status: "active"}}}
-	r, l := Registrar{node, admin, time.Hour}, listOf(1)
+	r, l := Registrar{Node: node, Sender: admin, Timeout: time.Hour}, listOf(1)
 	if err := r.Check(t.Context(), l, ignoreProgress); err != nil || statuses(l) != "1:invalid" {
 		t.Errorf("an account without a sponsor: %s, %v", statuses(l), err)
 	}
@@ -115,7 +116,7 @@ func TestAccountsThatAppearAfterTheCheckDoNotStopTheRun(t *testing.T) {
 		return nil
 	}
 	l, processed := listOf(3), 0
-	err := Registrar{node, admin, time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, func(done, _ int) { processed = done })
+	err := Registrar{Node: node, Sender: admin, Timeout: time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, func(done, _ int) { processed = done })
 	if err != nil || statuses(l) != "1:skipped 2:failed 3:admitted" || processed != 3 {
 		t.Errorf("%s, %d processed, %v", statuses(l), processed, err)
 	}
@@ -123,7 +124,7 @@ func TestAccountsThatAppearAfterTheCheckDoNotStopTheRun(t *testing.T) {
 
 func TestAnUnreachableNodeStopsTheRun(t *testing.T) {
 	node, l := &fakeNode{pay: func(crypto.Address) error { return errOffline }}, listOf(3*maxAdmissions)
-	err := Registrar{node, admin, time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)
+	err := Registrar{Node: node, Sender: admin, Timeout: time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)
 	unknown, unsent := len(l.With(Unknown)), len(l.With(Unsent))
 	if !errors.Is(err, errOffline) || unknown == 0 || unknown > maxAdmissions || unknown+unsent != len(l.Rows) {
 		t.Errorf("%d unknown, %d not sent, %v", unknown, unsent, err)
@@ -133,7 +134,7 @@ func TestAnUnreachableNodeStopsTheRun(t *testing.T) {
 func TestRowsWithoutATransactionAreUnsent(t *testing.T) {
 	interrupted := &client.Error{Name: client.NameTimeout, Outcome: wire.OutcomeFailed}
 	node, l := &fakeNode{pay: func(crypto.Address) error { return interrupted }}, listOf(2)
-	err := Registrar{node, admin, time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)
+	err := Registrar{Node: node, Sender: admin, Timeout: time.Hour}.Admit(t.Context(), l, client.PayOptions{}, nil, ignoreProgress)
 	if !errors.Is(err, interrupted) || statuses(l) != "1:unsent 2:unsent" {
 		t.Errorf("%s, %v", statuses(l), err)
 	}

@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -31,6 +32,8 @@ func (t Total) Text() string {
 	}
 	return describe.Decimal(t.Amount, t.Asset.Decimals) + " " + t.Asset.Symbol
 }
+
+func (t Total) exceeds(limit ledger.Amount) bool { return t.Overflow || limit.Cmp(t.Amount) < 0 }
 
 // Totals sums the rows with the given indexes by asset, in order of first appearance.
 func (p Plan) Totals(rows []int) (totals []Total) {
@@ -63,9 +66,9 @@ type Check struct {
 func (c Check) OK() bool { return len(c.BadRows) == 0 && len(c.Problems) == 0 }
 
 // CheckRows predicts whether the ledger would accept the rows with the given indexes. It simulates a payment of
-// one unit to each payee, and compares each asset's total with the payer's balance.
+// one unit to each payee, and compares each asset's total with the payer's balance and the spender's allowance.
 func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress func(string)) (Check, error) {
-	c := &checker{node: node, payer: plan.Payer, progress: progress, rejected: map[ledger.Leg]string{}, created: map[crypto.Address]bool{}}
+	c := &checker{node: node, Plan: plan, progress: progress, rejected: map[ledger.Leg]string{}, created: map[crypto.Address]bool{}}
 	probe := func(row int) ledger.Leg {
 		return ledger.Leg{From: plan.Payer, To: plan.Rows[row].To, Asset: plan.Rows[row].Asset.Address, Amount: ledger.NewAmount(1)}
 	}
@@ -76,10 +79,7 @@ func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress f
 		}
 	}
 	for _, total := range plan.Totals(rows) {
-		if err := c.checkPayees(ctx, total.Asset, probes[total.Asset.Address]); err != nil {
-			return Check{}, err
-		}
-		if err := c.checkFunds(ctx, total); err != nil {
+		if err := c.checkAsset(ctx, total, probes[total.Asset.Address]); err != nil {
 			return Check{}, err
 		}
 	}
@@ -94,14 +94,51 @@ func CheckRows(ctx context.Context, node Node, plan Plan, rows []int, progress f
 
 // checker is the state of one call of CheckRows.
 type checker struct {
+	Plan
 	node     Node
-	payer    crypto.Address
 	progress func(string)
 	nonce    ledger.Nonce // an unspent nonce for simulations; 0 until it is needed
 
 	rejected map[ledger.Leg]string
 	created  map[crypto.Address]bool
 	problems []string
+}
+
+// checkAsset checks the rows of one asset. probes has one leg for each of their payees.
+func (c *checker) checkAsset(ctx context.Context, total Total, probes []ledger.Leg) error {
+	if !c.Spender.IsZero() {
+		if usable, err := c.checkAllowance(ctx, total); !usable {
+			return err
+		}
+	}
+	if err := c.checkPayees(ctx, total.Asset, probes); err != nil {
+		return err
+	}
+	err := c.checkFunds(ctx, total)
+	if !c.Spender.IsZero() && client.IsNotPermitted(err) {
+		return nil // see Review.SpenderOnly
+	}
+	return err
+}
+
+// checkAllowance compares a total with the remaining amount of the spender's allowance. usable is false if nothing
+// remains, so that every simulation would fail.
+func (c *checker) checkAllowance(ctx context.Context, total Total) (usable bool, err error) {
+	a, err := c.node.Allowance(ctx, ledger.AllowanceID{Owner: c.Payer, Spender: c.Spender, Purpose: ledger.PurposePay, Asset: total.Asset.Address})
+	if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
+		c.problems = append(c.problems, fmt.Sprintf("%s has no allowance to pay %s from %s", c.Spender, total.Asset.Symbol, c.Payer))
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	if total.exceeds(a.Remaining) {
+		problem := fmt.Sprintf("the rows add up to %s, but only %s remains of the allowance", total.Text(), Total{Asset: total.Asset, Amount: a.Remaining}.Text())
+		if a.Renews != nil && *a.Renews < a.Expiry {
+			problem += " until it renews at " + describe.UTC(*a.Renews)
+		}
+		c.problems = append(c.problems, problem)
+	}
+	return !a.Remaining.IsZero(), nil
 }
 
 // checkPayees simulates the legs in groups. A rejection names only the first bad leg, so the group is halved
@@ -124,7 +161,7 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 		case code == ledger.CodeInsufficientBalance || code == ledger.CodeBalanceFrozen:
 			legs = legs[1:] // the ledger checked the payee first, and checkFunds reports the balance
 		default:
-			c.problems = append(c.problems, fmt.Sprintf("%s cannot pay %s: %s", c.payer, asset.Symbol, code.Info().Meaning))
+			c.problems = append(c.problems, fmt.Sprintf("%s cannot pay %s: %s", c.Payer, asset.Symbol, code.Info().Meaning))
 			return nil
 		}
 	}
@@ -134,7 +171,7 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 func concernsPayee(code ledger.Code) bool {
 	switch code {
 	case ledger.CodeRecipientIsAsset, ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved,
-		ledger.CodeRecipientFrozen, ledger.CodeKeylessRecipient, ledger.CodeNewAccountLimit, ledger.CodeInvalidField:
+		ledger.CodeRecipientFrozen, ledger.CodeKeylessRecipient, ledger.CodeNewAccountLimit, ledger.CodeInvalidField, ledger.CodePayeeNotPermitted:
 		return true
 	}
 	return false
@@ -146,13 +183,13 @@ func concernsPayee(code ledger.Code) bool {
 func (c *checker) simulate(ctx context.Context, legs []ledger.Leg) (ledger.Code, string, error) {
 	for range maxAttempts {
 		if c.nonce == 0 {
-			next, err := c.node.NextNonce(ctx, c.payer)
+			next, err := c.node.NextNonce(ctx, c.Sender())
 			if err != nil {
 				return 0, "", err
 			}
 			c.nonce = next + ledger.WindowAbove - 1
 		}
-		s, err := c.node.Simulate(ctx, ledger.Body{Sender: c.payer, Nonce: c.nonce, Op: &ledger.Transfer{Legs: legs}})
+		s, err := c.node.Simulate(ctx, ledger.Body{Sender: c.Sender(), Nonce: c.nonce, Op: c.operation(legs)})
 		if err != nil {
 			return 0, "", err
 		}
@@ -173,11 +210,11 @@ func (c *checker) simulate(ctx context.Context, legs []ledger.Leg) (ledger.Code,
 
 // checkFunds compares a total with the part of the payer's balance that is neither held nor frozen.
 func (c *checker) checkFunds(ctx context.Context, total Total) error {
-	balance, err := c.node.Balance(ctx, c.payer, total.Asset.Address, nil)
+	balance, err := c.node.Balance(ctx, c.Payer, total.Asset.Address, nil)
 	if err != nil {
 		return err
 	}
-	holder, err := c.node.Holder(ctx, total.Asset.Address, c.payer)
+	holder, err := c.node.Holder(ctx, total.Asset.Address, c.Payer)
 	if err != nil {
 		return err
 	}
@@ -185,7 +222,7 @@ func (c *checker) checkFunds(ctx context.Context, total Total) error {
 	if left, ok := balance.Available.Sub(holder.FrozenAmount); ok {
 		spendable.Amount = left
 	}
-	if total.Overflow || spendable.Amount.Cmp(total.Amount) < 0 {
+	if total.exceeds(spendable.Amount) {
 		c.problems = append(c.problems, fmt.Sprintf("the rows add up to %s, but the payer can spend only %s", total.Text(), spendable.Text()))
 	}
 	return nil

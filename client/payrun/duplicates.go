@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -41,7 +42,7 @@ func (m match) String() string {
 	return text
 }
 
-// search finds the earlier payments that are identical to some rows. It has three sources: the payer's other
+// search finds the earlier payments that are identical to some rows. It has three sources: the sender's other
 // journals, the node's pending transactions, and the payer's history. It retains only the matches, so its memory
 // does not grow with the history.
 type search struct {
@@ -90,10 +91,7 @@ func (s *search) run(ctx context.Context, status *wire.Status) error {
 	if err := s.readJournals(ctx, status); err != nil {
 		return err
 	}
-	if err := s.readPending(ctx); err != nil {
-		return err
-	}
-	if err := s.readHistory(ctx); err != nil {
+	if err := s.readNode(ctx); err != nil {
 		return err
 	}
 	for _, list := range s.matches {
@@ -108,6 +106,23 @@ func (s *search) run(ctx context.Context, status *wire.Status) error {
 		}
 	}
 	return nil
+}
+
+// readNode adds the pending transactions and then the history. The payer's history includes the payments of all its
+// spenders. If a spender's API key cannot read that history, the spender's history still has the spender's payments.
+func (s *search) readNode(ctx context.Context) error {
+	if err := s.readPending(ctx, s.Sender()); err != nil {
+		return err
+	}
+	if !s.Spender.IsZero() {
+		err := s.readPending(ctx, s.Payer)
+		if s.review.SpenderOnly = client.IsNotPermitted(err); s.review.SpenderOnly {
+			return s.readHistory(ctx, s.Spender)
+		} else if err != nil {
+			return err
+		}
+	}
+	return s.readHistory(ctx, s.Payer)
 }
 
 // take removes and returns a match for a leg.
@@ -147,7 +162,7 @@ func (s *search) add(m match, legs []ledger.Leg) {
 	}
 }
 
-// readJournals adds the payments of the payer's other runs. They cover blocks that the node has pruned, and
+// readJournals adds the payments of the sender's other runs. They cover blocks that the node has pruned, and
 // transactions that were signed but have not reached this node.
 func (s *search) readJournals(ctx context.Context, status *wire.Status) error {
 	files, err := os.ReadDir(s.dir)
@@ -232,10 +247,10 @@ func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (er
 	return nil
 }
 
-// readPending adds the payer's transactions in the node's mempool.
-func (s *search) readPending(ctx context.Context) error {
+// readPending adds the transactions that an account has sent to the node's mempool.
+func (s *search) readPending(ctx context.Context, account crypto.Address) error {
 	for page := (wire.Page{Limit: pageSize}); ; {
-		pending, err := s.node.Pending(ctx, wire.PendingFilter{Account: &s.Payer}, page)
+		pending, err := s.node.Pending(ctx, wire.PendingFilter{Account: &account}, page)
 		if err != nil {
 			return err
 		}
@@ -259,10 +274,10 @@ func (s *search) readPending(ctx context.Context) error {
 	}
 }
 
-// readHistory adds the transfers in the payer's history, back to the start of the period.
-func (s *search) readHistory(ctx context.Context) error {
+// readHistory adds the transfers in an account's history, back to the start of the period.
+func (s *search) readHistory(ctx context.Context, account crypto.Address) error {
 	for page := (wire.Page{Limit: pageSize}); ; {
-		history, err := s.node.History(ctx, wire.Subject{Account: &s.Payer}, page)
+		history, err := s.node.History(ctx, wire.Subject{Account: &account}, page)
 		if pruned(err) {
 			return s.notePruning(ctx)
 		} else if err != nil {

@@ -140,7 +140,7 @@ func (s *sender) fill(ctx context.Context) error {
 }
 
 func (s *sender) refreshNonce(ctx context.Context) error {
-	next, err := s.node.NextNonce(ctx, s.Payer)
+	next, err := s.node.NextNonce(ctx, s.Sender())
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (s *sender) sign(ctx context.Context) (*attempt, error) {
 		size = len(s.queue)
 	}
 	rows := s.queue[:size:size]
-	body := ledger.Body{Sender: s.Payer, Nonce: s.nonce, Memo: s.Memo, Op: s.Transfer(rows)}
+	body := ledger.Body{Sender: s.Sender(), Nonce: s.nonce, Memo: s.Memo, Op: s.Transfer(rows)}
 	if s.options.ValidFor > 0 {
 		body.ValidUntil = ledger.UnixTime(time.Now().Add(s.options.ValidFor).Unix())
 	}

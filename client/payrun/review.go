@@ -47,12 +47,15 @@ type Review struct {
 	Matches int
 	// Similar lists the other rows that match an earlier payment, except that only one of the two has a reference.
 	Similar []int
-	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
+	// Unresolved is the number of transactions and drafts of the sender's other runs whose outcome is unknown.
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
 	Unfinished time.Time
 	// BoundKey reports that the API key is bound to accounts. NewAccounts then omits other customers' accounts.
 	BoundKey bool
+	// SpenderOnly reports that the API key cannot read the payer's account. The payer's balance was not checked, and
+	// the duplicate check covered only the spender's payments.
+	SpenderOnly bool
 	// Resend lists the rows whose journaled transactions Pay will send again.
 	Resend []int
 }
@@ -86,7 +89,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 		r.Results[row] = Result{Status: Invalid, Reason: cause}
 	}
 	if rows := r.Remaining(); review.OK() && len(rows) > 0 { // check the memo, which the simulations omit
-		body := ledger.Body{Sender: r.Payer, Memo: r.Memo, Op: r.Transfer(rows[:1])}
+		body := ledger.Body{Sender: r.Sender(), Memo: r.Memo, Op: r.Transfer(rows[:1])}
 		if code := ledger.CheckBody(r.node.Network(), &body); code != ledger.Applied {
 			review.Problems = []string{fmt.Sprintf("the memo must be text of at most %d bytes (%s)", ledger.MaxMemoBytes, code)}
 		}

@@ -1,9 +1,10 @@
 // Package payrun pays the rows of a payment file exactly once, however often it is interrupted.
 //
-// A run is identified by its network, payer, rows, memo and mode, not by the name of a file. It has
-// three steps:
+// A run is identified by its network, payer, spender, rows, memo and mode, not by the name of a file. Its
+// sender signs the transactions, and is either the payer or a spender that uses the payer's allowances.
+// A run has three steps:
 //
-//  1. Open locks the payer's journals and loads the run's journal, if an earlier process left one.
+//  1. Open locks the sender's journals and loads the run's journal, if an earlier process left one.
 //  2. Review finds out what is already paid, looks for duplicates, and simulates the remaining rows.
 //     It signs and sends nothing.
 //  3. Pay signs, journals and sends the remaining rows. Finish then closes the journal, so that the
@@ -16,6 +17,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -42,6 +44,7 @@ type Node interface {
 	NextNonce(context.Context, crypto.Address) (ledger.Nonce, error)
 	Balance(ctx context.Context, account, asset crypto.Address, height *ledger.Height) (*wire.Balance, error)
 	Holder(ctx context.Context, asset, account crypto.Address) (*wire.Holder, error)
+	Allowance(context.Context, ledger.AllowanceID) (*wire.Allowance, error)
 	Simulate(context.Context, ledger.Body) (*wire.Simulation, error)
 	History(context.Context, wire.Subject, wire.Page) (*wire.HistoryPage, error)
 	Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error)
@@ -54,17 +57,24 @@ type Node interface {
 
 // Plan says what a run pays.
 type Plan struct {
-	Payer  crypto.Address
-	Rows   []payfile.Row
-	Memo   string // of every transaction
-	Atomic bool   // one transaction for all rows, instead of one for each
+	Payer   crypto.Address // the account that is debited
+	Spender crypto.Address // the account that signs under the payer's allowances; zero if the payer signs
+	Rows    []payfile.Row
+	Memo    string // of every transaction
+	Atomic  bool   // one transaction for all rows, instead of one for each
 }
 
-// id identifies the plan among the payer's runs. It ignores line numbers, so a file can be saved again in
+// Sender returns the account that signs the transactions and whose nonces they use.
+func (p Plan) Sender() crypto.Address { return cmp.Or(p.Spender, p.Payer) }
+
+// id identifies the plan among the sender's runs. It ignores line numbers, so a file can be saved again in
 // another format between attempts.
 func (p Plan) id() string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%t %q\n", p.Atomic, p.Memo)
+	if !p.Spender.IsZero() { // otherwise the payer is the sender, which the directory identifies
+		fmt.Fprintf(h, "owner %x\n", p.Payer[:])
+	}
 	for _, row := range p.Rows {
 		fmt.Fprintf(h, "%x %x %s %q\n", row.To[:], row.Asset.Address[:], row.Amount, row.Reference)
 	}
@@ -77,12 +87,19 @@ func (p Plan) leg(row int) ledger.Leg {
 }
 
 // Transfer returns the operation that pays the rows with the given indexes.
-func (p Plan) Transfer(rows []int) *ledger.Transfer {
+func (p Plan) Transfer(rows []int) ledger.Operation {
 	legs := make([]ledger.Leg, len(rows))
 	for i, row := range rows {
 		legs[i] = p.leg(row)
 	}
-	return &ledger.Transfer{Legs: legs}
+	return p.operation(legs)
+}
+
+func (p Plan) operation(legs []ledger.Leg) ledger.Operation {
+	if p.Spender.IsZero() {
+		return &ledger.Transfer{Legs: legs}
+	}
+	return &ledger.TransferFrom{Legs: legs}
 }
 
 // Status is the state of one row. Scripts depend on the values.
@@ -112,7 +129,7 @@ type attempt struct {
 	tx   *ledger.Tx
 }
 
-// ErrLocked means that another process has opened a run of the same payer.
+// ErrLocked means that another process has opened a run of the same sender.
 var ErrLocked = errors.New("another payment run of this account is in progress")
 
 // Run is one attempt to pay a plan. It is not safe for concurrent use.
@@ -126,7 +143,7 @@ type Run struct {
 	Resumed bool
 
 	node    Node
-	dir     string // the payer's journals
+	dir     string // the sender's journals
 	lock    *flock.Flock
 	journal *journal
 	// unresolved lists the attempts that Pay must resend. Review removes those that have ended.
@@ -135,10 +152,11 @@ type Run struct {
 	superseded string     // after Restart, the new path of the unfinished run's journal
 }
 
-// Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
+// Open locks the sender's journals under dir, and loads the plan's journal if it exists. The caller must
 // call Close. If another process holds the lock, the error is ErrLocked.
 func Open(node Node, dir string, plan Plan) (*Run, error) {
-	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], plan.Payer[:]))
+	sender := plan.Sender()
+	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], sender[:]))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -277,6 +295,8 @@ func (r *Run) Close() {
 func legsOf(body *ledger.Body) []ledger.Leg {
 	switch op := body.Op.(type) {
 	case *ledger.Transfer:
+		return op.Legs
+	case *ledger.TransferFrom:
 		return op.Legs
 	case *ledger.Settle:
 		return op.Legs

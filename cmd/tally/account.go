@@ -149,7 +149,7 @@ func newAccountKeysSet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set",
 		Short: "Replace the signing keys of the sender's account",
-		Long:  "Replace the signing keys of the sender's account. The account keeps its address, and its current keys must sign this change. Afterwards, each transaction needs signatures whose weights add up to --threshold. Check the addresses carefully: a wrong one can lock the account permanently.",
+		Long:  "Replace the signing keys of the sender's account. The account keeps its address, and its current keys must sign this change. Afterwards, each transaction needs signatures whose weights add up to --threshold. Check the addresses carefully: a wrong one can lock the account permanently.\n\nThe allowances that the account has granted stay valid, and the command lists them.",
 		Example: "  tally account keys set --threshold 2 --key 0xf39F…=1 --key 0x7099…=1 --key 0x3C44…=1\n" +
 			"  tally account keys set --own-key",
 	}

@@ -19,16 +19,17 @@ type admitFlags struct {
 	*sendFlags
 	file   string
 	dryRun bool
+	owner  *ownerFlag
 }
 
 func newAccountAdmit() *cobra.Command {
 	c := registrarCommand("admit", "Create accounts sponsored by your member")
 	c.Use = "admit [ACCOUNT]"
-	c.Long += "\n\nWith --file, the command checks every row, asks once, and sends one transaction for each account. If any row is invalid, nothing is sent. " +
+	c.Long += " With --owner, the sender needs only an allowance from that account.\n\nWith --file, the command checks every row, asks once, and sends one transaction for each account. If any row is invalid, nothing is sent. " +
 		"Accounts that your member already sponsors are skipped, so running the command again finishes an interrupted run. " +
 		"The result of each row is printed as CSV. Only addresses are sent to the ledger; other columns are ignored."
 	c.Example += "\n  tally account admit --file customers.csv --dry-run\n  tally account admit --file customers.csv > results.csv"
-	f := &admitFlags{sendFlags: addSendFlags(c)}
+	f := &admitFlags{sendFlags: addSendFlags(c), owner: addOwnerFlag(c, "admit for the member whose admin account is at `ADDRESS`")}
 	c.Flags().StringVar(&f.file, "file", "", "admit the accounts in `FILE`: CSV with an address column, or one address on each line; - reads standard input")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "with --file, check every row but sign nothing")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
@@ -39,7 +40,8 @@ func newAccountAdmit() *cobra.Command {
 			return f.admitFile(c)
 		}
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
-			return &ledger.AdmitAccount{Account: o.address(o.arguments[0])}
+			account := o.address(o.arguments[0])
+			return admission.Operation(o.owner(f.owner), account)
 		})
 	})
 }
@@ -72,15 +74,14 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 		return exitError(exitConfig, fmt.Errorf("%s: %w", f.file, err), "")
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) error {
-		body, keys, err := f.adminKeys(ctx, c, node)
+		registrar, keys, err := f.registrar(ctx, c, node)
 		if err != nil {
 			return err
 		}
-		registrar := admission.Registrar{Node: node, Admin: body.Sender, Timeout: f.node.timeout}
 		if err := registrar.Check(c.Context(), list, counter[int](newProgress(c), "Checked %d of %d accounts")); err != nil {
 			return err
 		}
-		f.printPlan(c, node.Network(), body.Sender, list)
+		f.printPlan(c, node.Network(), registrar, list)
 		var stopped error
 		if ready := len(list.With(admission.Ready)); ready > 0 && !f.dryRun && len(list.With(admission.Invalid)) == 0 {
 			if err := confirm(c, f.yes, fmt.Sprintf("Admit %s?", countOf(ready, "account"))); err != nil {
@@ -91,23 +92,28 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 				return err
 			}
 			// A negative ValidFor means no expiry.
-			options := client.PayOptions{Memo: f.memo, ValidFor: cmp.Or(f.validFor, -1), Nonces: nonceFile(node.Network(), body.Sender).Shared()}
+			options := client.PayOptions{Memo: f.memo, ValidFor: cmp.Or(f.validFor, -1), Nonces: nonceFile(node.Network(), registrar.Sender).Shared()}
 			stopped = registrar.Admit(c.Context(), list, options, signers, counter[int](newProgress(c), "Processed %d of %d accounts"))
 		}
 		return f.report(c, list, stopped)
 	})
 }
 
-// adminKeys returns the keys that sign for the admin account, and a sample admission with the flags' values.
-func (f *admitFlags) adminKeys(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, []keyFile, error) {
+// The registrar method returns the run's accounts and the keys that sign for the sender. It checks the flags' values
+// on a sample admission.
+func (f *admitFlags) registrar(ctx context.Context, c *cobra.Command, node *client.Client) (admission.Registrar, []keyFile, error) {
 	from, err := f.sender()
-	if err != nil {
-		return ledger.Body{}, nil, err
+	r := admission.Registrar{Node: node, Sender: from.Address, Timeout: f.node.timeout}
+	if err == nil {
+		r.Owner, err = f.owner.parse(from.Address)
 	}
-	body, err := f.body(ctx, c, node, from.Address, &ledger.AdmitAccount{Account: from.Address})
 	if err != nil {
-		return body, nil, err
+		return r, nil, err
+	}
+	body, err := f.body(ctx, c, node, from.Address, admission.Operation(r.Owner, from.Address))
+	if err != nil {
+		return r, nil, err
 	}
 	keys, err := f.sufficientKeys(ctx, node, body, from)
-	return body, keys, err
+	return r, keys, err
 }

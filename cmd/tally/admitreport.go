@@ -13,7 +13,6 @@ import (
 
 	"github.com/tallystick/tallystick/client/admission"
 	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -22,12 +21,15 @@ const maxSkippedShown = 10
 
 // printPlan shows what the command will sign, and each row that needs attention. Like printStatement, it prints
 // nothing for a program.
-func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, admin crypto.Address, list *admission.List) {
+func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admission.Registrar, list *admission.List) {
 	if asJSON(c) && (f.yes || f.dryRun) {
 		return
 	}
 	var t strings.Builder
-	fmt.Fprintf(&t, "network     %s (chain %d)\nsponsor     %s\n", network.ID, network.ChainID, admin)
+	fmt.Fprintf(&t, "network     %s (chain %d)\nsponsor     %s\n", network.ID, network.ChainID, r.Admin())
+	if !r.Owner.IsZero() {
+		fmt.Fprintf(&t, "spender     %s, under the sponsor's allowance\n", r.Sender)
+	}
 	if f.memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(f.memo))
 	}

@@ -87,9 +87,13 @@ func newAssetIssue() *cobra.Command {
 	}
 	m := addMoneyFlags(c)
 	to := c.Flags().String("to", "", "recipient's `ADDRESS`; defaults to the issuer")
+	owner := addOwnerFlag(c, "issue for the issuer at `ADDRESS`")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		recipient := o.party("--to", *to)
 		asset, amount := o.money(m.asset, m.amount)
+		if issuer := o.owner(owner); !issuer.IsZero() {
+			return &ledger.IssueFor{Owner: issuer, Asset: asset, To: cmp.Or(recipient, issuer), Amount: amount, Reference: m.reference}
+		}
 		return &ledger.Issue{Asset: asset, To: o.orSender(recipient), Amount: amount, Reference: m.reference}
 	})
 }

@@ -70,9 +70,25 @@ var commandHints = map[string]string{
 	ledger.CodeProposalClosed.String():       "`tally proposal show` shows the proposal's status",
 	ledger.CodeParameterRange.String():       "`tally proposal params` shows each parameter's range",
 	ledger.CodeKeyUsed.String():              "generate a new key: see `tally member rotate-key --help`",
+	ledger.CodeOddPower.String():             "choose an even power; to admit a member, ask it for a new card (`tally member card --power`)",
+	ledger.CodeMemberNotActive.String():      "reinstate a suspended member first with `tally proposal create --reinstate`; a removed member cannot be recovered",
+	ledger.CodeMemberUnconfirmed.String():    "only the account's current keys can confirm the membership, for example by voting; see docs/ADMIN-RECOVERY.md",
+	ledger.CodeRecoveryPending.String():      "`tally member show` shows its keys; to replace it, see docs/ADMIN-RECOVERY.md#withdrawing-a-wrong-recovery",
+	ledger.CodeNoRecovery.String():           "a recovery is pending only after its proposal takes effect: check `tally proposal list` and `tally member show`",
+	ledger.CodeUnknownAllowance.String():     "check the owner, spender, purpose and asset; " + listAllowancesHint,
+	ledger.CodePayeeNotPermitted.String():    "`tally allowance show` lists the permitted payees",
+	ledger.CodeExceedsAllowance.String():     "`tally allowance show` shows the remaining amount, and when it renews",
+	ledger.CodeSpenderFrozen.String():        "the issuer can lift the freeze with `tally asset unfreeze`",
+	ledger.CodeInvalidSpender.String():       "check --spender; a new key needs an account first, which a registrar creates with `tally account admit`",
+	ledger.CodeAllowanceTooLong.String():     "use an earlier --expiry or a shorter --expires-in",
+	ledger.CodeTooManyAllowances.String():    listAllowancesHint + ", and `tally allowance revoke` ends one",
+	ledger.CodeAllowanceHasTerms.String():    "use `tally allowance grant` or `tally allowance revoke`",
+	ledger.CodeUnlimitedAllowance.String():   "use a smaller --amount; with --period, the amount renews",
 	ledger.CodeInvalidField.String():         "no address may be zero, a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
 	ledger.CodeLimitExceeded.String():        fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }
+
+const listAllowancesHint = "`tally allowance list` shows an account's allowances"
 
 // notFoundHints are the hints for missing items, by the first word of the error message.
 var notFoundHints = map[string]string{
@@ -135,6 +151,12 @@ var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
 	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
 	ledger.KindChangeIssuer: {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
+	ledger.KindTransferFrom: {ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount"},
+	ledger.KindIssueFor:     {ledger.CodeNotIssuer.String(): "the allowance's owner is no longer the issuer; `tally asset show` shows who can grant a new allowance"},
+	ledger.KindProposeRecovery: {
+		ledger.CodeInvalidField.String():       "the voting period must be 60s to 90d, the delay must be at most 90d, and the member must not be the zero address",
+		ledger.CodeAuthorityUnchanged.String(): "a recovery needs new keys; `tally account keys show` lists the current ones",
+	},
 	ledger.KindPropose: {ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d; the delay must be at most 90d; a voting power must be 0, or from 1000000 to 2^50; " +
 		"a threshold must be at least 1/2 and below 1; the text of a resolution must be 1 to 1024 bytes"},
 }

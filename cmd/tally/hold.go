@@ -32,12 +32,11 @@ func newHoldCreate() *cobra.Command {
 	to := c.Flags().String("to", "", "payee's `ADDRESS`")
 	payer := c.Flags().String("payer", "", "payer's `ADDRESS`; defaults to the sender")
 	arbiter := c.Flags().String("arbiter", "", "`ADDRESS` that captures the hold instead of the payee, and can also release it")
-	in := secondsFlag(0)
-	c.Flags().Var(&in, "expires-in", "time until the hold expires, such as 72h or 7d")
-	at := c.Flags().String("expiry", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z, or a date, which means the end of that day (UTC); alternative to --expires-in")
+	in, at := secondsFlag(0), ""
+	addExpiryFlags(c, "hold", &in, &at)
 	required(c, "to")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
-		until, err := expiry(time.Duration(in), *at)
+		until, err := expiry(time.Duration(in), at)
 		o.fail(err)
 		terms := &ledger.CreateHold{Expiry: until, To: o.address(*to), Arbiter: o.optional(*arbiter), Reference: m.reference}
 		from := o.party("--payer", *payer)
@@ -45,6 +44,12 @@ func newHoldCreate() *cobra.Command {
 		terms.From = o.orSender(from)
 		return terms
 	})
+}
+
+// addExpiryFlags adds --expires-in and --expiry for the named object.
+func addExpiryFlags(c *cobra.Command, object string, in *secondsFlag, at *string) {
+	c.Flags().Var(in, "expires-in", "time until the "+object+" expires, such as 72h or 7d")
+	c.Flags().StringVar(at, "expiry", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z, or a date, which means the end of that day (UTC); alternative to --expires-in")
 }
 
 // expiry parses --expires-in and --expiry. Exactly one of them must be given.

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -31,6 +32,7 @@ const (
 type payFlags struct {
 	*sendFlags
 	asset, book, decimalMark, journals string
+	owner                              *ownerFlag
 
 	atomic, dryRun  bool
 	skip, repeat    bool
@@ -50,12 +52,13 @@ func newPay() *cobra.Command {
 			"Do not pay the same file from two machines at the same time.",
 		Example: "  tally pay suppliers.csv --asset USD --dry-run\n" +
 			"  tally pay suppliers.csv --asset USD > results.csv\n" +
+			"  tally pay suppliers.csv --asset USD --owner 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266\n" +
 			"  tally pay salaries.xml --address-book staff.csv --atomic --build draft.json",
 	}
-	f := &payFlags{sendFlags: addSendFlags(c), period: secondsFlag(defaultDuplicatePeriod)}
+	f := &payFlags{sendFlags: addSendFlags(c), period: secondsFlag(defaultDuplicatePeriod), owner: addOwnerFlag(c, "pay from the account at `ADDRESS`")}
 	flags := c.Flags()
 	flags.StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`, if the file does not name it")
-	flags.StringVar(&f.book, "address-book", "", "CSV `FILE` that maps names and IBANs to addresses")
+	flags.StringVar(&f.book, "address-book", "", addressBookUsage)
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
@@ -123,10 +126,14 @@ type payCommand struct {
 }
 
 func (p *payCommand) execute(ctx context.Context) error {
-	if err := p.read(ctx); err != nil {
+	plan, err := p.accounts(ctx)
+	if err == nil {
+		err = p.read(ctx, plan.Payer)
+	}
+	if err != nil {
 		return err
 	}
-	plan := payrun.Plan{Payer: p.from.Address, Rows: p.file.Rows, Memo: p.flags.memo, Atomic: p.flags.atomic}
+	plan.Rows, plan.Memo, plan.Atomic = p.file.Rows, p.flags.memo, p.flags.atomic
 	if len(p.file.Problems) > 0 {
 		return p.rejectFile(ctx, plan)
 	}
@@ -139,8 +146,8 @@ func (p *payCommand) execute(ctx context.Context) error {
 	}
 	defer p.run.Close()
 	review, err := p.run.Review(ctx, p.reviewOptions())
-	if client.IsNotPermitted(err) { // every call of a review concerns the payer
-		return notBound("payer", plan.Payer, otherKeyHint+"; this command sent nothing, and an interrupted run can still be finished")
+	if client.IsNotPermitted(err) { // a review needs access only to the sender
+		return notBound(senderRole(plan), plan.Sender(), otherKeyHint+"; this command sent nothing, and an interrupted run can still be finished")
 	}
 	if err != nil {
 		return runFailure(err)
@@ -156,14 +163,31 @@ func (p *payCommand) execute(ctx context.Context) error {
 	return p.pay(ctx, review)
 }
 
-// read finds the payer, and reads the address book and the file.
-func (p *payCommand) read(ctx context.Context) (err error) {
+// accounts finds the sender's key, and returns a plan that has only its payer and spender.
+func (p *payCommand) accounts(ctx context.Context) (plan payrun.Plan, err error) {
 	f := p.flags
 	if address, notAddress := pasted.Address(f.from); f.dryRun && notAddress == nil { // a dry run needs no key
 		p.from.Address = address
 	} else if p.from, err = f.sender(); err != nil {
-		return err
+		return plan, err
 	}
+	owner, err := f.owner.parse(p.from.Address)
+	if err != nil || owner.IsZero() {
+		return payrun.Plan{Payer: p.from.Address}, err
+	}
+	return payrun.Plan{Payer: owner, Spender: p.from.Address}, requireProtocol(ctx, p.node, ledger.KindTransferFrom)
+}
+
+func senderRole(plan payrun.Plan) string {
+	if plan.Spender.IsZero() {
+		return "payer"
+	}
+	return "spender"
+}
+
+// read reads the address book and the file.
+func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error) {
+	f := p.flags
 	if f.book != "" {
 		if p.book, err = addressbook.Load(f.book); err != nil {
 			return exitError(exitConfig, err, "")
@@ -171,7 +195,7 @@ func (p *payCommand) read(ctx context.Context) (err error) {
 	}
 	var unanswered error
 	p.file, err = payfile.Read(p.name, payfile.Options{
-		Book: p.book, Payer: p.from.Address, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
+		Book: p.book, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
 		Asset: func(name string) (payfile.Asset, error) {
 			asset, err := p.node.Asset(ctx, name)
 			if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {

@@ -35,6 +35,9 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	run, network, count := p.run, p.node.Network(), p.run.Count()
 	line("network", "%s (chain %d)", network.ID, network.ChainID)
 	line("payer", "%s", run.Payer)
+	if !run.Spender.IsZero() {
+		line("spender", "%s, under the payer's allowance", run.Spender)
+	}
 	if run.Memo != "" {
 		line("memo", "%s (public)", safetext.Quote(run.Memo))
 	}
@@ -64,10 +67,7 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 
 func (p *payCommand) describeRow(row int) string {
 	r := p.run.Rows[row]
-	text := fmt.Sprintf("%s %s to %s", describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol, r.To)
-	if name, known := p.book.Name(r.To); known {
-		text += " (" + safetext.Quote(name) + ")"
-	}
+	text := fmt.Sprintf("%s %s to %s", describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol, namedAccount(p.book, r.To))
 	if r.Reference != "" {
 		text += ", reference " + safetext.Quote(r.Reference)
 	}
@@ -108,6 +108,9 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 			covered = "blocks since " + describe.UTC(uint64(review.RetainedSince.Unix()))
 		}
 		notes = append(notes, "The node is pruned, so the duplicate check covered only "+covered+" and this machine's journals.")
+	}
+	if review.SpenderOnly {
+		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments.")
 	}
 	if len(review.Similar) > 0 {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, a recent payment has the same payee and amount, "+

@@ -77,6 +77,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	if err != nil {
 		return err
 	}
+	warnOfSurvivingAllowances(o.ctx, c, o.node, &body)
 	switch {
 	case f.out != "":
 		warnOfRejection(c, predictRejection(o.ctx, o.node, body))
@@ -208,6 +209,9 @@ func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Cli
 	if c.Flags().Changed("nonce") {
 		nonce := ledger.Nonce(f.nonce)
 		o.Nonce = &nonce
+	}
+	if err := requireProtocol(ctx, node, op.Kind()); err != nil {
+		return ledger.Body{}, err
 	}
 	body, err := node.Build(ctx, sender, op, o)
 	if client.IsNotPermitted(err) {

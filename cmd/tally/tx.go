@@ -76,10 +76,10 @@ func (f *buildFlags) build(c *cobra.Command) error {
 	}
 	return f.node.with(c.Context(), func(ctx context.Context, node *client.Client) (err error) {
 		var body ledger.Body
-		if f.body != "" {
-			body, err = f.fromBody(c, node.Network())
-		} else {
+		if f.body == "" {
 			body, err = f.fromLegs(ctx, c, node)
+		} else if body, err = f.fromBody(c, node.Network()); err == nil {
+			err = requireProtocol(ctx, node, body.Op.Kind())
 		}
 		if err != nil {
 			return err
@@ -184,7 +184,12 @@ func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txf
 	if needed := withoutSurplus(ctx, c, node, t, err); needed != nil {
 		receipt, err = submitFile(ctx, node, needed)
 	}
-	return reportOutcome(c, clearsign.Online(ctx, node), receipt, withPolicyHint(ctx, node, err), func() string { return name })
+	err = withPolicyHint(ctx, node, err)
+	if needed := t.Body.Op.Kind().Protocol(); needed > ledger.FirstProtocol { // the file is valid, so the node does not know the operation
+		err = withHint(err, ledger.CodeMalformed.String(), fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active; "+
+			"if it is not, upgrade with `tally proposal create --schedule-upgrade`", needed))
+	}
+	return reportOutcome(c, clearsign.Online(ctx, node), receipt, err, func() string { return name })
 }
 
 func submitFile(ctx context.Context, node *client.Client, t *txfile.File) (*wire.Receipt, error) {

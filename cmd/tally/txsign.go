@@ -98,6 +98,9 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	if err != nil {
 		return err
 	}
+	if err := requireProtocol(ctx, node, t.Body.Op.Kind()); err != nil {
+		return err
+	}
 	if err := status.progress.CheckSigner(key); err != nil {
 		return exitError(exitFailed, err, unneededSignerHint)
 	}
@@ -112,6 +115,7 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	if status.outcome.Reason == wire.ReasonOpen || client.IsNotPermitted(status.rejection) {
 		warnOfRejection(c, status.rejection)
 	}
+	warnOfSurvivingAllowances(ctx, c, node, &t.Body)
 	return nil
 }
 

@@ -1,0 +1,33 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// requireProtocol fails if the network's protocol version does not have this kind of operation. Commands call it
+// before they sign, because the ledger rejects such an operation only as malformed.
+func requireProtocol(ctx context.Context, node *client.Client, kind ledger.Kind) error {
+	needed := kind.Protocol()
+	if needed == ledger.FirstProtocol {
+		return nil
+	}
+	params, err := node.Params(ctx)
+	if err != nil || params.Protocol >= needed {
+		return err
+	}
+	if status, err := node.Status(ctx); err == nil && status.CatchingUp { // the network may have upgraded already
+		return &client.Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
+	}
+	hint := fmt.Sprintf("to upgrade, install a release that supports version %d on every node, and then vote on "+
+		"`tally proposal create --schedule-upgrade %[1]d@HEIGHT:NAME`; for a new test network, run `tally devnet --protocol latest`", needed)
+	if u := params.Upgrade; u != nil && u.Version >= needed {
+		hint = fmt.Sprintf("try again after the upgrade to version %d, which is scheduled for block %d", u.Version, u.Height)
+	}
+	return &failure{code: exitRefused, name: "upgradeRequired", hint: hint,
+		err: fmt.Errorf("the operation %s needs protocol version %d, but the network runs version %d", kind, needed, params.Protocol)}
+}
