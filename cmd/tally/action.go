@@ -71,7 +71,7 @@ func (f *actionFlags) add(c *cobra.Command) {
 	add("reinstate", "MEMBER", "reinstate a suspended member", addressAction(func(m crypto.Address) ledger.Action { return &ledger.ReinstateMemberAction{Member: m} }))
 	add("remove", "MEMBER", "remove a member permanently", addressAction(func(m crypto.Address) ledger.Action { return &ledger.RemoveMemberAction{Member: m} }))
 	add("set-roles", "MEMBER=ROLE,…", "replace a member's roles; the roles are validator, issuer, registrar and auditor", fixedAction(parseSetRoles))
-	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000", fixedAction(parseSetPower))
+	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000; from protocol 3, the power must be even", fixedAction(parseSetPower))
 	add("set-parameter", "NAME=VALUE", "set a parameter: "+strings.Join(ledger.ParameterNames(), ", "), fixedAction(parseSetParameter))
 	add("set-threshold", "ACTION=N/D", "require more than N/D of the active members to approve a kind of action, such as setPower", fixedAction(parseSetThreshold))
 	add("freeze", "ACCOUNT[:REFERENCE]", "freeze an account, overriding its sponsor", referenceAction(func(account crypto.Address, reference string) ledger.Action {
@@ -139,6 +139,9 @@ func fileActions(parse func(data []byte, network *ledger.Network) (ledger.Action
 
 // parseActions parses a list of actions in a transaction's JSON format.
 func parseActions(data []byte, _ *ledger.Network) (ledger.ActionList, error) {
+	if containsRecovery(data) {
+		return nil, errRecoveryInFile
+	}
 	return parseActionsAt("%s", "", data)
 }
 

@@ -38,7 +38,7 @@ func newMemberList() *cobra.Command {
 func membersText(members []wire.Member) string {
 	var t strings.Builder
 	for _, m := range members {
-		fmt.Fprintf(&t, "%s  %s  power %d  %s  (%s)\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "))
+		fmt.Fprintf(&t, "%s  %s  power %d  %s  (%s)%s\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "), recoveryNote(&m))
 	}
 	return cmp.Or(t.String(), "no members: the validators of this network are fixed\n")
 }
@@ -66,7 +66,7 @@ func memberText(m *wire.Member) string {
 		fmt.Fprintf(&t, "node           %s\n", id)
 	}
 	fmt.Fprintf(&t, "open proposals %d\n", m.OpenProposals)
-	return t.String()
+	return t.String() + recoveryText(m)
 }
 
 func newMemberValidators() *cobra.Command {
@@ -215,7 +215,7 @@ func newMemberCard() *cobra.Command {
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; defaults to the address in its configuration")
 	c.Flags().StringVar(&f.networkID, "network-id", "", "restrict the card to the network with this `ID`; if omitted, the card is valid for any network")
 	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"}, "comma-separated `ROLES` to request: validator, issuer, registrar or auditor")
-	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, a `NUMBER` of at least 1000000, or 0 if the member is not a validator")
+	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, a `NUMBER` of at least 1000000, or 0 if the member is not a validator; from protocol 3, it must be even")
 	c.Flags().StringVar(&f.admin, "admin", "", "the admin `KEY`, by address or file; defaults to the key created by tally init")
 	f.keys = addKeyFlags(c)
 	c.Flags().Lookup("keys").DefValue = "" // the fill method sets the default: the home's key directory

@@ -28,14 +28,22 @@ func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
 }
 
 // powerWarning returns a warning if the median-time advisory in docs/SECURITY.md applies to the voting powers
-// during or after the change that the actions make. Otherwise it returns "".
+// during or after the change that the actions make. Otherwise it returns "". The advisory never applies
+// from ledger.ProtocolAllowances, which keeps all powers even.
 func powerWarning(ctx context.Context, node *client.Client, actions ledger.ActionList) (string, error) {
+	params, err := node.Params(ctx)
+	if err != nil || params.Protocol >= ledger.ProtocolAllowances {
+		return "", err
+	}
 	members, err := node.AllMembers(ctx)
 	if err != nil {
 		return "", err
 	}
 	return exposureText(ledger.PreviewPowers(memberRecords(members), actions)), nil
 }
+
+// upgradeAdvice is the last line of a median-time warning.
+const upgradeAdvice = "            Alternatively, first upgrade to protocol 3, which keeps all powers even: see docs/UPGRADES.md#upgrading-to-protocol-3\n"
 
 // exposureText returns the most serious median-time warning for a sequence of voting power sets. The last set
 // is permanent, and each of the others lasts for one block.
@@ -46,10 +54,10 @@ func exposureText(sets [][]uint64) string {
 			continue
 		}
 		if i == len(sets)-1 {
-			return fmt.Sprintf("warning     after this proposal, %s. %s\n", warning, mediantime.Advice)
+			return fmt.Sprintf("warning     after this proposal, %s. %s.\n", warning, mediantime.Advice) + upgradeAdvice
 		}
-		return fmt.Sprintf("warning     at step %d of %d of this change, %s. Keep powers even, and change less than a third of the total in one proposal\n",
-			i+1, len(sets), warning)
+		return fmt.Sprintf("warning     at step %d of %d of this change, %s. Keep powers even, and change less than a third of the total in one proposal.\n",
+			i+1, len(sets), warning) + upgradeAdvice
 	}
 	return ""
 }

@@ -26,13 +26,16 @@ func newProposalCreate() *cobra.Command {
 		Use:   "create",
 		Short: "Create a proposal and vote yes on it",
 		Long: "Propose 1 to 16 actions, which are applied atomically in the order of the flags. The sender must be a member's admin account, and proposing counts as its yes vote. MEMBER is the address of a member's admin account.\n\n" +
-			"Use --file for actions that have no flag, such as a resolution with a document's hash. The file is a JSON list such as [{\"setPower\": {…}}, …]; see docs/FORMATS.md#governance.",
+			"Use --file for actions that have no flag, such as a resolution with a document's hash. The file is a JSON list such as [{\"setPower\": {…}}, …]; see docs/FORMATS.md#governance.\n\n" +
+			"--recover-admin proposes new keys for a member that has lost the keys of its admin account. It needs protocol 3, and must be the proposal's only action; see docs/ADMIN-RECOVERY.md.",
 		Example: "  tally proposal create --set-power 0x7099…=2000000 --set-threshold removeMember=3/4 --voting-period 7d\n" +
 			"  tally proposal create --admit bank-e.json --voting-period 72h --delay 24h\n" +
-			"  tally proposal create --file actions.json",
+			"  tally proposal create --file actions.json\n" +
+			"  tally proposal create --recover-admin 0x90F7… --threshold 2 --key 0x15d3…=1 --key 0x9965…=1 --key 0x976E…=1",
 	}
-	f, actions := addSendFlags(c), actionFlags{}
+	f, actions, recovery := addSendFlags(c), actionFlags{}, recoveryFlags{}
 	actions.add(c)
+	recovery.add(c)
 	notice, period, delay := secondsFlag(24*time.Hour), secondsFlag(7*24*time.Hour), secondsFlag(0)
 	c.Flags().Var(&notice, "upgrade-notice", "minimum time from an upgrade's approval until its height is reached, at the current block rate; 0 disables this check")
 	c.Flags().Var(&period, "voting-period", "how long members may vote, from 60s to 90d")
@@ -42,23 +45,30 @@ func newProposalCreate() *cobra.Command {
 		return exitError(exitUsage, err, "choose a later height, with a safety margin; --upgrade-notice sets the notice period")
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
-		if len(actions) == 0 {
-			return exitError(exitUsage, errors.New("there is no action to propose"), "run `tally proposal create --help`")
-		}
-		if len(actions) > ledger.MaxActions {
-			return exitError(exitUsage, fmt.Errorf("%d actions exceed the limit of %d", len(actions), ledger.MaxActions), "put the rest in a second proposal")
-		}
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
-			var list ledger.ActionList
-			if o.connected() {
-				list, o.err = actions.build(o.ctx, c, o.node)
+			if recovery.given(c) {
+				return recovery.operation(o, actions, period.seconds(), delay.seconds())
 			}
-			if o.connected() {
-				o.err = warnOfActions(o.ctx, c, o.node, list, checkNotice)
-			}
-			return &ledger.Propose{Actions: list, VotingPeriod: period.seconds(), Delay: delay.seconds()}
+			return &ledger.Propose{Actions: o.actions(actions, checkNotice), VotingPeriod: period.seconds(), Delay: delay.seconds()}
 		})
 	})
+}
+
+// The actions method builds the actions of a new proposal, and prints the warnings about them.
+func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.Chain, uint64) error) (list ledger.ActionList) {
+	if len(flags) == 0 {
+		o.fail(exitError(exitUsage, errors.New("there is no action to propose"), "run `tally proposal create --help`"))
+	}
+	if len(flags) > ledger.MaxActions {
+		o.fail(exitError(exitUsage, fmt.Errorf("%d actions exceed the limit of %d", len(flags), ledger.MaxActions), "put the rest in a second proposal"))
+	}
+	if o.connected() {
+		list, o.err = flags.build(o.ctx, o.c, o.node)
+	}
+	if o.connected() {
+		o.err = o.warnOfActions(list, checkNotice)
+	}
+	return list
 }
 
 // choices maps command-line words to votes.
@@ -78,7 +88,7 @@ func newProposalVote() *cobra.Command {
 			o.fail(exitError(exitUsage, fmt.Errorf("vote %q: must be yes, no or veto", o.arguments[1]), ""))
 		}
 		if p := o.proposal(id); p != nil && choice == ledger.ChoiceYes {
-			o.fail(warnOfActions(o.ctx, o.c, o.node, p.Actions, nil))
+			o.fail(o.warnOfActions(p.Actions, nil))
 		}
 		return &ledger.CastVote{Proposal: uint64(id), Choice: choice}
 	})
@@ -180,6 +190,8 @@ func proposalText(d clearsign.Describer, p *wire.Proposal) string {
 		fmt.Fprintf(&t, "tally     %d yes, %d no, %d veto of %d active members; %d are needed (more than %d/%d)\n",
 			p.Tally.Yes, p.Tally.No, p.Tally.Veto, p.Tally.Active, p.Tally.Needed, p.Threshold.Numerator, p.Threshold.Denominator)
 		fmt.Fprintf(&t, "next      %s\n", nextStepText(p))
+	} else if p.Status == "executed" && recoveryIn(p.Actions) != nil {
+		fmt.Fprintf(&t, "outcome   %s\n", nextStepText(p))
 	}
 	return t.String()
 }
@@ -193,6 +205,9 @@ func nextStepText(p *wire.Proposal) string {
 	case "waiting":
 		return fmt.Sprintf("passed, and takes effect at %s; members may veto it until then", describe.UTC(p.Due))
 	case "executed":
+		if recovery := recoveryIn(p.Actions); recovery != nil {
+			return recoveryStartedText(recovery)
+		}
 		return "passed, and has taken effect"
 	case "failed":
 		return "passed, but failed: " + p.Message
@@ -231,9 +246,10 @@ func paramsText(p *wire.Params) string {
 	return t.String()
 }
 
-// warnOfActions prints a warning for each upgrade among actions, and any warning about voting powers. The check
-// function, if not nil, is called first and can reject an upgrade's height.
-func warnOfActions(ctx context.Context, c *cobra.Command, node *client.Client, actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
+// warnOfActions prints a warning for each upgrade and removal among actions, and any warning about voting powers.
+// The check function, if not nil, is called first and can reject an upgrade's height.
+func (o *operationBuilder) warnOfActions(actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
+	ctx, c, node := o.ctx, o.c, o.node
 	for _, action := range actions {
 		u, ok := action.(*ledger.ScheduleUpgradeAction)
 		if !ok {
@@ -253,6 +269,8 @@ func warnOfActions(ctx context.Context, c *cobra.Command, node *client.Client, a
 	if asJSON(c) {
 		return nil
 	}
+	// The other half of the timeout remains for building the transaction.
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(removalWarning(ctx, node, actions, o.flags.node.timeout/2)))
 	warning, err := powerWarning(ctx, node, actions)
 	fmt.Fprint(c.ErrOrStderr(), warning)
 	return err
