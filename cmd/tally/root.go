@@ -163,7 +163,7 @@ func addCommands(root *cobra.Command) {
 	section("Founding and governing a network",
 		group("genesis", "Create, verify and install a network's genesis document", newGenesisCreate(), newGenesisVerify(), newGenesisInstall()),
 		group("member", "Show members, and manage your own membership", newMemberCard(), newMemberList(), newMemberShow(), newMemberValidators(),
-			newMemberRotateKey(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
+			newMemberRotateKey(), newMemberCancelRecovery(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
 		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
 			newProposalList(), newProposalParams()))
 	section("Running a node", newInit(), newStart(), newJoin(),
