@@ -12,7 +12,7 @@ import (
 )
 
 // call implements eth_call. It runs an asset's read-only functions, or
-// simulates a transfer.
+// simulates a transaction.
 func (a *API) call(c *Call, id BlockID) (any, error) {
 	height, err := a.needHeight(id)
 	if err != nil {
@@ -44,11 +44,7 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 	if c.To == nil {
 		return nil, reverted(ledger.CodeUnsupportedCall.Info().Meaning)
 	}
-	view, err := a.node.View(height)
-	if err != nil {
-		return nil, err
-	}
-	token, err := tokenAt(view, crypto.Address(*c.To))
+	token, err := a.tokenAt(height, crypto.Address(*c.To))
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +52,7 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 		if c.Value.IsZero() {
 			return nil, nil
 		}
-		return nil, a.simulateTransfer(c, height)
+		return nil, a.simulate(c, height)
 	}
 	return a.callToken(token, c, height)
 }
@@ -64,10 +60,10 @@ func (a *API) tryCall(c *Call, height ledger.Height) ([]byte, error) {
 // callToken executes a call to an asset.
 func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, error) {
 	if !c.Value.IsZero() {
-		return nil, a.simulateTransfer(c, height) // always rejected; simulateTransfer supplies the reason
+		return nil, a.simulate(c, height) // always rejected; simulate supplies the reason
 	}
-	if reason := Refusal(c.Data); reason != "" {
-		return nil, reverted(reason)
+	if err := a.checkSupported(c.Data); err != nil {
+		return nil, err
 	}
 	answer, reason, reads, err := Read(token, c.Data)
 	switch {
@@ -78,7 +74,7 @@ func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, er
 	case reads:
 		return answer, nil
 	}
-	return True(), a.simulateTransfer(c, height)
+	return True(), a.simulate(c, height)
 }
 
 // checkEstimate validates the transaction for which a wallet requests an estimate. It accepts two placeholder
@@ -87,7 +83,7 @@ func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, er
 // other amount must fit that precision, so that the wallet can warn before signing.
 func (a *API) checkEstimate(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) > 0 {
-		return a.simulateTransfer(c, height)
+		return a.simulate(c, height)
 	}
 	view, err := a.node.View(height)
 	if err != nil {
@@ -103,7 +99,7 @@ func (a *API) checkEstimate(c *Call, height ledger.Height) error {
 		c.Value = RoundDown(net, c.Value)
 	}
 	if !c.Value.IsZero() {
-		return a.simulateTransfer(c, height)
+		return a.simulate(c, height)
 	}
 	asset, err := view.Asset(crypto.Address(*c.To))
 	if err != nil {
@@ -144,14 +140,35 @@ func (a *API) checkFunction(c *Call, height ledger.Height) error {
 	if err != nil || asset == nil {
 		return err
 	}
-	if reason := Refusal(c.Data); reason != "" {
-		return reverted(reason)
-	}
-	return nil
+	return a.checkSupported(c.Data)
 }
 
-// simulateTransfer simulates a call as a transaction under the ledger's rules. It
+// checkSupported returns a revert error if assets do not have the called function in the active protocol version.
+func (a *API) checkSupported(data []byte) error {
+	if reason := Refusal(data); reason != "" {
+		return reverted(reason)
+	}
+	kind, ok := allowanceKind(data)
+	if !ok {
+		return nil
+	}
+	hint, err := upgradeHint(a.node, kind)
+	if err != nil || hint == "" {
+		return err
+	}
+	return reverted(kind.String() + " is not possible: " + hint)
+}
+
+// simulate simulates a call as a transaction under the ledger's rules. It
 // returns nil if the transaction would be applied.
+func (a *API) simulate(c *Call, height ledger.Height) error {
+	if op, code := ledger.EthereumAllowanceCall((*crypto.Address)(c.To), c.Value, c.Data); op != nil {
+		return a.simulateAllowanceCall(c, height, op, code)
+	}
+	return a.simulateTransfer(c, height)
+}
+
+// simulateTransfer implements simulate for a call that does not concern an allowance.
 func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 	net := a.node.Network()
 	leg, code := ledger.EthereumLeg(net, (*crypto.Address)(c.To), c.Value, c.Data)
@@ -207,6 +224,11 @@ func (a *API) refusedCall(code ledger.Code, c *Call, leg ledger.Leg, state ledge
 	if !c.Value.IsZero() && leg.Asset == a.node.Network().Settlement && (code == ledger.CodeInsufficientBalance || code == ledger.CodeUnknownSender) {
 		return a.shortfallError(code, c, leg.From, state)
 	}
+	return c.revert(code)
+}
+
+// revert returns the revert error for a result code, with as much of the reason as the caller's key may learn.
+func (c *Call) revert(code ledger.Code) error {
 	if e := native.PayeeRefusal(code, ledger.Location{}); e != nil && c.binding != nil {
 		return reverted(e.Message)
 	}

@@ -139,17 +139,23 @@ func (a *API) getStorageAt(_ crypto.Address, _ string, id BlockID) (word crypto.
 	return word, err
 }
 
-// erc20 presents an asset as an ERC-20 token, reading from one view of the state.
+// erc20 presents an asset as an ERC-20 token at one height.
 type erc20 struct {
 	*wire.Asset
-	view native.View
+	view   native.View
+	node   native.State // for allowances, which a view does not have
+	height ledger.Height
 }
 
 // tokenAt returns the asset at an address, or nil if there is none.
-func tokenAt(view native.View, address crypto.Address) (*erc20, error) {
+func (a *API) tokenAt(height ledger.Height, address crypto.Address) (*erc20, error) {
+	view, err := a.node.View(height)
+	if err != nil {
+		return nil, err
+	}
 	asset, err := view.Asset(address)
 	if err != nil || asset == nil {
 		return nil, err
 	}
-	return &erc20{asset, view}, nil
+	return &erc20{asset, view, a.node, height}, nil
 }

@@ -83,7 +83,7 @@ func assembleBlock(c *Content, fieldsAt func(i int) *fields) *Block {
 		b.places[i] = place{gas, logs, f.kind, f.partial, f.to}
 		receipts[i] = consensusReceipt(&b.places[i], r)
 		orBloom(&bloom, &receipts[i].Bloom)
-		logs += movements(r.Events)
+		logs += countLogs(r.Events)
 	}
 	b.Header = Header{
 		Number: hexutil.Uint64(c.Height), Hash: common.Hash(c.Hash), ParentHash: common.Hash(c.Parent),

@@ -2,6 +2,7 @@ package eth
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -10,9 +11,9 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// requireOwn denies the call unless the account is one of the key's. It reads no state.
-func requireOwn(req *jsonrpc.Request, account crypto.Address) {
-	if req.Err == nil && !req.Binding().Allows(account) {
+// requireOwn denies the call unless at least one of the accounts is the key's. It reads no state.
+func requireOwn(req *jsonrpc.Request, accounts ...crypto.Address) {
+	if req.Err == nil && !slices.ContainsFunc(accounts, req.Binding().Allows) {
 		req.Err = jsonrpc.KindBound.Plain()
 	}
 }
@@ -23,8 +24,9 @@ func takeOwnAddress(req *jsonrpc.Request) crypto.Address {
 	return account
 }
 
-// takeOwnCall takes a call, and denies it if it is sent by another account or reads another account's holding.
-// The sender is optional, because a transfer from the zero address reverts before it reads any account.
+// takeOwnCall takes a call, and denies it if it is sent by another account, or reads a holding or an allowance
+// that concerns only other accounts. The sender is optional, because a transaction from the zero address reverts
+// before it reads any account.
 func (a *API) takeOwnCall(req *jsonrpc.Request) *Call {
 	c := a.takeCall(req)
 	if req.Err != nil {
@@ -33,22 +35,24 @@ func (a *API) takeOwnCall(req *jsonrpc.Request) *Call {
 	if from := crypto.Address(c.From); !from.IsZero() {
 		requireOwn(req, from)
 	}
-	if holder, ok := holderOf(c.Data); ok {
-		requireOwn(req, holder)
+	if accounts := accountsRead(c.Data); len(accounts) > 0 {
+		requireOwn(req, accounts...)
 	}
 	c.binding = req.Binding()
 	return c
 }
 
-// holderOf returns the account that call data asks about: the first parameter of a read-only function, if that
-// parameter is an address.
-func holderOf(data []byte) (holder crypto.Address, ok bool) {
-	const end = len(selector{}) + 32
-	if len(data) < end {
-		return holder, false
+// accountsRead returns the accounts that a call of a read-only function asks about: the holder for balanceOf, and
+// the owner and spender for allowance.
+func accountsRead(data []byte) (accounts []crypto.Address) {
+	if len(data) < len(selector{}) || functions[selector(data)] == nil {
+		return nil
 	}
-	f := functions[selector(data)]
-	return crypto.Address(data[end-len(holder) : end]), f != nil && f.addresses > 0
+	args := data[len(selector{}):]
+	for i := range min(functions[selector(data)].addresses, len(args)/32) {
+		accounts = append(accounts, crypto.Address(args[32*i+12:]))
+	}
+	return accounts
 }
 
 // sendOwnTransaction is sendRawTransaction for a bound key. Only the sender is told that a transaction is already

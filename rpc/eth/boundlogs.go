@@ -106,7 +106,7 @@ func (a *API) ownResults(b *apikey.Binding, places []ledger.Place) (*feed.BlockR
 			return nil, err
 		}
 		own.Height, own.Hash, own.Time = at.Height, at.Hash, at.Time
-		// Only in block 0 do block-level events move funds to another owner.
+		// Block-level events produce logs only in block 0.
 		if p.Height == 0 {
 			own.Events = a.genesisBalances.of(b, at.Events)
 		}

@@ -144,7 +144,7 @@ func excerpt(net *ledger.Network, r *wire.Receipt) *fields {
 		input: []byte{}, gas: GasCall, used: GasCall,
 	}
 	i := slices.IndexFunc(r.Events, func(e wire.Event) bool { return e.Type == ledger.EventTransfer && e.From == r.Sender })
-	if i < 0 || movements(r.Events) > 1 {
+	if i < 0 || countLogs(r.Events) > 1 {
 		return f
 	}
 	if e := &r.Events[i]; e.Asset == net.Settlement {

@@ -21,7 +21,8 @@
 //
 // Every movement of an asset is a Transfer(from, to, value) log at the asset's
 // address; see NewLogs. The sum of a holder's logs for an asset, from block 0
-// on, equals the holder's available plus held balance.
+// on, equals the holder's available plus held balance. Granting or revoking an
+// allowance to pay is an Approval(owner, spender, value) log; see isApproval.
 //
 // Gas is reported because wallets require it, but is never charged; see GasOf.
 //

@@ -9,6 +9,7 @@ import (
 	"github.com/holiman/uint256"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // Code is the contract code reported at every asset's address: PUSH1 0, DUP1, REVERT. It makes wallets treat
@@ -27,8 +28,10 @@ func selectorOf(signature string) (s selector) {
 }
 
 var (
-	selectorTransfer = selectorOf("transfer(address,uint256)")
-	selectorError    = selectorOf("Error(string)")
+	selectorTransfer     = selectorOf("transfer(address,uint256)")
+	selectorApprove      = selectorOf("approve(address,uint256)")
+	selectorTransferFrom = selectorOf("transferFrom(address,address,uint256)")
+	selectorError        = selectorOf("Error(string)")
 )
 
 // function is a read-only function of an asset.
@@ -51,7 +54,10 @@ var functions = func() map[selector]*function {
 			held, err := holding(t.view, crypto.Address(args[12:32]), t.Asset.Asset)
 			return abiUint(held.Uint256()), err
 		}},
-		{"allowance(address,address)", 2, 2, func(*erc20, []byte) ([]byte, error) { return abiUint(new(uint256.Int)), nil }},
+		{"allowance(address,address)", 2, 2, func(t *erc20, args []byte) ([]byte, error) {
+			left, err := t.allowance(crypto.Address(args[12:32]), crypto.Address(args[44:64]))
+			return abiUint(left.Uint256()), err
+		}},
 		{"supportsInterface(bytes4)", 1, 0, func(_ *erc20, args []byte) ([]byte, error) {
 			return abiBool(slices.Contains(interfaces, selector(args[:4]))), nil
 		}},
@@ -66,11 +72,11 @@ var interfaces = []selector{{0x01, 0xff, 0xc9, 0xa7}, {0x36, 0x37, 0x2b, 0x07}}
 
 // The `refused` map lists the well-known token functions that assets do not support, each with the reason.
 var refused = func() map[selector]string {
-	const allowances = "assets have no allowances, so the holder must sign each transfer; to let someone else start a payment, use a ledger_* transfer or hold"
+	const allowances = "an asset's allowances can be set only with approve, or with the native operation grantAllowance"
 	out := map[selector]string{}
 	for _, signature := range []string{
-		"approve(address,uint256)", "transferFrom(address,address,uint256)", "increaseAllowance(address,uint256)",
-		"decreaseAllowance(address,uint256)", "permit(address,address,uint256,uint256,uint8,bytes32,bytes32)",
+		"increaseAllowance(address,uint256)", "decreaseAllowance(address,uint256)",
+		"permit(address,address,uint256,uint256,uint8,bytes32,bytes32)",
 	} {
 		out[selectorOf(signature)] = signature[:bytes.IndexByte([]byte(signature), '(')] + " is not possible: " + allowances
 	}
@@ -80,7 +86,19 @@ var refused = func() map[selector]string {
 // IsTransfer reports whether data calls transfer, well formed or not.
 func IsTransfer(data []byte) bool { return bytes.HasPrefix(data, selectorTransfer[:]) }
 
-// True returns the ABI-encoded result of a successful transfer.
+// allowanceKind returns the operation for data that calls approve or transferFrom, well formed or not. The operation
+// has the same name as the function.
+func allowanceKind(data []byte) (kind ledger.Kind, ok bool) {
+	switch {
+	case bytes.HasPrefix(data, selectorApprove[:]):
+		return ledger.KindApprove, true
+	case bytes.HasPrefix(data, selectorTransferFrom[:]):
+		return ledger.KindTransferFrom, true
+	}
+	return 0, false
+}
+
+// True returns the ABI-encoded result of a successful transfer, approve or transferFrom.
 func True() []byte { return abiBool(true) }
 
 // Refusal returns the reason why assets do not support the function that data
@@ -93,7 +111,7 @@ func Refusal(data []byte) string {
 	if reason, ok := refused[s]; ok {
 		return reason
 	}
-	if functions[s] == nil && s != selectorTransfer {
+	if functions[s] == nil && s != selectorTransfer && s != selectorApprove && s != selectorTransferFrom {
 		return fmt.Sprintf("an asset has no function 0x%x: only the ERC-20 functions and supportsInterface are supported", s)
 	}
 	return ""

@@ -34,6 +34,9 @@ func refusalOf(code ledger.Code, format string, args ...any) *jsonrpc.Error {
 func sendRefusal(v native.Verdict, tx *ledger.Tx, net *ledger.Network, next uint64) *jsonrpc.Error {
 	e := native.RefusalAt(v.Code, v.Location)
 	e.Code = wire.CodeInvalidInput
+	if v.UpgradeHint != "" { // wallets show only the message
+		e.Message, e.Data.Hint = e.Message+"; "+v.UpgradeHint, v.UpgradeHint
+	}
 	meaning := e.Message
 	switch v.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow:

@@ -195,9 +195,11 @@ func (f *Filter) Matches(l *Log) bool {
 	return true
 }
 
-// Filter.Never reports whether no log can match the filter. Every log is a Transfer with three topics.
+// Filter.Never reports whether no log can match the filter. Every log is a Transfer or an Approval, with three
+// topics.
 func (f *Filter) Never() bool {
-	return len(f.Topics) > 3 || len(f.Topics) > 0 && len(f.Topics[0]) > 0 && !slices.Contains(f.Topics[0], TransferTopic)
+	known := func(topic common.Hash) bool { return topic == TransferTopic || topic == ApprovalTopic }
+	return len(f.Topics) > 3 || len(f.Topics) > 0 && len(f.Topics[0]) > 0 && !slices.ContainsFunc(f.Topics[0], known)
 }
 
 // Parties returns the holders that the filter names at topic 1 or 2; every

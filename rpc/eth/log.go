@@ -11,14 +11,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TransferTopic is keccak256("Transfer(address,address,uint256)"), the first
-// topic of every log.
-var TransferTopic = common.Hash(crypto.Keccak256([]byte("Transfer(address,address,uint256)")))
+// The first topic of every log is one of these.
+var (
+	TransferTopic = common.Hash(crypto.Keccak256([]byte("Transfer(address,address,uint256)")))
+	ApprovalTopic = common.Hash(crypto.Keccak256([]byte("Approval(address,address,uint256)")))
+)
 
-// Log is a movement of an asset, represented as an ERC-20 log.
+// Log is an ERC-20 log: a movement of an asset, or an owner's change to an allowance.
 type Log struct {
 	Address          common.Address `json:"address"` // the asset
-	Topics           []common.Hash  `json:"topics"`  // TransferTopic, from, to
+	Topics           []common.Hash  `json:"topics"`  // TransferTopic, from, to; or ApprovalTopic, owner, spender
 	Data             hexutil.Bytes  `json:"data"`    // the amount in the asset's smallest unit, 32 bytes
 	BlockNumber      hexutil.Uint64 `json:"blockNumber"`
 	TransactionHash  common.Hash    `json:"transactionHash"` // the block's hash for a block-level event
@@ -38,12 +40,25 @@ type logPosition struct {
 	index  uint32
 }
 
-// log builds the log for an event that moves an amount to a new owner. From is zero for an issue, and To is
-// zero for a redemption.
+// isLog reports whether an event is shown as a log.
+func isLog(e *ledger.Event) bool { return e.Type.Movement().ChangesOwner() || isApproval(e) }
+
+// isApproval reports whether an owner granted, changed or revoked an allowance to pay. As in OpenZeppelin's ERC-20,
+// using an allowance emits no Approval log. Expiry, renewal and recovery emit none either: they happen outside
+// transactions, and indexers fail on a log whose transaction is missing.
+func isApproval(e *ledger.Event) bool {
+	revoked := e.Type == ledger.EventAllowanceEnded && ledger.AllowanceEnd(e.Symbol) == ledger.AllowanceRevoked
+	return (revoked || e.Type == ledger.EventAllowanceGranted) && e.AllowanceID().Purpose == ledger.PurposePay
+}
+
+// log builds the log for an event that isLog accepts. From is zero for an issue, and To is zero for a redemption.
 func (w *logPosition) log(e *ledger.Event, logIndex uint32) *Log {
-	amount := e.Amount.Bytes32()
+	topic, amount := TransferTopic, e.Amount.Bytes32()
+	if isApproval(e) {
+		topic, amount = ApprovalTopic, e.Remaining.Bytes32()
+	}
 	return &Log{
-		Address: common.Address(e.Asset), Topics: []common.Hash{TransferTopic, topicOf(e.From), topicOf(e.To)},
+		Address: common.Address(e.Asset), Topics: []common.Hash{topic, topicOf(e.From), topicOf(e.To)},
 		Data: amount[:], BlockNumber: hexutil.Uint64(w.height), TransactionHash: common.Hash(w.hash),
 		TransactionIndex: hexutil.Uint64(w.index), BlockHash: common.Hash(w.block),
 		BlockTimestamp: hexutil.Uint64(w.time), LogIndex: hexutil.Uint64(logIndex),
@@ -63,7 +78,7 @@ func NewLogs(c *feed.BlockResults) []*Log {
 	logs := []*Log{}
 	own := logPosition{c.Height, c.Hash, uint64(c.Time), c.Hash, 0}
 	for i := range c.Events {
-		if e := &c.Events[i]; e.Type.Movement().ChangesOwner() {
+		if e := &c.Events[i]; isLog(e) {
 			logs = append(logs, own.log(e, uint32(len(logs))))
 		}
 	}
@@ -78,17 +93,17 @@ func logsOf(r *wire.Receipt, first uint32) []*Log {
 	logs := []*Log{}
 	at := logPosition{ledger.Height(r.Height), r.BlockHash, r.BlockTime, r.Hash, r.Index}
 	for i := range r.Events {
-		if e := &r.Events[i].Event; e.Type.Movement().ChangesOwner() {
+		if e := &r.Events[i].Event; isLog(e) {
 			logs = append(logs, at.log(e, first+uint32(len(logs))))
 		}
 	}
 	return logs
 }
 
-// movements returns the number of logs that events produce.
-func movements(events []wire.Event) (n uint32) {
+// countLogs returns the number of logs that events produce.
+func countLogs(events []wire.Event) (n uint32) {
 	for i := range events {
-		if events[i].Type.Movement().ChangesOwner() {
+		if isLog(&events[i].Event) {
 			n++
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/feed"
 )
 
 // Logs stand in the order of the block, under the transaction that made them, and
@@ -87,9 +86,12 @@ func TestReceiptOutOfPlace(t *testing.T) {
 	}
 }
 
-func TestTransferTopic(t *testing.T) {
+func TestTopics(t *testing.T) {
 	if TransferTopic != common.HexToHash("0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef") {
 		t.Error(TransferTopic)
+	}
+	if ApprovalTopic != common.HexToHash("0x8c5be1e5ebec7d5bd14f71427d1e84f3dd0314c0f7b2291e5b200ac8c7c3b925") {
+		t.Error(ApprovalTopic)
 	}
 }
 
@@ -97,11 +99,19 @@ func TestTransferTopic(t *testing.T) {
 func TestEventsThatAreLogs(t *testing.T) {
 	var got []string
 	for _, kind := range ledger.EventTypes() {
-		if len(NewLogs(&feed.BlockResults{Events: []ledger.Event{{Type: kind}}})) > 0 {
+		if isLog(&ledger.Event{Type: kind, Name: string(ledger.PurposePay), Symbol: string(ledger.AllowanceRevoked)}) {
 			got = append(got, kind.Name())
 		}
 	}
-	if want := []string{"transfer", "issue", "redeem", "clawback", "holdCaptured"}; !slices.Equal(got, want) {
+	if want := []string{"transfer", "issue", "redeem", "clawback", "holdCaptured", "allowanceGranted", "allowanceEnded"}; !slices.Equal(got, want) {
 		t.Errorf("the events %v produce logs, want %v", got, want)
+	}
+}
+
+func TestOnlyRevocationEndsAnAllowanceWithALog(t *testing.T) {
+	for _, cause := range []ledger.AllowanceEnd{ledger.AllowanceExpired, ledger.AllowanceExhausted, ledger.AllowanceRecovered} {
+		if isLog(&ledger.Event{Type: ledger.EventAllowanceEnded, Name: string(ledger.PurposePay), Symbol: string(cause)}) {
+			t.Errorf("the cause %q produces a log", cause)
+		}
 	}
 }

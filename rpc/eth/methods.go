@@ -88,7 +88,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{paramAddress, jsonrpc.Required("slot", formSlot, "The storage slot."), paramBlock}, Result: jsonrpc.Returns("word", jsonrpc.SchemaOf[crypto.Hash]()), Errors: noSuchHeight,
 			Bound: jsonrpc.Allow,
 		}, {
-			Name: "eth_call", NoErrorData: true, Handle: jsonrpc.Answer2(a.takeCall, takeCallBlock, a.call), Summary: "Call an asset's functions, or simulate a transfer.",
+			Name: "eth_call", NoErrorData: true, Handle: jsonrpc.Answer2(a.takeCall, takeCallBlock, a.call), Summary: "Call an asset's functions, or simulate a transaction.",
 			Description: "An asset has the ERC-20 functions and supportsInterface. A transaction that would be refused reverts with code 3 and the reason.",
 			Params:      paramsCall, Result: jsonrpc.Returns("answer", jsonrpc.SchemaNamed("Bytes")), Errors: []int{wire.CodeNotFound, jsonrpc.CodeReverted},
 			Bound: jsonrpc.Check(jsonrpc.Answer2(a.takeOwnCall, takeCallBlock, a.call)),
@@ -154,7 +154,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{jsonrpc.Required("block", formBlock, "The block.")}, Result: jsonrpc.ReturnsOrNull("receipts", "there is no such block", jsonrpc.SchemaOf[[]Receipt]()), Heavy: true,
 			Bound: jsonrpc.Deny,
 		}, {
-			Name: "eth_getLogs", Handle: jsonrpc.With1(takeFilter, a.getLogs), Summary: "Asset movements as ERC-20 Transfer logs.",
+			Name: "eth_getLogs", Handle: jsonrpc.With1(takeFilter, a.getLogs), Summary: "Asset movements and allowances as ERC-20 Transfer and Approval logs.",
 			Description: "Returns at most 10,000 logs.",
 			Params:      []jsonrpc.Param{jsonrpc.Required("filter", formFilter, "The blocks, addresses and topics to match.")}, Result: jsonrpc.Returns("logs", jsonrpc.SchemaOf[[]Log]()), Errors: noSuchHeight, Heavy: true,
 			Bound: jsonrpc.Filter(jsonrpc.With1(takeFilter, a.getOwnLogs)),

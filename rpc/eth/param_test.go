@@ -192,7 +192,7 @@ func FuzzCall(tf *testing.F) {
 }
 
 // token is an asset of the test, whose balances are those of a view.
-var token = &erc20{&wire.Asset{Name: "Euro, über", Symbol: "EUR", Decimals: 2, Supply: ledger.MaxAmount}, balances{}}
+var token = &erc20{&wire.Asset{Name: "Euro, über", Symbol: "EUR", Decimals: 2, Supply: ledger.MaxAmount}, balances{}, nil, 0}
 
 type balances struct{ native.View }
 
@@ -212,8 +212,7 @@ const tokenABI = `[
  {"type":"function","name":"allowance","inputs":[{"type":"address"},{"type":"address"}],"outputs":[{"type":"uint256"}]},
  {"type":"function","name":"supportsInterface","inputs":[{"type":"bytes4"}],"outputs":[{"type":"bool"}]},
  {"type":"function","name":"transfer","inputs":[{"type":"address"},{"type":"uint256"}],"outputs":[{"type":"bool"}]},
- {"type":"function","name":"approve","inputs":[{"type":"address"},{"type":"uint256"}]},
- {"type":"function","name":"transferFrom","inputs":[{"type":"address"},{"type":"address"},{"type":"uint256"}]},
+ {"type":"function","name":"increaseAllowance","inputs":[{"type":"address"},{"type":"uint256"}]},
  {"type":"function","name":"mint","inputs":[{"type":"uint256"}]}]`
 
 // go-ethereum's ABI asks and understands the answers.
@@ -261,11 +260,11 @@ func TestTokenFunctions(t *testing.T) {
 	if _, _, ok, _ := Read(token, data); ok || !IsTransfer(data) || Refusal(data) != "" {
 		t.Error("transfer only reads")
 	}
-	if !bytes.Equal(data, transferCall(crypto.Address{7}, ledger.NewAmount(1))) {
+	if !bytes.Equal(data, callData(selectorTransfer, ledger.NewAmount(1), crypto.Address{7})) {
 		t.Error("another call of transfer")
 	}
-	for _, name := range []string{"approve", "transferFrom", "mint"} {
-		args := map[string][]any{"approve": {common.Address{}, common.Big1}, "transferFrom": {common.Address{}, common.Address{}, common.Big1}, "mint": {common.Big1}}
+	for _, name := range []string{"increaseAllowance", "mint"} {
+		args := map[string][]any{"increaseAllowance": {common.Address{}, common.Big1}, "mint": {common.Big1}}
 		data, err := contract.Pack(name, args[name]...)
 		if _, _, ok, _ := Read(token, data); err != nil || ok || Refusal(data) == "" || !strings.Contains(Refusal(data), "asset") {
 			t.Errorf("%s: %q", name, Refusal(data))

@@ -3,6 +3,7 @@ package eth
 import (
 	"bytes"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -55,8 +56,8 @@ type Place struct {
 // An Ethereum envelope is shown exactly as it was signed. A native transaction
 // is shown as a legacy transaction with v, r and s all zero: go-ethereum,
 // ethers, viem and web3.js accept that without verifying the signature, and
-// take the sender from "from". A single-leg transfer from the sender is shown
-// as a wallet would have sent it: in the value field, or as an ERC-20 transfer call. Every
+// take the sender from "from". An operation that a wallet could have sent is
+// shown in that form: as a value, or as a call of transfer, approve or transferFrom. Every
 // other operation is shown as a call to the network's address (from the EIP-712
 // domain), with the whole envelope as input.
 func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place) *Transaction {
@@ -149,29 +150,37 @@ func (f *fields) fromNative(net *ledger.Network, valid bool) {
 	f.to, f.input = addressOf(net.VerifyingContract()), f.tx.Raw
 	if valid {
 		f.nonce = uint64(f.tx.Nonce)
-		f.ownLeg(net)
+		f.asWalletSends(net)
 	}
 	f.used = GasOf(f.input)
 	f.gas = f.used
 }
 
-// ownLeg presents a single-leg transfer from the sender as a wallet would have
-// sent it.
-func (f *fields) ownLeg(net *ledger.Network) {
-	t, ok := f.tx.Op.(*ledger.Transfer)
-	if !ok || len(t.Legs) != 1 || t.Legs[0].From != f.tx.Sender {
-		return
+// asWalletSends presents a native operation as the equivalent Ethereum transaction, if there is one.
+func (f *fields) asWalletSends(net *ledger.Network) {
+	switch o := f.tx.Op.(type) {
+	case *ledger.Approve:
+		f.to, f.input = addressOf(o.Asset), callData(selectorApprove, o.Amount, o.Spender)
+	case *ledger.TransferFrom:
+		if leg := &o.Legs[0]; len(o.Legs) == 1 {
+			f.to, f.input = addressOf(leg.Asset), callData(selectorTransferFrom, leg.Amount, leg.From, leg.To)
+		}
+	case *ledger.Transfer:
+		switch leg := &o.Legs[0]; {
+		case len(o.Legs) != 1 || leg.From != f.tx.Sender:
+		case leg.Asset == net.Settlement:
+			f.to, f.value, f.input = addressOf(leg.To), Wei(net, leg.Amount), []byte{}
+		default:
+			f.to, f.input = addressOf(leg.Asset), callData(selectorTransfer, leg.Amount, leg.To)
+		}
 	}
-	leg := &t.Legs[0]
-	if leg.Asset == net.Settlement {
-		f.to, f.value, f.input = addressOf(leg.To), Wei(net, leg.Amount), []byte{}
-		return
-	}
-	f.to, f.input = addressOf(leg.Asset), transferCall(leg.To, leg.Amount)
 }
 
-// transferCall returns the call data of transfer(to, amount).
-func transferCall(to crypto.Address, amount ledger.Amount) []byte {
-	recipient, value := topicOf(to), amount.Bytes32()
-	return append(append(append([]byte{}, selectorTransfer[:]...), recipient[:]...), value[:]...)
+// callData encodes a call of a function whose parameters are the addresses and then the amount.
+func callData(function selector, amount ledger.Amount, addresses ...crypto.Address) []byte {
+	data := slices.Clone(function[:])
+	for _, a := range addresses {
+		data = append(data, topicOf(a).Bytes()...)
+	}
+	return append(data, abiUint(amount.Uint256())...)
 }

@@ -60,7 +60,7 @@ func TestNativeTransactionsAreAdapted(t *testing.T) {
 		data  []byte
 	}{
 		{2, bob, common.Address(carol), 11, nil},
-		{3, bob, common.Address(f.Asset("GOLD")), 0, transferCall(carol, ledger.NewAmount(13))},
+		{3, bob, common.Address(f.Asset("GOLD")), 0, callData(selectorTransfer, ledger.NewAmount(13), carol)},
 		{5, c.Receipts[5].Sender, own, 0, c.Raw[5]},
 	} {
 		s, r := shown[want.index], read[want.index]
