@@ -99,6 +99,7 @@ func New(o Options) *API {
 	s.payments(a.huma)
 	s.money(a.huma)
 	s.holdings(a.huma)
+	s.allowances(a.huma)
 	s.govern(a.huma)
 	s.network(a.huma)
 	describeEvents(a.huma.OpenAPI())

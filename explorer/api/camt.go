@@ -189,13 +189,10 @@ func isoDecimal(units *big.Int, decimals uint8) (text string, ok bool) {
 func (c *camt) entry(l *query.StatementLine) (e camtEntry, err error) {
 	e = camtEntry{Reference: l.EntryID, ServicerReference: l.EntryID, Side: "DBIT", Status: camtStatus{Code: "BOOK"},
 		Booked: camtDate{Time: c.zone.rfc3339(l.Time)}, Value: c.day(l.Time),
-		Code: camtCode{Domain: "PMNT", Family: "ICDT", SubFamily: "BOOK", Type: l.Type, Issuer: "TALLYSTICK"}}
-	payer, payee, other := &c.Account, l.Counterparty, "MDOP"
+		Code: transactionCode(l)}
+	payer, payee := &c.Account, l.Counterparty
 	if l.Credit() {
-		e.Side, e.Code.Family, payer, payee, other = "CRDT", "RCDT", payee, payer, "MCOP"
-	}
-	if l.Counterparty == nil || l.Type == ledger.EventClawback.Name() {
-		e.Code.Family, e.Code.SubFamily = other, "OTHR"
+		e.Side, payer, payee = "CRDT", payee, payer
 	}
 	if e.Amount, err = c.amount(l.Amount, "payment "+l.ID+" of"); err != nil {
 		return e, err
@@ -219,6 +216,22 @@ func (c *camt) entry(l *query.StatementLine) (e camtEntry, err error) {
 		e.Details.Amount, e.Details.Side = &e.Amount, e.Side
 	}
 	return e, nil
+}
+
+// transactionCode returns the ISO 20022 bank transaction code of a credit or a debit.
+func transactionCode(l *query.StatementLine) camtCode {
+	debit, credit, subFamily := "ICDT", "RCDT", "BOOK" // issued and received credit transfers
+	switch {
+	case l.Counterparty == nil || l.Type == ledger.EventClawback.Name():
+		debit, credit, subFamily = "MDOP", "MCOP", "OTHR"
+	case l.DirectDebit:
+		debit, credit, subFamily = "RDDT", "IDDT", "PMDD" // the payee issues a direct debit, and the payer receives it
+	}
+	code := camtCode{Domain: "PMNT", Family: debit, SubFamily: subFamily, Type: l.Type, Issuer: "TALLYSTICK"}
+	if l.Credit() {
+		code.Family = credit
+	}
+	return code
 }
 
 // remittance returns the reference, the hold's reference and the memo, split into lines of the allowed length.

@@ -126,6 +126,7 @@ var tags = []*huma.Tag{
 	{Name: "Accounts", Description: "Current and past balances, statements and keys"},
 	{Name: "Assets", Description: "Supply, holders and activity"},
 	{Name: "Holds", Description: "Amounts reserved for a payee"},
+	{Name: "Allowances", Description: "Limited rights to pay, issue or admit accounts for another account"},
 	{Name: "Members", Description: "The organisations that run the network"},
 	{Name: "Validators", Description: "Voting power and uptime"},
 	{Name: "Proposals", Description: "Governance proposals, votes and parameters"},

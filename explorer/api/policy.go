@@ -26,6 +26,7 @@ var policies = map[string]apikey.Policy{
 	"/accounts/{account}/transactions":  apikey.Checked,
 	"/movements":                        apikey.Checked,
 
+	"/allowances":                  apikey.Filtered,
 	"/assets":                      apikey.Filtered,
 	"/assets/{asset}":              apikey.Filtered,
 	"/events":                      apikey.Filtered,

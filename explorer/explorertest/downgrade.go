@@ -6,19 +6,28 @@ import (
 	"github.com/tallystick/tallystick/explorer/store"
 )
 
-// Downgrade marks a database as having a schema version below 4, so that opening it runs the later migrations
-// again. It drops the columns of migration 4 and the tables of migrations 5 and 6.
-func Downgrade(t testing.TB, w *store.Writer, version int64) {
-	t.Helper()
-	for _, statement := range []string{
+// undo lists the statements that reverse each migration that cannot run twice.
+var undo = map[int64][]string{
+	4: {
 		"DROP INDEX movements_hold_reference",
 		"ALTER TABLE movements DROP COLUMN hold_reference_key",
 		"ALTER TABLE movements DROP COLUMN hold_reference",
-		"DROP TABLE validator_periods",
-		"DROP TABLE allowances",
-	} {
-		if err := w.Exec(t.Context(), statement); err != nil {
-			t.Fatalf("%s: %v", statement, err)
+	},
+	5: {"DROP TABLE validator_periods"},
+	6: {"DROP TABLE allowances"},
+}
+
+// Downgrade returns a database to an earlier schema version, so that opening it runs the later migrations again.
+func Downgrade(t testing.TB, w *store.Writer, version int64) {
+	t.Helper()
+	for migration, statements := range undo {
+		if migration <= version {
+			continue
+		}
+		for _, statement := range statements {
+			if err := w.Exec(t.Context(), statement); err != nil {
+				t.Fatalf("%s: %v", statement, err)
+			}
 		}
 	}
 	if err := w.Exec(t.Context(), "DELETE FROM goose_db_version WHERE version_id > ?", version); err != nil {

@@ -25,18 +25,20 @@ type Member struct {
 	Accounts         uint64         `json:"accounts"`      // number of sponsored accounts, capped at 1,000
 	OpenProposals    uint64         `json:"openProposals"` // open proposals that this member submitted
 	Admitted         Place          `json:"admitted"`
+	Recovery         *wire.Recovery `json:"recovery,omitempty" doc:"A pending replacement of the admin account's keys, which the current keys can cancel until the time 'effect'; omitted if there is none"`
 }
 
 // MemberChange is a member's record after a block that changed it.
 type MemberChange struct {
-	Height       uint64     `json:"height"`
-	Time         uint64     `json:"time"`
-	Status       string     `json:"status"`
-	Roles        []string   `json:"roles"`
-	ConsensusKey wire.Bytes `json:"consensusKey"`
-	Power        uint64     `json:"power"`
-	Target       uint64     `json:"target"`
-	Nodes        int        `json:"nodes"`
+	Height         uint64     `json:"height"`
+	Time           uint64     `json:"time"`
+	Status         string     `json:"status"`
+	Roles          []string   `json:"roles"`
+	ConsensusKey   wire.Bytes `json:"consensusKey"`
+	Power          uint64     `json:"power"`
+	Target         uint64     `json:"target"`
+	Nodes          int        `json:"nodes"`
+	RecoveryEffect uint64     `json:"recoveryEffect,omitempty" doc:"The time at which the pending recovery of the admin keys takes effect; omitted if there is none"`
 }
 
 const memberQuery = "SELECT d.member, d.record, (SELECT count(*) FROM (SELECT 1 FROM accounts a WHERE a.member = d.member LIMIT 1000) x) FROM members d"
@@ -62,6 +64,7 @@ func (m *Member) show(r *store.MemberRecord) {
 	m.Name, m.Status, m.Roles, m.Power, m.Target = r.Name, r.Status.String(), r.Roles.Names(), r.Power, r.Target
 	m.ConsensusKey, m.ConsensusAddress = consensus(r.Key)
 	m.NodeIDs, m.RotatedAt, m.OpenProposals = r.Nodes, uint64(r.RotatedAt), r.Open
+	m.Recovery = recoveryOf(r)
 	if m.NodeIDs == nil {
 		m.NodeIDs = ledger.NodeIDs{}
 	}
@@ -96,6 +99,10 @@ func (r *Reader) Member(ctx context.Context, member crypto.Address) (*Member, er
 func (r *Reader) MemberHistory(ctx context.Context, member crypto.Address, p Page) (*List[MemberChange], error) {
 	return history(ctx, r, store.KindMember, member[:], p, func(m *store.MemberRecord, height, time uint64) MemberChange {
 		key, _ := consensus(m.Key)
-		return MemberChange{Height: height, Time: time, Status: m.Status.String(), Roles: m.Roles.Names(), ConsensusKey: key, Power: m.Power, Target: m.Target, Nodes: len(m.Nodes)}
+		c := MemberChange{Height: height, Time: time, Status: m.Status.String(), Roles: m.Roles.Names(), ConsensusKey: key, Power: m.Power, Target: m.Target, Nodes: len(m.Nodes)}
+		if m.Recovery != nil {
+			c.RecoveryEffect = uint64(m.Recovery.Effect)
+		}
+		return c
 	})
 }

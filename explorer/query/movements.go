@@ -40,22 +40,25 @@ type Movement struct {
 	Reference string          `json:"reference"`
 	Hold      *crypto.Address `json:"hold"`
 	// HoldReference is the reference of the hold that a capture draws on. It is empty for other movements.
-	HoldReference string `json:"holdReference"`
+	HoldReference string          `json:"holdReference"`
+	Spender       *crypto.Address `json:"spender,omitempty" doc:"The account that paid or issued the amount under an allowance; omitted for other movements"`
 }
+
+// DirectDebit reports whether the payee collected the payment under an allowance.
+func (m Movement) DirectDebit() bool { return m.From != nil && m.Spender != nil && *m.Spender == *m.To }
 
 // ShownReference returns the reference for a place that shows only one: the movement's own, or else its hold's.
 func (m Movement) ShownReference() string { return cmp.Or(m.Reference, m.HoldReference) }
 
-const (
-	movementColumns = "m.position, b.time_ms, t.hash, " + firstColumns
-	movementJoins   = "JOIN blocks b ON b.height = (m.position >> 20) LEFT JOIN transactions t ON t.position = m.position"
-)
+var movementColumns = "m.position, b.time_ms, t.hash, " + spenderColumn + ", " + firstColumns
+
+const movementJoins = "JOIN blocks b ON b.height = (m.position >> 20) LEFT JOIN transactions t ON t.position = m.position"
 
 func scanMovement(scan store.Scanner) (m Movement, err error) {
 	var at, ms int64
 	var tx *crypto.Hash
 	var raw movementRow
-	if err := scan(append([]any{&at, &ms, hash{&tx}}, raw.into()...)...); err != nil {
+	if err := scan(append([]any{&at, &ms, hash{&tx}, address{&raw.spender}}, raw.into()...)...); err != nil {
 		return m, err
 	}
 	if movement := raw.movement(placeOf(at, ms), tx); movement != nil {

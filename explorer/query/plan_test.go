@@ -141,6 +141,13 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 	for _, f := range []AccountFilter{{}, {Member: &member}, {Status: "active"}, {Member: &member, Status: "active"}} {
 		pages(t, 1, true, func(p Page) (*List[Account], error) { return r.Accounts(ctx, f, p) })
 	}
+	for _, f := range []AllowanceFilter{{}, {Owner: &alice}, {Spender: &alice}, {Owner: &member, Spender: &alice}} {
+		for _, cursor := range []string{"", newCursor('l').text(alice[:]).String()} {
+			if _, err := r.Allowances(ctx, f, Page{Cursor: cursor}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
 	for _, f := range []AssetFilter{{}, {Issuer: &member}, {Status: "active"}} {
 		pages(t, 1, true, func(p Page) (*List[Asset], error) { return r.Assets(ctx, f, p) })
 	}
@@ -186,6 +193,8 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 		}
 		check(r.Holds(ctx, HoldFilter{Asset: &coin}, Page{}))
 		check(r.Holds(ctx, HoldFilter{Status: "open"}, Page{}))
+		check(r.Allowances(ctx, AllowanceFilter{}, Page{}))
+		check(r.Allowances(ctx, AllowanceFilter{Owner: &alice, Spender: &bob}, Page{}))
 		check(r.Statement(ctx, StatementFilter{Account: bob, Asset: coin}, Page{}))
 		check(r.Movements(ctx, MovementFilter{Account: &bob}, Page{}))
 		check(r.Movements(ctx, MovementFilter{Account: &bob, Reference: "inv-1"}, Page{}))
@@ -204,7 +213,7 @@ var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
 // growing are the tables that grow with the chain.
-const growing = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|memos|trigrams|statistics|validator_sets|validator_periods"
+const growing = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
 	// A table of SQLite read from end to end that has first to be sorted, or is not

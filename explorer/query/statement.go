@@ -51,8 +51,10 @@ type StatementLine struct {
 	Amount        ledger.Amount   `json:"amount"`
 	Reference     string          `json:"reference"`
 	HoldReference string          `json:"holdReference"` // as in Movement
-	Memo          string          `json:"memo"`          // the transaction's memo
-	Available     ledger.Amount   `json:"available"`     // the balance after the movement
+	Spender       *crypto.Address `json:"spender,omitempty" doc:"The account that paid or issued the amount under an allowance; omitted for other lines"`
+	DirectDebit   bool            `json:"-"`         // as in Movement
+	Memo          string          `json:"memo"`      // the transaction's memo
+	Available     ledger.Amount   `json:"available"` // the balance after the movement
 	Held          ledger.Amount   `json:"held"`
 	Partial       bool            `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'memo' is then empty"`
 }
@@ -156,6 +158,7 @@ func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	}
 	line.Side, line.Counterparty = sideNames[side], m.To
 	line.ID, line.EntryID, line.HoldReference = m.ID, m.ID+"-"+line.Side, m.HoldReference
+	line.Spender, line.DirectDebit = m.Spender, m.DirectDebit()
 	if line.Credit() {
 		line.Counterparty = m.From
 	}

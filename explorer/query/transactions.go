@@ -59,10 +59,12 @@ type TransactionDetail struct {
 }
 
 // transactionColumns selects from a transaction t, its block b and its first movement m.
+var transactionColumns = "t.position, b.time_ms, t.hash, t.sender, t.nonce, t.kind, t.envelope, t.code, t.size_bytes, t.events, t.movements, t.memo, " +
+	spenderColumn + ", " + firstColumns
+
 const (
-	transactionColumns = "t.position, b.time_ms, t.hash, t.sender, t.nonce, t.kind, t.envelope, t.code, t.size_bytes, t.events, t.movements, t.memo, " + firstColumns
-	firstColumns       = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference, coalesce(m.hold_reference, '')"
-	transactionJoins   = "JOIN blocks b ON b.height = (t.position >> 20) LEFT JOIN movements m ON m.position = t.position AND m.n = t.first_movement"
+	firstColumns     = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference, coalesce(m.hold_reference, '')"
+	transactionJoins = "JOIN blocks b ON b.height = (t.position >> 20) LEFT JOIN movements m ON m.position = t.position AND m.n = t.first_movement"
 )
 
 // movementRow is a scanned movement. Its fields are nil if an outer join found none.
@@ -70,6 +72,7 @@ type movementRow struct {
 	n, kind            *int64
 	asset              *crypto.Address
 	payer, payee, hold *crypto.Address
+	spender            *crypto.Address // not among firstColumns; see spenderColumn
 	amount             []byte
 	reference          *string
 	holdReference      string
@@ -90,14 +93,14 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 	}
 	return &Movement{
 		ID: paymentID(place, uint32(*m.n)), Place: place, Order: uint32(*m.n), Hash: hash, Type: ledger.EventType(*m.kind).Name(), AssetRef: AssetRef{Asset: *m.asset},
-		From: m.payer, To: m.payee, Amount: value, Reference: *m.reference, Hold: m.hold, HoldReference: m.holdReference,
+		From: m.payer, To: m.payee, Amount: value, Reference: *m.reference, Hold: m.hold, HoldReference: m.holdReference, Spender: m.spender,
 	}
 }
 
 func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 	var position, ms, nonce, kind, envelope int64
 	var first movementRow
-	into := []any{&position, &ms, store.Bytes(t.Hash[:]), store.Bytes(t.Sender[:]), &nonce, &kind, &envelope, &t.Code, &t.SizeBytes, &t.Events, &t.Movements, &t.Memo}
+	into := []any{&position, &ms, store.Bytes(t.Hash[:]), store.Bytes(t.Sender[:]), &nonce, &kind, &envelope, &t.Code, &t.SizeBytes, &t.Events, &t.Movements, &t.Memo, address{&first.spender}}
 	if err := scan(append(into, first.into()...)...); err != nil {
 		return t, err
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -28,4 +29,10 @@ func (r *AllowanceRecord) At(time ledger.UnixTime) (current ledger.Allowance, ok
 // AllowanceKey returns an allowance's key in the versions and allowances tables.
 func AllowanceKey(id ledger.AllowanceID) []byte {
 	return slices.Concat(id.Owner[:], id.Spender[:], id.Asset[:], []byte(id.Purpose))
+}
+
+// AllowanceKeys returns the bounds of the keys of all allowances from an owner to a spender.
+func AllowanceKeys(owner, spender crypto.Address) (first, last []byte) {
+	first = slices.Concat(owner[:], spender[:])
+	return first, slices.Concat(first, bytes.Repeat([]byte{0xff}, crypto.AddressSize+1))
 }

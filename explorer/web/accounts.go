@@ -42,12 +42,16 @@ type accountData struct {
 	At        string // the requested date or time of the balances
 	AtText    string // describes At in words; empty for current balances
 	NotYet    bool   // the account was opened after At
+
+	Granted, Received *query.List[query.Allowance]
+	Recoveries        []query.PendingRecovery // at most one
 }
 
 // These constants limit the lists on an account page.
 const (
 	statementRows   = 20
 	accountPayments = 5
+	accountRows     = 10 // of holds, allowances and history
 	leadingBalances = 2
 )
 
@@ -92,16 +96,39 @@ func (s *site) account(r *http.Request) (*view, error) {
 			return nil, err
 		}
 	}
-	if d.Payments, err = s.latestPayments(ctx, &address, accountPayments); err != nil {
-		return nil, err
-	}
-	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Account: &address, Status: "open"}, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
-	if d.History, err = s.q.AccountHistory(ctx, address, query.Page{Limit: 10}); err != nil {
+	if err := s.accountLists(ctx, d); err != nil {
 		return nil, err
 	}
 	return &view{name: "account", Title: "Account " + address.String()[:10] + "…", Nav: "accounts", Data: d}, nil
+}
+
+// accountLists fills in the lists that do not depend on the page's parameters.
+func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
+	page := query.Page{Limit: accountRows}
+	if d.Payments, err = s.latestPayments(ctx, &d.Address, accountPayments); err != nil {
+		return err
+	}
+	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page); err != nil {
+		return err
+	}
+	if d.Granted, err = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page); err != nil {
+		return err
+	}
+	if d.Received, err = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page); err != nil {
+		return err
+	}
+	if d.History, err = s.q.AccountHistory(ctx, d.Address, page); err != nil || !d.IsMember {
+		return err
+	}
+	d.Recoveries, err = s.q.Recoveries(ctx)
+	d.Recoveries = slices.DeleteFunc(d.Recoveries, func(r query.PendingRecovery) bool { return r.Member != d.Address })
+	return err
+}
+
+func (s *site) allowances(r *http.Request) (*view, error) {
+	p := parametersOf(r)
+	f := query.AllowanceFilter{Owner: p.address("owner"), Spender: p.address("spender")}
+	return list(r, p, view{name: "allowances", Title: "Allowances", Nav: "accounts"}, s.q.Allowances, f)
 }
 
 // accountAt returns an account's state at a moment. If the account did not exist yet, it returns the current

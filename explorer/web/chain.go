@@ -162,6 +162,9 @@ func (d *transactionData) Total() *ledger.Amount {
 	}
 	var total ledger.Amount
 	for _, e := range d.Effects {
+		if e.Event.Type == ledger.EventAllowanceUsed || e.Event.Type == ledger.EventAllowanceEnded {
+			continue // these events accompany the legs of a transferFrom
+		}
 		var ok bool
 		if total, ok = total.Add(e.Event.Amount); !ok || e.Event.Type != ledger.EventTransfer || e.Event.Asset != d.First.Asset {
 			return nil

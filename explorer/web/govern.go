@@ -15,12 +15,25 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
+// membersData is the content of the list of members.
+type membersData []query.Member
+
+// Recoveries returns the members' pending recoveries.
+func (d membersData) Recoveries() (list []query.PendingRecovery) {
+	for _, m := range d {
+		if m.Recovery != nil {
+			list = append(list, query.PendingRecovery{Member: m.Member, Name: m.Name, Recovery: m.Recovery})
+		}
+	}
+	return list
+}
+
 func (s *site) members(r *http.Request) (*view, error) {
 	list, err := s.q.Members(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	return &view{name: "members", Title: "Members", Nav: "members", Data: list}, nil
+	return &view{name: "members", Title: "Members", Nav: "members", Data: membersData(list)}, nil
 }
 
 type memberData struct {
@@ -30,6 +43,9 @@ type memberData struct {
 	Proposals *query.List[query.Proposal]
 	Validator *query.Validator // nil if the member has no active validator
 }
+
+// Recoveries returns the member's pending recovery, if it has one.
+func (d *memberData) Recoveries() []query.PendingRecovery { return membersData{*d.Member}.Recoveries() }
 
 func (s *site) member(r *http.Request) (*view, error) {
 	ctx := r.Context()
@@ -71,7 +87,8 @@ func changesOf(history []query.MemberChange) (list []query.MemberChange) {
 	for i, h := range history {
 		if i+1 < len(history) {
 			b := history[i+1]
-			if h.Status == b.Status && slices.Equal(h.Roles, b.Roles) && h.Power == b.Power && h.Target == b.Target && h.Nodes == b.Nodes && string(h.ConsensusKey) == string(b.ConsensusKey) {
+			if h.Status == b.Status && slices.Equal(h.Roles, b.Roles) && h.Power == b.Power && h.Target == b.Target && h.Nodes == b.Nodes &&
+				h.RecoveryEffect == b.RecoveryEffect && string(h.ConsensusKey) == string(b.ConsensusKey) {
 				continue
 			}
 		}
@@ -195,6 +212,16 @@ type proposalData struct {
 	Cast       map[string]int // number of votes for each choice
 	Waiting    []query.Member // active members that have not voted
 	Meter      template.HTML
+}
+
+// Recovers returns the member whose admin keys the proposal would replace, or nil.
+func (d *proposalData) Recovers() *crypto.Address {
+	for _, action := range d.Actions {
+		if a, ok := action.(*ledger.RecoverAdminAction); ok {
+			return &a.Member
+		}
+	}
+	return nil
 }
 
 func (s *site) proposal(r *http.Request) (*view, error) {

@@ -36,6 +36,7 @@ type homeData struct {
 	Throughput   *Chart
 	Intervals    *Chart
 	Health       health
+	Recoveries   []query.PendingRecovery
 }
 
 // health summarizes the network's state in one sentence.
@@ -67,6 +68,9 @@ func (s *site) home(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	if d.Validators, err = s.q.Validators(ctx); err != nil {
+		return nil, err
+	}
+	if d.Recoveries, err = s.q.Recoveries(ctx); err != nil {
 		return nil, err
 	}
 	if d.Throughput, err = s.throughput(ctx, status); err != nil {

@@ -18,15 +18,18 @@ const (
 	myBalances        = 10
 	myPayments        = 10
 	myHolds           = 5
+	myAllowances      = 10
 )
 
 // myAccountsData is the content of a customer's home page.
 type myAccountsData struct {
-	Count    int // of the key's accounts, on all pages
-	Accounts []myAccount
-	Pager    pager
-	Payments *query.PaymentList
-	Holds    *query.List[query.Hold]
+	Count      int // of the key's accounts, on all pages
+	Accounts   []myAccount
+	Pager      pager
+	Payments   *query.PaymentList
+	Holds      *query.List[query.Hold]
+	Allowances *query.List[query.Allowance]
+	Recoveries []query.PendingRecovery
 }
 
 type myAccount struct {
@@ -36,7 +39,7 @@ type myAccount struct {
 	More     bool // the account has further balances
 }
 
-// myAccounts renders a customer's home page: the balances of its accounts, its latest payments and its open holds.
+// myAccounts renders a customer's home page: the balances of its accounts, and the lists of myLists.
 func (s *site) myAccounts(r *http.Request) (*view, error) {
 	ctx, p := r.Context(), parametersOf(r)
 	accounts := apikey.BindingOf(ctx).Accounts()
@@ -62,14 +65,25 @@ func (s *site) myAccounts(r *http.Request) (*view, error) {
 		}
 		d.Accounts = append(d.Accounts, account)
 	}
-	var err error
-	if d.Payments, err = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments}); err != nil {
-		return nil, err
-	}
-	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds}); err != nil {
+	if err := s.myLists(ctx, d); err != nil {
 		return nil, err
 	}
 	return &view{name: "myaccounts", Title: "Overview", Nav: "home", Live: true, Data: d}, nil
+}
+
+// myLists fills in the latest payments, open holds, allowances and pending recoveries of all of the key's accounts.
+func (s *site) myLists(ctx context.Context, d *myAccountsData) (err error) {
+	if d.Payments, err = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments}); err != nil {
+		return err
+	}
+	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds}); err != nil {
+		return err
+	}
+	if d.Allowances, err = s.q.Allowances(ctx, query.AllowanceFilter{}, query.Page{Limit: myAllowances}); err != nil {
+		return err
+	}
+	d.Recoveries, err = s.q.Recoveries(ctx)
+	return err
 }
 
 func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount, error) {

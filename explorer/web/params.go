@@ -182,6 +182,9 @@ type listData[T any] struct {
 // Param returns a filter's current value, to prefill the form.
 func (d *listData[T]) Param(name string) string { return d.params.text(name, 42) }
 
+// Address returns the current value of an address filter, which the user may have pasted as a link.
+func (d *listData[T]) Address(name string) string { return optionalText(d.params.address(name)) }
+
 // The `list` function reads the requested page of a list, and returns the view v filled with that page. The
 // caller must first parse the list's filters from p.
 func list[T, F any](r *http.Request, p *parameters, v view, read func(context.Context, F, query.Page) (*query.List[T], error), filter F) (*view, error) {

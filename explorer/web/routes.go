@@ -30,6 +30,7 @@ func (s *site) routes() []route {
 		{"GET /transactions/{hash}/proof", denied, s.page(s.proof)}, // a full proof contains the genesis balances
 		{"GET /holds", filtered, indexed(s.holds)},
 		{"GET /holds/{hold}", filtered, indexed(s.hold)},
+		{"GET /allowances", filtered, indexed(s.allowances)},
 
 		{"GET /accounts", denied, indexed(s.accounts)},
 		{"GET /accounts/{account}", checked, indexed(s.account)},

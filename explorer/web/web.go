@@ -206,7 +206,7 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 		return errorPage(refused.status, "Cannot show this page", refused.reason)
 	case errors.Is(err, query.ErrForbidden):
 		return errorPage(http.StatusForbidden, "Not available with your key", "Your key shows only your own accounts, with their "+
-			"payments, holds and statements. If you need access to another account, ask the provider of your key.")
+			"payments, holds, allowances and statements. If you need access to another account, ask the provider of your key.")
 	case errors.As(err, &invalid):
 		return errorPage(http.StatusBadRequest, "Cannot show this page", invalidParam(invalid.Field, invalid.Reason).Error())
 	case errors.As(err, &behind):

@@ -53,7 +53,7 @@ func paths(k indextest.Known) map[string]string {
 		"home": "/", "blocks": "/blocks", "block": "/blocks/" + k["height"], "genesis": "/blocks/0", "transactions": "/transactions",
 		"transaction": "/transactions/" + k["hash"], "refused": "/transactions?result=refused", "accounts": "/accounts", "account": "/accounts/" + k["account"],
 		"account of an asset": "/accounts/" + k["account"] + "?asset=" + k["asset"], "account then": "/accounts/" + k["account"] + "?at=2100-01-01&asset=" + k["asset"],
-		"assets": "/assets", "asset": "/assets/" + k["asset"], "holds": "/holds", "hold": "/holds/" + k["hold"], "members": "/members", "member": "/members/" + k["member"],
+		"assets": "/assets", "asset": "/assets/" + k["asset"], "allowances": "/allowances", "holds": "/holds", "hold": "/holds/" + k["hold"], "members": "/members", "member": "/members/" + k["member"],
 		"validators": "/validators", "validator": "/validators/" + k["validator"], "proposals": "/proposals", "proposal": "/proposals/" + k["proposal"],
 		"payments": "/payments?account=" + k["account"] + "&about=1,200", "payment": "/payments/" + k["id"],
 		"latest": "/blocks/latest", "no search": "/search", "references": "/transactions?reference=" + url.QueryEscape(explorertest.HostileReference),
@@ -189,7 +189,8 @@ func hostileAddresses(t *testing.T, pages http.Handler, known indextest.Known) {
 	lists := map[string][]string{
 		"/blocks": {"from", "to", "proposer", "nonempty", "cursor"}, "/transactions": {"from", "to", "kind", "result", "account", "reference", "cursor"},
 		"/accounts": {"status", "member", "cursor"}, "/assets": {"status", "issuer", "cursor"}, "/holds": {"status", "account", "cursor"}, "/proposals": {"status", "proposer", "cursor"},
-		"/network": {"period"}, "/accounts/" + known["account"]: {"asset", "from", "to", "at", "cursor"}, "/assets/" + known["asset"]: {"cursor"}, "/blocks/5": {"cursor"},
+		"/allowances": {"owner", "spender", "cursor"},
+		"/network":    {"period"}, "/accounts/" + known["account"]: {"asset", "from", "to", "at", "cursor"}, "/assets/" + known["asset"]: {"cursor"}, "/blocks/5": {"cursor"},
 	}
 	for path, names := range lists {
 		for _, name := range names {

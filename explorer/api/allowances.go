@@ -1,0 +1,36 @@
+package api
+
+import (
+	"context"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/tallystick/tallystick/explorer/query"
+)
+
+const allowancesDoc = "An allowance lets its spender `pay` from the owner's balance, `issue` the owner's asset, or `admit` a number of accounts. " +
+	"`amount` is the limit for each period, or in total if `renews` is null. A period lasts `period` seconds, or a calendar month in UTC " +
+	"if `monthly` is true. `spent`, `remaining` and `renews` are as of the time of the newest indexed block. " +
+	"The list omits ended and expired allowances, and is sorted by owner, spender, asset and purpose."
+
+// server.allowances registers the allowance operations.
+func (s *server) allowances(a huma.API) {
+	read(a, s, huma.Operation{OperationID: "listAllowances", Path: "/allowances", Tags: []string{"Allowances"},
+		Summary: "List allowances by owner or spender", Description: allowancesDoc}, s.listAllowances)
+}
+
+func (s *server) listAllowances(ctx context.Context, in *struct {
+	PageParams
+	Owner   string `query:"owner" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account granted"`
+	Spender string `query:"spender" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account received"`
+}) (*response[query.List[query.Allowance]], error) {
+	var f query.AllowanceFilter
+	var err error
+	if f.Owner, err = optionalAddress("owner", in.Owner); err != nil {
+		return nil, err
+	}
+	if f.Spender, err = optionalAddress("spender", in.Spender); err != nil {
+		return nil, err
+	}
+	return current(s.q.Allowances(ctx, f, in.page()))
+}
