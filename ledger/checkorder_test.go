@@ -48,7 +48,7 @@ func TestFormatsOrderOfChecks(t *testing.T) {
 	for _, k := range ledger.Kinds() {
 		compare(k.String(), ledger.NewOperation(k), "apply")
 	}
-	for _, k := range ledger.ActionKinds() {
+	for _, k := range ledger.AllActionKinds() {
 		compare("action "+k.String(), ledger.NewAction(k), "perform")
 	}
 	if !slices.Equal(documented, wanted) {
@@ -64,6 +64,8 @@ var cannotCome = map[string][]string{
 	"action removeMember":    {"203"},
 	"action setRoles":        {"189"}, // no status changes
 	"action setPower":        {"189"},
+	"approve":                {"101", "121", "122", "165", "225"}, // the purpose and the expiry are fixed
+	"admitFor":               {"128", "223"},                      // it adopts no account, and has no asset
 }
 
 var checkOrRow = regexp.MustCompile(`\*(\w+)\*|\b\d{3}\b`)

@@ -35,7 +35,15 @@ type list = []any
 // under scheme 1, and its network and chain.
 func valid(t testing.TB) (*ledgertest.Chain, list) {
 	t.Helper()
-	c := ledgertest.NewChain(t, ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob"))
+	return validAt(t, ledger.FirstProtocol)
+}
+
+// validAt is like valid, for a chain at the given protocol version.
+func validAt(t testing.TB, protocol uint64) (*ledgertest.Chain, list) {
+	t.Helper()
+	g := ledgertest.Genesis(ledger.PolicyAdmitted, "alice", "bob")
+	g.Protocol = protocol
+	c := ledgertest.NewChain(t, g)
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	leg := list{alice[:], bob[:], addressBytes(c.Asset("GOLD")), uint64(5), []byte("ref")}
 	fields := list{c.Net.ChainID, alice[:], uint64(0), uint64(0), uint64(1), list{leg}, []byte("memo"), list{}}
@@ -421,9 +429,13 @@ func forgeries() []corruption {
 }
 
 func runCorruptions(t *testing.T, cases []corruption) (seen []ledger.Code) {
+	return runCorruptionsAt(t, ledger.FirstProtocol, cases)
+}
+
+func runCorruptionsAt(t *testing.T, protocol uint64, cases []corruption) (seen []ledger.Code) {
 	for _, one := range cases {
 		t.Run(one.name, func(t *testing.T) {
-			c, fields := valid(t)
+			c, fields := validAt(t, protocol)
 			fields = one.do(fields)
 			if one.resign && len(fields) > fSignatures {
 				fields = sign(t, c.Net, fields, "alice")
@@ -454,7 +466,7 @@ func TestCorruptions(t *testing.T) {
 // of ledgertest count, for their outputs are checked there.
 func TestEveryCodeIsProduced(t *testing.T) {
 	produced := map[string]bool{}
-	for _, cases := range [][]corruption{malformations(), invalidities(), forgeries()} {
+	for _, cases := range [][]corruption{malformations(), invalidities(), forgeries(), allowanceCorruptions()} {
 		for _, one := range cases {
 			produced[one.want.String()] = true
 		}
@@ -468,6 +480,11 @@ func TestEveryCodeIsProduced(t *testing.T) {
 	}
 	for _, one := range governRefusals() {
 		produced[one.want.String()] = true
+	}
+	for _, rungs := range protocol3Ladders() {
+		for _, one := range rungs.faults {
+			produced[one.want.String()] = true
+		}
 	}
 	for _, code := range slices.Concat(blockLimitCodes, holdCodes) {
 		produced[code.String()] = true

@@ -47,7 +47,7 @@ func TestFormatsNumbers(t *testing.T) {
 	for _, k := range ledger.Kinds() {
 		kinds = append(kinds, strconv.Itoa(int(k))+" "+k.String())
 	}
-	for _, k := range ledger.ActionKinds() {
+	for _, k := range ledger.AllActionKinds() {
 		actions = append(actions, strconv.Itoa(int(k))+" "+k.String())
 	}
 	for _, e := range ledger.EventTypes() {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
 
@@ -136,6 +137,7 @@ func FuzzGenesis(tf *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(text)
+	f.Add(append([]byte(`{"protocol": 3,`), text[1:]...))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		g, err := ParseGenesis(text)
 		if err != nil {
@@ -163,10 +165,14 @@ func FuzzParseEvent(tf *testing.F) {
 	for i := range eventSpecs {
 		e := Event{Type: eventSpecs[i].kind, Amount: NewAmount(uint64(i)), Reference: "r", Symbol: "S", Name: "N"}
 		switch e.Type {
-		case EventAuthorityChanged:
+		case EventAuthorityChanged, EventRecoveryStarted:
 			e.Keys = keysText([]Key{{bankAddress, 1}, {deskAddress, 2}})
 		case EventMemberAdmitted:
 			e.Keys, e.Nodes = ConsensusKey{1}.String(), nodesText([]NodeID{{1}, {2}})
+		case EventAllowanceGranted, EventAllowanceUsed, EventAllowanceEnded:
+			e.Name, e.Symbol, e.Keys = string(PurposePay), string(AllowanceExpired), payeesText([]crypto.Address{{1}, {2}})
+		case EventRecoveryEnded:
+			e.Symbol = string(RecoveryCompleted)
 		}
 		var parts []string
 		for _, a := range e.Attributes() {
@@ -241,3 +247,19 @@ func FuzzDecodeUpgrade(f *testing.F) {
 }
 
 func FuzzDecodeProtocol(f *testing.F) { fuzzRecord(f, "governance", decodeProtocol, writeProtocol) }
+
+func FuzzDecodeAllowance(f *testing.F) {
+	fuzzRecord(f, "protocol3", DecodeAllowance, writeRecord[Allowance])
+}
+
+func FuzzDecodeAllowanceList(f *testing.F) {
+	fuzzRecord(f, "protocol3", decodeAllowanceList, writeRecord[allowanceList])
+}
+
+func FuzzDecodeRecovery(f *testing.F) {
+	fuzzRecord(f, "protocol3", DecodeRecovery, writeRecord[Recovery])
+}
+
+func FuzzDecodeRecoveryProposal(f *testing.F) {
+	fuzzRecord(f, "protocol3", DecodeProposal, writeRecord[Proposal])
+}

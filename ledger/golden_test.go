@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -141,7 +144,7 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 		{"clawback", plain(20, &ledger.Clawback{Asset: gold, From: bob, To: alice, Amount: ledger.NewAmount(300), Reason: 3, Reference: "order 17"}), []string{"alice"}},
 		{"clawback at the limits", plain(20, &ledger.Clawback{Asset: gold, From: bob, To: alice, Amount: ledger.MaxAmount, Reason: 1<<16 - 1, Reference: strings.Repeat("r", 35)}), []string{"alice"}},
 	}
-	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net))
+	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net), goldenProtocol3Bodies())
 }
 
 // goldenKeys are those of an authority in which bob counts twice.
@@ -215,21 +218,30 @@ func TestGoldenEthereum(t *testing.T) {
 		{"dynamicFee call", ledger.EnvelopeDynamicFee, gold, bob, "340282366920938463463374607431768211455"},
 	} {
 		inner := ledgertest.EthereumInner(net, one.envelope, 9, one.to, one.asset, ledgertest.Amount(one.amount))
-		raw := ledgertest.EthereumRaw(net, ledgertest.Key("alice"), inner)
-		tx, _ := ledger.Decode(net, raw)
-		if code := tx.RecoverSigners(); code != ledger.Applied {
-			t.Fatalf("%s: %s", one.name, code)
+		g.addEthereum(t, net, one.name, inner)
+	}
+	for _, envelope := range []ledger.Envelope{ledger.EnvelopeLegacy, ledger.EnvelopeDynamicFee} {
+		add := func(name string, data []byte) {
+			g.addEthereum(t, net, envelope.String()+" "+name, ledgertest.EthereumCall(net, envelope, 9, gold, data))
 		}
-		body, err := json.Marshal(tx.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		g.hex(one.name+": raw", raw)
-		g.add(one.name+": hash", "%s", tx.Hash)
-		g.add(one.name+": body", "%s", body)
-		g.add(one.name+": bodyHash", "%s", tx.BodyHash)
+		add("approve", ledgertest.ApproveCall(bob, big.NewInt(1250)))
+		add("approve of zero", ledgertest.ApproveCall(bob, new(big.Int)))
+		add("transferFrom", ledgertest.TransferFromCall(bob, ledgertest.Address("carol"), big.NewInt(1250)))
 	}
 	g.check(t)
+}
+
+func (g *golden) addEthereum(t *testing.T, net *ledger.Network, name string, inner types.TxData) {
+	t.Helper()
+	raw := ledgertest.EthereumRaw(net, ledgertest.Key("alice"), inner)
+	tx, _ := ledger.Decode(net, raw)
+	if code := tx.RecoverSigners(); code != ledger.Applied {
+		t.Fatalf("%s: %s", name, code)
+	}
+	g.hex(name+": raw", raw)
+	g.add(name+": hash", "%s", tx.Hash)
+	g.add(name+": body", "%s", mustJSON(t, tx.Body))
+	g.add(name+": bodyHash", "%s", tx.BodyHash)
 }
 
 func TestGoldenOutcomes(t *testing.T) {
@@ -266,25 +278,31 @@ func TestGoldenOutcomes(t *testing.T) {
 	events = append(events, goldenGovernanceEvents(t)...)
 	events = append(events, goldenHoldEvents(net)...)
 	g := golden{name: "outcomes"}
-	add := func(name string, r ledger.TxResult) {
-		g.hex(name+": outcome", r.Outcome())
-		digest := r.Digest()
-		g.hex(name+": digest", digest[:])
-	}
 	hash := net.BodyHash(&bodies[0].body)
-	add("malformed", ledger.TxResult{Code: ledger.CodeMalformed})
-	add("refused", ledger.TxResult{Code: ledger.CodeInsufficientBalance, BodyHash: hash})
-	add("cancel", ledger.TxResult{BodyHash: net.BodyHash(&bodies[3].body)})
-	for i := range events {
-		var attributes []string
-		for _, a := range events[i].Attributes() {
-			attributes = append(attributes, fmt.Sprintf("%s=%q", a.Key, a.Value))
-		}
-		g.add(events[i].Type.Name()+": attributes", "%s", strings.Join(attributes, " "))
-		add(events[i].Type.Name(), ledger.TxResult{BodyHash: hash, Events: events[i : i+1]})
+	g.addOutcome("malformed", ledger.TxResult{Code: ledger.CodeMalformed})
+	g.addOutcome("refused", ledger.TxResult{Code: ledger.CodeInsufficientBalance, BodyHash: hash})
+	g.addOutcome("cancel", ledger.TxResult{BodyHash: net.BodyHash(&bodies[3].body)})
+	for _, e := range events {
+		g.addEvent(e.Type.Name(), hash, e)
 	}
-	add("all events", ledger.TxResult{BodyHash: hash, Events: events})
+	g.addOutcome("all events", ledger.TxResult{BodyHash: hash, Events: events})
 	g.check(t)
+}
+
+func (g *golden) addOutcome(name string, r ledger.TxResult) {
+	g.hex(name+": outcome", r.Outcome())
+	digest := r.Digest()
+	g.hex(name+": digest", digest[:])
+}
+
+// addEvent adds an event's attributes, and the outcome of a transaction that emits only that event.
+func (g *golden) addEvent(name string, bodyHash crypto.Hash, e ledger.Event) {
+	var attributes []string
+	for _, a := range e.Attributes() {
+		attributes = append(attributes, fmt.Sprintf("%s=%q", a.Key, a.Value))
+	}
+	g.add(name+": attributes", "%s", strings.Join(attributes, " "))
+	g.addOutcome(name, ledger.TxResult{BodyHash: bodyHash, Events: []ledger.Event{e}})
 }
 
 func TestGoldenCodes(t *testing.T) {

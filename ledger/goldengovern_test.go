@@ -137,7 +137,7 @@ func TestGoldenGovernance(t *testing.T) {
 // TestGoldenActions: the actions' numbers and types.
 func TestGoldenActions(t *testing.T) {
 	g := golden{name: "actions"}
-	for _, kind := range ledger.ActionKinds() {
+	for _, kind := range ledger.AllActionKinds() {
 		g.add(fmt.Sprint(uint8(kind)), "%s", kind)
 	}
 	g.check(t)
@@ -151,7 +151,7 @@ func TestGovernanceEventsAreAll(t *testing.T) {
 		seen[e.Type] = true
 	}
 	for _, kind := range ledger.EventTypes() {
-		if kind >= ledger.EventMemberSuspended && kind != 38 && kind != 39 && !seen[kind] {
+		if kind >= ledger.EventMemberSuspended && kind <= ledger.EventPowerMoved && kind != 38 && kind != 39 && !seen[kind] {
 			t.Errorf("no %s", kind.Name())
 		}
 	}

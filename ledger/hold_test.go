@@ -269,7 +269,7 @@ func TestHoldsThatDoNotAddUp(t *testing.T) {
 		state := before.Clone()
 		state.Write([]ledger.Change{damage})
 		_, err := ledger.Apply(c.Net, ledger.Block{Height: 9, Time: h.Expiry}, state)
-		if err == nil || !strings.Contains(err.Error(), "corrupt") && !strings.Contains(err.Error(), "not well formed") && !strings.Contains(err.Error(), "due record") {
+		if err == nil || !strings.Contains(err.Error(), "corrupt") && !strings.Contains(err.Error(), "not well formed") && !strings.Contains(err.Error(), "is not 1") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -67,7 +67,8 @@ func TestBalanceAfterRejectsImpossibleChanges(t *testing.T) {
 func TestOperationsThatMoveFundsHaveSteps(t *testing.T) {
 	for _, spec := range kindSpecs {
 		_, has := spec.empty().(interface{ steps(crypto.Address) []step })
-		moves := strings.Contains(spec.typ.encoded(), " amount") && spec.kind != KindFreezeBalance
+		setsLimit := spec.kind == KindFreezeBalance || spec.kind == KindGrantAllowance || spec.kind == KindApprove
+		moves := strings.Contains(spec.typ.encoded(), " amount") && !setsLimit
 		if has != moves {
 			t.Errorf("%s: has an amount to move: %v; has a steps method: %v", spec.name, moves, has)
 		}

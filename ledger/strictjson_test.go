@@ -27,6 +27,13 @@ var wholeBodies = []string{
 	bodyHead + `"freezeAccount":{"account":` + oneAddress + `}}`,
 	bodyHead + `"unfreezeAccount":{"account":` + oneAddress + `}}`,
 	bodyHead + `"closeAccount":{"account":` + oneAddress + `}}`,
+	bodyHead + `"grantAllowance":{"spender":` + oneAddress + `,"purpose":"admit","amount":"7","expiry":9}}`,
+	bodyHead + `"revokeAllowance":{"spender":` + oneAddress + `,"purpose":"admit"}}`,
+	bodyHead + `"approve":{"asset":` + oneAddress + `,"spender":` + oneAddress + `,"amount":"0"}}`,
+	bodyHead + `"transferFrom":{"legs":[{"from":` + oneAddress + `,"to":` + oneAddress + `,"asset":` + oneAddress + `,"amount":"7"}]}}`,
+	bodyHead + `"issueFor":{"owner":` + oneAddress + `,"asset":` + oneAddress + `,"to":` + oneAddress + `,"amount":"7"}}`,
+	bodyHead + `"admitFor":{"owner":` + oneAddress + `,"account":` + oneAddress + `}}`,
+	bodyHead + `"proposeRecovery":{"member":` + oneAddress + `,"threshold":2,"keys":[{"address":` + oneAddress + `,"weight":2}],"votingPeriod":60,"delay":0}}`,
 }
 
 const wholeGenesis = `{"networkId":"a","chainId":1337,"settlement":"A",
@@ -196,5 +203,24 @@ func TestGoldenGenesisIsStrict(t *testing.T) {
 	}
 	if _, err := ParseGenesis(text); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestOperationsWithoutFieldsNeedAnEmptyObject(t *testing.T) {
+	for _, kind := range []Kind{KindRevokeAllAllowances, KindCancelRecovery} {
+		head := bodyHead + `"` + kind.String() + `":`
+		var b Body
+		if err := b.UnmarshalJSON([]byte(head + `{}}`)); err != nil || b.Op.Kind() != kind {
+			t.Fatalf("%s: %+v, %v", kind, b, err)
+		}
+		if text, err := json.Marshal(b); err != nil || string(text) != head+`{}}` {
+			t.Errorf("%s is written as %s, %v", kind, text, err)
+		}
+		// A field that was ignored would make a revocation of one spender look like it revoked nothing else.
+		for _, payload := range []string{`null`, `[]`, `[{}]`, `true`, `0`, `""`, `{"spender":` + oneAddress + `}`, `{},"` + kind.String() + `":{}`} {
+			if err := new(Body).UnmarshalJSON([]byte(head + payload + `}`)); err == nil {
+				t.Errorf("%s accepts the payload %s", kind, payload)
+			}
+		}
 	}
 }
