@@ -64,6 +64,12 @@ func TestSentences(t *testing.T) {
 			Type: ledger.EventTransfer, From: bank, To: other, Asset: usd, Amount: ledger.NewAmount(123450), Reference: "<b>7</b>"},
 		"7 smallest units of " + other.String() + " was issued to First Bank": {
 			Type: ledger.EventIssue, To: bank, Asset: other, Amount: ledger.NewAmount(7)},
+		other.String() + " used 1 account of its allowance from First Bank to admit accounts, leaving 1,000 accounts": {
+			Type: ledger.EventAllowanceUsed, From: bank, To: other, Name: "admit", Amount: ledger.NewAmount(1), Remaining: ledger.NewAmount(1000)},
+		"The allowance from First Bank for " + other.String() + " to pay USD expired": {
+			Type: ledger.EventAllowanceEnded, From: bank, To: other, Name: "pay", Asset: usd, Symbol: "expired"},
+		"The recovery of the admin account of First Bank was cancelled, because the member changed its keys": {
+			Type: ledger.EventRecoveryEnded, Other: bank, Symbol: "keysChanged"},
 		"First Bank voted veto on proposal 4":              {Type: ledger.EventVoteCast, Other: bank, Number: 4, Decimals: 3},
 		"The proposal 4 ended: executed":                   {Type: ledger.EventProposalEnded, Number: 4, Name: "executed"},
 		"The account First Bank was frozen by the network": {Type: ledger.EventAccountFrozen, Account: bank},

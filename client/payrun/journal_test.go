@@ -6,6 +6,10 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/tallystick/tallystick/client/payfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 func TestOneRunOfAPayerAtATime(t *testing.T) {
@@ -69,5 +73,16 @@ func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
 			t.Fatalf("byte %d: %v, %v", at, err, r.Results)
 		}
 		must(file.WriteAt(data[at:at+1], int64(at)))
+	}
+}
+
+// The ID names the journal, so a change would hide the unfinished runs of an earlier release.
+func TestOnlyARunUnderAnAllowanceHasItsPayerInItsID(t *testing.T) {
+	row := payfile.Row{To: supplier, Asset: payfile.Asset{Address: crypto.Address{19: 2}}, Amount: ledger.NewAmount(1), Reference: "A"}
+	id := func(payer, spender byte) string {
+		return Plan{Payer: crypto.Address{payer}, Spender: crypto.Address{spender}, Rows: []payfile.Row{row}}.id()
+	}
+	if own := id(1, 0); own != "2c6dbd303913d5d1c35fe709074cc492" || own == id(2, 1) || id(2, 1) == id(3, 1) {
+		t.Errorf("own funds: %s; two owners: %s and %s", own, id(2, 1), id(3, 1))
 	}
 }

@@ -20,11 +20,16 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// TestBoundKeys runs the scripts against a devnet that requires API keys. $A to $J are the devnet's accounts, and
-// $AS_A to $AS_J are URLs with a key that is bound to one of them. Each script uses separate accounts.
-func TestBoundKeys(t *testing.T) {
+func TestBoundKeys(t *testing.T) { runBoundScripts(t, "testdata/bound") }
+
+// runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts, $AS_A
+// to $AS_J are URLs with a key that is bound to one of them, and $AS_STAFF has an unbound key. Each script uses
+// separate accounts.
+func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
 	dir, keysFile := filepath.Join(t.TempDir(), "devnet"), filepath.Join(t.TempDir(), "apikeys.toml")
-	variables, secrets, entries := map[string]string{}, map[string]string{}, ""
+	variables, secrets := map[string]string{}, map[string]string{"STAFF": apikey.NewSecret()}
+	staff := apikey.Key{Name: "staff", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(secrets["STAFF"])}
+	entries := staff.Entry()
 	for i, name := range strings.Split("ABCDEFGHIJ", "") {
 		key, err := mnemonic.Derive(layout.Mnemonic, "", uint32(i))
 		if err != nil {
@@ -37,7 +42,7 @@ func TestBoundKeys(t *testing.T) {
 	if err := os.WriteFile(keysFile, []byte(entries), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	url := startDevnet(t, dir, "--api-keys", keysFile)
+	url := startDevnet(t, dir, append(devnetFlags, "--api-keys", keysFile)...)
 	for name, secret := range secrets {
 		variables["AS_"+name] = url + "/key/" + secret
 	}
@@ -46,7 +51,7 @@ func TestBoundKeys(t *testing.T) {
 	variables["NODE"], variables["TALLY_PASSPHRASE"] = filepath.Join(dir, "node0"), "x"
 	t.Run("scripts", func(t *testing.T) {
 		testscript.Run(t, testscript.Params{
-			Dir:                 "testdata/bound",
+			Dir:                 scripts,
 			RequireExplicitExec: true,
 			RequireUniqueNames:  true,
 			Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "capture": capture},

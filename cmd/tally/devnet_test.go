@@ -127,7 +127,7 @@ func TestAgainstANode(t *testing.T) {
 			Dir:                 "testdata/node",
 			RequireExplicitExec: true,
 			RequireUniqueNames:  true,
-			Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+			Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "capture": capture},
 			Setup: func(e *testscript.Env) error {
 				e.Setenv("HOME", e.WorkDir)
 				e.Setenv("RPC", url)

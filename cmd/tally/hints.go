@@ -151,8 +151,11 @@ var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
 	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
 	ledger.KindChangeIssuer: {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
-	ledger.KindTransferFrom: {ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount"},
-	ledger.KindIssueFor:     {ledger.CodeNotIssuer.String(): "the allowance's owner is no longer the issuer; `tally asset show` shows who can grant a new allowance"},
+	ledger.KindTransferFrom: {
+		ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount",
+		"reasonWithheld":                        "ask the allowance's owner to check that its balance covers the amount, and is not frozen",
+	},
+	ledger.KindIssueFor: {ledger.CodeNotIssuer.String(): "the allowance's owner is no longer the issuer; `tally asset show` shows who can grant a new allowance"},
 	ledger.KindProposeRecovery: {
 		ledger.CodeInvalidField.String():       "the voting period must be 60s to 90d, the delay must be at most 90d, and the member must not be the zero address",
 		ledger.CodeAuthorityUnchanged.String(): "a recovery needs new keys; `tally account keys show` lists the current ones",
