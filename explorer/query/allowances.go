@@ -25,6 +25,9 @@ type Allowance struct {
 	Granted  Place  `json:"granted"` // the last grant or change of terms
 }
 
+// WillRenew reports whether another period starts before the allowance expires.
+func (a Allowance) WillRenew() bool { return a.Renews != nil && *a.Renews < a.Expiry }
+
 // Allowances lists the allowances that have neither ended nor expired, sorted by owner, spender, asset and purpose.
 func (r *Reader) Allowances(ctx context.Context, f AllowanceFilter, p Page) (*List[Allowance], error) {
 	p.Ascending = true

@@ -29,7 +29,8 @@ func TestMandatePages(t *testing.T) {
 
 func testAllowancePages(t *testing.T, pages http.Handler, m *explorertest.Mandates) {
 	for path, texts := range map[string][]string{
-		"/accounts/" + addressOf("alice"): {"Allowances granted", "!Allowances received", "70.00 EUR", "per calendar month", "every 7 days",
+		"/accounts/" + addressOf("alice"): {"Allowances granted", "!Allowances received", "70.00 EUR", "per calendar month", "2027-02-01",
+			"every 7 days",
 			"(direct debit)", "under an allowance)"},
 		"/accounts/" + addressOf("dave"):           {"Allowances received", "!Allowances granted", "19 accounts", "991.00 EUR", "in total"},
 		"/accounts/" + addressOf("carol"):          {"!Allowances granted"},
