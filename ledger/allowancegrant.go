@@ -96,7 +96,7 @@ func (o *Approve) apply(s *state, b *Body) Code {
 	id := AllowanceID{b.Sender, o.Spender, PurposePay, o.Asset}
 	old, exists := s.allowance(id)
 	switch {
-	case o.Amount.IsZero() && exists:
+	case o.Amount.IsZero() && s.allowanceTable.get(s, id).present: // even if it has expired, so that it ends only once
 		s.endAllowance(id, AllowanceRevoked)
 		return Applied
 	case o.Amount.IsZero(): // ERC-20 requires success and a log

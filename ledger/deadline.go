@@ -2,7 +2,7 @@ package ledger
 
 // DeadlineBetween reports whether body acts on a hold, proposal or allowance whose deadline lies after `from` and
 // no later than `to`. Such a transaction is on time at the start of the interval, but late at its end. This check
-// is proposer policy; block validity does not depend on it.
+// is proposer policy; block validity does not depend on it. The end of an allowance's period is a deadline too.
 func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 	hold := func(h Hold, _ bool, err error) (bool, error) { return from < h.Expiry && h.Expiry <= to, err }
 	proposal := func(p Proposal, _ bool, err error) (bool, error) { return from < p.Due && p.Due <= to, err }
@@ -21,7 +21,7 @@ func DeadlineBetween(r Reader, body *Body, from, to UnixTime) (bool, error) {
 		return proposal(ReadProposal(r, ProposalID(o.Proposal)))
 	}
 	for _, use := range body.AllowanceUses() {
-		if a, ok, err := ReadAllowance(r, use.AllowanceID, from); ok && a.Expiry <= to || err != nil {
+		if a, ok, err := ReadAllowance(r, use.AllowanceID, from); ok && (a.Expiry <= to || a.Periodic() && a.Renews <= to) || err != nil {
 			return ok, err
 		}
 	}

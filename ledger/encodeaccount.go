@@ -11,3 +11,11 @@ func EncodeAccount(a *Account) []byte {
 func EncodeHolder(h *Holder) []byte {
 	return encode(0, nil, func(w *encoder) { writeRecord(w, h) })
 }
+
+// EncodeBalance is the inverse of DecodeBalance. A zero balance has no record, so its result is nil.
+func EncodeBalance(b *Balance) []byte {
+	if b.IsZero() {
+		return nil
+	}
+	return encode(0, nil, func(w *encoder) { writeBalance(w, b) })
+}

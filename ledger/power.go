@@ -71,6 +71,7 @@ func (s *state) movePower() {
 	members := s.allMembers()
 	even := s.protocol() >= ProtocolAllowances
 	if even && s.roundPowers(members) {
+		s.setMoving(unsettled(members))
 		return
 	}
 	var total uint64
@@ -88,16 +89,19 @@ func (s *state) movePower() {
 			s.givePower(c, m.Power+step)
 		}
 	}
-	settled := true
 	for _, c := range members {
 		if m := &c.value; m.Power > m.targetPower() {
 			step := min(left, m.Power-m.targetPower())
 			left -= step
 			s.givePower(c, m.Power-step)
 		}
-		settled = settled && c.value.Power == c.value.targetPower()
 	}
-	s.setMoving(!settled)
+	s.setMoving(unsettled(members))
+}
+
+// unsettled reports whether any member's power differs from its target.
+func unsettled(members []*cell[crypto.Address, Member]) bool {
+	return slices.ContainsFunc(members, func(c *cell[crypto.Address, Member]) bool { return c.value.Power != c.value.targetPower() })
 }
 
 // givePower sets a member's current voting power.

@@ -14,8 +14,8 @@ import (
 // be more precise, but would change the state root in empty blocks, so that an idle chain would never idle.
 const (
 	RecoveryDelay         = 7 * 24 * 3600
-	RecoveryCheckInterval = 600
-	RecoveryHaltTime      = 3600
+	RecoveryCheckInterval = 10 * 60
+	RecoveryHaltTime      = 75 * 60 // exceeds the check interval plus the longest heartbeat interval, one hour
 )
 
 // RecoverAdminAction starts a recovery, which replaces the keys of a member's admin account after RecoveryDelay
