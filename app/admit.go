@@ -58,6 +58,8 @@ type Admission struct {
 	// Holder is the pending transaction with the same nonce, if Code is
 	// CodeDuplicateNonce.
 	Holder *ledger.Tx
+	// NeedsUpgrade is true if the active protocol version does not have the transaction's operation.
+	NeedsUpgrade bool
 }
 
 // Admit validates a transaction from a client of this node and adds it to the mempool. The transaction
@@ -104,13 +106,18 @@ func (a *Application) admit(raw []byte, from string, check checkFunc) (Admission
 		return v, nil
 	}
 	if v.Tx = a.cache.get(v.Hash); v.Tx == nil {
-		if v.Tx, v.Code = ledger.DecodeHashed(net, raw, v.Hash); v.Code != ledger.Applied {
-			return v, a.countAdmission(v.Code)
-		}
+		v.Tx, v.Code = ledger.DecodeHashed(net, raw, v.Hash)
+	}
+	c := a.latest.Load()
+	if code := v.Tx.CheckProtocol(c.protocol); code != ledger.Applied {
+		v.Code, v.NeedsUpgrade = code, true
+	}
+	if v.Code != ledger.Applied {
+		return v, a.countAdmission(v.Code)
 	}
 	// Ignore an error in looking up the sender's sponsor, because a wrong sponsor affects only this early
 	// quota check. The quotas are checked again when the transaction is added.
-	member, _ := a.latest.Load().memberOf(v.Tx.Sender)
+	member, _ := c.memberOf(v.Tx.Sender)
 	if err := a.quotaError(a.pending.precheck(v.Tx, member)); err != nil {
 		return v, err
 	}

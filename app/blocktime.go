@@ -61,9 +61,9 @@ func (g *timeGuard) decided(now time.Time, proposer []byte) {
 	g.decidedAt, g.proposer = now, nil
 }
 
-// withoutMissedDeadlines removes the candidates that depend on a hold or proposal whose deadline has passed
-// in real time (`now`), but not yet in block time (`at`). The removed transactions stay pending, and a later
-// block refuses them with a receipt.
+// withoutMissedDeadlines removes the candidates that depend on a hold, proposal or allowance whose deadline has
+// passed in real time (`now`), but not yet in block time (`at`). The removed transactions stay pending, and a
+// later block refuses them with a receipt.
 func withoutMissedDeadlines(r ledger.Reader, candidates []*pendingTx, at, now ledger.UnixTime) ([]*pendingTx, error) {
 	if now <= at {
 		return candidates, nil

@@ -112,7 +112,8 @@ func (a *Application) run(e *execution, c *committed) {
 	e.response.AppHash = root[:]
 	e.response.ValidatorUpdates = validatorUpdates(result.Validators)
 	if announce(e.response, result.Upgrade, e.block.Height); e.block.WithoutUpgrade {
-		e.err = announceSkip(e.response, c)
+		// Revert the version that was announced one block earlier, so that headers keep the active version.
+		e.response.ConsensusParamUpdates = versionUpdate(c.protocol)
 	}
 	e.events, e.results, e.changes = result.Events, result.Results, result.Changes
 	e.codes = make([]ledger.Code, len(result.Results))

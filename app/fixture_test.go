@@ -158,7 +158,9 @@ func newChain(t testing.TB, o Options, change func(*ledger.Genesis)) *chain {
 
 func (c *chain) initChain(doc []byte) *abci.ResponseInitChain {
 	c.t.Helper()
-	res, err := c.InitChain(ctx, initRequest(doc))
+	req := initRequest(doc)
+	req.ConsensusParams.Version = nil // the application takes it from doc
+	res, err := c.InitChain(ctx, req)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -95,6 +95,11 @@ func TestInitChainRefuses(t *testing.T) {
 		{"gas limited", "max_gas", func(r *abci.RequestInitChain) { r.ConsensusParams.Block.MaxGas = 1 }},
 		{"vote extensions", "vote_extensions", func(r *abci.RequestInitChain) { r.ConsensusParams.Abci.VoteExtensionsEnableHeight = 5 }},
 		{"version of the future", "version.app", func(r *abci.RequestInitChain) { r.ConsensusParams.Version.App = ledger.Protocol + 1 }},
+		{"version differs from app state", "version.app is 1, but", func(r *abci.RequestInitChain) { r.AppStateBytes = genesisDoc(everybody, atLatest) }},
+		{"odd power", "validators[0].power: 5 is odd", func(r *abci.RequestInitChain) {
+			r.AppStateBytes, r.ConsensusParams.Version.App = genesisDoc(everybody, atLatest), ledger.Protocol
+			r.Validators = []abci.ValidatorUpdate{validator(9, 5)}
+		}},
 		{"first height", "initial_height", func(r *abci.RequestInitChain) { r.InitialHeight = 10 }},
 		{"no time", "genesis_time", func(r *abci.RequestInitChain) { r.Time = time.Time{} }},
 		{"no parameters", "consensus_params", func(r *abci.RequestInitChain) { r.ConsensusParams = nil }},
@@ -135,6 +140,34 @@ func TestInitChainSetsTheVersion(t *testing.T) {
 		if p := res.ConsensusParams; p == nil || p.Version == nil || p.Version.App != ledger.FirstProtocol || p.Block != nil {
 			t.Errorf("version %v: answered with %v", version, p)
 		}
+	}
+}
+
+// atLatest starts a network with the latest protocol version.
+func atLatest(g *ledger.Genesis) { g.Protocol = ledger.Protocol }
+
+// CometBFT takes the version of block 1 from InitChain, or from Info if it crashed after the ledger committed that
+// block.
+func TestGenesisVersionIsReportedAfterEveryCrash(t *testing.T) {
+	c := openChain(t, t.TempDir(), Options{})
+	for range 2 {
+		c = c.reopen()
+		if p := c.initChain(genesisDoc(everybody, atLatest)).ConsensusParams; p.GetVersion().GetApp() != ledger.Protocol {
+			t.Errorf("InitChain sets the parameters %v", p)
+		}
+	}
+	c.block()
+	if info, err := c.reopen().Info(ctx, &abci.RequestInfo{}); err != nil || info.AppVersion != ledger.Protocol {
+		t.Errorf("after block 1: %+v, %v", info, err)
+	}
+}
+
+func TestInitChainRejectsAnUnsupportedVersion(t *testing.T) {
+	c := openChain(t, t.TempDir(), Options{Protocols: []uint64{ledger.FirstProtocol}})
+	req := initRequest(genesisDoc(everybody, atLatest))
+	req.ConsensusParams.Version.App = ledger.Protocol
+	if _, err := c.InitChain(ctx, req); err == nil || !strings.Contains(err.Error(), "supports only version 1: install") || c.Network() != nil {
+		t.Errorf("error %v, network %v", err, c.Network())
 	}
 }
 

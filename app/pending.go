@@ -160,12 +160,12 @@ func (p *pendingTable) insert(tx *ledger.Tx, member crypto.Address, from string)
 	p.arrived = append(p.arrived, e)
 }
 
-// needsOnlySender reports whether tx is known to need only its sender's authorisation.
-// It conservatively returns false for every operation other than a transfer.
+// needsOnlySender reports whether tx needs only its sender's authorisation. This is true of a payment under an
+// allowance, whose payer does not sign. For a transfer, the function does not allocate.
 func needsOnlySender(tx *ledger.Tx) bool {
 	t, ok := tx.Op.(*ledger.Transfer)
 	if !ok {
-		return false
+		return len(tx.Authorisers()) == 1
 	}
 	for i := range t.Legs {
 		if t.Legs[i].From != tx.Sender {

@@ -213,7 +213,9 @@ func TestPendingTableIsAList(t *testing.T) {
 			list = kept
 		}
 		draw := func(r *rapid.T) *ledger.Tx {
-			return numberedTx(byte(rapid.IntRange(1, 3).Draw(r, "sender")), rapid.Uint64Range(0, 5).Draw(r, "nonce"), rapid.Uint64Range(0, 4).Draw(r, "until"))
+			tx := numberedTx(byte(rapid.IntRange(1, 3).Draw(r, "sender")), rapid.Uint64Range(0, 5).Draw(r, "nonce"), rapid.Uint64Range(0, 4).Draw(r, "until"))
+			tx.Op = &ledger.ChangeIssuer{To: crypto.Address{9}} // needs a second signer, so it is in p.shared
+			return tx
 		}
 		r.Repeat(map[string]func(*rapid.T){
 			"add": func(r *rapid.T) {

@@ -162,11 +162,7 @@ type networkJSON struct {
 
 func queryNetwork(c *committed) (*abci.ResponseQuery, error) {
 	n := c.net
-	protocol, err := ledger.ReadProtocol(c.reader)
-	if err != nil {
-		return nil, err
-	}
-	value, err := json.Marshal(networkJSON{n.ID, n.Hash, n.ChainID, n.Settlement, n.SettlementDecimals, protocol})
+	value, err := json.Marshal(networkJSON{n.ID, n.Hash, n.ChainID, n.Settlement, n.SettlementDecimals, c.protocol})
 	if err != nil {
 		return nil, fmt.Errorf("encode network: %w", err)
 	}

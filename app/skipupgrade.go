@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	abci "github.com/cometbft/cometbft/abci/types"
-
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -68,12 +66,4 @@ func (a *Application) logPendingSkip(c *committed) {
 		a.log.Warn("waiting to skip the upgrade: validators with more than two thirds of the voting power must set consensus.skip_upgrades",
 			"height", c.upgrade.Height, "protocol", c.upgrade.Version, "release", c.upgrade.Name)
 	}
-}
-
-// announceSkip reverts the application version that was announced to CometBFT one block earlier. After an
-// upgrade is skipped, block headers therefore continue to carry the active version.
-func announceSkip(response *abci.ResponseFinalizeBlock, c *committed) error {
-	version, err := ledger.ReadProtocol(c.reader)
-	response.ConsensusParamUpdates = versionUpdate(version)
-	return err
 }

@@ -2,6 +2,7 @@ package app
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -48,11 +49,11 @@ func TestVersionIsAnnounced(t *testing.T) {
 		}
 		c = c.reopen()
 		res, err := c.Query(ctx, &abci.RequestQuery{Path: "/network"})
-		if err != nil || !strings.Contains(string(res.Value), `"protocol":3`) {
+		if err != nil || !strings.Contains(string(res.Value), fmt.Sprintf(`"protocol":%d`, ledger.Protocol+1)) {
 			t.Errorf("the network says %s, %v", res.Value, err)
 		}
-		if info, err := c.Info(ctx, &abci.RequestInfo{}); err != nil || info.AppVersion != ledger.FirstProtocol {
-			t.Errorf("a block store without blocks would begin with version %d, %v", info.AppVersion, err)
+		if info, err := c.Info(ctx, &abci.RequestInfo{}); err != nil || info.AppVersion != ledger.Protocol+1 {
+			t.Errorf("Info reports version %d, %v", info.AppVersion, err)
 		}
 	}
 	c := upgrading(t, both)
@@ -142,7 +143,7 @@ func TestUpgradeIsForeseen(t *testing.T) {
 			if knows {
 				n = 0
 			}
-			if got := strings.Count(out.String(), `height=9 protocol=3 release=v2 known="[1 2]"`); got != n {
+			if got := strings.Count(out.String(), fmt.Sprintf(`height=9 protocol=%d release=v2 known="%v"`, ledger.Protocol+1, ledger.Protocols())); got != n {
 				t.Errorf("%s, knows %v: %d warnings, want %d:\n%s", when, knows, got, n, &out)
 			}
 		}

@@ -211,7 +211,7 @@ func (r *Reactor) do(j job) {
 		releases := r.pool.QuotaReleases() // read before Offer, so that a concurrent release is not missed
 		v, err := r.pool.Offer(raw, string(j.from.id))
 		switch {
-		case errors.Is(err, app.ErrPoolFull), retryable(v.Code):
+		case errors.Is(err, app.ErrPoolFull), retryable(v):
 			j.from.missed.Store(true)
 		case errors.Is(err, app.ErrAccountQuota), errors.Is(err, app.ErrMemberQuota):
 			j.from.await(releases)
@@ -222,15 +222,15 @@ func (r *Reactor) do(j job) {
 	}
 }
 
-// retryable reports whether a transaction with this code could be valid on a peer that is a few blocks
-// ahead, where accounts, keys, permissions and the time may differ.
-func retryable(code ledger.Code) bool {
-	switch code {
+// retryable reports whether a rejected transaction could be valid on a peer that is a few blocks ahead,
+// where accounts, keys, permissions, the time and the protocol version may differ.
+func retryable(v app.Admission) bool {
+	switch v.Code {
 	case ledger.CodeUnknownSender, ledger.CodeSenderInactive, ledger.CodeNonceTooHigh, ledger.CodeTooManySignatures,
 		ledger.CodeUnauthorized, ledger.CodeSuperfluous, ledger.CodeLifetimeTooLong:
 		return true
 	}
-	return false
+	return v.NeedsUpgrade
 }
 
 // ask requests the announced transactions that are not in the pool.

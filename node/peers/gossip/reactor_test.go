@@ -77,7 +77,7 @@ func (p *listPool) Offer(raw []byte, peer string) (app.Admission, error) {
 	p.judging.RLock()
 	defer p.judging.RUnlock()
 	if code := ledger.Code(p.behind.Load()); code != ledger.Applied {
-		return app.Admission{Code: code}, nil
+		return app.Admission{Code: code, NeedsUpgrade: code == ledger.CodeMalformed}, nil
 	}
 	return app.Admission{}, p.add(raw, peer)
 }
@@ -446,7 +446,7 @@ func TestFullPool(t *testing.T) {
 // be lost where only two are connected.
 func TestOldState(t *testing.T) {
 	network(t, func(t *testing.T) {
-		for _, code := range []ledger.Code{ledger.CodeUnknownSender, ledger.CodeSenderInactive, ledger.CodeUnauthorized} {
+		for _, code := range []ledger.Code{ledger.CodeUnknownSender, ledger.CodeSenderInactive, ledger.CodeUnauthorized, ledger.CodeMalformed} {
 			a, b := newMember(t), newMember(t)
 			connect(t, a, b)
 			a.established(t, 1)
