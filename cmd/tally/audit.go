@@ -153,14 +153,47 @@ func reportText(r *audit.Report) string {
 		fmt.Fprintf(&t, "  %-10s %s of %s\n", a.Symbol, describe.Decimal(a.Balances, a.Decimals), describe.Decimal(a.Supply, a.Decimals))
 	}
 	for _, p := range r.Periods {
-		fmt.Fprintf(&t, "\n%s  blocks %d, transactions %d, issues %d, redemptions %d, clawbacks %d, freezes %d, governance votes %d, voting power changes %d\n",
-			p.Month, p.Blocks, p.Transactions, p.Issues, p.Redemptions, p.Clawbacks, p.Freezes, p.Votes, p.PowerChanges)
-		for _, a := range r.Assets {
-			if m := p.Amounts[a.Address]; m != nil {
-				fmt.Fprintf(&t, "  %-10s issued %s, redeemed %s, clawed back %s\n", a.Symbol,
-					describe.Decimal(m.Issued, a.Decimals), describe.Decimal(m.Redeemed, a.Decimals), describe.Decimal(m.ClawedBack, a.Decimals))
-			}
+		writeAuditPeriod(&t, p, r.Assets)
+	}
+	writeAuditRecoveries(&t, r.Recoveries)
+	return t.String()
+}
+
+// writeAuditPeriod writes a month's counts and amounts. It mentions allowances only if the month had any.
+func writeAuditPeriod(t *strings.Builder, p *audit.Period, assets []audit.Asset) {
+	fmt.Fprintf(t, "\n%s  blocks %d, transactions %d, issues %d, redemptions %d, clawbacks %d, freezes %d, governance votes %d, voting power changes %d",
+		p.Month, p.Blocks, p.Transactions, p.Issues, p.Redemptions, p.Clawbacks, p.Freezes, p.Votes, p.PowerChanges)
+	if p.AllowanceGrants+p.AllowanceUses > 0 {
+		fmt.Fprintf(t, ", allowance grants %d, allowance uses %d", p.AllowanceGrants, p.AllowanceUses)
+	}
+	t.WriteByte('\n')
+	for _, a := range assets {
+		m := p.Amounts[a.Address]
+		if m == nil {
+			continue
+		}
+		units := func(amount ledger.Amount) string { return describe.Decimal(amount, a.Decimals) }
+		fmt.Fprintf(t, "  %-10s issued %s, redeemed %s, clawed back %s", a.Symbol, units(m.Issued), units(m.Redeemed), units(m.ClawedBack))
+		if !m.PaidUnderAllowance.IsZero() || !m.IssuedUnderAllowance.IsZero() {
+			fmt.Fprintf(t, "; under allowances: paid %s, issued %s", units(m.PaidUnderAllowance), units(m.IssuedUnderAllowance))
+		}
+		t.WriteByte('\n')
+	}
+}
+
+// writeAuditRecoveries lists every step of the admin key recoveries, if there are any.
+func writeAuditRecoveries(t *strings.Builder, steps []audit.RecoveryStep) {
+	if len(steps) > 0 {
+		t.WriteString("\nAdmin key recoveries:\n\n")
+	}
+	for _, s := range steps {
+		detail := string(s.Cause)
+		if s.Effect != 0 {
+			detail = "takes effect at " + describe.UTC(uint64(s.Effect))
+		}
+		fmt.Fprintf(t, "  block %d, %s, member %s\n    %s: %s\n", s.Height, describe.UTC(uint64(s.Time)), s.Member, s.Step, detail)
+		for _, k := range s.Keys {
+			fmt.Fprintf(t, "    new key %s, weight %d of the required %d\n", k.Address, k.Weight, s.Threshold)
 		}
 	}
-	return t.String()
 }

@@ -30,9 +30,10 @@ type Report struct {
 	Evidence     uint64  `json:"evidence"`
 	Seconds      float64 `json:"seconds"`
 
-	Assets     []Asset     `json:"assets"`
-	Periods    []*Period   `json:"periods"`    // one per month, in ascending order
-	Difference *Difference `json:"difference"` // the first failed check; null if the chain is valid
+	Assets     []Asset        `json:"assets"`
+	Periods    []*Period      `json:"periods"`    // one per month, in ascending order
+	Recoveries []RecoveryStep `json:"recoveries"` // in chain order
+	Difference *Difference    `json:"difference"` // the first failed check; null if the chain is valid
 }
 
 // Top is the last verified block.
@@ -64,6 +65,9 @@ type Period struct {
 	Votes        uint64 `json:"votes"`        // of members on proposals
 	PowerChanges uint64 `json:"powerChanges"` // of validators
 
+	AllowanceGrants uint64 `json:"allowanceGrants"` // including changes to existing allowances
+	AllowanceUses   uint64 `json:"allowanceUses"`   // payments, issues and admissions
+
 	Amounts map[crypto.Address]*Amounts `json:"amounts"` // by asset; omits assets with no such activity
 }
 
@@ -72,11 +76,14 @@ type Amounts struct {
 	Issued     ledger.Amount `json:"issued"`
 	Redeemed   ledger.Amount `json:"redeemed"`
 	ClawedBack ledger.Amount `json:"clawedBack"`
+
+	PaidUnderAllowance   ledger.Amount `json:"paidUnderAllowance"`
+	IssuedUnderAllowance ledger.Amount `json:"issuedUnderAllowance"` // part of Issued
 }
 
 // newReport starts a report. When auditing from the genesis, it counts the genesis events.
 func newReport(o *Options) *Report {
-	r := &Report{Source: o.Name, Network: o.Genesis.Doc.ChainID, Genesis: o.Genesis.Hash, First: 1, Assets: []Asset{}, Periods: []*Period{}}
+	r := &Report{Source: o.Name, Network: o.Genesis.Doc.ChainID, Genesis: o.Genesis.Hash, First: 1, Assets: []Asset{}, Periods: []*Period{}, Recoveries: []RecoveryStep{}}
 	if o.Start != nil {
 		r.Last = ledger.Height(o.Start.State.LastBlockHeight)
 		r.First = r.Last + 1
@@ -100,11 +107,13 @@ func (r *Report) add(b *readBlock, done *ledger.ExecutedBlock) {
 		}
 	}
 	p.count(done.Events)
+	r.listRecoveries(done.Events)
 	for i := range done.Results {
 		if done.Txs[i].Recovered() {
 			r.Signatures += uint64(done.Txs[i].SignatureCount())
 		}
 		p.count(done.Results[i].Events)
+		r.listRecoveries(done.Results[i].Events)
 	}
 }
 
@@ -144,7 +153,22 @@ func (p *Period) count(events []ledger.Event) {
 			p.Votes++
 		case ledger.EventPowerMoved, ledger.EventValidatorPunished:
 			p.PowerChanges++
+		case ledger.EventAllowanceGranted:
+			p.AllowanceGrants++
+		case ledger.EventAllowanceUsed:
+			p.countUse(e)
 		}
+	}
+}
+
+// countUse counts an allowanceUsed event. An admission has no asset, and so no amount to add up.
+func (p *Period) countUse(e *ledger.Event) {
+	p.AllowanceUses++
+	switch e.AllowanceID().Purpose {
+	case ledger.PurposePay:
+		add(&p.of(e.Asset).PaidUnderAllowance, e.Amount)
+	case ledger.PurposeIssue:
+		add(&p.of(e.Asset).IssuedUnderAllowance, e.Amount)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // lastReviewed is the last event type for which it was decided whether reports count it.
-const lastReviewed = ledger.EventPowerMoved
+const lastReviewed = ledger.EventRecoveryEnded
 
 func TestEveryEventIsCountedOrIgnored(t *testing.T) {
 	asset, amount := crypto.Address{1}, ledger.NewAmount(5)
@@ -23,6 +23,8 @@ func TestEveryEventIsCountedOrIgnored(t *testing.T) {
 		ledger.EventVoteCast:          {Votes: 1},
 		ledger.EventPowerMoved:        {PowerChanges: 1},
 		ledger.EventValidatorPunished: {PowerChanges: 1},
+		ledger.EventAllowanceGranted:  {AllowanceGrants: 1},
+		ledger.EventAllowanceUsed:     {AllowanceUses: 1},
 	}
 	for _, kind := range ledger.EventTypes() {
 		if kind > lastReviewed {
@@ -36,5 +38,40 @@ func TestEveryEventIsCountedOrIgnored(t *testing.T) {
 		if !reflect.DeepEqual(got, counted[kind]) {
 			t.Errorf("%s is counted as %+v, want %+v", kind.Name(), got, counted[kind])
 		}
+	}
+}
+
+func TestAllowanceUsesAreAddedUpByPurpose(t *testing.T) {
+	asset := crypto.Address{1}
+	use := func(purpose ledger.Purpose, asset crypto.Address, amount uint64) ledger.Event {
+		return ledger.Event{Type: ledger.EventAllowanceUsed, Name: string(purpose), Asset: asset, Amount: ledger.NewAmount(amount)}
+	}
+	got := Period{Amounts: map[crypto.Address]*Amounts{}}
+	got.count([]ledger.Event{
+		use(ledger.PurposePay, asset, 2), use(ledger.PurposePay, asset, 3), use(ledger.PurposeIssue, asset, 7), use(ledger.PurposeAdmit, crypto.Address{}, 1),
+	})
+	want := Period{AllowanceUses: 4, Amounts: map[crypto.Address]*Amounts{
+		asset: {PaidUnderAllowance: ledger.NewAmount(5), IssuedUnderAllowance: ledger.NewAmount(7)},
+	}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// The audited range can begin after a recovery has started.
+func TestRecoveryStepsAreListedWithoutTheStart(t *testing.T) {
+	member := crypto.Address{1}
+	r := Report{Top: Top{Last: 7, Time: 70}}
+	r.listRecoveries([]ledger.Event{
+		{Type: ledger.EventRecoveryPostponed, Other: member, Until: 90},
+		{Type: ledger.EventVoteCast, Other: member},
+		{Type: ledger.EventRecoveryEnded, Other: member, Symbol: string(ledger.RecoveryCompleted)},
+	})
+	want := []RecoveryStep{
+		{Height: 7, Time: 70, Member: member, Step: "postponed", Effect: 90},
+		{Height: 7, Time: 70, Member: member, Step: "ended", Cause: ledger.RecoveryCompleted},
+	}
+	if !reflect.DeepEqual(r.Recoveries, want) {
+		t.Errorf("got %+v, want %+v", r.Recoveries, want)
 	}
 }

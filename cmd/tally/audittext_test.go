@@ -1,0 +1,34 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/tools/audit"
+)
+
+func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {
+	asset, member, key := crypto.Address{19: 1}, crypto.Address{19: 2}, crypto.Address{19: 3}
+	text := reportText(&audit.Report{
+		Assets: []audit.Asset{{Address: asset, Symbol: "EUR", Decimals: 2}},
+		Periods: []*audit.Period{{Month: "1970-01", AllowanceGrants: 1, AllowanceUses: 2, Amounts: map[crypto.Address]*audit.Amounts{
+			asset: {PaidUnderAllowance: ledger.NewAmount(1250)},
+		}}},
+		Recoveries: []audit.RecoveryStep{
+			{Height: 4, Time: 60, Member: member, Step: "started", Threshold: 1, Keys: []ledger.Key{{Address: key, Weight: 1}}, Effect: 60 + ledger.RecoveryDelay},
+			{Height: 9, Time: 120, Member: member, Step: "ended", Cause: ledger.RecoveryCancelled},
+		},
+	})
+	for _, want := range []string{
+		", allowance grants 1, allowance uses 2\n",
+		"; under allowances: paid 12.50, issued 0.00\n",
+		"block 4, 1970-01-01 00:01:00 UTC, member " + member.String() + "\n    started: takes effect at 1970-01-08 00:01:00 UTC\n    new key " + key.String(),
+		"ended: cancelled\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the report lacks %q:\n%s", want, text)
+		}
+	}
+}
