@@ -124,6 +124,22 @@ groups:
           description: "Install the release that `tally doctor` names before that block."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/UPGRADES.md#protocol-upgrades
 
+      - alert: TallystickOwnAdminRecovery
+        expr: tallystick_admin_recovery_effect_timestamp_seconds{own="true"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The members voted to replace the admin keys of your member, {{ $labels.member }}, at {{ $value | humanizeTimestamp }}"
+          description: "Check the new keys with `tally member show`. Unless your organisation requested the recovery and has those keys, run `tally member cancel-recovery` with the current admin keys now."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ADMIN-RECOVERY.md#cancelling-a-recovery
+
+      - alert: TallystickOtherAdminRecovery
+        expr: max by (member, admin) (tallystick_admin_recovery_effect_timestamp_seconds{own="false"})
+        labels: {severity: warning}
+        annotations:
+          summary: "The members voted to replace the admin keys of {{ $labels.member }} at {{ $value | humanizeTimestamp }}"
+          description: "Confirm over a separate channel that the member requested the recovery. If it did not, it must run `tally member cancel-recovery` before that time."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/ADMIN-RECOVERY.md#cancelling-a-recovery
+
       - alert: TallystickArchiveFailing
         expr: tallystick_archive_failing == 1
         for: 15m

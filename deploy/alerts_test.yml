@@ -31,6 +31,9 @@ tests:
       - {series: 'tallystick_archive_height{instance="archive"}', values: 1000x1500}
       - {series: 'tallystick_backup_last_success_timestamp_seconds{instance="backup"}', values: -7300x1500}
       - {series: 'tallystick_validator_missed_blocks{instance="witness", own="false", member="Bank B", validator="B"}', values: 0+6x1500}
+      - {series: 'tallystick_admin_recovery_effect_timestamp_seconds{instance="recovered", own="true", member="Bank A", admin="A"}', values: 604800x1500}
+      - {series: 'tallystick_admin_recovery_effect_timestamp_seconds{instance="witness", own="false", member="Bank B", admin="B"}', values: 604800x1500}
+      - {series: 'tallystick_admin_recovery_effect_timestamp_seconds{instance="replica", own="false", member="Bank B", admin="B"}', values: 604800x1500}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 1d
@@ -57,6 +60,8 @@ tests:
           - {labels: '{alertname="TallystickArchiveBehind", instance="archive"}', value: 1}
           - {labels: '{alertname="TallystickBackupOld", instance="backup"}', value: 1}
           - {labels: '{alertname="TallystickOtherValidatorNotSigning"}', value: 1}
+          - {labels: '{alertname="TallystickOwnAdminRecovery", instance="recovered"}', value: 1}
+          - {labels: '{alertname="TallystickOtherAdminRecovery"}', value: 1}
 
   # A healthy node on an idle network without TLS triggers no alerts.
   - interval: 1m

@@ -21,7 +21,7 @@ func quietly(string) {}
 func TestBackup(t *testing.T) {
 	t.Parallel()
 	const lost = 3
-	net, dir := newTestnet(t, 4), filepath.Join(t.TempDir(), "backup")
+	net, dir := newTestnetAt(t, 4, ledger.Protocol), filepath.Join(t.TempDir(), "backup")
 	home := nodehome.Dir(net.files.Home(lost))
 	if _, _, err := recovery.Backup(t.Context(), string(home), dir, quietly); err == nil || !strings.Contains(err.Error(), "nothing to back up") {
 		t.Errorf("a backup of a node without blocks: %v", err)

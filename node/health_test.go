@@ -121,7 +121,8 @@ func TestMetricsOfAlerts(t *testing.T) {
 		"cometbft_p2p_message_send_bytes_total": true, "cometbft_p2p_message_receive_bytes_total": true,
 		"tallystick_webhook_lag_blocks": true,                                     // with a webhook
 		"tallystick_archive_height":     true, "tallystick_archive_failing": true, // with an archive
-		"tallystick_backup_last_success_timestamp_seconds": true, // after a backup
+		"tallystick_backup_last_success_timestamp_seconds":   true, // after a backup
+		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported
 	}
 	net.until("the explorer and the validators have metrics", func() bool { // they appear after startup
 		families, err := net.nodes[0].registry.Gather()

@@ -101,7 +101,7 @@ func (n *testnet) snapshot(i int, above ledger.Height) ledger.Height {
 // what it has is enough for the next one.
 func TestJoin(t *testing.T) {
 	t.Parallel()
-	net := newTestnet(t, 4)
+	net := newTestnetAt(t, 4, ledger.Protocol)
 	net.lively()
 	net.startAll()
 	last := net.commit(0, 0)

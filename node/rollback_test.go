@@ -24,7 +24,7 @@ import (
 // the block, run it again, agree, and go on.
 func TestRollBack(t *testing.T) {
 	t.Parallel()
-	net := newTestnet(t, 4)
+	net := newTestnetAt(t, 4, ledger.Protocol)
 	net.calm()
 	net.startAll()
 	var last ledger.Height

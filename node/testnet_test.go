@@ -52,7 +52,13 @@ func (n *testnet) calm() {
 // newTestnet makes a network of validators, and starts none of them.
 func newTestnet(t testing.TB, validators int) *testnet {
 	t.Helper()
-	o := layout.Network{Validators: validators, Dir: t.TempDir(), Configure: devnettest.Quick}
+	return newTestnetAt(t, validators, ledger.FirstProtocol)
+}
+
+// newTestnetAt is like newTestnet, for a network that starts with the given protocol version.
+func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
+	t.Helper()
+	o := layout.Network{Validators: validators, Protocol: protocol, Dir: t.TempDir(), Configure: devnettest.Quick}
 	o.BasePort = devnettest.FreePorts(t, o)
 	net := &testnet{t: t, o: o, log: devnettest.Log(), nodes: make([]*Node, validators)}
 	var err error

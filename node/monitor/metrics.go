@@ -39,7 +39,11 @@ func (m *Monitor) registerMetrics() {
 	m.peerAway = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: PeerAwayMetric, Help: "Time since which a configured peer has been disconnected, in Unix seconds; never earlier than this node's start.",
 	}, []string{"node"})
-	m.Registry.MustRegister(m.peerAway, m.signing)
+	m.recoveries = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "tallystick_admin_recovery_effect_timestamp_seconds",
+		Help: "Time at which a pending recovery replaces the keys of a member's admin account, in Unix seconds; own is true for this node's member.",
+	}, []string{"member", "admin", "own"})
+	m.Registry.MustRegister(m.peerAway, m.recoveries, m.signing)
 	gauge("index_height", "Height that the receipt index has reached.", func() float64 { return float64(m.Data.Index.Height()) })
 	gauge("peers_connected", "Configured peers that are connected.", func() (connected float64) {
 		for _, id := range m.Peers {

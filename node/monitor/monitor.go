@@ -52,11 +52,12 @@ type Monitor struct {
 	// StuckAfter is how long a commit must be blocked to count as stuck. Set it before WatchCommits.
 	StuckAfter time.Duration
 
-	commits   watchdog.Watchdog
-	condition *watchdog.Sampler[condition]
-	signing   *liveness.Tracker
-	rotated   atomic.Pointer[liveness.RotatedKey] // nil unless votes are missing because of this node's key
-	peerAway  *prometheus.GaugeVec
+	commits    watchdog.Watchdog
+	condition  *watchdog.Sampler[condition]
+	signing    *liveness.Tracker
+	rotated    atomic.Pointer[liveness.RotatedKey] // nil unless votes are missing because of this node's key
+	peerAway   *prometheus.GaugeVec
+	recoveries *prometheus.GaugeVec
 }
 
 // condition is the part of the node's status that requires locks or disk reads.

@@ -133,3 +133,29 @@ func TestResetKeepsOtherFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestExistingNetworkKeepsItsProtocol(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	open := func(protocol uint64, reset bool) error {
+		files, err := layout.Open(&layout.Network{Dir: dir, Validators: 1, BasePort: layout.DefaultBasePort, Protocol: protocol, Reset: reset})
+		if err == nil {
+			files.Unlock()
+		}
+		return err
+	}
+	for _, protocol := range []uint64{3, 3, 0} {
+		if err := open(protocol, false); err != nil {
+			t.Fatalf("protocol %d: %v", protocol, err)
+		}
+	}
+	if err := open(1, false); err == nil || !strings.Contains(err.Error(), "created with protocol 3, not 1") {
+		t.Errorf("another protocol: %v", err)
+	}
+	if err := open(0, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := open(3, false); err == nil || !strings.Contains(err.Error(), "created with protocol 1, not 3") {
+		t.Errorf("after a reset to the default: %v", err)
+	}
+}

@@ -39,7 +39,8 @@ type Severity string
 
 // The severities, most severe first.
 const (
-	// Failure means that the node or its network is not working, or will fail at the next start.
+	// Failure means that the node or its network is not working or will fail at the next start, or that its
+	// member is about to lose control of its admin account.
 	Failure Severity = "failure"
 	// Warning means that the node works, but is degraded or at risk.
 	Warning Severity = "warning"
@@ -118,6 +119,7 @@ var checks = []struct {
 	{"votes", unregisteredKey},
 	{"members", missingValidators},
 	{"members", missingPeers},
+	{"recovery", pendingRecoveries},
 	{"powers", exposedPowers},
 	{"clocks", clocks},
 	{"versions", versions},

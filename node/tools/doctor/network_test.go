@@ -53,7 +53,18 @@ func TestAnswers(t *testing.T) {
 		"the powers are exposed": {"powers", mediantime.Advisory, func(e *evidence) {
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
-		"it is behind": {"chain", "others have block 9", func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "others have block 9" }},
+		"an upgrade removes the exposure": {"powers", "upgrade the network to protocol 3", func(e *evidence) {
+			e.validators, e.stored.powers, e.stored.protocol = nil, []uint64{5, 5, 6}, 2
+		}},
+		"the upgrade has just rounded the powers": {"", "", func(e *evidence) {
+			e.protocol = ledger.ProtocolAllowances
+			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
+		}},
+		"another member is being recovered": {"recovery", "Bank B (" + crypto.Address{19: 2}.String() + ") is pending, and replaces its keys at 1970-01-01T00:01:00Z; confirm", func(e *evidence) {
+			e.members[1].Recovery = &wire.Recovery{Effect: 60}
+		}},
+		"its member is being recovered": {"recovery", "Unless your organisation requested the recovery", func(e *evidence) { e.members[0].Recovery = &wire.Recovery{Effect: 60} }},
+		"it is behind":                  {"chain", "others have block 9", func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "others have block 9" }},
 		"its remote signer is disconnected": {"chain", "start the validator's signer", func(e *evidence) {
 			e.status.Reason, e.status.BlockTime = "its remote signer is disconnected", uint64(e.now.Unix())
 		}},

@@ -39,6 +39,7 @@ type responses struct {
 	validators     *wire.Validators
 	members        []wire.Member
 	peers          []wire.Peer
+	protocol       uint64 // the active version
 	upgrade        *wire.Upgrade
 	signed         map[uint64]time.Time // by height, for the last block that each missing validator signed
 	voters         map[string]bool      // addresses of the validators longWindow blocks ago; loaded only if a validator is not signing
@@ -173,7 +174,7 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 	if err != nil {
 		return err
 	}
-	e.upgrade, e.peers, e.members, e.validators = params.Upgrade, peers.Items, members, validators
+	e.protocol, e.upgrade, e.peers, e.members, e.validators = params.Protocol, params.Upgrade, peers.Items, members, validators
 	e.queryLastSigned(ctx, c)
 	return nil
 }

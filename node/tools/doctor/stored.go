@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -23,6 +24,8 @@ const blockRangeKey = "blockStore"
 type storedChain struct {
 	height      ledger.Height // of the last block
 	heightKnown bool
+	protocol    uint64 // the active version; 0 if unknown
+	recoveries  []monitor.Recovery
 	powers      []uint64             // of the validators; nil if unknown
 	rotated     *liveness.RotatedKey // nil unless the node's key is known to have been replaced
 }
@@ -34,6 +37,12 @@ func readStoredChain(home nodehome.Dir) (s storedChain) {
 	s.height, err = lastBlock(home)
 	s.heightKnown = err == nil
 	_ = store.Inspect(home.LedgerDir(), func(state ledger.Reader) (err error) {
+		if s.protocol, err = ledger.ReadProtocol(state); err != nil {
+			return err
+		}
+		if s.recoveries, err = monitor.ReadRecoveries(state); err != nil {
+			return err
+		}
 		if s.powers, err = votingPowers(home, state); err != nil {
 			return err
 		}

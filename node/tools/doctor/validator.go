@@ -1,6 +1,9 @@
 package doctor
 
 import (
+	"fmt"
+
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/setup/mediantime"
 )
@@ -29,19 +32,21 @@ func rotatedKey(e *evidence) []Finding {
 	return []Finding{f}
 }
 
-// exposedPowers finds voting powers that are exposed to CometBFT's median-time advisory.
+// exposedPowers finds voting powers that are exposed to CometBFT's median-time advisory. From protocol 3, the ledger
+// keeps all powers even. The validator set is then odd only until the upgrade's rounding reaches it, two blocks later.
 func exposedPowers(e *evidence) []Finding {
-	powers := e.stored.powers
+	powers, protocol := e.stored.powers, e.stored.protocol
 	if e.validators != nil {
-		powers = nil
+		powers, protocol = nil, e.protocol
 		for _, v := range e.validators.Items {
 			powers = append(powers, v.Power)
 		}
 	}
 	warning := mediantime.Warning(powers)
-	if warning == "" {
+	if warning == "" || protocol >= ledger.ProtocolAllowances {
 		return nil
 	}
 	return []Finding{{Severity: Warning, Problem: warning, Cost: "a delayed block time postpones the expiry of holds and transactions, and an invalid one halts the chain",
-		Remedy: mediantime.Advice + ". Voting powers are changed with a proposal (`tally proposal create`)"}}
+		Remedy: fmt.Sprintf("upgrade the network to protocol %d, which makes all voting powers even (docs/UPGRADES.md#protocol-upgrades). "+
+			"Until then, give every validator an even voting power with a proposal (`tally proposal create`)", ledger.ProtocolAllowances)}}
 }
