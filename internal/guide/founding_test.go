@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/internal/network"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 func TestMain(m *testing.M) {
@@ -41,7 +42,8 @@ func TestFounding(t *testing.T) {
 		{"is now a node of \"Bank ", 4},
 		{"network     eu-clearing-1 ", 4 + 3}, // create twice, verify, and status on all four
 		{", up to date", 4},
-		{"applied  issue", 1},
+		{fmt.Sprintf("protocol    %d", ledger.Protocol), 3},
+		{"applied  issue", 2}, // the second by two officers
 		{"applied  transfer", 1},
 		{"12.34", 1},
 		{"bank-e is now a node of eu-clearing-1", 1},
