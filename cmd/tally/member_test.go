@@ -1,8 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"testing"
 	"time"
@@ -59,6 +63,12 @@ func twoMembers(t *testing.T, consensusKey []byte) ledger.Genesis {
 // returns its RPC address.
 func startMembers(t *testing.T) string {
 	t.Helper()
+	return startMembersAt(t, 0)
+}
+
+// startMembersAt is like startMembers, with the given ledger.Genesis.Protocol.
+func startMembersAt(t *testing.T, protocol uint64) string {
+	t.Helper()
 	home, settings := nodehome.Dir(t.TempDir()+"/node"), config.Default()
 	base := freeBase(t)
 	settings.RPC.Listen, settings.P2P.Listen = fmt.Sprintf("127.0.0.1:%d", base), fmt.Sprintf("127.0.0.1:%d", base+100)
@@ -68,7 +78,9 @@ func startMembers(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	document, err := genesis.Spec{Time: time.Now(), Ledger: twoMembers(t, identity.ConsensusKey)}.Document()
+	g := twoMembers(t, identity.ConsensusKey)
+	g.Protocol = protocol
+	document, err := genesis.Spec{Time: time.Now(), Ledger: g}.Document()
 	if err == nil {
 		err = os.WriteFile(home.GenesisFile(), document, 0o600)
 	}
@@ -109,19 +121,43 @@ func awaitBlock(t *testing.T, url string) {
 // The scripts talk to the validator of a network that its members govern. Each
 // has accounts of its own.
 func TestScriptsAgainstAMember(t *testing.T) {
-	url := startMembers(t)
+	runMemberScripts(t, "testdata/member", startMembers(t))
+}
+
+// runMemberScripts runs the scripts in dir against the node at url, and waits for them to finish.
+func runMemberScripts(t *testing.T, dir, url string) {
+	olderURL := withoutMethod(t, url, "ledger_getSponsored")
 	t.Run("scripts", func(t *testing.T) {
 		testscript.Run(t, testscript.Params{
-			Dir:                 "testdata/member",
+			Dir:                 dir,
 			RequireExplicitExec: true,
 			RequireUniqueNames:  true,
 			Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 			Setup: func(e *testscript.Env) error {
 				e.Setenv("HOME", e.WorkDir)
 				e.Setenv("RPC", url)
+				e.Setenv("OLDER_RPC", olderURL)
 				e.Setenv("TALLY_PASSPHRASE", "x")
 				return os.WriteFile(e.WorkDir+"/words.txt", []byte(layout.Mnemonic), 0o600)
 			},
 		})
 	})
+}
+
+// withoutMethod returns the address of a proxy that behaves like a node whose release lacks a method.
+func withoutMethod(t *testing.T, url, method string) string {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		request, _ := io.ReadAll(r.Body) // the node rejects a truncated request
+		response, err := http.Post(url, "application/json", bytes.NewReader(bytes.ReplaceAll(request, []byte(method), []byte("ledger_unknown"))))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+			return
+		}
+		defer response.Body.Close()
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(response.StatusCode)
+		io.Copy(w, response.Body)
+	}))
+	t.Cleanup(proxy.Close)
+	return proxy.URL
 }

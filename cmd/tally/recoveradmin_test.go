@@ -1,0 +1,11 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+func TestGovernanceUnderProtocol3(t *testing.T) {
+	runMemberScripts(t, "testdata/recovery", startMembersAt(t, ledger.ProtocolAllowances))
+}
