@@ -266,7 +266,7 @@ func TestExpiredAllowancesAreRemoved(t *testing.T) {
 func TestExpiryBehindABacklog(t *testing.T) {
 	const expiry, maxDue = chainStart + 100, 10_000
 	s := newScene(t)
-	for _, owner := range []string{"alice", "dave", "carol"} {
+	for _, owner := range []string{"alice", "dave", "carol", "issuer"} {
 		s.do(owner, granting(100, monthly, expiring(expiry)))
 	}
 	s.do("bob", debiting(60))
@@ -276,11 +276,12 @@ func TestExpiryBehindABacklog(t *testing.T) {
 		ledgertest.Sent{By: "alice", Op: revoking()},
 		ledgertest.Sent{By: "alice", Op: approving(70)},
 		ledgertest.Sent{By: "carol", Op: new(ledger.RevokeAllAllowances)},
+		ledgertest.Sent{By: "issuer", Op: approving(0)}, // removes the record, so that the allowance ends only once
 	)}, s.State)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []ledger.Code{ledger.CodeUnknownAllowance, ledger.CodeUnknownAllowance, ledger.Applied, ledger.Applied}
+	want := []ledger.Code{ledger.CodeUnknownAllowance, ledger.CodeUnknownAllowance, ledger.Applied, ledger.Applied, ledger.Applied}
 	if got := ledgertest.Codes(result); !reflect.DeepEqual(got, want) || len(result.Events) != maxDue {
 		t.Fatalf("the codes are %v after %d block events, want %v", got, len(result.Events), want)
 	}
@@ -333,6 +334,20 @@ func TestDeadlineBetweenCoversAllowances(t *testing.T) {
 		for span, want := range map[[2]ledger.UnixTime]bool{{expiry - 9, expiry - 1}: false, {expiry - 1, expiry}: true, {expiry, expiry + 9}: false} {
 			if got, err := ledger.DeadlineBetween(s.State, &ledger.Body{Sender: addr("bob"), Op: op}, span[0], span[1]); err != nil || got != want {
 				t.Errorf("%s in %v: %t, error %v; want %t", op.Kind(), span, got, err, want)
+			}
+		}
+	}
+}
+
+// A debit that is sent in a new period must not be charged to the old one by a block with a stale time.
+func TestEndOfAPeriodIsADeadline(t *testing.T) {
+	s := newScene(t)
+	s.do("alice", granting(9, every(600)))
+	body := &ledger.Body{Sender: addr("bob"), Op: debiting(1)}
+	for _, end := range []ledger.UnixTime{s.Time + 600, s.Time + 6000} {
+		for span, want := range map[[2]ledger.UnixTime]bool{{end - 9, end - 1}: false, {end - 1, end}: true, {end, end + 9}: false} {
+			if got, err := ledger.DeadlineBetween(s.State, body, span[0], span[1]); err != nil || got != want {
+				t.Errorf("in %v: %t, error %v; want %t", span, got, err, want)
 			}
 		}
 	}

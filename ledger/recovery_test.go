@@ -158,6 +158,15 @@ func TestHaltDoesNotUseUpTheDelay(t *testing.T) {
 	s.wantEvents(s.Wait(t, 1).Events, completion)
 }
 
+// An idle network can be configured to make only one block per hour. The worst case is a block just before a check.
+func TestLongestHeartbeatIsNotAHalt(t *testing.T) {
+	const heartbeat = 3600 + 60 // with time for the commit
+	s := newScene(t)
+	s.startRecovery()
+	s.Wait(t, ledger.RecoveryCheckInterval-1)
+	s.wantEvents(s.Wait(t, heartbeat).Events, "")
+}
+
 // A node makes another block whenever the state root changes, so most empty blocks must not change it.
 func TestEmptyBlocksBetweenChecksChangeNothing(t *testing.T) {
 	s := newScene(t)
