@@ -1,13 +1,12 @@
 // Ethereum transactions with ethers: the settlement asset is the coin, and every other asset
 // is an ERC-20 token.
-import { Interface, JsonRpcProvider, type TransactionRequest, Wallet, parseEther, parseUnits } from "ethers";
+import { JsonRpcProvider, type TransactionRequest, Wallet, parseEther, parseUnits } from "ethers";
 import { type Asset, read } from "./ledger.js";
 import { pay, uniqueGasLimit } from "./pay.js";
 import { report } from "./report.js";
 import { keyA, nodes, options, paymentId, to } from "./settings.js";
-import { decodeEthereum } from "./transaction.js";
+import { decodeEthereum, erc20 } from "./transaction.js";
 
-const erc20 = new Interface(["function transfer(address to, uint256 amount) returns (bool)"]);
 const usd = await read<Asset>(nodes, "ledger_getAsset", "USD");
 const provider = new JsonRpcProvider(nodes[0]!);
 const wallet = new Wallet(keyA, provider);

@@ -245,9 +245,16 @@ const events = `
   proposalPassed proposal effect
   thresholdChanged action numerator denominator
   powerMoved member power
+  allowanceGranted owner spender purpose asset amount period monthly payees expiry spent remaining renews
+  allowanceUsed owner spender purpose asset amount spent remaining renews
+  allowanceEnded owner spender purpose asset cause
+  recoveryStarted member threshold keys effect
+  recoveryPostponed member effect
+  recoveryEnded member cause
 `.trim().split("\n").map((line) => line.trim().split(" "));
-const numbers = new Set("decimals flags threshold roles power expiry reason proposal delay choice code failedAction effect value version height numerator denominator".split(" "));
-const addresses = new Set("account issuer from to asset member hold arbiter".split(" "));
+const numbers = new Set("decimals flags threshold roles power expiry reason proposal delay choice code failedAction effect value version height numerator denominator period monthly renews".split(" "));
+const addresses = new Set("account issuer from to asset member hold arbiter owner spender".split(" "));
+const amounts = new Set("amount cap spent remaining".split(" "));
 
 function encodeEvent(event: Json): Json {
   const type = events.findIndex(([name]) => name === event.type);
@@ -257,8 +264,7 @@ function encodeEvent(event: Json): Json {
   return [uint(type + 1), ...names.map((name) => {
     const value = event[name];
     want(typeof value === (numbers.has(name) ? "number" : "string"), `${name} to be a ${numbers.has(name) ? "number" : "string"}`);
-    if (numbers.has(name)) return uint(value);
-    if (name === "amount" || name === "cap") return uint(value);
+    if (numbers.has(name) || amounts.has(name)) return uint(value);
     if (name === "hash") return hex(value, 32);
     if (!addresses.has(name)) return toUtf8Bytes(value);
     want(getAddress(value) === value, `${name} to be an address`);

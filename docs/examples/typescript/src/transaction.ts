@@ -2,7 +2,8 @@
 // The hash is computed locally, so it is known even if no node ever answers.
 import { isDeepStrictEqual } from "node:util";
 import {
-  Signature, Transaction, ZeroAddress, ZeroHash, concat, dataSlice, encodeRlp, getAddress, hexlify, id, keccak256, toBeArray, toUtf8Bytes, verifyTypedData,
+  Interface, Signature, Transaction, ZeroAddress, ZeroHash, concat, dataSlice, encodeRlp, getAddress, hexlify, id, keccak256, toBeArray,
+  toUtf8Bytes, verifyTypedData,
 } from "ethers";
 import type { Asset, Network, TypedData, Unsigned } from "./ledger.js";
 
@@ -18,7 +19,8 @@ const kinds = [
   "Transfer", "CreateAsset", "Issue", "Redeem", "PauseAsset", "ResumeAsset", "SetKeys", "AdmitAccount", "FreezeAccount", "UnfreezeAccount",
   "CloseAccount", "RetireAsset", "ChangeIssuer", "SetMetadata", "ApproveHolder", "RevokeHolder", "FreezeHolder", "UnfreezeHolder",
   "FreezeBalance", "Clawback", "CreateHold", "CaptureHold", "ReleaseHold", "Settle", "Propose", "CastVote", "WithdrawProposal",
-  "RotateValidatorKey", "SetNodes",
+  "RotateValidatorKey", "SetNodes", "GrantAllowance", "RevokeAllowance", "RevokeAllAllowances", "Approve", "TransferFrom", "IssueFor",
+  "AdmitFor", "ProposeRecovery", "CancelRecovery",
 ];
 const roleBits: Record<string, number> = { validator: 1, issuer: 2, registrar: 4, auditor: 8 };
 
@@ -30,7 +32,7 @@ export function check(tx: Unsigned, data: TypedData, network: Network): void {
   if (!name || others.length > 0) throw new Error("a transaction must have exactly one operation");
   const verifyingContract = getAddress(dataSlice(id(network.networkId), 12));
   expectEqual("domain", data.domain, { name: "Tallystick", version: "1", chainId: network.chainId, verifyingContract });
-  expectEqual("operation", data.primaryType, name[0]!.toUpperCase() + name.slice(1));
+  expectEqual("operation", data.primaryType, capitalize(name));
   const fields = name === "propose" ? groupActions(data, operations[name]) : (operations[name] as object);
   const intended = { ...fields, sender, nonce, validUntil, memo };
   expectEqual("message", toRlp(data, data.primaryType, data.message), toRlp(data, data.primaryType, intended));
@@ -61,18 +63,32 @@ export function encodeNative(tx: Unsigned, data: TypedData, signatures: string[]
   return { raw, hash: keccak256(raw), tx, bodyHash: hashBody(body, network) };
 }
 
-// decodeEthereum derives the native equivalent of a signed coin or ERC-20 transfer.
-// coin is the settlement asset.
+export const erc20 = new Interface([
+  "function transfer(address to, uint256 amount) returns (bool)",
+  "function approve(address spender, uint256 amount) returns (bool)",
+  "function transferFrom(address from, address to, uint256 amount) returns (bool)",
+]);
+
+// decodeEthereum derives the native equivalent of a signed coin transfer, or of a signed call of
+// transfer, approve or transferFrom. coin is the settlement asset.
 export function decodeEthereum(raw: string, coin: Asset, network: Network): Signed {
-  const { from, to, nonce, value, data } = Transaction.from(raw);
-  if (!from || !to) throw new Error("not a signed transfer");
-  const leg = data === "0x"
-    ? { from, to, asset: coin.asset, amount: String(value / 10n ** BigInt(18 - coin.decimals)) }
-    : { from, to: getAddress(dataSlice(data, 16, 36)), asset: to, amount: String(BigInt(dataSlice(data, 36))) };
-  const legs = [[leg.from, leg.to, leg.asset, uint(leg.amount), "0x"]];
-  const body = [uint(network.chainId), from, uint(nonce), uint(0), uint(kinds.indexOf("Transfer") + 1), legs, "0x"];
-  return { raw, hash: keccak256(raw), tx: { sender: from, nonce, transfer: { legs: [leg] } }, bodyHash: hashBody(body, network) };
+  const { from: sender, to, nonce, value, data } = Transaction.from(raw);
+  const call = data === "0x" ? undefined : erc20.parseTransaction({ data });
+  if (!sender || !to || call === null) throw new Error("not a signed transfer or ERC-20 call");
+  const signed = (name: string, operation: object, fields: Rlp): Signed => {
+    const body = [uint(network.chainId), sender, uint(nonce), uint(0), uint(kinds.indexOf(capitalize(name)) + 1), fields, "0x"];
+    return { raw, hash: keccak256(raw), tx: { sender, nonce, [name]: operation }, bodyHash: hashBody(body, network) };
+  };
+  const payment = (name: string, from: string, to: string, asset: string, amount: bigint) =>
+    signed(name, { legs: [{ from, to, asset, amount: String(amount) }] }, [[from, to, asset, uint(amount), "0x"]]);
+
+  if (!call) return payment("transfer", sender, to, coin.asset, value / 10n ** BigInt(18 - coin.decimals));
+  const { name, args } = call;
+  if (name !== "approve") return payment(name, args.from ?? sender, args.to, to, args.amount);
+  return signed(name, { asset: to, spender: args.spender, amount: String(args.amount) }, [to, args.spender, uint(args.amount)]);
 }
+
+const capitalize = (name: string) => name[0]!.toUpperCase() + name.slice(1);
 
 const hashBody = (body: Rlp, { networkId }: Network) => keccak256(concat([nativePrefix, id(networkId), encodeRlp(body)]));
 
@@ -84,6 +100,7 @@ function toRlp(data: TypedData, type: string, value: any): Rlp {
   if (type.endsWith("[]")) return (value ?? []).map((item: unknown) => toRlp(data, type.slice(0, -2), item));
   if (type.startsWith("uint")) return uint(value ?? 0);
   switch (type) {
+    case "bool": return uint(value ? 1 : 0);
     case "string": return hexlify(toUtf8Bytes(value ?? ""));
     case "address": return hexlify(value ?? ZeroAddress);
     case "bytes32": return hexlify(value || ZeroHash);
@@ -114,7 +131,7 @@ function groupActions(data: TypedData, { actions, ...rest }: any): object {
 
 // payload arranges an operation's typed-data fields for the native envelope.
 function payload(operation: string, fields: Rlp[]): Rlp {
-  if (operation === "Transfer") return fields[0]!;
+  if (operation === "Transfer" || operation === "TransferFrom") return fields[0]!;
   if (operation !== "Propose") return fields;
   const lists = fields.slice(0, -3) as Rlp[][];
   const order = fields.at(-3) as string[];
