@@ -23,6 +23,7 @@ assert.ok(cases.length > 0);
 // alterations yields copies of value that differ in one place. It alters only the first item of a list.
 function* alterations(value) {
   if (typeof value === "number") yield value + 1;
+  else if (typeof value === "boolean") yield !value;
   else if (typeof value === "string") yield value.slice(0, -1) + (value.endsWith("1") ? "2" : "1");
   else if (!Array.isArray(value)) {
     for (const key in value) for (const altered of alterations(value[key])) yield { ...value, [key]: altered };

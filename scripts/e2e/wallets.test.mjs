@@ -112,3 +112,15 @@ test("viem follows incoming transfers", async (t) => {
   t.after(async () => (await socket.transport.getRpcClient()).close());
   await follow(account.address, coin, watchers);
 });
+
+test("an ethers customer approves a viem customer, which collects", async (t) => {
+  const { wallet, contract } = connectEthers(t);
+  await (await contract.approve(account.address, 10n)).wait();
+  const { request } = await client.simulateContract({ ...asset, functionName: "transferFrom", args: [wallet.address, account.address, 4n] });
+  await client.waitForTransactionReceipt({ hash: await client.writeContract(request), timeout: patience });
+  assert.equal(await contract.allowance(wallet.address, account.address), 6n);
+  assert.equal(await client.readContract({ ...asset, functionName: "allowance", args: [wallet.address, account.address] }), 6n);
+  const approvals = await client.getContractEvents({ ...asset, eventName: "Approval", fromBlock: 0n });
+  assert.deepEqual(approvals.map((l) => l.args.value), [10n]);
+  await assert.rejects(client.readContract({ ...asset, functionName: "allowance", args: [wallet.address, stranger.address] }), /bound to accounts/);
+});

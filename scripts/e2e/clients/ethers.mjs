@@ -1,7 +1,7 @@
 // Wallet operations with unmodified ethers 6.
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { Contract, FetchRequest, JsonRpcProvider, Wallet, WebSocketProvider, ZeroAddress, isError, parseEther } from "ethers";
+import { Contract, FetchRequest, JsonRpcProvider, MaxUint256, Wallet, WebSocketProvider, ZeroAddress, isError, parseEther } from "ethers";
 import { again, call, until } from "../devnet.mjs";
 import { erc20 } from "./erc20.mjs";
 import { info } from "./network.mjs";
@@ -79,6 +79,16 @@ test("an asset is an ERC-20", async () => {
   assert.equal(granted.length, 1, "block 0 has the balances of the genesis");
 });
 
+test("ethers approves a spender, which then pays", async () => {
+  const [owner, spender, to] = [wallet(9), wallet(8), Wallet.createRandom().address];
+  const approved = await (await euro.connect(owner).approve(spender, 100n)).wait();
+  await (await euro.connect(spender).transferFrom(owner, to, 30n)).wait();
+  assert.deepEqual([await euro.balanceOf(to), await euro.allowance(owner, spender)], [30n, 70n]);
+  await assert.rejects(euro.connect(spender).transferFrom(owner, to, 71n), (e) => /exceeds what remains/.test(e.reason));
+  const logs = await euro.queryFilter(euro.filters.Approval(owner, spender), 0);
+  assert.deepEqual(logs.map((l) => [l.args.value, l.transactionHash]), [[100n, approved.hash]]);
+});
+
 test("what is not there is null", async () => {
   const nowhere = "0x" + "12".repeat(32);
   assert.equal(await provider.getTransaction(nowhere), null);
@@ -130,7 +140,7 @@ test("ethers understands every refusal", async () => {
   assert.equal(used.status, 1);
   const { nonce } = await provider.getTransaction(used.hash);
   await assert.rejects(from.sendTransaction({ to, value: 2n, nonce, gasLimit: 21000 }), (e) => isError(e, "NONCE_EXPIRED"));
-  await assert.rejects(euro.connect(from).approve(to, 1n), (e) => isError(e, "CALL_EXCEPTION") && /approve/i.test(e.reason), "approve, with the reason");
+  await assert.rejects(euro.connect(from).approve(to, MaxUint256), (e) => isError(e, "CALL_EXCEPTION") && /unlimited/.test(e.reason));
   await assert.rejects(euro.connect(from).transfer(to, 10n ** 30n), (e) => isError(e, "CALL_EXCEPTION") && e.reason.length > 0);
   await assert.rejects(from.sendTransaction({ data: "0x6000", gasLimit: 100000 }), (e) => !isError(e, "SERVER_ERROR"), "no contracts");
   for (const method of ["eth_fillTransaction", "eth_sendTransaction", "eth_sign", "personal_listAccounts"]) {

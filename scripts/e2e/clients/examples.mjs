@@ -71,7 +71,7 @@ function collidingGateway(t) {
   });
 }
 
-for (const [name, coins, cents] of [["viem-exchange", 2, 0], ["ethers-wallet", 0.25, 1234], ["viem-wallet", 0.25, 1234]]) {
+for (const [name, coins, cents] of [["viem-exchange", 2, 0], ["direct-debit", 0, 1234], ["ethers-wallet", 0.25, 1234], ["viem-wallet", 0.25, 1234]]) {
   test(`${name} reports paid when a gateway forwards the payment and answers with an error`, async (t) => {
     const TO = newAddress();
     const output = await run(name, { TO, RPC_URLS: await startGateway(t, node, { [send]: forwardThen(internalError) }) });

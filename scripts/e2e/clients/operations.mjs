@@ -2,9 +2,10 @@
 // web3.js cannot sign typed data, but must compute the same digest.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HDNodeWallet, Wallet, id, keccak256, toUtf8Bytes } from "ethers";
+import { HDNodeWallet, Wallet, id, keccak256, sha256, toUtf8Bytes } from "ethers";
 import { privateKeyToAccount } from "viem/accounts";
 import { getEncodedEip712Data } from "web3-eth-abi";
+import { verifyReceipt } from "../../../docs/examples/typescript/build/receipt.js";
 import { call } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
@@ -15,6 +16,7 @@ const flags = { freezable: 1, clawback: 2, restricted: 4 };
 const accounts = info.accounts.map((a) => new Wallet(a.privateKey));
 const admins = [0, 1, 2, 3].map((i) => HDNodeWallet.fromPhrase(phrase, undefined, `m/44'/60'/0'/0/${firstAdmin + i}`));
 const seen = new Set();
+const receiptWith = {}; // the first receipt that has each type of event
 
 // sign signs the node's typed data with both libraries.
 async function sign(wallet, typedData) {
@@ -41,6 +43,7 @@ async function operate(operation, ...signers) {
   assert.equal(receipt.status, "applied", `${kind}: ${JSON.stringify(receipt)}`);
   assert.equal(receipt.kind, kind);
   seen.add(kind);
+  for (const { type } of receipt.events) receiptWith[type] ??= receipt;
   return receipt;
 }
 
@@ -132,6 +135,32 @@ test("a registrar looks after an account", async () => {
   assert.equal((await call(node, "ledger_getAccount", account)).status, "closed");
 });
 
+test("an owner grants and revokes allowances, and a spender uses them", async () => {
+  const [owner, spender, payee] = accounts.slice(7);
+  const created = await operate({ createAsset: { symbol: "DEBIT", name: "Debit", decimals: 2, cap: "1000000", flags: 0 } }, owner);
+  const { asset } = event(created, "assetCreated");
+  const terms = { spender: spender.address, expiry: (await call(node, "ledger_status")).blockTime + 24 * 3600 };
+  await operate({ grantAllowance: { ...terms, purpose: "issue", asset, amount: "900", monthly: true, payees: [owner.address] } }, owner);
+  await operate({ issueFor: { owner: owner.address, asset, to: owner.address, amount: "500", reference: "deposit 1" } }, spender);
+  await operate({ approve: { asset, spender: spender.address, amount: "300" } }, owner);
+  await operate({ transferFrom: { legs: [{ from: owner.address, to: payee.address, asset, amount: "200", reference: "INV-8" }] } }, spender);
+  assert.deepEqual(await balance(payee, asset), { available: "200", held: "0" });
+  await operate({ revokeAllowance: { spender: spender.address, purpose: "pay", asset } }, owner);
+  assert.equal(event(await operate({ revokeAllAllowances: {} }, owner), "allowanceEnded").purpose, "issue");
+
+  await operate({ grantAllowance: { ...terms, purpose: "admit", amount: "1", anyPayee: true } }, admins[0]);
+  await operate({ admitFor: { owner: admins[0].address, account: Wallet.createRandom().address } }, spender);
+});
+
+test("members start a recovery, and the current key cancels it", async () => {
+  const keys = [{ address: accounts[0].address, weight: 1 }];
+  const proposed = await operate({ proposeRecovery: { member: admins[3].address, threshold: 1, keys, votingPeriod: 3600, delay: 0 } }, admins[0]);
+  const vote = { castVote: { proposal: event(proposed, "proposalCreated").proposal, choice: 1 } };
+  await operate(vote, admins[1]);
+  event(await operate(vote, admins[2]), "recoveryStarted");
+  assert.equal(event(await operate({ cancelRecovery: {} }, admins[3]), "recoveryEnded").cause, "cancelled");
+});
+
 test("members decide, and look after their own", async () => {
   const propose = { propose: { actions: [{ resolution: { text: "We meet in spring.", hash: keccak256(toUtf8Bytes("minutes")) } }], votingPeriod: 3600, delay: 0 } };
   const { proposal } = event(await operate(propose, admins[0]), "proposalCreated");
@@ -141,6 +170,14 @@ test("members decide, and look after their own", async () => {
   const member = await call(node, "ledger_getMember", admins[3].address);
   await operate({ setNodes: { nodeIds: [...member.nodeIds, "ff".repeat(20)].sort() } }, admins[3]);
   await operate({ rotateValidatorKey: { consensusKey: id("a key that no node of this test has") } }, admins[3]);
+});
+
+test("the TypeScript verifier accepts proofs of allowance and recovery events", async () => {
+  for (const type of ["allowanceGranted", "allowanceUsed", "allowanceEnded", "recoveryStarted", "recoveryEnded"]) {
+    const { hash, events } = receiptWith[type];
+    const proof = await call(node, "ledger_getFullReceiptProof", hash);
+    assert.deepEqual(verifyReceipt(JSON.stringify(proof), sha256(toUtf8Bytes(proof.genesis))).events, events);
+  }
 });
 
 test("every operation of the ledger has been signed", async () => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import {
   BaseError, ContractFunctionRevertedError, InsufficientFundsError, NonceTooLowError, createPublicClient, createWalletClient,
-  defineChain, getContract, http, parseEther, webSocket,
+  defineChain, getContract, http, maxUint256, parseEther, webSocket,
 } from "viem";
 import { generatePrivateKey, privateKeyToAccount } from "viem/accounts";
 import { call, patience, until } from "../devnet.mjs";
@@ -78,6 +78,21 @@ test("an asset is an ERC-20", async () => {
   assert.deepEqual(events.map((e) => [e.args.from, e.args.value, e.transactionHash]), [[account(2).address, 99n, hash]]);
 });
 
+test("viem approves a spender, which then pays", async () => {
+  const euro = { address: info.assets[1].asset, abi: erc20 };
+  const [owner, spender, to] = [account(9).address, account(7).address, someone()];
+  const write = async (i, functionName, ...args) => {
+    const { request, result } = await client.simulateContract({ ...euro, functionName, args, account: account(i) });
+    const { status } = await client.waitForTransactionReceipt({ hash: await wallet(i).writeContract(request) });
+    assert.deepEqual([result, status], [true, "success"]);
+  };
+  await write(9, "approve", spender, 100n);
+  await write(7, "transferFrom", owner, to, 30n);
+  assert.equal(await client.readContract({ ...euro, functionName: "allowance", args: [owner, spender] }), 70n);
+  const events = await client.getContractEvents({ ...euro, eventName: "Approval", args: { owner, spender }, fromBlock: 0n });
+  assert.deepEqual(events.map((e) => e.args.value), [100n]);
+});
+
 test("heads, logs and pending transactions over a WebSocket", async () => {
   const heads = [];
   const logs = [];
@@ -130,8 +145,8 @@ test("viem understands every refusal, and retries none", async () => {
   assert.equal(calls, 1, "sent once");
   await assert.rejects(from.sendTransaction({ to: someone(), value: 2n, nonce, gas: 21000n }), (e) => cause(e, NonceTooLowError));
   await assert.rejects(
-    client.simulateContract({ address: info.assets[1].asset, abi: erc20, functionName: "approve", args: [someone(), 1n], account: account(5) }),
-    (e) => cause(e, ContractFunctionRevertedError) && /approve/i.test(e.walk((i) => i instanceof ContractFunctionRevertedError).reason),
+    client.simulateContract({ address: info.assets[1].asset, abi: erc20, functionName: "approve", args: [account(6).address, maxUint256], account: account(5) }),
+    (e) => cause(e, ContractFunctionRevertedError) && /unlimited/.test(e.walk((i) => i instanceof ContractFunctionRevertedError).reason),
   );
 });
 

@@ -45,7 +45,16 @@ test("an asset is an ERC-20", async () => {
   assert.equal(await euro.methods.balanceOf(to).call(), 321n);
   const logs = await euro.getPastEvents("Transfer", { filter: { to }, fromBlock: 0 });
   assert.deepEqual(logs.map((l) => [l.returnValues.value, l.transactionHash]), [[321n, receipt.transactionHash]]);
-  await assert.rejects(euro.methods.approve(to, 1).call({ from }), (e) => /approve/i.test(e.cause?.message), "approve, with the reason");
+});
+
+test("web3.js approves a spender, which then pays", async () => {
+  const euro = new web3.eth.Contract(erc20, info.assets[1].asset);
+  const [owner, spender] = [info.accounts[9].address, info.accounts[6].address];
+  const { events } = await euro.methods.approve(spender, 100).send({ from: owner });
+  assert.equal(events.Approval.returnValues.value, 100n);
+  await euro.methods.transferFrom(owner, spender, 30).send({ from: spender });
+  assert.equal(await euro.methods.allowance(owner, spender).call(), 70n);
+  await assert.rejects(euro.methods.approve(spender, 2n ** 256n - 1n).call({ from: owner }), (e) => /unlimited/.test(e.cause?.message));
 });
 
 test("heads and logs over a WebSocket", async () => {
