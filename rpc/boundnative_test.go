@@ -29,7 +29,7 @@ type bank struct {
 // bobAndShop is the index in bank.secrets of a key that is bound to both accounts.
 var bobAndShop = crypto.Address{19: 2}
 
-func newBank(t *testing.T) *bank {
+func newBank(t *testing.T, edits ...func(*ledger.Genesis)) *bank {
 	shop, notary := mustKey(strings.Repeat("51", 32)), mustKey(strings.Repeat("52", 32))
 	k := &bank{
 		t: t, shop: shop.Address(), notary: notary.Address(), secrets: map[crypto.Address]string{}, nonces: map[crypto.Address]ledger.Nonce{},
@@ -40,6 +40,9 @@ func newBank(t *testing.T) *bank {
 	g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: k.shop}, ledger.GenesisAccount{Address: k.notary})
 	for _, account := range []crypto.Address{bob, k.shop, k.notary} {
 		g.Balances = append(g.Balances, ledger.GenesisBalance{Account: account, Symbol: "TALLY", Amount: ledger.NewAmount(1000)})
+	}
+	for _, edit := range edits {
+		edit(g)
 	}
 	access := jsonrpc.Access{KeysRequired: true}
 	bind := func(name crypto.Address, accounts ...crypto.Address) {

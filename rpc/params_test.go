@@ -25,9 +25,11 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 		"ledger_getBalance": {alice, bob, 0}, "ledger_getAsset": {"EUR"}, "ledger_listAssets": {map[string]any{"limit": 1}}, "rpc_discover": {},
 		"ledger_listMembers": {map[string]any{"limit": 1}}, "ledger_getMember": {alice}, "ledger_listValidators": {},
 		"ledger_listProposals": {map[string]any{"limit": 1}}, "ledger_getProposal": {1}, "ledger_getParams": {},
-		"ledger_subscribe":   {"receipts", map[string]any{"account": alice, "asset": bob, "member": bob, "reference": "r", "cursor": map[string]any{"height": 1, "index": -1}}},
-		"ledger_unsubscribe": {"0x1"},
-		"eth_subscribe":      {"logs", map[string]any{"address": alice}}, "eth_unsubscribe": {"0x1"},
+		"ledger_subscribe":      {"receipts", map[string]any{"account": alice, "asset": bob, "member": bob, "reference": "r", "cursor": map[string]any{"height": 1, "index": -1}}},
+		"ledger_unsubscribe":    {"0x1"},
+		"ledger_getAllowance":   {ledger.AllowanceID{Owner: alice, Spender: bob, Purpose: ledger.PurposeAdmit}},
+		"ledger_listAllowances": {map[string]any{"owner": alice}, map[string]any{"limit": 1}}, "ledger_getSponsored": {alice, map[string]any{"limit": 1}},
+		"eth_subscribe": {"logs", map[string]any{"address": alice}}, "eth_unsubscribe": {"0x1"},
 		"eth_newFilter": {map[string]any{"address": alice}}, "eth_newBlockFilter": {}, "eth_newPendingTransactionFilter": {true},
 		"eth_getFilterChanges": {"0x1"}, "eth_getFilterLogs": {"0x1"}, "eth_uninstallFilter": {"0x1"},
 		"ledger_getAuthority": {alice}, "ledger_getHold": {alice}, "ledger_getHolder": {bob, alice}, "ledger_getMetadata": {bob},
@@ -58,13 +60,18 @@ var badValues = map[string][]string{
 		`{"reference":""}`, `{"reference":"` + strings.Repeat("x", ledger.MaxReferenceBytes+1) + `"}`, `{"reference":7}`, `{"Reference":"r"}`,
 		`{"reference":"r","asset":"EUR"}`, `{"account":` + someAddress + `,"asset":` + someAddress + `}`, `{"reference":"r","reference":"s"}`, `{"member":` + someAddress + `}`,
 	},
-	wanted("ledger_pending", 0):     {`1`, `[]`, someAddress, `{"account":"EUR"}`, `{"account":1}`, `{"sender":` + someAddress + `}`, `{"account":` + someAddress + `,"account":null}`},
-	wanted("ledger_typedData", 0):   badBodies(),
-	wanted("ledger_subscribe", 0):   {`"x"`, `""`, `7`, `[]`, `{}`, `"newblocks"`, `"newHeads"`, `true`},
-	wanted("ledger_unsubscribe", 0): {`7`, `[]`, `{}`, `true`},
-	wanted("eth_subscribe", 0):      {`"x"`, `"syncing"`, `""`, `7`, `[]`, `{}`, `"newheads"`},
-	wanted("eth_subscribe", 1):      {`7`, `"x"`, `[]`, `{"topics":7}`, `{"topics":["0x1"]}`, `{"address":"0x1"}`, `{"address":[7]}`},
-	wanted("eth_unsubscribe", 0):    {`7`, `[]`, `{}`, `true`},
+	wanted("ledger_getAllowance", 0): {
+		`1`, `[]`, `{}`, someAddress, `{"spender":` + someAddress + `,"purpose":"admit"}`, `{` + someParties + `,"purpose":"pay"}`,
+		`{` + someParties + `,"purpose":"admit","asset":` + someAddress + `}`, `{` + someParties + `,"purpose":"spend","asset":` + someAddress + `}`,
+	},
+	wanted("ledger_listAllowances", 0): {`1`, `[]`, `{}`, someAddress, `{"owner":null}`, `{"spender":"0x12"}`, `{"account":` + someAddress + `}`},
+	wanted("ledger_pending", 0):        {`1`, `[]`, someAddress, `{"account":"EUR"}`, `{"account":1}`, `{"sender":` + someAddress + `}`, `{"account":` + someAddress + `,"account":null}`},
+	wanted("ledger_typedData", 0):      badBodies(),
+	wanted("ledger_subscribe", 0):      {`"x"`, `""`, `7`, `[]`, `{}`, `"newblocks"`, `"newHeads"`, `true`},
+	wanted("ledger_unsubscribe", 0):    {`7`, `[]`, `{}`, `true`},
+	wanted("eth_subscribe", 0):         {`"x"`, `"syncing"`, `""`, `7`, `[]`, `{}`, `"newheads"`},
+	wanted("eth_subscribe", 1):         {`7`, `"x"`, `[]`, `{"topics":7}`, `{"topics":["0x1"]}`, `{"address":"0x1"}`, `{"address":[7]}`},
+	wanted("eth_unsubscribe", 0):       {`7`, `[]`, `{}`, `true`},
 	wanted("ledger_subscribe", 1): {
 		`"x"`, `[]`, `7`, `{"accounts":[]}`, `{"account":"0x1"}`, `{"account":7}`, `{"asset":"EUR"}`, `{"member":[]}`, `{"reference":""}`, `{"reference":7}`,
 		`{"reference":"` + strings.Repeat("r", 36) + `"}`, `{"cursor":7}`, `{"cursor":"latest"}`, `{"cursor":{}}`, `{"cursor":{"index":1}}`, `{"cursor":{"height":-1}}`,
@@ -86,6 +93,7 @@ var badValues = map[string][]string{
 
 const (
 	someAddress = `"0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"`
+	someParties = `"owner":` + someAddress + `,"spender":` + someAddress
 	goodLeg     = `{"from":` + someAddress + `,"to":` + someAddress + `,"asset":` + someAddress + `,"amount":"1"}`
 	goodBody    = `{"sender":` + someAddress + `,"nonce":1,"transfer":{"legs":[` + goodLeg + `]}}`
 )

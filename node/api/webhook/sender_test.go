@@ -189,12 +189,14 @@ func (r *receiver) cursors() (out []wire.Cursor) {
 // rig is a Sender with its surroundings.
 type rig struct {
 	chain   *chain
+	source  feed.Source // the chain, or a replacement
 	dir     string
 	metrics *prometheus.Registry
 }
 
 func newRig(t testing.TB, top ledger.Height) *rig {
-	return &rig{newChain(top), t.TempDir(), nil}
+	c := newChain(top)
+	return &rig{chain: c, source: c, dir: t.TempDir()}
 }
 
 func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
@@ -210,7 +212,7 @@ func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
 func (r *rig) make(t testing.TB, hooks ...Hook) (*Sender, error) {
 	r.metrics = prometheus.NewRegistry()
 	return New(hooks, Options{
-		Dir: r.dir, NetworkID: "test", ChainID: 7, Feed: feed.New(t.Context(), r.chain),
+		Dir: r.dir, NetworkID: "test", ChainID: 7, Feed: feed.New(t.Context(), r.source),
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: r.metrics,
 	})
 }

@@ -18,7 +18,7 @@ func TestEveryEventIsKept(t *testing.T) {
 	for _, kind := range ledger.EventTypes() {
 		want := ledger.Event{
 			Type: kind, Account: one, From: one, To: one, Asset: one, Other: one, Amount: ledger.NewAmount(7), Reference: "r",
-			Symbol: "S", Name: "n", Decimals: 2, Flags: 3, Number: 4, Until: 5,
+			Symbol: "S", Name: "n", Decimals: 2, Flags: 3, Number: 4, Until: 5, Keys: "k", Spent: ledger.NewAmount(8), Remaining: ledger.NewAmount(9),
 		}
 		raw, err := rlp.EncodeToBytes(recordOf(&ledger.Tx{}, &ledger.TxResult{Events: []ledger.Event{want}}))
 		if err != nil {
