@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
@@ -22,7 +23,8 @@ func startDevnet() (urls []string, stop func()) {
 	ready, done := make(chan devnet.Description, 1), make(chan error, 1)
 	go func() {
 		done <- devnet.Run(ctx, devnet.Options{
-			Network: layout.Network{Validators: 2, Dir: dir, BasePort: freeBase()}, Ready: func(d devnet.Description) { ready <- d },
+			Network: layout.Network{Validators: 2, Dir: dir, BasePort: freeBase(), Protocol: ledger.Protocol},
+			Ready:   func(d devnet.Description) { ready <- d },
 		})
 	}()
 	select {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -24,7 +23,7 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 		defer clients[i].Close()
 	}
 	c := clients[0]
-	signer := client.NewLocalSigner(must(mnemonic.Derive("test test test test test test test test test test test junk", "", 0)))
+	signer := devnetSigner(0)
 	leg := ledger.Leg{From: signer.Address(), To: crypto.Address{19: 0x99}, Asset: must(c.Asset(ctx, "USD")).Asset, Amount: ledger.NewAmount(1)}
 	op := &ledger.Transfer{Legs: []ledger.Leg{leg}}
 
@@ -63,6 +62,7 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 	concurrently("goroutines of one client", goroutines, func(int) (*wire.Receipt, error) {
 		return c.Pay(ctx, leg.From, op, client.PayOptions{}, signer)
 	})
+	checkIdenticalDebits(ctx, t, clients[:6])
 }
 
 func must[T any](v T, err error) T {
