@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
@@ -81,6 +83,7 @@ func newChain(t *testing.T) *chain {
 	}
 	f := genesis.Founding{
 		NetworkID: "leak", Time: c.started.Add(-time.Hour), Settlement: "EUR", Params: ledger.NewGenesisParams(ledger.DefaultParams()),
+		Protocol: ledger.Protocol,
 	}
 	const regulated = ledger.FlagFreezable | ledger.FlagClawback
 	f.Assets = []ledger.GenesisAsset{
@@ -218,15 +221,17 @@ func (c *chain) hide(tx *ledger.Tx) *ledger.Tx {
 
 // fromWallet returns a payment in an Ethereum envelope.
 func (c *chain) fromWallet(sender string, l ledger.Leg) *ledger.Tx {
-	c.nonces[sender]++
-	tx, _ := ledger.Decode(c.Network(), c.walletRaw(sender, c.nonces[sender]-1, l))
-	tx.RecoverSigners()
-	return tx
+	return c.walletTx(sender, func(nonce ledger.Nonce) types.TxData {
+		return ledgertest.EthereumInner(c.Network(), ledger.EnvelopeDynamicFee, nonce, l.To, l.Asset, l.Amount)
+	})
 }
 
-func (c *chain) walletRaw(sender string, nonce ledger.Nonce, l ledger.Leg) []byte {
-	inner := ledgertest.EthereumInner(c.Network(), ledger.EnvelopeDynamicFee, nonce, l.To, l.Asset, l.Amount)
-	return ledgertest.EthereumRaw(c.Network(), privateKey(sender), inner)
+// walletTx signs the Ethereum transaction that `build` returns for the sender's next nonce.
+func (c *chain) walletTx(sender string, build func(ledger.Nonce) types.TxData) *ledger.Tx {
+	c.nonces[sender]++
+	tx, _ := ledger.Decode(c.Network(), ledgertest.EthereumRaw(c.Network(), privateKey(sender), build(c.nonces[sender]-1)))
+	tx.RecoverSigners()
+	return tx
 }
 
 // failing declares that the ledger will refuse the transaction.
@@ -235,7 +240,8 @@ func (c *chain) failing(tx *ledger.Tx) *ledger.Tx {
 	return tx
 }
 
-// block commits the transactions and checks their results. Other accounts' balances and holds become markers.
+// block commits the transactions and checks their results. Other accounts' balances, holds and allowances become
+// markers.
 func (c *chain) block(txs ...*ledger.Tx) {
 	c.t.Helper()
 	c.commit(txs...)
@@ -248,6 +254,9 @@ func (c *chain) block(txs ...*ledger.Tx) {
 		for _, e := range receipt.Events {
 			if e.Type == ledger.EventHoldCreated && !namesCustomer(e.Event) {
 				c.markers.addAddress("a stranger's hold ID", e.Other)
+			}
+			if e.Type == ledger.EventAllowanceUsed && !namesCustomer(e.Event) {
+				c.markers.addAmount("the rest of a stranger's allowance", e.Remaining)
 			}
 		}
 	}

@@ -25,6 +25,8 @@ func parametersOfPage(pattern string, policy apikey.Policy) (params []*huma.Para
 	case pattern == "GET /search":
 		return []*huma.Param{{Name: "q", In: "query", Required: true}}
 	case !restricted(policy):
+	case pattern == "GET /allowances":
+		names = []string{"owner", "spender"}
 	case strings.Contains(pattern, "{account}"):
 		names = []string{"asset", "height", "from", "to", "at"}
 	case !strings.Contains(pattern, "{"):
@@ -74,6 +76,9 @@ func (c *chain) routeCalls(pattern string, params []*huma.Param, s subject) (cal
 			}
 		}
 	}
+	if strings.HasSuffix(pattern, "/allowances") { // the two filters together select another query
+		optional = append(optional, fmt.Sprintf("%sowner=%s&spender=%s", targets[0], s.account(), address(supplier)))
+	}
 	for _, target := range append(targets, optional...) {
 		calls = append(calls, call{entry: pattern, text: strings.TrimSuffix(strings.Replace(target, "?&", "?", 1), "?")})
 	}
@@ -84,7 +89,7 @@ func (c *chain) routeCalls(pattern string, params []*huma.Param, s subject) (cal
 func (c *chain) identifierTexts(name string, s subject) []string {
 	account := s.account().String()
 	switch name {
-	case "account", "payer", "payee", "sender":
+	case "account", "payer", "payee", "sender", "owner", "spender":
 		return []string{account}
 	case "address":
 		return []string{account, s.hold.String()}

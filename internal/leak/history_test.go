@@ -16,6 +16,7 @@ func (c *chain) buildHistory() {
 	c.paymentsBlock()
 	c.holdsBlocks()
 	c.controlsBlock()
+	c.allowancesBlock()
 	c.block(
 		c.secret(transfer(c.secretLeg(rival, stranger, c.eur)), rival),
 		c.hide(c.fromWallet(stranger, c.secretLeg(stranger, merchant, c.bond))),
@@ -26,10 +27,12 @@ func (c *chain) buildHistory() {
 	c.block() // makes the earlier blocks provable
 }
 
-// openingBlock spends nonce 0 of the other accounts in secret transactions, and creates holds that expire
-// together in the next block.
+// openingBlock spends nonce 0 of the other accounts in secret transactions, and creates holds and an allowance that
+// expire together in the next block.
 func (c *chain) openingBlock() {
 	const expired = -time.Minute
+	brief := c.grant(merchant, c.eur, c.secretLimit())
+	brief.Expiry = c.after(expired)
 	txs := []*ledger.Tx{
 		c.secret(transfer(c.secretLeg(stranger, merchant, c.eur)), stranger),
 		c.secret(new(ledger.CreateHold(c.hold(c.secretLeg(rival, merchant, c.eur), expired))), rival),
@@ -38,8 +41,11 @@ func (c *chain) openingBlock() {
 		c.secret(&ledger.AdmitAccount{Account: address(newcomer)}, member),
 		c.secret(&ledger.FreezeAccount{Account: address(frozen), Reference: c.secretText()}, member),
 		c.secret(&ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: address(signer), Weight: 1}}}, employer),
+		c.secret(brief, rival),
 	}
-	c.block(txs...)
+	// This grant runs before the employer replaces its key, because the customer sees who signed it.
+	mandate := c.whole(c.grant(customer, c.eur, ledger.NewAmount(2*moreThanABalance)), employer)
+	c.block(slices.Insert(txs, 1, mandate)...)
 	c.signers[employer] = signer
 }
 

@@ -133,6 +133,10 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 		return []any{nil, object{"limit": 2}}, true
 	case "PendingFilter":
 		return []any{nil, object{"account": s.account()}}, true
+	case "AllowanceID":
+		return c.allowanceIDs(s), true
+	case "AllowanceFilter":
+		return allowanceFilters(s), true
 	case "HistorySubject":
 		return []any{
 			s.account(), s.hold, address(member), object{"asset": "EUR"}, object{"asset": c.points}, object{"reference": s.reference},

@@ -13,18 +13,18 @@ import (
 type probe struct {
 	sender string
 	op     ledger.Operation
-	pays   bool // the subject's account receives funds
+	pays   bool // the subject's account receives funds or an allowance
 	spent  bool // use nonce 0, which a secret transaction has spent
 }
 
 // probes returns transactions that spend from, pay or act on the subject's account or hold.
 func (c *chain) probes(s subject) []probe {
 	if !s.thorough {
-		return []probe{
+		return append([]probe{
 			{sender: s.name, op: transfer(leg(s.name, supplier, c.eur, 1)), spent: true},
 			{sender: customer, op: transfer(leg(customer, s.name, c.eur, 1)), pays: true},
 			{sender: customer, op: &ledger.CaptureHold{Hold: s.hold, Amount: ledger.NewAmount(1)}},
-		}
+		}, c.allowanceProbes(s)...)
 	}
 	one, all, account, own := ledger.NewAmount(1), uint64(1<<63), s.account(), address(customer)
 	from, to := leg(s.name, savings, c.eur, 1), leg(customer, s.name, c.eur, 1)
@@ -61,7 +61,7 @@ func (c *chain) probes(s subject) []probe {
 		}
 	}
 	list = append(list, probe{sender: savings, op: &ledger.ReleaseHold{Hold: s.hold}})
-	return slices.DeleteFunc(list, func(p probe) bool { // such as a hold whose payer is its payee
+	return slices.DeleteFunc(append(list, c.allowanceProbes(s)...), func(p probe) bool { // such as a hold whose payer is its payee
 		return ledger.CheckBody(c.Network(), new(c.body(p))) != ledger.Applied
 	})
 }
@@ -164,11 +164,19 @@ func (c *chain) ethereumCalls(s subject) []argument {
 		object{"from": account, "to": c.bond, "data": data("transfer(address,uint256)", own[:], 1)},
 		object{"from": account, "to": c.bond, "data": data("transfer(address,uint256)", own[:], uint64(1<<63))},
 		object{"from": own, "to": c.bond, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"to": c.eur, "data": data("allowance(address,address)", own[:], account[:])},
+		object{"to": c.eur, "data": data("allowance(address,address)", account[:], payee[:])},
+		object{"to": c.eur, "data": data("allowance(address,address)", payee[:], account[:])},
+		object{"from": account, "to": c.eur, "data": data("approve(address,uint256)", own[:], 1)},
+		object{"from": payee, "to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"from": own, "to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
 	)
 	for _, call := range []object{
 		{"from": own, "to": account, "value": cent},
 		{"from": own, "to": account, "value": tooMuch},
 		{"to": account, "value": cent},
+		{"from": own, "to": c.eur, "data": data("approve(address,uint256)", account[:], 1)},
 		{"from": own, "to": c.bond, "data": data("transfer(address,uint256)", account[:], 1)},
 	} {
 		list = append(list, argument{call, knowledge{pays: true}})

@@ -69,13 +69,12 @@ func (m *maskedState) showOwnersAble(b *apikey.Binding, body *ledger.Body) error
 		if record == nil || b.Allows(use.Owner) {
 			continue
 		}
-		if err := m.unfreeze(use.Owner, use.Asset); err != nil {
-			return err
+		err = m.unfreeze(use.Owner, use.Asset)
+		if err == nil && use.Purpose == ledger.PurposePay {
+			err = funds.add(&use)
 		}
-		if use.Purpose == ledger.PurposePay {
-			if err := funds.add(&use); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
