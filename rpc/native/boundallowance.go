@@ -1,8 +1,6 @@
 package native
 
 import (
-	"github.com/ethereum/go-ethereum/rlp"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -108,11 +106,6 @@ func (f *imaginaryFunds) add(use *ledger.AllowanceUse) error {
 		given, _ = given.Add(use.Amount)
 	}
 	f.given[use.AllowanceID], f.spare[use.Asset] = given, spare
-	var record []byte // a zero balance is not stored
-	var err error
-	if !given.IsZero() {
-		record, err = rlp.EncodeToBytes([][]byte{given.Bytes(), nil})
-	}
-	f.state.replaced[string(ledger.KeyBalance(use.Owner, use.Asset))] = record
-	return err
+	f.state.replaced[string(ledger.KeyBalance(use.Owner, use.Asset))] = ledger.EncodeBalance(&ledger.Balance{Available: given})
+	return nil
 }
