@@ -65,6 +65,23 @@ func ethereumInner(net *ledger.Network, envelope ledger.Envelope, nonce ledger.N
 	}
 }
 
+// ethereumBody signs the Ethereum transaction that a wallet would build for a body. The operation must be an
+// Approve, or a Transfer or TransferFrom with one leg.
+func ethereumBody(net *ledger.Network, envelope ledger.Envelope, key *crypto.PrivateKey, b *ledger.Body) []byte {
+	var inner types.TxData
+	switch op := b.Op.(type) {
+	case *ledger.Approve:
+		inner = EthereumCall(net, envelope, b.Nonce, op.Asset, ApproveCall(op.Spender, bigOf(op.Amount)))
+	case *ledger.TransferFrom:
+		l := op.Legs[0]
+		inner = EthereumCall(net, envelope, b.Nonce, l.Asset, TransferFromCall(l.From, l.To, bigOf(l.Amount)))
+	default:
+		l := op.(*ledger.Transfer).Legs[0]
+		inner = EthereumInner(net, envelope, b.Nonce, l.To, l.Asset, l.Amount)
+	}
+	return EthereumRaw(net, key, inner)
+}
+
 // TokenCall returns the call data of transfer(address,uint256).
 func TokenCall(to crypto.Address, amount *big.Int) []byte {
 	return callData("transfer(address,uint256)", amount, to)

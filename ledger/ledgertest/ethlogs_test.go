@@ -17,9 +17,14 @@ import (
 // holding is what the logs have added up to, by asset and holder.
 type holding map[[2]common.Address]*uint256.Int
 
-// add takes in a log. Nobody but the zero address may fall below nothing.
+var transferTopic = common.Hash(crypto.Keccak256([]byte("Transfer(address,address,uint256)")))
+
+// add records a Transfer log, and ignores other logs. Only the zero address may have a negative balance.
 func (h holding) add(t *testing.T, l *eth.Log) {
 	t.Helper()
+	if l.Topics[0] != transferTopic {
+		return
+	}
 	amount := new(uint256.Int).SetBytes(l.Data)
 	from, to := common.BytesToAddress(l.Topics[1][:]), common.BytesToAddress(l.Topics[2][:])
 	if from != (common.Address{}) {

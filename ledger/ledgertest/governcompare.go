@@ -11,12 +11,13 @@ import (
 )
 
 // Compare fails the test unless the chain's state matches the model in members,
-// keys, powers, proposals, accounts, assets, parameters and upgrades.
+// keys, powers, proposals, accounts, assets, parameters, upgrades and recoveries.
 func (m *GovernModel) Compare(t testing.TB, c *Chain) {
 	t.Helper()
 	m.compareMembers(t, c)
 	m.compareProposals(t, c)
 	m.compareStatuses(t, c)
+	m.compareRecoveries(t, c)
 	params, err := ledger.ReadParams(c.State)
 	if err != nil {
 		t.Fatal(err)

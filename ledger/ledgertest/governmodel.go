@@ -10,8 +10,8 @@ import (
 )
 
 // GovernModel is a reference implementation of governance: members, proposals,
-// powers, parameters, upgrades, frozen accounts and paused assets. It is slow
-// and simple, and shares no logic with the ledger.
+// powers, parameters, upgrades, recoveries, frozen accounts and paused assets.
+// It is slow and simple, and shares no logic with the ledger.
 type GovernModel struct {
 	world   governWorld
 	now     uint64
@@ -31,6 +31,11 @@ type governWorld struct {
 	version    uint64
 	upgrade    *ledger.ScheduleUpgradeAction
 	unsettled  bool // the set of voters or a threshold has changed
+
+	keys        map[crypto.Address]ledger.Authority // missing for an account that its own key controls
+	recoveries  map[crypto.Address]modelRecovery
+	unconfirmed map[crypto.Address]bool
+	grants      map[ledger.AllowanceID]uint64 // the expiry of each allowance
 }
 
 type councilMember struct {
@@ -41,6 +46,7 @@ type councilMember struct {
 	target       *big.Int
 	nodes        []ledger.NodeID
 	rotated      uint64
+	admission    *ledger.AdmitMemberAction // nil for a founder
 }
 
 type modelProposal struct {
@@ -61,7 +67,9 @@ type modelProposal struct {
 func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *GovernModel {
 	w := governWorld{
 		members: map[crypto.Address]*councilMember{}, owners: map[ledger.ConsensusKey]crypto.Address{},
-		accounts: map[crypto.Address]*councilAccount{}, assets: map[crypto.Address]*councilAsset{}, thresholds: map[string]*big.Rat{}, version: 1,
+		accounts: map[crypto.Address]*councilAccount{}, assets: map[crypto.Address]*councilAsset{}, thresholds: map[string]*big.Rat{}, version: max(g.Protocol, 1),
+		keys: map[crypto.Address]ledger.Authority{}, recoveries: map[crypto.Address]modelRecovery{},
+		unconfirmed: map[crypto.Address]bool{}, grants: map[ledger.AllowanceID]uint64{},
 		params: map[string]uint64{
 			"accountPolicy": 1, "maxNewAccounts": g.Params.MaxNewAccounts, "maxMultiPartyLifetime": g.Params.MaxMultiPartyLifetime,
 			"maxBlockSignatures": g.Params.MaxBlockSignatures, "maxBlockLegs": g.Params.MaxBlockLegs, "maxBlockBytes": g.Params.MaxBlockBytes,
@@ -84,17 +92,21 @@ func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *G
 	for _, t := range g.Params.Thresholds {
 		w.thresholds[t.Action] = big.NewRat(int64(t.Numerator), int64(t.Denominator))
 	}
+	w.admitFounders(g)
+	return &GovernModel{world: w}
+}
+
+func (w *governWorld) admitFounders(g *ledger.Genesis) {
 	for _, m := range g.Members {
 		roles, err := ledger.ParseRoles(m.Roles)
 		if err != nil {
 			panic("ledgertest: " + err.Error())
 		}
-		w.members[m.Admin] = &councilMember{m.Name, "active", roles, m.ConsensusKey, big.NewInt(int64(m.Power)), big.NewInt(int64(m.Power)), m.NodeIDs, 0}
+		w.members[m.Admin] = &councilMember{m.Name, "active", roles, m.ConsensusKey, big.NewInt(int64(m.Power)), big.NewInt(int64(m.Power)), m.NodeIDs, 0, nil}
 		if !m.ConsensusKey.IsZero() {
 			w.owners[m.ConsensusKey] = m.Admin
 		}
 	}
-	return &GovernModel{world: w}
 }
 
 func (w *governWorld) clone() governWorld {
@@ -115,6 +127,7 @@ func (w *governWorld) clone() governWorld {
 		c.assets[address] = &copied
 	}
 	c.params, c.thresholds = maps.Clone(w.params), maps.Clone(w.thresholds)
+	c.recoveries, c.unconfirmed = maps.Clone(w.recoveries), maps.Clone(w.unconfirmed) // no action changes keys or grants
 	return c
 }
 
@@ -125,13 +138,14 @@ func (m *GovernModel) Block(time ledger.UnixTime, evidence []ledger.ConsensusKey
 	w := &m.world
 	if w.upgrade != nil && w.upgrade.Height == m.high {
 		if !m.without {
-			w.version = w.upgrade.Version
+			w.activate(w.upgrade.Version)
 		}
 		w.upgrade = nil
 	}
 	for _, key := range evidence {
 		w.punish(key)
 	}
+	maps.DeleteFunc(w.grants, func(_ ledger.AllowanceID, expiry uint64) bool { return expiry <= m.now })
 	m.fallDue()
 	for _, s := range sent {
 		codes = append(codes, m.run(Address(s.By), s.Op))
@@ -142,6 +156,9 @@ func (m *GovernModel) Block(time ledger.UnixTime, evidence []ledger.ConsensusKey
 
 func (m *GovernModel) run(sender crypto.Address, op ledger.Operation) ledger.Code {
 	w := &m.world
+	if w.version < 3 && needsProtocol3(op) {
+		return ledger.CodeMalformed
+	}
 	if !w.mayAct(sender) {
 		return ledger.CodeSenderInactive
 	}
@@ -152,9 +169,12 @@ func (m *GovernModel) run(sender crypto.Address, op ledger.Operation) ledger.Cod
 		return w.issuer(sender, op.Asset, op)
 	case *ledger.RetireAsset:
 		return w.issuer(sender, op.Asset, op)
+	case *ledger.SetKeys:
+		return w.setKeys(sender, op)
+	case *ledger.GrantAllowance:
+		return w.grant(sender, op)
 	}
-	member := w.members[sender]
-	if member == nil {
+	if w.members[sender] == nil {
 		return ledger.CodeNotMember
 	}
 	switch op := op.(type) {
@@ -165,7 +185,7 @@ func (m *GovernModel) run(sender crypto.Address, op ledger.Operation) ledger.Cod
 	case *ledger.CloseAccount:
 		return w.registrar(sender, op.Account, op)
 	}
-	return m.govern(sender, member, op)
+	return m.confirming(sender, op)
 }
 
 // govern applies a member's governance operation.
@@ -173,6 +193,11 @@ func (m *GovernModel) govern(sender crypto.Address, member *councilMember, op le
 	switch op := op.(type) {
 	case *ledger.Propose:
 		return m.propose(sender, op)
+	case *ledger.ProposeRecovery:
+		action := &ledger.RecoverAdminAction{Member: op.Member, Threshold: op.Threshold, Keys: op.Keys}
+		return m.propose(sender, &ledger.Propose{Actions: ledger.ActionList{action}, VotingPeriod: op.VotingPeriod, Delay: op.Delay})
+	case *ledger.CancelRecovery:
+		return m.world.cancelRecovery(sender)
 	case *ledger.CastVote:
 		return m.vote(sender, op)
 	case *ledger.WithdrawProposal:
@@ -254,14 +279,21 @@ func (w *governWorld) punish(key ledger.ConsensusKey) {
 }
 
 // movePowers moves powers towards their goals, changing less than a third of the total power in one block.
-// Increases come first, then decreases, each in order of address.
+// Increases come first, then decreases, each in order of address. From protocol 3, a block with odd powers only
+// rounds them up, and any other block changes an even amount of power, which is at least 2.
 func (w *governWorld) movePowers() {
+	if w.version >= 3 && w.roundPowers() {
+		return
+	}
 	total := new(big.Int)
 	for _, m := range w.members {
 		total.Add(total, m.power)
 	}
 	budget := new(big.Int).Sub(total, big.NewInt(1))
 	budget.Div(budget, big.NewInt(3))
+	if w.version >= 3 && budget.SetBit(budget, 0, 0).Sign() == 0 {
+		budget.SetInt64(2)
+	}
 	for _, rising := range []int{1, -1} {
 		for _, a := range w.addresses() {
 			m := w.members[a]

@@ -21,6 +21,7 @@ func TestGovernModelAgrees(t *testing.T) {
 		ledger.CodeAlreadyVoted, ledger.CodeNotProposer, ledger.CodeMemberStatus, ledger.CodeKeyUsed, ledger.CodeNoChange,
 		ledger.CodeNoNodes, ledger.CodeAdminAccount, ledger.CodeAdminUnfit, ledger.CodeUnknownAccount, ledger.CodeAccountFrozen,
 		ledger.CodeAccountNotFrozen, ledger.CodeAccountClosed, ledger.CodeUnknownAsset, ledger.CodeAssetPaused, ledger.CodeAssetNotPaused,
+		ledger.CodeMalformed, ledger.CodeOddPower, ledger.ActionRecoverAdmin,
 		"account frozen", "account frozenByNetwork", "account frozenByBoth", "account closed",
 		"asset paused", "asset pausedByNetwork", "asset pausedByBoth", "asset retired", "asset retiredAndPaused",
 		ledger.ActionFreezeAccount, ledger.ActionUnfreezeAccount, ledger.ActionPauseAsset, ledger.ActionResumeAsset,
@@ -28,6 +29,7 @@ func TestGovernModelAgrees(t *testing.T) {
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
 		g := drawCouncil(rt, 1, 7)
+		drawOddPowers(rt, g)
 		p := &governPlay{Council: NewCouncilOf(t, g)}
 		model := NewGovernModel(g, p.Asset)
 		for range 5 + oneOf(rt, 30, "blocks") {
@@ -52,6 +54,9 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 	for range oneOf(rt, 4, "operations") {
 		sent = append(sent, Sent{rapid.SampledFrom(senders).Draw(rt, "sender"), p.operation(rt, choices)})
 	}
+	if oneIn(rt, 4, "keys") {
+		sent = append(sent, p.aboutKeys(rt))
+	}
 	if oneIn(rt, 3, "a registrar acts") {
 		sent = append(sent, Sent{rapid.SampledFrom([]string{"m0", "m0", "m0", p.Members[len(p.Members)-1]}).Draw(rt, "registrar"), p.byRegistrar(rt)})
 	}
@@ -69,8 +74,6 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 	if oneIn(rt, 4, "all agree") {
 		sent = append(p.unanimous(rt), sent...) // first, so that its number is known
 	}
-	// Who is no account is no matter of governance.
-	sent = slices.DeleteFunc(sent, func(s Sent) bool { _, there := p.Account(t, Address(s.By)); return !there })
 	block := ledger.Block{Time: p.seconds(rt), WithoutUpgrade: rapid.Bool().Draw(rt, "without an upgrade")}
 	var keys []ledger.ConsensusKey
 	if oneIn(rt, 12, "evidence") {
@@ -86,26 +89,39 @@ func playBlock(rt *rapid.T, t *testing.T, p *governPlay, model *GovernModel, see
 // unanimous draws a proposal that all founders vote for at once, half of the time
 // one that stops something, or lets it go again.
 func (p *governPlay) unanimous(rt *rapid.T) []Sent {
-	_, last := p.open(rt)
 	op := p.proposal(rt)
 	if rapid.Bool().Draw(rt, "to stop or let go") {
 		op.Actions = ledger.ActionList{p.freezing(rt), p.pausing(rt)}[oneOf(rt, 2, "an asset"):]
+	} else if version, _ := ledger.ReadProtocol(p.State); oneIn(rt, 3, "to upgrade") {
+		op.Actions = ledger.ActionList{&ledger.ScheduleUpgradeAction{Version: max(version+1, 3), Height: uint64(p.Height) + 4, Name: "next"}}
 	}
-	sent := []Sent{{rapid.SampledFrom(p.Members).Draw(rt, "proposer"), op}}
+	return p.withVotes(rt, op)
+}
+
+// withVotes returns a founder's proposal, followed by a yes vote from every other founder.
+func (p *governPlay) withVotes(rt *rapid.T, proposal ledger.Operation) []Sent {
+	_, last := p.open(rt)
+	sent := []Sent{{rapid.SampledFrom(p.Members).Draw(rt, "proposer"), proposal}}
 	for _, name := range p.Members {
-		sent = append(sent, Sent{name, &ledger.CastVote{Proposal: uint64(last) + 1, Choice: ledger.ChoiceYes}})
+		if name != sent[0].By {
+			sent = append(sent, Sent{name, &ledger.CastVote{Proposal: uint64(last) + 1, Choice: ledger.ChoiceYes}})
+		}
 	}
 	return sent
 }
 
 // both runs a block on the ledger and on the model, and compares them.
 func (p *governPlay) both(t *testing.T, model *GovernModel, seen map[any]int, block ledger.Block, keys []ledger.ConsensusKey, sent []Sent) {
+	// The model does not cover senders without an account.
+	sent = slices.DeleteFunc(sent, func(s Sent) bool { _, exists := p.Account(t, Address(s.By)); return !exists })
 	block.Txs = p.Txs(t, sent...)
 	if u := model.world.upgrade; u != nil && u.Height == model.high+1 {
 		seen[fmt.Sprint("an upgrade, gone without: ", block.WithoutUpgrade)]++
 	}
 	model.without = block.WithoutUpgrade
-	got, want := Codes(p.ApplyBlock(t, block)), model.Block(block.Time, keys, sent)
+	result := p.ApplyBlock(t, block)
+	countEvents(seen, result)
+	got, want := Codes(result), model.Block(block.Time, keys, sent)
 	for i := range want {
 		seen[want[i]]++
 		if got[i] != want[i] {

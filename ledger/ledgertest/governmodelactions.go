@@ -113,11 +113,14 @@ func (w *governWorld) above(k int, fraction *big.Rat) bool {
 func (w *governWorld) fraction(actions ledger.ActionList) *big.Rat {
 	all := []*big.Rat{big.NewRat(1, 2)}
 	for _, a := range actions {
-		all = append(all, w.thresholds[a.ActionKind().String()])
+		if own := w.thresholds[a.ActionKind().String()]; own != nil {
+			all = append(all, own)
+		}
 		switch a := a.(type) {
 		case *ledger.SetThresholdAction:
 			all = append(all, w.thresholds[a.Action], big.NewRat(int64(a.Numerator), int64(a.Denominator)))
-		case *ledger.AdmitMemberAction, *ledger.SuspendMemberAction, *ledger.ReinstateMemberAction, *ledger.RemoveMemberAction:
+		case *ledger.AdmitMemberAction, *ledger.SuspendMemberAction, *ledger.ReinstateMemberAction, *ledger.RemoveMemberAction,
+			*ledger.RecoverAdminAction:
 			for _, t := range w.thresholds {
 				all = append(all, t)
 			}
@@ -175,7 +178,7 @@ func (m *GovernModel) execute(p *modelProposal) {
 }
 
 // fallDue handles the proposals that are due, in order of time and number. Open proposals expire, and passed
-// proposals are executed.
+// proposals are executed. The check of a recovery precedes the proposals that are due later than it.
 func (m *GovernModel) fallDue() {
 	var due []*modelProposal
 	for _, p := range m.world.proposals {
@@ -185,6 +188,7 @@ func (m *GovernModel) fallDue() {
 	}
 	slices.SortStableFunc(due, func(a, b *modelProposal) int { return cmp.Compare(a.due, b.due) })
 	for _, p := range due {
+		m.checkRecoveries(p.due - 1)
 		if p.status == "open" {
 			m.end(p, "expired")
 			continue
@@ -192,6 +196,7 @@ func (m *GovernModel) fallDue() {
 		m.execute(p)
 		m.decideOthers()
 	}
+	m.checkRecoveries(m.now)
 }
 
 func (m *GovernModel) perform(actions ledger.ActionList) (failed int, code ledger.Code) {
@@ -232,6 +237,8 @@ func (m *GovernModel) do(a ledger.Action) ledger.Code {
 		return w.pauseByVotes(a.Asset, false, ledger.CodeAssetNotPaused)
 	case *ledger.ScheduleUpgradeAction:
 		return m.schedule(a)
+	case *ledger.RecoverAdminAction:
+		return m.startRecovery(a)
 	case *ledger.CancelUpgradeAction:
 		if w.upgrade == nil || w.upgrade.Version != a.Version {
 			return ledger.CodeNoUpgrade
@@ -276,8 +283,12 @@ func (w *governWorld) admit(a *ledger.AdmitMemberAction) ledger.Code {
 		}
 		w.owners[a.ConsensusKey] = a.Admin
 	}
+	if w.version >= 3 && a.Power%2 == 1 {
+		return ledger.CodeOddPower
+	}
+	w.unconfirmed[a.Admin] = w.version >= 3
 	w.accounts[a.Admin] = &councilAccount{member: a.Admin}
-	w.members[a.Admin] = &councilMember{a.Name, "active", ledger.Roles(a.Roles), a.ConsensusKey, new(big.Int), new(big.Int).SetUint64(a.Power), a.NodeIDs, 0}
+	w.members[a.Admin] = &councilMember{a.Name, "active", ledger.Roles(a.Roles), a.ConsensusKey, new(big.Int), new(big.Int).SetUint64(a.Power), a.NodeIDs, 0, a}
 	w.unsettled = true
 	return ledger.Applied
 }
@@ -291,6 +302,7 @@ func (w *governWorld) restatus(member crypto.Address, to string, from ...string)
 		return ledger.CodeMemberStatus
 	}
 	m.status = to
+	delete(w.recoveries, member)
 	if to == "removed" {
 		m.target = new(big.Int)
 	}
@@ -342,6 +354,8 @@ func (w *governWorld) setPower(a *ledger.SetPowerAction) ledger.Code {
 		return ledger.CodeNoNodes
 	case m.target.Cmp(power) == 0:
 		return ledger.CodeNoChange
+	case w.version >= 3 && power.Bit(0) == 1:
+		return ledger.CodeOddPower
 	}
 	m.target = power
 	return w.someValidator()

@@ -71,21 +71,20 @@ func (b *book) endAllowance(t testing.TB, e ledger.Event) {
 // checkAllowances checks the allowance records, the owners' lists and the schedule against the events.
 func (c *Chain) checkAllowances(t testing.TB) {
 	t.Helper()
-	entries := c.State.Under("allowance/")
+	entries := allowancesOf(t, c.State)
 	if len(entries) != len(c.book.allowances) {
 		t.Fatalf("the state has %d allowances, the events make %d", len(entries), len(c.book.allowances))
 	}
 	lists, due := map[crypto.Address][]ledger.AllowanceID{}, map[string]ledger.UnixTime{}
-	for _, e := range entries {
-		got, err := ledger.DecodeAllowance(e.Value)
-		want := c.book.allowances[got.ID()]
-		if err != nil || !reflect.DeepEqual(got, want) || "allowance/"+e.Key != string(ledger.KeyAllowance(got.ID())) {
-			t.Fatalf("allowance %x is %+v (%v), the events make %+v", e.Key, got, err, want)
+	for _, got := range entries {
+		if want := c.book.allowances[got.ID()]; !reflect.DeepEqual(got, want) {
+			t.Fatalf("an allowance is %+v, the events make %+v", got, want)
 		}
 		if !got.Periodic() && got.Remaining().IsZero() {
 			t.Fatalf("allowance %+v is exhausted and has not ended", got)
 		}
-		lists[got.Owner], due[e.Key] = append(lists[got.Owner], got.ID()), got.Expiry
+		lists[got.Owner] = append(lists[got.Owner], got.ID())
+		due[string(ledger.KeyAllowance(got.ID())[len("allowance/"):])] = got.Expiry
 	}
 	c.checkSchedule(t, dueAllowance, due)
 	if stored := c.State.Under("allowances/"); len(stored) != len(lists) {
@@ -97,6 +96,19 @@ func (c *Chain) checkAllowances(t testing.TB) {
 			t.Fatalf("the allowance list of %s is %v (%v), the events make %v", owner, got, err, want)
 		}
 	}
+}
+
+// allowancesOf returns the stored allowances in key order.
+func allowancesOf(t testing.TB, s *State) (all []ledger.Allowance) {
+	t.Helper()
+	for _, e := range s.Under("allowance/") {
+		a, err := ledger.DecodeAllowance(e.Value)
+		if err != nil || "allowance/"+e.Key != string(ledger.KeyAllowance(a.ID())) {
+			t.Fatalf("allowance %x is %+v (%v)", e.Key, a, err)
+		}
+		all = append(all, a)
+	}
+	return all
 }
 
 // compareAllowanceIDs orders IDs by owner, spender, asset and purpose.

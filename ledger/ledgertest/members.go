@@ -81,6 +81,19 @@ func (c *Chain) SetMemberStatus(t testing.TB, member crypto.Address, status ledg
 	c.book.memberNamed(t, member).Status = status
 }
 
+// ScheduleUpgrade edits the state directly, as if the members had voted to activate a protocol version in the next
+// block.
+func (c *Chain) ScheduleUpgrade(t testing.TB, version uint64) {
+	t.Helper()
+	upgrade := ledger.Upgrade{Version: version, Height: c.Height + 1, Name: "next"}
+	value, err := rlp.EncodeToBytes([]any{upgrade.Version, upgrade.Height, upgrade.Name})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.State.Write([]ledger.Change{{Key: []byte(ledger.KeyUpgrade), Value: value}})
+	c.book.govern.upgrade = &upgrade
+}
+
 // rlpZero is 0 in RLP.
 const rlpZero = 0x80
 

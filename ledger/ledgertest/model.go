@@ -26,6 +26,7 @@ type Model struct {
 	MaxLifetime *big.Int
 	Settlement  crypto.Address
 	NetworkHash crypto.Hash
+	Protocol    uint64 // the protocol version of the next block
 
 	now uint64 // the current block's time
 
@@ -43,6 +44,8 @@ type world struct {
 	held    map[[2]crypto.Address]*big.Int     // held amounts; balances has the available amounts
 	holders map[[2]crypto.Address]*modelHolder // by asset and account
 	created int                                // accounts created in this block
+
+	allowances map[ledger.AllowanceID]modelAllowance
 }
 
 type modelAccount struct {
@@ -75,11 +78,11 @@ func NewModel(g *ledger.Genesis) *Model {
 	m := &Model{
 		Open: g.Params.AccountPolicy == "open", MaxNew: int(g.Params.MaxNewAccounts),
 		MaxLifetime: new(big.Int).SetUint64(g.Params.MaxMultiPartyLifetime),
-		NetworkHash: crypto.Keccak256([]byte(g.NetworkID)),
+		NetworkHash: crypto.Keccak256([]byte(g.NetworkID)), Protocol: max(g.Protocol, 1),
 		world: world{
 			accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 			members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
-			holds: map[crypto.Address]*modelHold{}, held: map[[2]crypto.Address]*big.Int{},
+			holds: map[crypto.Address]*modelHold{}, held: map[[2]crypto.Address]*big.Int{}, allowances: map[ledger.AllowanceID]modelAllowance{},
 		},
 	}
 	for _, a := range g.Accounts {
@@ -134,6 +137,7 @@ func (m *Model) assetAddress(creator crypto.Address, nonce uint64) (a crypto.Add
 func (m *Model) Block(time ledger.UnixTime, requests []Request) []ledger.Code {
 	m.world.created, m.now = 0, uint64(time)
 	m.expire()
+	m.ageAllowances()
 	var codes []ledger.Code
 	for i := range requests {
 		codes = append(codes, m.run(uint64(time), &requests[i]))
@@ -142,6 +146,12 @@ func (m *Model) Block(time ledger.UnixTime, requests []Request) []ledger.Code {
 }
 
 func (m *Model) run(time uint64, r *Request) ledger.Code {
+	if m.Protocol < 3 && needsProtocol3(r.Body.Op) {
+		if r.Envelope == ledger.EnvelopeNative {
+			return ledger.CodeMalformed
+		}
+		return ledger.CodeUnsupportedCall
+	}
 	if code := m.includable(time, r); code != ledger.Applied {
 		return code
 	}
@@ -158,6 +168,7 @@ func (w *world) clone() world {
 	c := world{
 		accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 		created: w.created, members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
+		allowances: maps.Clone(w.allowances),
 	}
 	w.cloneHolds(&c)
 	for k, v := range w.accounts {

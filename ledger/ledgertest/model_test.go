@@ -26,6 +26,7 @@ func playGenesis(t *rapid.T) *ledger.Genesis {
 	policy := rapid.SampledFrom([]ledger.AccountPolicy{ledger.PolicyOpen, ledger.PolicyAdmitted}).Draw(t, "policy")
 	g := Genesis(policy, people[:3]...)
 	g.Params.MaxNewAccounts = rapid.Uint64Range(1, 3).Draw(t, "maxNewAccounts")
+	g.Protocol = drawProtocol(t)
 	g.Params.MaxMultiPartyLifetime = 100
 	g.Assets[1].Cap = Amount("40000")
 	keys := func(weights map[string]uint32) (list []ledger.Key) {
@@ -46,6 +47,11 @@ func playGenesis(t *rapid.T) *ledger.Genesis {
 	}
 	regulate(t, g)
 	return g
+}
+
+// drawProtocol draws the protocol version of a genesis. The default, 0, means protocol 1.
+func drawProtocol(rt *rapid.T) uint64 {
+	return rapid.SampledFrom([]uint64{3, 0, 3, 2, 3}).Draw(rt, "protocol")
 }
 
 // TestModelAgrees plays random blocks on the ledger and on the model: every
@@ -96,10 +102,11 @@ func (p *play) block(rt *rapid.T, t *testing.T, seen map[ledger.Code]int) {
 	p.compare(t, seen, time, requests, txs)
 }
 
-// compare applies a block to both.
-func (p *play) compare(t *testing.T, seen map[ledger.Code]int, time ledger.UnixTime, requests []Request, txs []*ledger.Tx) {
+// compare applies a block to both, and returns the ledger's result.
+func (p *play) compare(t *testing.T, seen map[ledger.Code]int, time ledger.UnixTime, requests []Request, txs []*ledger.Tx) *ledger.BlockResult {
 	t.Helper()
-	got := Codes(p.chain.ApplyAt(t, time, txs...))
+	result := p.chain.ApplyAt(t, time, txs...)
+	got := Codes(result)
 	want := p.model.Block(time, requests)
 	for i := range want {
 		seen[want[i]]++
@@ -108,6 +115,7 @@ func (p *play) compare(t *testing.T, seen map[ledger.Code]int, time ledger.UnixT
 		}
 	}
 	p.model.Compare(t, p.chain)
+	return result
 }
 
 func (p *play) transaction(rt *rapid.T, now ledger.UnixTime) (Request, *ledger.Tx) {
@@ -184,6 +192,9 @@ func (p *play) amount(rt *rapid.T) ledger.Amount {
 }
 
 func (p *play) operation(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Operation {
+	if oneIn(rt, 10, "allowance") {
+		return (&allowancePlay{Chain: p.chain, now: p.now}).operation(rt, sender)
+	}
 	if oneIn(rt, 8, "keys") {
 		return p.setKeys(rt, sender)
 	}
@@ -223,18 +234,21 @@ func (p *play) operation(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.
 func (p *play) ethereum(rt *rapid.T, sender string, nonce ledger.Nonce) (Request, *ledger.Tx) {
 	envelope := rapid.SampledFrom([]ledger.Envelope{ledger.EnvelopeLegacy, ledger.EnvelopeDynamicFee}).Draw(rt, "envelope")
 	leg := ledger.Leg{From: Address(sender), To: p.recipient(rt), Asset: p.asset(rt), Amount: p.amount(rt)}
-	raw := EthereumRaw(p.chain.Net, Key(sender), EthereumInner(p.chain.Net, envelope, nonce, leg.To, leg.Asset, leg.Amount))
+	b := ledger.Body{Sender: Address(sender), Nonce: nonce, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
+	raw := ethereumBody(p.chain.Net, envelope, Key(sender), &b)
 	tx, code := ledger.Decode(p.chain.Net, raw)
 	if code != ledger.Applied {
 		rt.Fatalf("%s: %x", code, raw)
 	}
-	b := ledger.Body{Sender: Address(sender), Nonce: nonce, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 	return Request{Envelope: envelope, Body: b, Signers: []crypto.Address{Address(sender)}}, tx
 }
 
 // Model implements every operation except those that GovernModel implements.
 func TestModelHasEveryOperation(t *testing.T) {
-	governance := []ledger.Kind{ledger.KindPropose, ledger.KindCastVote, ledger.KindWithdrawProposal, ledger.KindRotateValidatorKey, ledger.KindSetNodes}
+	governance := []ledger.Kind{
+		ledger.KindPropose, ledger.KindCastVote, ledger.KindWithdrawProposal, ledger.KindRotateValidatorKey, ledger.KindSetNodes,
+		ledger.KindProposeRecovery, ledger.KindCancelRecovery,
+	}
 	for _, kind := range ledger.Kinds() {
 		if slices.Contains(governance, kind) {
 			continue

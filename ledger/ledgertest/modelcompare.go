@@ -9,7 +9,7 @@ import (
 )
 
 // Compare fails the test unless the chain's state matches the model in
-// accounts, nonces, assets, balances, holds and holder controls.
+// accounts, nonces, assets, balances, holds, holder controls and allowances.
 func (m *Model) Compare(t testing.TB, c *Chain) {
 	t.Helper()
 	entries := c.State.Under("account/")
@@ -29,6 +29,7 @@ func (m *Model) Compare(t testing.TB, c *Chain) {
 	m.compareBalances(t, c)
 	m.compareHolds(t, c)
 	m.compareHolders(t, c)
+	m.compareAllowances(t, c)
 }
 
 func (m *Model) compareAccount(t testing.TB, e Entry) {

@@ -43,6 +43,9 @@ func (m *Model) apply(b *ledger.Body) ledger.Code {
 	if code, known := m.regulate(b); known {
 		return code
 	}
+	if code, known := m.delegate(b); known {
+		return code
+	}
 	panic("ledgertest: unknown operation")
 }
 

@@ -28,6 +28,7 @@ func drawCouncil(rt *rapid.T, least, most int) *ledger.Genesis {
 	powers := rapid.SliceOfN(rapid.SampledFrom([]uint64{ledger.MinFoundingPower, 0, 2_500_000, 40_000_000}), least, most).Draw(rt, "powers")
 	powers[0] = max(powers[0], ledger.MinFoundingPower)
 	g := CouncilGenesis(powers...)
+	g.Protocol = drawProtocol(rt)
 	for i := range g.Members {
 		if g.Members[i].Power == 0 && rapid.Bool().Draw(rt, "without a node") {
 			g.Members[i].NodeIDs = nil

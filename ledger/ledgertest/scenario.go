@@ -23,7 +23,7 @@ import (
 //
 // These are the commands (the first line) and their continuation lines:
 //
-//	genesis [policy=open] [maxNewAccounts=N] [lifetime=N]
+//	genesis [policy=open] [maxNewAccounts=N] [lifetime=N] [protocol=N]
 //	  account NAME [NAME:WEIGHT… threshold=N] [member=NAME]
 //	  member NAME [roles=ROLE,…] [power=N]               (its admin account is created if missing)
 //	  asset SYMBOL [decimals=N] [issuer=NAME] [cap=N] [flags=N]    (the first is the settlement asset)
@@ -34,7 +34,8 @@ import (
 //	  SENDER NONCE OPERATION [until=N] [memo=TEXT] [by=NAME,…] [as=typed|hash|legacy|dynamic]
 //	freeze NAME                   as a vote of the members would
 //	suspend NAME                  a member, as a vote would; likewise remove and reinstate
-//	show                          balances, supplies and next nonces
+//	upgrade N                     activate a protocol version in the next block, as a vote would
+//	show                          balances, supplies, next nonces, holds and allowances
 //
 // Operations: cancel; transfer FROM>TO N SYMBOL [ref=TEXT] [; FROM>TO …];
 // create SYMBOL [decimals=N] [cap=N] [flags=N]; issue SYMBOL TO N; redeem
@@ -47,6 +48,11 @@ import (
 // expiry=TIME [arbiter=NAME] [ref=TEXT]; capture HOLD N [ref=TEXT]; release
 // HOLD; settle with items separated by semicolons: FROM>TO N SYMBOL, capture
 // HOLD N BY, and hold as above.
+//
+// Operations on allowances: grant SPENDER PURPOSE N [SYMBOL] expiry=TIME
+// [period=SECONDS|month] [payees=NAME,…]; revoke SPENDER PURPOSE [SYMBOL];
+// revokeAll; approve SPENDER N SYMBOL; transferFrom with legs as for transfer;
+// issueFor OWNER>TO N SYMBOL [ref=TEXT]; admitFor OWNER NAME.
 //
 // A HOLD is the NAME:NONCE of the transaction that created it, or
 // NAME:NONCE:INDEX. The sender, every account that pays or captures, and a new
@@ -128,6 +134,9 @@ func (s *scenario) command(input string) string {
 		status := map[string]ledger.MemberStatus{"suspend": ledger.MemberSuspended, "remove": ledger.MemberRemoved, "reinstate": ledger.MemberActive}
 		s.chain.SetMemberStatus(s.t, s.address(words[1]), status[words[0]])
 		return "ok\n"
+	case "upgrade":
+		s.chain.ScheduleUpgrade(s.t, s.number(options, "0", 0))
+		return "ok\n"
 	case "show":
 		return s.show()
 	}
@@ -200,7 +209,7 @@ func (s *scenario) named(a crypto.Address) string {
 
 func (s *scenario) genesis(options map[string]string, lines []string) string {
 	g := Genesis(ledger.PolicyAdmitted)
-	g.Accounts, g.Assets = nil, nil
+	g.Accounts, g.Assets, g.Protocol = nil, nil, s.number(options, "protocol", 0)
 	if policy := options["policy"]; policy != "" {
 		g.Params.AccountPolicy = policy
 	}
@@ -277,5 +286,6 @@ func (s *scenario) show() string {
 		s.showRegulated(&b, crypto.Address(e.Value))
 	}
 	s.showHolds(&b)
+	s.showAllowances(&b)
 	return b.String()
 }

@@ -116,13 +116,11 @@ func paying(op ledger.Operation) (from []crypto.Address) {
 }
 
 func (s *scenario) ethereum(as, sender string, body *ledger.Body) (*ledger.Tx, ledger.Code) {
-	leg := body.Op.(*ledger.Transfer).Legs[0]
 	envelope := ledger.EnvelopeLegacy
 	if as == "dynamic" {
 		envelope = ledger.EnvelopeDynamicFee
 	}
-	inner := EthereumInner(s.chain.Net, envelope, body.Nonce, leg.To, leg.Asset, leg.Amount)
-	return ledger.Decode(s.chain.Net, EthereumRaw(s.chain.Net, Key(sender), inner))
+	return ledger.Decode(s.chain.Net, ethereumBody(s.chain.Net, envelope, Key(sender), body))
 }
 
 func (s *scenario) operation(body *ledger.Body, name, rest string) ledger.Operation {
@@ -131,7 +129,7 @@ func (s *scenario) operation(body *ledger.Body, name, rest string) ledger.Operat
 	case "cancel":
 		return &ledger.Transfer{Legs: []ledger.Leg{{From: body.Sender, To: body.Sender, Asset: s.chain.Net.Settlement}}}
 	case "transfer":
-		return s.transfer(rest)
+		return &ledger.Transfer{Legs: s.legs(rest)}
 	case "create":
 		return &ledger.CreateAsset{Symbol: o["0"], Name: o["0"], Decimals: uint8(s.number(o, "decimals", 0)), Cap: s.amount(o["cap"]), Flags: uint32(s.number(o, "flags", 0))}
 	case "issue":
@@ -165,16 +163,18 @@ func (s *scenario) operation(body *ledger.Body, name, rest string) ledger.Operat
 	if op := s.regulated(name, o); op != nil {
 		return op
 	}
+	if op := s.allowance(name, rest, o); op != nil {
+		return op
+	}
 	s.t.Fatalf("unknown operation %q", name)
 	return nil
 }
 
-func (s *scenario) transfer(rest string) ledger.Operation {
-	op := &ledger.Transfer{}
+func (s *scenario) legs(rest string) (legs []ledger.Leg) {
 	for _, leg := range strings.Split(rest, ";") {
-		op.Legs = append(op.Legs, s.leg(leg))
+		legs = append(legs, s.leg(leg))
 	}
-	return op
+	return legs
 }
 
 func (s *scenario) leg(text string) ledger.Leg {
@@ -227,6 +227,8 @@ func (s *scenario) event(b *strings.Builder, e *ledger.Event) {
 			}
 		} else if e.Type == ledger.EventAuthorityChanged && a.Key == "keys" {
 			value = s.namedKeys(value)
+		} else if a.Key == "payees" {
+			value = s.namedPayees(e.Allowance())
 		}
 		if value == "" {
 			value = `""`

@@ -57,10 +57,11 @@ type Entry struct {
 // Under returns the entries whose keys start with prefix, in ascending order.
 // It walks the whole state.
 func (s *State) Under(prefix string) (entries []Entry) {
-	for _, key := range slices.Sorted(maps.Keys(s.values)) {
+	for key, value := range s.values {
 		if rest, ok := strings.CutPrefix(key, prefix); ok {
-			entries = append(entries, Entry{rest, s.values[key]})
+			entries = append(entries, Entry{rest, value})
 		}
 	}
+	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Key, b.Key) })
 	return entries
 }

@@ -1,0 +1,164 @@
+package ledgertest
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// drawOddPowers makes some founders' powers odd, if the genesis allows that.
+func drawOddPowers(rt *rapid.T, g *ledger.Genesis) {
+	for i := range g.Members {
+		if m := &g.Members[i]; g.Protocol < ledger.ProtocolAllowances && m.Power > 0 && rapid.Bool().Draw(rt, "odd power") {
+			m.Power++
+		}
+	}
+}
+
+// drawSharedKeys draws keys that include the account's own key, so that Council can still sign for the account.
+func drawSharedKeys(rt *rapid.T, name string) *ledger.SetKeys {
+	weights := map[crypto.Address]uint32{Address(name): 1, Address(pick(rt, "second key", "deputy", "notary")): 1}
+	return SetKeys(weights, func(uint64) uint64 { return 1 })
+}
+
+// subject draws the name of the account that an operation concerns: most often m0, or a member admitted by vote.
+func (p *governPlay) subject(rt *rapid.T) string {
+	return pick(rt, "subject", "m0", "puppet0", "m0", "puppet0", p.Members[len(p.Members)-1], "stranger")
+}
+
+// recovery draws a proposal to recover the named account with the given keys.
+func (p *governPlay) recovery(rt *rapid.T, name string, keys *ledger.SetKeys) ledger.Operation {
+	return &ledger.ProposeRecovery{Member: Address(name), Threshold: keys.Threshold, Keys: keys.Keys, VotingPeriod: 3600, Delay: p.delay(rt)}
+}
+
+// delay draws a proposal's delay. Some delays end near the check of a recovery.
+func (p *governPlay) delay(rt *rapid.T) uint64 {
+	return p.Params.MinProposalDelay + pick[uint64](rt, "delay", 0, 0, 0, 600, 0, 7*day-600)
+}
+
+// aboutKeys draws a single operation that starts or cancels a recovery, or that a recovery affects.
+func (p *governPlay) aboutKeys(rt *rapid.T) Sent {
+	name := p.subject(rt)
+	switch pick(rt, "about keys", "recover", "grant", "cancel", "keys", "grant", "nodes") {
+	case "recover":
+		return Sent{p.subject(rt), p.recovery(rt, name, drawSharedKeys(rt, name))}
+	case "grant":
+		return Sent{name, &ledger.GrantAllowance{
+			Spender: Address(p.subject(rt)), Purpose: ledger.PurposePay, Asset: p.Net.Settlement, Amount: ledger.NewAmount(1), AnyPayee: true,
+			Expiry: p.Time + pick[ledger.UnixTime](rt, "lifetime", 100*day, 7*day),
+		}}
+	case "cancel":
+		return Sent{name, &ledger.CancelRecovery{}}
+	case "keys":
+		return Sent{name, drawSharedKeys(rt, name)}
+	}
+	return Sent{name, &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID(pick(rt, "node", name, "another"))}}}
+}
+
+// pass returns the proposal of the actions, and the founders' votes for it.
+func (p *governPlay) pass(rt *rapid.T, delay uint64, actions ...ledger.Action) []Sent {
+	return p.withVotes(rt, &ledger.Propose{Actions: actions, VotingPeriod: 3600, Delay: delay})
+}
+
+// admitPuppet returns the action that admits puppet0 as a validator without power.
+func admitPuppet() ledger.Action {
+	return &ledger.AdmitMemberAction{Admin: Address("puppet0"), Name: "Puppet", Roles: ledger.RoleNames(ledger.RoleValidator), NodeIDs: ledger.NodeIDs{NodeID("puppet0")}}
+}
+
+// statusChange draws actions that change the status of a member, perhaps only for an instant.
+func (p *governPlay) statusChange(rt *rapid.T) []ledger.Action {
+	member := Address(p.subject(rt))
+	suspend, reinstate := &ledger.SuspendMemberAction{Member: member}, &ledger.ReinstateMemberAction{Member: member}
+	return pick(rt, "status", []ledger.Action{suspend, reinstate}, []ledger.Action{suspend}, []ledger.Action{reinstate},
+		[]ledger.Action{&ledger.RemoveMemberAction{Member: member}})
+}
+
+// TestGovernModelAgreesOnRecoveries plays networks that admit a member, upgrade to protocol 3 unless they started
+// with it, and then start, cancel, postpone and complete recoveries.
+func TestGovernModelAgreesOnRecoveries(t *testing.T) {
+	seen := map[any]int{}
+	wanted := []any{
+		ledger.CodeMalformed, ledger.CodeUnknownMember, ledger.CodeMemberNotActive, ledger.CodeMemberUnconfirmed, ledger.CodeRecoveryPending,
+		ledger.CodeNoRecovery, ledger.CodeAuthorityUnchanged, "recoveryStarted", "recoveryPostponed", "recoveryEnded completed",
+		"recoveryEnded cancelled", "recoveryEnded keysChanged", "recoveryEnded memberInactive", "allowanceEnded recovered",
+		"unconfirmed at the upgrade", "confirmed at the upgrade",
+	}
+	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
+		g := CouncilGenesis(ledger.MinFoundingPower, ledger.MinFoundingPower, 0)
+		g.Protocol = drawProtocol(rt)
+		drawOddPowers(rt, g)
+		p := &recoveryPlay{governPlay: &governPlay{Council: NewCouncilOf(t, g)}, t: t, seen: seen}
+		p.model = NewGovernModel(g, p.Asset)
+		p.block(1, p.pass(rt, 0, admitPuppet())...)
+		if g.Protocol < ledger.ProtocolAllowances {
+			p.upgrade(rt)
+		}
+		for range 8 {
+			p.step(rt)
+		}
+		if len(p.model.world.recoveries) > 0 && oneIn(rt, 6, "a week passes") {
+			p.finish(rt)
+		}
+	})
+}
+
+// recoveryPlay runs blocks on the ledger and on the governance model.
+type recoveryPlay struct {
+	*governPlay
+	t     *testing.T
+	model *GovernModel
+	seen  map[any]int
+}
+
+func (p *recoveryPlay) block(seconds ledger.UnixTime, sent ...Sent) {
+	p.both(p.t, p.model, p.seen, ledger.Block{Time: p.Time + seconds}, nil, sent)
+}
+
+// upgrade activates protocol 3, after the admitted member has had the chance to sign something.
+func (p *recoveryPlay) upgrade(rt *rapid.T) {
+	upgrade := &ledger.ScheduleUpgradeAction{Version: ledger.ProtocolAllowances, Height: uint64(p.Height) + 3, Name: "three"}
+	p.block(1, p.pass(rt, 0, upgrade)...)
+	nodes := func(name string) Sent {
+		return Sent{"puppet0", &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID(name)}}}
+	}
+	p.block(1, pick(rt, "before the upgrade",
+		[]Sent{p.aboutKeys(rt)}, []Sent{nodes("another")}, []Sent{nodes("another"), nodes("puppet0")},
+		[]Sent{{"puppet0", &ledger.RotateValidatorKey{ConsensusKey: ConsensusKey("puppet0")}}}, []Sent{{"puppet0", p.proposal(rt)}})...)
+	p.block(1)
+	p.seen[map[bool]string{true: "unconfirmed at the upgrade", false: "confirmed at the upgrade"}[p.model.world.unconfirmed[Address("puppet0")]]]++
+}
+
+func (p *recoveryPlay) step(rt *rapid.T) {
+	seconds := pick[ledger.UnixTime](rt, "seconds", 1, 599, 600, 1, 3600, 3601)
+	switch pick(rt, "step", "recover", "keys", "recover", "keys", "status", "keys") {
+	case "recover":
+		name := p.subject(rt)
+		p.block(seconds, p.withVotes(rt, p.recovery(rt, name, drawSharedKeys(rt, name)))...)
+	case "status":
+		p.block(seconds, p.pass(rt, p.delay(rt), p.statusChange(rt)...)...)
+	default:
+		p.block(seconds, p.aboutKeys(rt))
+	}
+}
+
+// finish runs hourly blocks until the first recovery is about to complete, and then plays on across its completion.
+func (p *recoveryPlay) finish(rt *rapid.T) {
+	for {
+		left := uint64(0)
+		for _, r := range p.model.world.recoveries {
+			if left == 0 || r.left < left {
+				left = r.left
+			}
+		}
+		if left <= 3600 {
+			break
+		}
+		p.block(3600)
+	}
+	for range 6 {
+		p.step(rt)
+	}
+}
