@@ -1,6 +1,8 @@
 package ledgertest
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -46,16 +48,21 @@ func (p *governPlay) aboutKeys(rt *rapid.T) Sent {
 	case "recover":
 		return Sent{p.subject(rt), p.recovery(rt, name, drawSharedKeys(rt, name))}
 	case "grant":
-		return Sent{name, &ledger.GrantAllowance{
-			Spender: Address(p.subject(rt)), Purpose: ledger.PurposePay, Asset: p.Net.Settlement, Amount: ledger.NewAmount(1), AnyPayee: true,
-			Expiry: p.Time + pick[ledger.UnixTime](rt, "lifetime", 100*day, 7*day),
-		}}
+		return p.grant(rt, name)
 	case "cancel":
 		return Sent{name, &ledger.CancelRecovery{}}
 	case "keys":
 		return Sent{name, drawSharedKeys(rt, name)}
 	}
 	return Sent{name, &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID(pick(rt, "node", name, "another"))}}}
+}
+
+// grant draws an allowance of the named owner. Some allowances expire when a recovery completes.
+func (p *governPlay) grant(rt *rapid.T, owner string) Sent {
+	return Sent{owner, &ledger.GrantAllowance{
+		Spender: Address(p.subject(rt)), Purpose: ledger.PurposePay, Asset: p.Net.Settlement, Amount: ledger.NewAmount(1), AnyPayee: true,
+		Expiry: p.Time + pick[ledger.UnixTime](rt, "lifetime", 100*day, 7*day),
+	}}
 }
 
 // pass returns the proposal of the actions, and the founders' votes for it.
@@ -146,17 +153,12 @@ func (p *recoveryPlay) step(rt *rapid.T) {
 
 // finish runs hourly blocks until the first recovery is about to complete, and then plays on across its completion.
 func (p *recoveryPlay) finish(rt *rapid.T) {
-	for {
-		left := uint64(0)
-		for _, r := range p.model.world.recoveries {
-			if left == 0 || r.left < left {
-				left = r.left
-			}
-		}
-		if left <= 3600 {
-			break
-		}
+	p.block(1, p.grant(rt, "m0"), p.grant(rt, "puppet0"), p.grant(rt, "m2"))
+	imminent := func(r modelRecovery) bool { return r.left <= 3600 }
+	for pending := true; pending; {
 		p.block(3600)
+		all := slices.Collect(maps.Values(p.model.world.recoveries))
+		pending = len(all) > 0 && !slices.ContainsFunc(all, imminent)
 	}
 	for range 6 {
 		p.step(rt)

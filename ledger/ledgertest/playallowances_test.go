@@ -85,7 +85,7 @@ func (p *allowancePlay) next(rt *rapid.T) Sent {
 	a, exists := p.existing(rt)
 	what := pick(rt, "what", "use", "new", "use", "change", "use", "control", "use", "overreach", "use", "control", "change", "use")
 	if !exists || what == "new" || !slices.Contains(delegators, nameOf(a.Spender)) {
-		sender := pick(rt, "owner", delegators...)
+		sender := pick(rt, "owner", "alice", "bob", "issuer", "bank", "alice", "bob", "carol", "desk")
 		return Sent{sender, p.operation(rt, sender)}
 	}
 	switch what {
@@ -102,7 +102,10 @@ func (p *allowancePlay) next(rt *rapid.T) Sent {
 // operation draws an operation of the sender without regard to the existing allowances. Most are grants.
 func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 	a := ledger.Allowance{Owner: Address(sender)}
-	a.Spender, a.Amount = Address(pick(rt, "spender", "bob", "alice", "carol", "bob", "desk", "issuer", "dave")), ledger.NewAmount(10)
+	a.Spender, a.Amount = Address(pick(rt, "spender", "carol", "issuer", "bank")), ledger.NewAmount(10)
+	if a.Spender == a.Owner || oneIn(rt, 8, "any spender") {
+		a.Spender = Address(pick(rt, "spender", "bob", "alice", "desk", "dave"))
+	}
 	a.Purpose = pick(rt, "purpose", ledger.Purposes()...)
 	if !oneIn(rt, 8, "any purpose") {
 		a.Purpose = ledger.PurposePay
@@ -113,7 +116,7 @@ func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 		}
 	}
 	if a.Purpose != ledger.PurposeAdmit {
-		a.Asset = p.Asset(pick(rt, "asset", "SHARE", "GOLD", "SHARE", "COIN"))
+		a.Asset = p.Asset(pick(rt, "asset", "GOLD", "SHARE", "GOLD", "COIN"))
 		if oneIn(rt, 16, "no asset") {
 			a.Asset = Address("no asset")
 		}
@@ -131,7 +134,7 @@ func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 // grant draws new terms for an allowance. It often keeps the period.
 func (p *allowancePlay) grant(rt *rapid.T, a ledger.Allowance) *ledger.GrantAllowance {
 	op := &ledger.GrantAllowance{Spender: a.Spender, Purpose: a.Purpose, Asset: a.Asset, Period: a.Period, Monthly: a.Monthly}
-	op.Amount = ledger.NewAmount(pick[uint64](rt, "limit", 10, 2, 100, 1, 30_000))
+	op.Amount = ledger.NewAmount(pick[uint64](rt, "limit", 10, 100, 2, 30_000, 1))
 	op.Expiry = p.now + pick[ledger.UnixTime](rt, "lifetime", 100*day, 400*day, 100*day, 300, 400*day, 90, 100*day)
 	if oneIn(rt, 10, "an extreme expiry") {
 		op.Expiry = p.now + pick[ledger.UnixTime](rt, "lifetime", 0, 3660*day+1, 1, 3660*day)
@@ -233,7 +236,7 @@ func (p *allowancePlay) overreach(rt *rapid.T, a ledger.Allowance) Sent {
 
 // control draws an operation of a registrar, an issuer or a party that can affect the use of an allowance.
 func (p *allowancePlay) control(rt *rapid.T, a ledger.Allowance) Sent {
-	party := pick(rt, "party", a.Spender, a.Owner)
+	party := pick(rt, "party", a.Owner, a.Spender)
 	switch pick(rt, "control", "issuer", "issuer", "registrar", "issuer", "keys") {
 	case "keys":
 		return Sent{nameOf(party), drawSingleKey(rt, nameOf(party))}
@@ -250,7 +253,8 @@ func (p *allowancePlay) control(rt *rapid.T, a ledger.Allowance) Sent {
 		successor = Address("issuer")
 	}
 	return Sent{nameOf(issuer), pick[ledger.Operation](rt, "of an issuer",
-		&ledger.FreezeHolder{Asset: a.Asset, Account: party}, &ledger.ChangeIssuer{Asset: a.Asset, To: successor},
+		&ledger.FreezeHolder{Asset: a.Asset, Account: a.Owner}, &ledger.FreezeHolder{Asset: a.Asset, Account: a.Spender},
+		&ledger.ChangeIssuer{Asset: a.Asset, To: successor},
 		&ledger.PauseAsset{Asset: a.Asset}, &ledger.UnfreezeHolder{Asset: a.Asset, Account: party}, &ledger.ResumeAsset{Asset: a.Asset},
 		&ledger.FreezeBalance{Asset: a.Asset, Account: party, Amount: ledger.NewAmount(998)}, &ledger.RetireAsset{Asset: a.Asset})}
 }

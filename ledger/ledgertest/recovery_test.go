@@ -32,6 +32,9 @@ func TestRecoveryNeedsSevenUncontestedDays(t *testing.T) {
 			o.consented[m.Admin] = true
 		}
 		o.send(o.pass(rt, 0, admitPuppet())...)
+		if oneIn(rt, 3, "the new member consents") {
+			o.send(Sent{"puppet0", &ledger.SetNodes{}})
+		}
 		for step := range 12 {
 			if step == 1 && g.Protocol < ledger.ProtocolAllowances {
 				o.ScheduleUpgrade(t, ledger.ProtocolAllowances)

@@ -134,21 +134,22 @@ func (o *spendingOracle) take(owner crypto.Address, purpose ledger.Purpose, asse
 	case 0:
 		o.seen["a whole limit"]++
 	}
-	o.checkMayAct(owner, asset)
-	o.checkMayAct(o.body.Sender, asset)
+	o.checkMayAct(owner, asset, purpose == ledger.PurposePay) // an issuer that has frozen its own balance can still issue
+	o.checkMayAct(o.body.Sender, asset, true)
 	o.seen[purpose]++
 	if m.periodOf(m.taken[0].at) != m.periodOf(o.now) {
 		o.seen[map[bool]string{false: "a later period", true: "a later month"}[m.Monthly]]++
 	}
 }
 
-// checkMayAct checks that neither the account, its member nor the asset was stopped before the transaction.
-func (o *spendingOracle) checkMayAct(address, asset crypto.Address) {
+// checkMayAct checks that neither the account, its member nor the asset was stopped before the transaction. If
+// asHolder is true, the issuer's freeze of the account also counts.
+func (o *spendingOracle) checkMayAct(address, asset crypto.Address, asHolder bool) {
 	account := o.accounts(o.before)[address]
 	member, sponsored, _ := ledger.ReadMember(o.before, account.Member)
 	value, _ := o.before.Get(ledger.KeyHolder(asset, address))
 	holder, _ := ledger.DecodeHolder(value)
-	if account.Status != ledger.StatusActive || sponsored && member.Status != ledger.MemberActive || holder.Frozen ||
+	if account.Status != ledger.StatusActive || sponsored && member.Status != ledger.MemberActive || asHolder && holder.Frozen ||
 		!asset.IsZero() && assetAt(o.rt, o.before, asset).Status != ledger.AssetActive {
 		o.rt.Fatalf("%+v was applied although %s or the asset is stopped", o.body.Op, nameOf(address))
 	}
