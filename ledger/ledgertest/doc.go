@@ -8,6 +8,7 @@
 //   - Model: a slow, simple second implementation of the rules, written from
 //     their description alone with maps and math/big. It shares nothing with
 //     the ledger except the types of transactions and codes.
+//   - GovernModel: the same for members, proposals, powers, upgrades and recoveries.
 //   - RunScenarios: scenarios in text files, with their expected output.
 //   - ParseTypedData: parses the typed data that a wallet shows into a body.
 package ledgertest

@@ -176,6 +176,8 @@ func (p *allowancePlay) payee(rt *rapid.T, a ledger.Allowance) crypto.Address {
 		return p.Asset("GOLD")
 	case a.Purpose == ledger.PurposeAdmit && !oneIn(rt, 4, "an existing account"):
 		return Address(fmt.Sprint("customer ", oneOf(rt, 12, "customer")))
+	case a.Purpose == ledger.PurposeAdmit:
+		return Address(pick(rt, "existing", "desk", "duo", "trio")) // their sponsor may have been removed
 	}
 	return Address(pick(rt, "payee", "duo", "bob", "alice", "duo", "carol", "erin"))
 }

@@ -69,10 +69,11 @@ func (o *recoveryOracle) step() {
 	switch pick(rt, "step", "recover", "run", "member", "run", "recover", "halt", "status", "member") {
 	case "recover":
 		o.send(o.withVotes(rt, o.recovery(rt, name, drawSingleKey(rt, name)))...)
+		if oneIn(rt, 3, "the member reacts") {
+			o.memberActs(name)
+		}
 	case "member":
-		o.send(Sent{name, pick[ledger.Operation](rt, "of the member",
-			&ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID("another")}}, &ledger.CancelRecovery{}, drawSingleKey(rt, name),
-			&ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceNo}, &ledger.RevokeAllAllowances{})})
+		o.memberActs(name)
 	case "status":
 		o.send(o.pass(rt, o.delay(rt), o.statusChange(rt)...)...)
 	case "halt":
@@ -83,6 +84,13 @@ func (o *recoveryOracle) step() {
 			o.block(min(left, interval), nil)
 		}
 	}
+}
+
+// memberActs sends an operation of the named account, which may confirm its membership or object to a recovery.
+func (o *recoveryOracle) memberActs(name string) {
+	o.send(Sent{name, pick[ledger.Operation](o.rt, "of the member",
+		drawSingleKey(o.rt, name), &ledger.CancelRecovery{}, &ledger.SetNodes{NodeIDs: ledger.NodeIDs{NodeID("another")}},
+		&ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceNo}, &ledger.RevokeAllAllowances{})})
 }
 
 // send applies each operation in a separate block, signed with the sender's current key.

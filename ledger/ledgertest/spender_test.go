@@ -28,7 +28,7 @@ func TestSpenderCannotExceedItsTerms(t *testing.T) {
 		p, _ := newAllowancePlay(rt, t, ledger.ProtocolAllowances)
 		o := &spendingOracle{rt: rt, seen: seen, mandates: map[ledger.AllowanceID]*mandate{}}
 		for block := range 40 {
-			if block == 20 && oneIn(rt, 2, "desk is inactive") {
+			if block == 10 && !oneIn(rt, 3, "desk stays active") {
 				p.SetMemberStatus(t, Address("desk"), pick(rt, "status", ledger.MemberRemoved, ledger.MemberSuspended))
 			}
 			p.advance(rt, t)
