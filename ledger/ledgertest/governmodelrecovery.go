@@ -13,6 +13,9 @@ import (
 
 // This file models the governance rules of protocol 3: recoveries, unconfirmed members and even powers.
 
+// modelHaltTime is the longest interval that counts as a running chain, deliberately duplicated from the ledger.
+const modelHaltTime = 75 * 60
+
 // modelRecovery is a pending recovery. The model counts down the running time, instead of postponing a deadline.
 type modelRecovery struct {
 	keys             ledger.Authority
@@ -100,14 +103,14 @@ func (w *governWorld) cancelRecovery(member crypto.Address) ledger.Code {
 }
 
 // checkRecoveries checks each recovery whose next check is at or before the given time. An interval of more than
-// an hour since the last check was a halt, and does not count.
+// modelHaltTime since the last check was a halt, and does not count.
 func (m *GovernModel) checkRecoveries(until uint64) {
 	w := &m.world
 	for member, r := range w.recoveries {
 		if r.nextCheck() > until {
 			continue
 		}
-		if passed := m.now - r.checked; passed <= 3600 {
+		if passed := m.now - r.checked; passed <= modelHaltTime {
 			r.left -= min(r.left, passed)
 		}
 		r.checked = m.now

@@ -139,7 +139,7 @@ func (p *recoveryPlay) upgrade(rt *rapid.T) {
 }
 
 func (p *recoveryPlay) step(rt *rapid.T) {
-	seconds := pick[ledger.UnixTime](rt, "seconds", 1, 599, 600, 1, 3600, 3601)
+	seconds := pick[ledger.UnixTime](rt, "seconds", 1, 599, 600, 1, modelHaltTime, modelHaltTime+1)
 	switch pick(rt, "step", "recover", "keys", "recover", "keys", "status", "keys") {
 	case "recover":
 		name := p.subject(rt)
@@ -151,12 +151,12 @@ func (p *recoveryPlay) step(rt *rapid.T) {
 	}
 }
 
-// finish runs hourly blocks until the first recovery is about to complete, and then plays on across its completion.
+// finish runs widely spaced blocks until the first recovery is about to complete, and then plays on across its completion.
 func (p *recoveryPlay) finish(rt *rapid.T) {
 	p.block(1, p.grant(rt, "m0"), p.grant(rt, "puppet0"), p.grant(rt, "m2"))
-	imminent := func(r modelRecovery) bool { return r.left <= 3600 }
+	imminent := func(r modelRecovery) bool { return r.left <= modelHaltTime }
 	for pending := true; pending; {
-		p.block(3600)
+		p.block(modelHaltTime)
 		all := slices.Collect(maps.Values(p.model.world.recoveries))
 		pending = len(all) > 0 && !slices.ContainsFunc(all, imminent)
 	}

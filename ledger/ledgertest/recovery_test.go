@@ -77,9 +77,9 @@ func (o *recoveryOracle) step() {
 	case "status":
 		o.send(o.pass(rt, o.delay(rt), o.statusChange(rt)...)...)
 	case "halt":
-		o.block(pick[ledger.UnixTime](rt, "halt", 8*day, 3601, day), nil)
+		o.block(pick[ledger.UnixTime](rt, "halt", 8*day, modelHaltTime+1, day), nil)
 	default:
-		interval := pick[ledger.UnixTime](rt, "interval", 3600, 3600, 3599)
+		interval := pick[ledger.UnixTime](rt, "interval", modelHaltTime, 3600)
 		for left := pick[ledger.UnixTime](rt, "run", 7*day-5, 7*day, 4*day, 3600); left > 0; left -= min(left, interval) {
 			o.block(min(left, interval), nil)
 		}
@@ -109,7 +109,7 @@ func (o *recoveryOracle) send(sent ...Sent) {
 // block applies a block with one transaction, or with none if tx is nil.
 func (o *recoveryOracle) block(seconds ledger.UnixTime, tx *ledger.Tx) {
 	for _, c := range o.claims {
-		if seconds <= 3600 {
+		if seconds <= modelHaltTime {
 			c.running += seconds
 		} else {
 			c.halted = true
