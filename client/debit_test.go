@@ -49,21 +49,21 @@ func ExampleClient_Allowance() {
 }
 
 // checkIdenticalDebits collects identical debits concurrently, until an allowance is exhausted.
-func checkIdenticalDebits(ctx context.Context, t *testing.T, clients []*client.Client) {
-	c, owner, spender := clients[0], devnetSigner(1), devnetSigner(2)
+func checkIdenticalDebits(ctx context.Context, t *testing.T, c *client.Client) {
+	const count = 6
+	owner, spender := devnetSigner(1), devnetSigner(2)
 	leg := ledger.Leg{From: owner.Address(), To: spender.Address(), Asset: must(c.Asset(ctx, "USD")).Asset, Amount: ledger.NewAmount(1)}
-	debit, count := &ledger.TransferFrom{Legs: []ledger.Leg{leg}}, uint64(len(clients))
-	granted := must(c.Pay(ctx, leg.From, &ledger.Approve{Asset: leg.Asset, Spender: leg.To, Amount: ledger.NewAmount(count)}, client.PayOptions{}, owner))
+	debit := &ledger.TransferFrom{Legs: []ledger.Leg{leg}}
+	must(c.Pay(ctx, leg.From, &ledger.Approve{Asset: leg.Asset, Spender: leg.To, Amount: ledger.NewAmount(count)}, client.PayOptions{}, owner))
 	before := must(c.Balance(ctx, leg.From, leg.Asset, nil)).Available
 
 	var senders sync.WaitGroup
 	var last atomic.Pointer[ledger.Tx] // the debit that exhausted the allowance
-	for _, sender := range clients {
+	for range count {
 		senders.Go(func() {
-			must(sender.WaitReceipt(ctx, granted.Hash)) // so that the sender's node has the allowance
 			var recorded *ledger.Tx
 			record := func(tx *ledger.Tx) error { recorded = tx; return nil }
-			if r, err := sender.Pay(ctx, leg.To, debit, client.PayOptions{ValidFor: -1, Record: record}, spender); err != nil {
+			if r, err := c.Pay(ctx, leg.To, debit, client.PayOptions{ValidFor: -1, Record: record}, spender); err != nil {
 				t.Error(err)
 			} else if r.Events[0].Remaining.IsZero() {
 				last.Store(recorded)

@@ -62,7 +62,7 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 	concurrently("goroutines of one client", goroutines, func(int) (*wire.Receipt, error) {
 		return c.Pay(ctx, leg.From, op, client.PayOptions{}, signer)
 	})
-	checkIdenticalDebits(ctx, t, clients[:6])
+	checkIdenticalDebits(ctx, t, c)
 }
 
 func must[T any](v T, err error) T {

@@ -115,8 +115,14 @@ func TestAllowanceListsArePagedInOneOrder(t *testing.T) {
 	}
 }
 
-func TestCursorsOfOtherListsAreRejected(t *testing.T) {
+// These parameters fit their schemas.
+func TestInconsistentAllowanceParametersAreRejected(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})
+	h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_listAllowances", wire.AllowanceFilter{})
+	for purpose, asset := range map[ledger.Purpose]crypto.Address{ledger.PurposePay: {}, ledger.PurposeAdmit: h.node.net.Settlement} {
+		id := ledger.AllowanceID{Owner: alice, Spender: bob, Purpose: purpose, Asset: asset}
+		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getAllowance", id)
+	}
 	for _, cursor := range []string{bob.String(), "a.b.c.pay", "00", hexOf(ledger.KeyHold(bob))[2:]} {
 		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_listAllowances", wire.AllowanceFilter{Owner: &bob}, wire.Page{Cursor: cursor})
 		h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", "ledger_getSponsored", bob, wire.Page{Cursor: cursor})

@@ -61,10 +61,10 @@ var badValues = map[string][]string{
 		`{"reference":"r","asset":"EUR"}`, `{"account":` + someAddress + `,"asset":` + someAddress + `}`, `{"reference":"r","reference":"s"}`, `{"member":` + someAddress + `}`,
 	},
 	wanted("ledger_getAllowance", 0): {
-		`1`, `[]`, `{}`, someAddress, `{"spender":` + someAddress + `,"purpose":"admit"}`, `{` + someParties + `,"purpose":"pay"}`,
-		`{` + someParties + `,"purpose":"admit","asset":` + someAddress + `}`, `{` + someParties + `,"purpose":"spend","asset":` + someAddress + `}`,
+		`1`, `[]`, `{}`, someAddress, `{"spender":` + someAddress + `,"purpose":"admit"}`,
+		`{` + someParties + `,"purpose":"spend","asset":` + someAddress + `}`,
 	},
-	wanted("ledger_listAllowances", 0): {`1`, `[]`, `{}`, someAddress, `{"owner":null}`, `{"spender":"0x12"}`, `{"account":` + someAddress + `}`},
+	wanted("ledger_listAllowances", 0): {`1`, `[]`, someAddress, `{"owner":null}`, `{"spender":"0x12"}`, `{"account":` + someAddress + `}`},
 	wanted("ledger_pending", 0):        {`1`, `[]`, someAddress, `{"account":"EUR"}`, `{"account":1}`, `{"sender":` + someAddress + `}`, `{"account":` + someAddress + `,"account":null}`},
 	wanted("ledger_typedData", 0):      badBodies(),
 	wanted("ledger_subscribe", 0):      {`"x"`, `""`, `7`, `[]`, `{}`, `"newblocks"`, `"newHeads"`, `true`},

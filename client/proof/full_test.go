@@ -134,10 +134,15 @@ func everyEvent(t testing.TB) (out []ledger.Event) {
 		e := ledger.Event{Type: kind, Account: crypto.Address{0xab}, From: crypto.Address{0xcd, 1}, To: crypto.Address{0xef, 2}, Asset: crypto.Address{0xfa, 3}, Amount: ledger.NewAmount(1 << 63),
 			Reference: "é <&> \"\\ \ufffd", Symbol: "EUR", Name: "a name", Decimals: 2, Flags: 5, Other: crypto.Address{0xdc, 4}, Number: 2, Until: 1 << 40, Hash: crypto.Hash{5}, Nodes: strings.Repeat("0b", 20)}
 		switch kind {
-		case ledger.EventAuthorityChanged:
+		case ledger.EventAuthorityChanged, ledger.EventRecoveryStarted:
 			e.Keys = "0x00000000000000000000000000000000000000aa=2"
 		case ledger.EventMemberAdmitted, ledger.EventValidatorKeyChanged:
 			e.Keys = key
+		case ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
+			e.Name, e.Symbol, e.Keys = string(ledger.PurposePay), string(ledger.AllowanceRevoked), "0x00000000000000000000000000000000000000aa"
+			e.Decimals, e.Flags, e.Spent, e.Remaining = 1, 0, ledger.NewAmount(6), ledger.NewAmount(1<<63-6)
+		case ledger.EventRecoveryEnded:
+			e.Symbol = string(ledger.RecoveryCompleted)
 		}
 		plain, ok := ledger.ParseEvent(kind.Name(), e.Attributes())
 		if !ok {

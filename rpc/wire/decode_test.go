@@ -39,6 +39,13 @@ func fullEvent(t *rapid.T) ledger.Event {
 		all.Decimals %= 4
 	case ledger.EventProposalCreated:
 		all.Flags %= ledger.MaxProposalDelay
+	case ledger.EventAllowanceGranted, ledger.EventAllowanceUsed, ledger.EventAllowanceEnded:
+		all.Name, all.Symbol = string(rapid.SampledFrom(ledger.Purposes()).Draw(t, "purpose")), string(ledger.AllowanceExpired)
+		all.Keys = rapid.SampledFrom([]string{"any", "0x" + strings.Repeat("0a", 20) + ",0x" + strings.Repeat("0b", 20)}).Draw(t, "payees")
+		all.Flags, all.Decimals = all.Flags%ledger.MaxAllowancePeriod, all.Decimals%2
+		all.Spent, all.Remaining = ledger.NewAmount(rapid.Uint64().Draw(t, "spent")), ledger.NewAmount(rapid.Uint64().Draw(t, "remaining"))
+	case ledger.EventRecoveryEnded:
+		all.Symbol = string(ledger.RecoveryKeysChanged)
 	}
 	event, ok := ledger.ParseEvent(all.Type.Name(), all.Attributes())
 	if !ok {
@@ -50,7 +57,7 @@ func fullEvent(t *rapid.T) ledger.Event {
 // fillMembership draws what the events of accounts and members carry.
 func fillMembership(t *rapid.T, e *ledger.Event, member crypto.Address) {
 	switch e.Type {
-	case ledger.EventAuthorityChanged:
+	case ledger.EventAuthorityChanged, ledger.EventRecoveryStarted:
 		e.Number = rapid.Uint64Max(1<<33).Draw(t, "threshold")
 		e.Keys = rapid.SampledFrom([]string{"", "0x00000000000000000000000000000000000000aa=7", "0x00000000000000000000000000000000000000aa=1,0x00000000000000000000000000000000000000ab=4294967295"}).Draw(t, "keys")
 	case ledger.EventMemberAdmitted:
