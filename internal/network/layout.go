@@ -24,7 +24,7 @@ import (
 
 // Options customize a network. The zero value is valid.
 type Options struct {
-	// Genesis modifies the initial ledger state.
+	// Genesis modifies the initial ledger state, or sets the initial protocol version.
 	Genesis func(*ledger.Genesis)
 	// Config changes the configuration of validator i.
 	Config func(i int, c *config.Config)
@@ -134,7 +134,7 @@ func (n *Network) layOut(o Options) {
 	n.t.Helper()
 	g := genesisOf(o)
 	founding := genesis.Founding{
-		NetworkID: g.NetworkID, ChainID: g.ChainID, Params: g.Params, Settlement: g.Settlement,
+		Protocol: g.Protocol, NetworkID: g.NetworkID, ChainID: g.ChainID, Params: g.Params, Settlement: g.Settlement,
 		Assets: g.Assets, Accounts: g.Accounts, Balances: g.Balances,
 	}
 	for i, v := range n.validators {

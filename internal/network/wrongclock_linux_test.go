@@ -7,13 +7,51 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
+	"unsafe"
 )
 
 // clockAhead has a program of buildWrongClock read a clock that is wrong by so much, in whole
 // seconds. The time that passes is right.
 func clockAhead(d time.Duration) string { return "WRONG_CLOCK_AHEAD=" + d.String() }
+
+// sharedClock is a wrong clock that several running programs of buildWrongClock read, and that the test can advance.
+type sharedClock struct {
+	file  string
+	ahead *atomic.Int64 // in seconds; the file's content, which every process maps into its memory
+}
+
+// newSharedClock returns a clock that shows the right time until it is advanced.
+func newSharedClock(t testing.TB) *sharedClock {
+	t.Helper()
+	file, err := os.Create(filepath.Join(t.TempDir(), "clock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	const size = 8
+	if err := file.Truncate(size); err != nil {
+		t.Fatal(err)
+	}
+	memory, err := syscall.Mmap(int(file.Fd()), 0, size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { syscall.Munmap(memory) })
+	return &sharedClock{file.Name(), (*atomic.Int64)(unsafe.Pointer(&memory[0]))}
+}
+
+// variable returns the environment variable that makes a program read this clock.
+func (c *sharedClock) variable() string { return "WRONG_CLOCK_FILE=" + c.file }
+
+// now returns the clock's time, rounded down to a second like a block time.
+func (c *sharedClock) now() time.Time { return time.Unix(time.Now().Unix()+c.ahead.Load(), 0) }
+
+// advanceTo sets the clock to the given time, unless the clock has already passed it.
+func (c *sharedClock) advanceTo(at time.Time) { c.ahead.Add(max(at.Unix()-c.now().Unix(), 0)) }
 
 // wrongClockSource is added to the program tally. Go asks the system for the time through a
 // function whose address it keeps: here that of another one, which asks the first.
@@ -26,17 +64,17 @@ const wrongClockSource = `package main
 typedef int (*clock_function)(clockid_t, struct timespec *);
 
 static clock_function right;
-static time_t ahead;
+static int64_t *ahead;
 
 static int wrong(clockid_t clock, struct timespec *now) {
 	int result = right(clock, now);
 	if (clock == CLOCK_REALTIME) {
-		now->tv_sec += ahead;
+		now->tv_sec += __atomic_load_n(ahead, __ATOMIC_SEQ_CST);
 	}
 	return result;
 }
 
-static uintptr_t put_ahead(uintptr_t function, int64_t seconds) {
+static uintptr_t put_ahead(uintptr_t function, int64_t *seconds) {
 	right = (clock_function)function;
 	ahead = seconds;
 	return (uintptr_t)wrong;
@@ -46,20 +84,40 @@ import "C"
 
 import (
 	"os"
+	"syscall"
 	"time"
-	_ "unsafe"
+	"unsafe"
 )
 
 //go:linkname vdsoClockgettimeSym runtime.vdsoClockgettimeSym
 var vdsoClockgettimeSym uintptr
 
 func init() {
-	ahead, err := time.ParseDuration(os.Getenv("WRONG_CLOCK_AHEAD"))
+	seconds, err := secondsAhead()
 	if err != nil || vdsoClockgettimeSym == 0 {
 		panic("this program can only run with a wrong clock, and where Linux tells the time without a system call")
 	}
-	vdsoClockgettimeSym = uintptr(C.put_ahead(C.uintptr_t(vdsoClockgettimeSym), C.int64_t(ahead/time.Second)))
+	vdsoClockgettimeSym = uintptr(C.put_ahead(C.uintptr_t(vdsoClockgettimeSym), seconds))
 }
+
+// secondsAhead returns the address of the clock's offset, which is either fixed or shared with the test.
+func secondsAhead() (*C.int64_t, error) {
+	path, shared := os.LookupEnv("WRONG_CLOCK_FILE")
+	if !shared {
+		ahead, err := time.ParseDuration(os.Getenv("WRONG_CLOCK_AHEAD"))
+		fixedSeconds = C.int64_t(ahead / time.Second)
+		return &fixedSeconds, err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	memory, err := syscall.Mmap(int(file.Fd()), 0, 8, syscall.PROT_READ, syscall.MAP_SHARED)
+	return (*C.int64_t)(unsafe.Pointer(unsafe.SliceData(memory))), err
+}
+
+var fixedSeconds C.int64_t
 `
 
 var buildingWrongClock sync.Mutex
