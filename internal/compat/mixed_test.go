@@ -35,6 +35,7 @@ func TestMixed(t *testing.T) {
 	binaries := buildReleases(t, releases...)
 	if binary, built := binaries[released.All[1]]; built { // once there is a later release, only in a campaign
 		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binary) })
+		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binary) })
 	}
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
@@ -71,9 +72,7 @@ func testMixed(t *testing.T, old []released.Release, binaries map[released.Relea
 	m.SameChain(m.All()...)
 	m.connected()
 
-	m.Stop(0)
-	m.Replace(0, today, "start")
-	m.Start(0)
+	m.install(0)
 	m.WaitCaughtUp(0)
 	load.Verify(0)
 	m.connected()
@@ -238,23 +237,33 @@ func (m *mixed) send(to int, sender string, op ledger.Operation) (receipt wire.R
 	return receipt, nil
 }
 
-// schedule passes a proposal for a protocol upgrade, advances the chain to the block
-// before it, and returns the upgrade height.
-func (m *mixed) schedule(protocol uint64, release string) (height uint64) {
+// mustSend repeats send until the operation has a receipt.
+func (m *mixed) mustSend(to int, sender string, op ledger.Operation) (receipt wire.Receipt) {
+	m.t.Helper()
+	m.Until(fmt.Sprintf("%s has its receipt", sender), func() (err error) {
+		receipt, err = m.send(to, sender, op)
+		return err
+	})
+	return receipt
+}
+
+// vote passes a proposal for a protocol upgrade, and returns the upgrade height.
+func (m *mixed) vote(protocol uint64, release string) (height uint64) {
 	m.t.Helper()
 	m.proposals++
 	height = m.Height() + 60
-	sure := func(sender string, op ledger.Operation) {
-		m.Until(fmt.Sprintf("%s has its receipt", sender), func() error {
-			_, err := m.send(3, sender, op)
-			return err
-		})
-	}
-	sure("validator0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
+	m.mustSend(3, "validator0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
 		&ledger.ScheduleUpgradeAction{Version: protocol, Height: height, Name: release},
 	}})
-	sure("validator1", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
-	sure("validator2", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	m.mustSend(3, "validator1", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	m.mustSend(3, "validator2", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	return height
+}
+
+// schedule is like vote, but also advances the chain to the block before the upgrade.
+func (m *mixed) schedule(protocol uint64, release string) (height uint64) {
+	m.t.Helper()
+	height = m.vote(protocol, release)
 	m.Until(fmt.Sprintf("the network is at height %d", height-1), func() error {
 		if top := m.Height(); top < height-1 {
 			_, err := m.send(2, payer, m.payment())
