@@ -63,7 +63,7 @@ func (g *timeGuard) decided(now time.Time, proposer []byte) {
 
 // withoutMissedDeadlines removes the candidates that depend on a hold, proposal or allowance whose deadline has
 // passed in real time (`now`), but not yet in block time (`at`). The removed transactions stay pending, and a
-// later block refuses them with a receipt.
+// later block refuses them with a receipt, or charges them to the allowance's next period.
 func withoutMissedDeadlines(r ledger.Reader, candidates []*pendingTx, at, now ledger.UnixTime) ([]*pendingTx, error) {
 	if now <= at {
 		return candidates, nil

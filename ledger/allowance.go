@@ -142,7 +142,8 @@ func (a Allowance) Remaining() Amount {
 
 // DecodeAllowance decodes an allowance's state record.
 func DecodeAllowance(value []byte) (Allowance, error) {
-	return decodeRecord[Allowance]("allowance", value)
+	stored, err := decodeStoredAllowance(value)
+	return stored.Allowance, err
 }
 
 // ReadAllowance reads an allowance from committed state, as a block with the given time sees it. ok is false if
@@ -151,24 +152,4 @@ func ReadAllowance(r Reader, id AllowanceID, time UnixTime) (a Allowance, ok boo
 	a, _, err = readRecord(r, KeyAllowance(id), DecodeAllowance)
 	a, ok = a.At(time)
 	return a, ok, err
-}
-
-// allowanceList is the record at KeyAllowancesOf. It limits the number of an owner's allowances, and finds them
-// all without a scan. An empty list is not stored.
-type allowanceList struct{ ids []AllowanceID }
-
-func (l *allowanceList) fields(v *visitor) {
-	items(v, "allowances", nil, &l.ids)
-	v.refuse(len(l.ids) == 0 || len(l.ids) > MaxAllowances || !slices.IsSortedFunc(l.ids, AllowanceID.compare), CodeInvalidField)
-}
-
-func decodeAllowanceList(value []byte) (allowanceList, error) {
-	return decodeRecord[allowanceList]("allowance list", value)
-}
-
-// ReadAllowanceIDs lists the allowances that an owner has granted, sorted by spender, asset and purpose. The list
-// can include expired allowances that the ledger has not removed yet.
-func ReadAllowanceIDs(r Reader, owner crypto.Address) ([]AllowanceID, error) {
-	list, _, err := readRecord(r, KeyAllowancesOf(owner), decodeAllowanceList)
-	return list.ids, err
 }

@@ -2,8 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"errors"
-	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -134,17 +132,13 @@ func (s *state) allowance(id AllowanceID) (Allowance, bool) {
 func (s *state) putAllowance(a Allowance) Code {
 	id := a.ID()
 	c := s.allowanceTable.get(s, id)
+	slot, ok := c.value.slot, true
 	if c.present {
 		s.unschedule(c.value.dueID())
-	} else {
-		list := s.allowanceListTable.get(s, id.Owner)
-		if len(list.value.ids) >= MaxAllowances {
-			return CodeTooManyAllowances
-		}
-		at, _ := slices.BinarySearchFunc(list.value.ids, id, AllowanceID.compare)
-		s.allowanceListTable.set(list, allowanceList{slices.Insert(slices.Clone(list.value.ids), at, id)})
+	} else if slot, ok = s.takeSlot(id); !ok {
+		return CodeTooManyAllowances
 	}
-	s.allowanceTable.set(c, a)
+	s.allowanceTable.set(c, storedAllowance{a, slot})
 	s.schedule(a.dueID())
 	s.emit(allowanceGranted(&a))
 	s.endIfExhausted(id)
@@ -160,7 +154,7 @@ func (s *state) endIfExhausted(id AllowanceID) {
 
 // endAllowancesOf ends all of an owner's allowances.
 func (s *state) endAllowancesOf(owner crypto.Address, end AllowanceEnd) {
-	for _, id := range s.allowanceListTable.get(s, owner).value.ids {
+	for _, id := range s.allowancesOf(owner) {
 		s.endAllowance(id, end)
 	}
 }
@@ -171,22 +165,11 @@ func (s *state) endAllowance(id AllowanceID, end AllowanceEnd) {
 	s.removeAllowance(id, end)
 }
 
-var errAllowanceList = errors.New("state is corrupt: an allowance is missing from the state or from its owner's list")
-
 // removeAllowance is like state.endAllowance, for an allowance that is no longer in the schedule.
 func (s *state) removeAllowance(id AllowanceID, end AllowanceEnd) {
-	c, list := s.allowanceTable.get(s, id), s.allowanceListTable.get(s, id.Owner)
-	at := slices.Index(list.value.ids, id)
-	if !c.present || at < 0 {
-		s.fail(errAllowanceList)
-		return
-	}
+	c := s.allowanceTable.get(s, id)
+	s.freeSlot(id, c.value.slot)
 	s.allowanceTable.remove(c)
-	if rest := slices.Concat(list.value.ids[:at], list.value.ids[at+1:]); len(rest) > 0 {
-		s.allowanceListTable.set(list, allowanceList{rest})
-	} else {
-		s.allowanceListTable.remove(list)
-	}
 	s.emit(allowanceEnded(id, end))
 }
 
@@ -202,7 +185,7 @@ func (a *Allowance) dueID() dueID {
 func (s *state) expireAllowance(item string) {
 	a, ok, err := readRecord(s.reader, []byte(prefixAllowance+item), DecodeAllowance)
 	if !ok {
-		s.fail(cmp.Or(err, errAllowanceList))
+		s.fail(cmp.Or(err, errAllowanceSlot))
 		return
 	}
 	s.removeAllowance(a.ID(), AllowanceExpired)

@@ -139,7 +139,7 @@ func (s *state) charge(use *AllowanceUse) Code {
 		return CodeSpenderFrozen
 	}
 	a.Spent, _ = a.Spent.Add(use.Amount) // the sum is at most a.Amount
-	s.allowanceTable.set(s.allowanceTable.get(s, use.AllowanceID), a)
+	s.allowanceTable.edit(s.allowanceTable.get(s, use.AllowanceID)).Allowance = a
 	s.emit(allowanceUsed(&a, use.Amount))
 	return Applied
 }

@@ -15,7 +15,7 @@ func TestDamagedProtocol3RecordsStopTheBlock(t *testing.T) {
 	a, _ := s.allowance()
 	for name, key := range map[string][]byte{
 		"allowance":    ledger.KeyAllowance(a.ID()),
-		"owner's list": ledger.KeyAllowancesOf(a.Owner),
+		"owner's slot": ledger.KeyAllowanceSlot(a.Owner, 0),
 		"recovery":     ledger.KeyRecovery(addr("m3")),
 	} {
 		for want, value := range map[string][]byte{"state is corrupt": nil, "not well formed": {0xc0}} {

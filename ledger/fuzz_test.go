@@ -249,11 +249,11 @@ func FuzzDecodeUpgrade(f *testing.F) {
 func FuzzDecodeProtocol(f *testing.F) { fuzzRecord(f, "governance", decodeProtocol, writeProtocol) }
 
 func FuzzDecodeAllowance(f *testing.F) {
-	fuzzRecord(f, "protocol3", DecodeAllowance, writeRecord[Allowance])
+	fuzzRecord(f, "protocol3", decodeStoredAllowance, writeRecord[storedAllowance])
 }
 
-func FuzzDecodeAllowanceList(f *testing.F) {
-	fuzzRecord(f, "protocol3", decodeAllowanceList, writeRecord[allowanceList])
+func FuzzDecodeAllowanceSlot(f *testing.F) {
+	fuzzRecord(f, "protocol3", decodeSlot, writeRecord[AllowanceID])
 }
 
 func FuzzDecodeRecovery(f *testing.F) {

@@ -31,10 +31,10 @@ const (
 	prefixMetadata = "metadata/"  // + asset address
 	prefixSymbol   = "symbol/"    // + symbol; the value is the asset's address
 
-	prefixAllowance     = "allowance/"   // + spender + owner + asset address + purpose
-	prefixAllowanceList = "allowances/"  // + owner
-	prefixRecovery      = "recovery/"    // + address of the admin account
-	prefixUnconfirmed   = "unconfirmed/" // + address of the admin account
+	prefixAllowance   = "allowance/"   // + spender + owner + asset address + purpose
+	prefixSlot        = "allowances/"  // + owner + slot number (1 byte)
+	prefixRecovery    = "recovery/"    // + address of the admin account
+	prefixUnconfirmed = "unconfirmed/" // + address of the admin account
 )
 
 // KeyAccount is the key of an account's record.
@@ -95,9 +95,9 @@ func KeyAllowancesTo(spender crypto.Address) []byte {
 	return slices.Concat([]byte(prefixAllowance), spender[:])
 }
 
-// KeyAllowancesOf is the key of the list of allowances that an owner has granted.
-func KeyAllowancesOf(owner crypto.Address) []byte {
-	return slices.Concat([]byte(prefixAllowanceList), owner[:])
+// KeyAllowanceSlot is the key of one of an owner's MaxAllowances slots, whose record identifies an allowance.
+func KeyAllowanceSlot(owner crypto.Address, number uint8) []byte {
+	return appendSlotID([]byte(prefixSlot), slotID{owner, number})
 }
 
 // KeyRecovery is the key of a member's pending recovery.
@@ -135,4 +135,8 @@ func appendHolderID(dst []byte, id holderID) []byte {
 
 func appendAllowanceID(dst []byte, id AllowanceID) []byte {
 	return append(append(append(append(dst, id.Spender[:]...), id.Owner[:]...), id.Asset[:]...), id.Purpose...)
+}
+
+func appendSlotID(dst []byte, id slotID) []byte {
+	return append(append(dst, id.owner[:]...), id.number)
 }

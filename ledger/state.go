@@ -66,10 +66,10 @@ type tables struct {
 	blockEventsTable  table[single, blockEventsRecord] // digest of the most recent block-level events
 	paramsTable       table[single, Params]
 
-	allowanceTable     table[AllowanceID, Allowance]
-	allowanceListTable table[crypto.Address, allowanceList]
-	recoveryTable      table[crypto.Address, Recovery]
-	unconfirmedTable   table[crypto.Address, byte]
+	allowanceTable   table[AllowanceID, storedAllowance]
+	slotTable        table[slotID, AllowanceID]
+	recoveryTable    table[crypto.Address, Recovery]
+	unconfirmedTable table[crypto.Address, byte]
 }
 
 // emptyTables is the initial value of a state's tables, before anything is read.
@@ -93,10 +93,10 @@ var emptyTables = tables{
 	holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
 	metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
 
-	allowanceTable:     newTable(prefixAllowance, appendAllowanceID, DecodeAllowance, writeRecord),
-	allowanceListTable: newTable(prefixAllowanceList, appendAddress, decodeAllowanceList, writeRecord),
-	recoveryTable:      newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
-	unconfirmedTable:   newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
+	allowanceTable:   newTable(prefixAllowance, appendAllowanceID, decodeStoredAllowance, writeRecord),
+	slotTable:        newTable(prefixSlot, appendSlotID, decodeSlot, writeRecord),
+	recoveryTable:    newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
+	unconfirmedTable: newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
 }
 
 // single is the ID of a singleton record.
@@ -114,7 +114,7 @@ type records interface {
 // The `all` method returns every table. The largest tables are listed in the order of their key prefixes.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
-		&s.accountTable, &s.allowanceTable, &s.allowanceListTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable,
+		&s.accountTable, &s.allowanceTable, &s.slotTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable,
 		&s.blockEventsTable, &s.holdTable, &s.holderTable, &s.memberTable, &s.memberListTable, &s.metadataTable, &s.paramsTable,
 		&s.proposalTable, &s.proposalListTable, &s.protocolTable, &s.recoveryTable, &s.symbolTable, &s.unconfirmedTable,
 		&s.upgradeTable, &s.keyOwnerTable,

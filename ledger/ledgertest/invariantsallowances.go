@@ -15,7 +15,7 @@ import (
 // The invariants of allowances, checked after every block:
 //
 //   - the allowances are exactly those that events granted and did not end, with the amounts that events spent;
-//   - each owner's list names exactly its allowances, and the schedule lists each once, at its expiry;
+//   - each owner's slots name exactly its allowances, and the schedule lists each once, at its expiry;
 //   - every use is within the allowance's terms;
 //   - a transfer, an issue or an admission that its owner did not sign follows a matching use of an allowance.
 
@@ -68,7 +68,7 @@ func (b *book) endAllowance(t testing.TB, e ledger.Event) {
 	delete(b.allowances, e.AllowanceID())
 }
 
-// checkAllowances checks the allowance records, the owners' lists and the schedule against the events.
+// checkAllowances checks the allowance records, the owners' slots and the schedule against the events.
 func (c *Chain) checkAllowances(t testing.TB) {
 	t.Helper()
 	entries := allowancesOf(t, c.State)
@@ -87,8 +87,8 @@ func (c *Chain) checkAllowances(t testing.TB) {
 		due[string(ledger.KeyAllowance(got.ID())[len("allowance/"):])] = got.Expiry
 	}
 	c.checkSchedule(t, dueAllowance, due)
-	if stored := c.State.Under("allowances/"); len(stored) != len(lists) {
-		t.Fatalf("the state has allowance lists of %d owners, the events make %d", len(stored), len(lists))
+	if stored := c.State.Under("allowances/"); len(stored) != len(entries) {
+		t.Fatalf("the state has %d occupied slots for %d allowances", len(stored), len(entries))
 	}
 	for owner, want := range lists {
 		slices.SortFunc(want, compareAllowanceIDs)
