@@ -14,7 +14,9 @@ func TestExhaustingAnAllowanceWritesLittle(t *testing.T) {
 	for i := range names {
 		names[i] = fmt.Sprint("spender", i)
 	}
-	c := ledgertest.NewCouncilOf(t, ledgertest.Genesis(ledger.PolicyAdmitted, append(names, "owner")...))
+	g := ledgertest.Genesis(ledger.PolicyAdmitted, append(names, "owner")...)
+	g.Protocol = ledger.ProtocolAllowances
+	c := ledgertest.NewCouncilOf(t, g)
 	gold := c.Asset("GOLD")
 	approve := func(spender string) ledgertest.Sent {
 		return ledgertest.Sent{By: "owner", Op: &ledger.Approve{Asset: gold, Spender: addr(spender), Amount: units(1)}}

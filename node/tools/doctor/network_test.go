@@ -53,7 +53,7 @@ func TestAnswers(t *testing.T) {
 		"the powers are exposed": {"powers", mediantime.Advisory, func(e *evidence) {
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
-		"an upgrade removes the exposure": {"powers", "upgrade the network to protocol 3", func(e *evidence) {
+		"an upgrade removes the exposure": {"powers", "upgrade it to protocol 3", func(e *evidence) {
 			e.validators, e.stored.powers, e.stored.protocol = nil, []uint64{5, 5, 6}, 2
 		}},
 		"the upgrade has just rounded the powers": {"", "", func(e *evidence) {
