@@ -42,7 +42,7 @@ func (m match) String() string {
 	return text
 }
 
-// search finds the earlier payments that are identical to some rows. It has three sources: the sender's other
+// search finds the earlier payments that are identical to some rows. It has three sources: the payer's other
 // journals, the node's pending transactions, and the payer's history. It retains only the matches, so its memory
 // does not grow with the history.
 type search struct {
@@ -162,8 +162,8 @@ func (s *search) add(m match, legs []ledger.Leg) {
 	}
 }
 
-// readJournals adds the payments of the sender's other runs. They cover blocks that the node has pruned, and
-// transactions that were signed but have not reached this node.
+// readJournals adds the payments of the payer's other runs, whoever sent them. They cover blocks that the node has
+// pruned, and transactions that were signed but have not reached this node.
 func (s *search) readJournals(ctx context.Context, status *wire.Status) error {
 	files, err := os.ReadDir(s.dir)
 	if err != nil {
@@ -210,18 +210,26 @@ func (s *search) readJournal(ctx context.Context, status *wire.Status, path stri
 	if s.found > before && !isClosed(path) && read.started.After(s.review.Unfinished) {
 		s.review.Unfinished = read.started
 	}
-	if draft := read.draft; draft != nil && (s.options.Replaces == nil || *s.options.Replaces != draft.Nonce) {
+	if draft := read.draft; draft != nil && !s.replaces(draft) {
 		return s.addUnresolved(ctx, &ledger.Tx{Body: *draft}, old)
 	}
 	if old {
 		return nil
 	}
-	return s.checkHistory(ctx, status, path, read.lastPaid)
+	if err := s.checkHistory(ctx, status, path, read.lastPaid); !client.IsNotPermitted(err) {
+		return err
+	}
+	return nil // the API key cannot read another sender's transaction
+}
+
+// replaces reports whether the run builds a draft again. Each sender has separate nonces.
+func (s *search) replaces(draft *ledger.Body) bool {
+	return s.options.Replaces != nil && *s.options.Replaces == draft.Nonce && draft.Sender == s.Sender()
 }
 
 // addUnresolved adds a journaled transaction, or a draft if tx has no bytes, unless its outcome proves that it failed.
 // If the journal is old and the node has pruned the outcome, the transaction is ignored, because it would otherwise
-// match the same file every month.
+// match the same file every month. If the API key cannot read the outcome, the transaction counts as pending.
 func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (err error) {
 	if tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
 		return nil
@@ -235,9 +243,9 @@ func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (er
 		o, err = s.node.PaymentOutcome(ctx, tx.Raw)
 	}
 	switch {
-	case err != nil && !pruned(err):
+	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
-	case old && (err != nil || o.Reason == wire.ReasonNotRetained):
+	case old && (pruned(err) || err == nil && o.Reason == wire.ReasonNotRetained):
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		s.add(pending, legsOf(&tx.Body))
 		s.review.Unresolved++

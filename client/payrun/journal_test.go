@@ -18,6 +18,9 @@ func TestOneRunOfAPayerAtATime(t *testing.T) {
 	if _, err := Open(o, o.dir, o.plan("b")); !errors.Is(err, ErrLocked) {
 		t.Errorf("a second run: %v", err)
 	}
+	if _, err := Open(o, o.dir, Plan{Payer: first.Payer, Spender: supplier}); !errors.Is(err, ErrLocked) {
+		t.Errorf("a spender's run: %v", err)
+	}
 	first.Close()
 	must(Open(o, o.dir, o.plan("b"))).Close()
 }
@@ -77,12 +80,12 @@ func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
 }
 
 // The ID names the journal, so a change would hide the unfinished runs of an earlier release.
-func TestOnlyARunUnderAnAllowanceHasItsPayerInItsID(t *testing.T) {
+func TestOnlyARunUnderAnAllowanceHasItsSpenderInItsID(t *testing.T) {
 	row := payfile.Row{To: supplier, Asset: payfile.Asset{Address: crypto.Address{19: 2}}, Amount: ledger.NewAmount(1), Reference: "A"}
 	id := func(payer, spender byte) string {
 		return Plan{Payer: crypto.Address{payer}, Spender: crypto.Address{spender}, Rows: []payfile.Row{row}}.id()
 	}
-	if own := id(1, 0); own != "2c6dbd303913d5d1c35fe709074cc492" || own == id(2, 1) || id(2, 1) == id(3, 1) {
-		t.Errorf("own funds: %s; two owners: %s and %s", own, id(2, 1), id(3, 1))
+	if own := id(1, 0); own != "2c6dbd303913d5d1c35fe709074cc492" || own == id(1, 2) || id(1, 2) == id(1, 3) {
+		t.Errorf("own funds: %s; two spenders: %s and %s", own, id(1, 2), id(1, 3))
 	}
 }

@@ -27,7 +27,7 @@ type ReviewOptions struct {
 	// Period is how far the duplicate check looks back from the start of the run.
 	Period      time.Duration
 	OnDuplicate OnDuplicate
-	// Replaces is the nonce of a draft that is being built again, or nil. The earlier draft is not a
+	// Replaces is the nonce of the sender's draft that is being built again, or nil. The earlier draft is not a
 	// duplicate, because only one transaction with that nonce can be paid.
 	Replaces *ledger.Nonce
 	// Progress receives status messages.
@@ -47,14 +47,14 @@ type Review struct {
 	Matches int
 	// Similar lists the other rows that match an earlier payment, except that only one of the two has a reference.
 	Similar []int
-	// Unresolved is the number of transactions and drafts of the sender's other runs whose outcome is unknown.
+	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
 	Unfinished time.Time
 	// BoundKey reports that the API key is bound to accounts. NewAccounts then omits other customers' accounts.
 	BoundKey bool
 	// SpenderOnly reports that the API key cannot read the payer's account. The payer's balance was not checked, and
-	// the duplicate check covered only the spender's payments.
+	// the duplicate check covered only the spender's payments and this machine's journals.
 	SpenderOnly bool
 	// Resend lists the rows whose journaled transactions Pay will send again.
 	Resend []int

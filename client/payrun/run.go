@@ -2,9 +2,11 @@
 //
 // A run is identified by its network, payer, spender, rows, memo and mode, not by the name of a file. Its
 // sender signs the transactions, and is either the payer or a spender that uses the payer's allowances.
+// The payer and its spenders share one lock and one journal directory, so each sees the others' runs.
+//
 // A run has three steps:
 //
-//  1. Open locks the sender's journals and loads the run's journal, if an earlier process left one.
+//  1. Open locks the payer's journals and loads the run's journal, if an earlier process left one.
 //  2. Review finds out what is already paid, looks for duplicates, and simulates the remaining rows.
 //     It signs and sends nothing.
 //  3. Pay signs, journals and sends the remaining rows. Finish then closes the journal, so that the
@@ -67,13 +69,13 @@ type Plan struct {
 // Sender returns the account that signs the transactions and whose nonces they use.
 func (p Plan) Sender() crypto.Address { return cmp.Or(p.Spender, p.Payer) }
 
-// id identifies the plan among the sender's runs. It ignores line numbers, so a file can be saved again in
+// id identifies the plan among the payer's runs. It ignores line numbers, so a file can be saved again in
 // another format between attempts.
 func (p Plan) id() string {
 	h := sha256.New()
 	fmt.Fprintf(h, "%t %q\n", p.Atomic, p.Memo)
-	if !p.Spender.IsZero() { // otherwise the payer is the sender, which the directory identifies
-		fmt.Fprintf(h, "owner %x\n", p.Payer[:])
+	if !p.Spender.IsZero() {
+		fmt.Fprintf(h, "spender %x\n", p.Spender[:])
 	}
 	for _, row := range p.Rows {
 		fmt.Fprintf(h, "%x %x %s %q\n", row.To[:], row.Asset.Address[:], row.Amount, row.Reference)
@@ -129,7 +131,7 @@ type attempt struct {
 	tx   *ledger.Tx
 }
 
-// ErrLocked means that another process has opened a run of the same sender.
+// ErrLocked means that another process has opened a run of the same payer.
 var ErrLocked = errors.New("another payment run of this account is in progress")
 
 // Run is one attempt to pay a plan. It is not safe for concurrent use.
@@ -143,7 +145,7 @@ type Run struct {
 	Resumed bool
 
 	node    Node
-	dir     string // the sender's journals
+	dir     string // the payer's journals
 	lock    *flock.Flock
 	journal *journal
 	// unresolved lists the attempts that Pay must resend. Review removes those that have ended.
@@ -152,11 +154,10 @@ type Run struct {
 	superseded string     // after Restart, the new path of the unfinished run's journal
 }
 
-// Open locks the sender's journals under dir, and loads the plan's journal if it exists. The caller must
+// Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
 // call Close. If another process holds the lock, the error is ErrLocked.
 func Open(node Node, dir string, plan Plan) (*Run, error) {
-	sender := plan.Sender()
-	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], sender[:]))
+	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], plan.Payer[:]))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}

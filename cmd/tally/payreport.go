@@ -110,7 +110,7 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, "The node is pruned, so the duplicate check covered only "+covered+" and this machine's journals.")
 	}
 	if review.SpenderOnly {
-		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments.")
+		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments and this machine's journals.")
 	}
 	if len(review.Similar) > 0 {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, a recent payment has the same payee and amount, "+
@@ -158,7 +158,9 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 			rows[i] = p.result(i)
 		}
 		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
-			"duplicateCheck": map[string]any{"since": review.Since.Unix(), "pruned": review.Pruned, "matches": review.Matches}}, "")
+			"duplicateCheck": map[string]any{
+				"since": review.Since.Unix(), "pruned": review.Pruned, "spenderOnly": review.SpenderOnly, "matches": review.Matches,
+			}}, "")
 	}
 	w := csv.NewWriter(p.c.OutOrStdout())
 	_ = w.Write([]string{"line", "to", "asset", "amount", "reference", "status", "hash", "reason"}) // w.Error reports failures
