@@ -18,15 +18,16 @@ import (
 // Status is the state of one row.
 type Status string
 
-// The statuses. Admit changes each Ready row to Admitted, Skipped, Failed, Unknown or Unsent.
+// The statuses. Admit changes each Ready row to Admitted, Skipped, Unverified, Failed, Unknown or Unsent.
 const (
-	Ready    Status = "ready"    // the account can be admitted
-	Invalid  Status = "invalid"  // the row is malformed, or its account cannot be admitted
-	Skipped  Status = "skipped"  // the member already sponsors the account, or an earlier row lists it
-	Admitted Status = "admitted" // this run admitted the account
-	Failed   Status = "failed"   // the ledger rejected the account, or its transaction can never be applied
-	Unknown  Status = "unknown"  // the transaction may have been applied, or may be applied later
-	Unsent   Status = "unsent"   // the run stopped before it sent a transaction for this row
+	Ready      Status = "ready"      // the account can be admitted
+	Invalid    Status = "invalid"    // the row is malformed, or its account cannot be admitted
+	Skipped    Status = "skipped"    // the member already sponsors the account, or an earlier row lists it
+	Unverified Status = "unverified" // the account exists, but the API key cannot read its sponsor
+	Admitted   Status = "admitted"   // this run admitted the account
+	Failed     Status = "failed"     // the ledger rejected the account, or its transaction can never be applied
+	Unknown    Status = "unknown"    // the transaction may have been applied, or may be applied later
+	Unsent     Status = "unsent"     // the run stopped before it sent a transaction for this row
 )
 
 // Row is one row of the list and its result.

@@ -46,9 +46,9 @@ func Operation(owner, account crypto.Address) ledger.Operation {
 // Progress receives the number of rows that have been processed. Calls never overlap.
 type Progress func(done, total int)
 
-// Check simulates the admission of each Ready row, and marks the rows that are Skipped or Invalid. It returns an
-// error if it cannot check every row, if the sender cannot admit accounts at all, or if its allowance does not
-// cover the rows.
+// Check simulates the admission of each Ready row, and marks the rows that are Skipped, Unverified or Invalid. It
+// returns an error if it cannot check every row, if the sender cannot admit accounts at all, or if its allowance does
+// not cover the rows.
 func (r Registrar) Check(ctx context.Context, l *List, progress Progress) error {
 	nonce, err := r.unspentNonce(ctx)
 	if err != nil {
@@ -138,7 +138,8 @@ func (r Registrar) Admit(ctx context.Context, l *List, options client.PayOptions
 }
 
 // explain records in row why the ledger rejects its account. The row's status is set to `bad`, unless the member
-// already sponsors the account. If the rejection is not about the account, explain returns it.
+// already sponsors the account or the sponsor is unreadable. If the rejection is not about the account, explain
+// returns it.
 func (r Registrar) explain(ctx context.Context, row *Row, rejection *client.Error, bad Status) error {
 	switch rejection.LedgerCode {
 	case ledger.CodeAccountClosed, ledger.CodeAccountIsAsset:
@@ -162,7 +163,7 @@ func (r Registrar) explainByAccount(ctx context.Context, row *Row, rejection *cl
 	case err == nil:
 		row.Status, row.Reason = r.existing(account, bad)
 	case exists && client.IsNotPermitted(err):
-		row.Status, row.Reason = Skipped, "the account already exists; the API key cannot check which member sponsors it"
+		row.Status, row.Reason = Unverified, "the account already exists; the API key cannot check which member sponsors it"
 	case exists || e == nil || e.Name != client.NameNotFound && !client.IsNotPermitted(err):
 		return err
 	case rejection.LedgerCode == ledger.CodePayeeNotPermitted:

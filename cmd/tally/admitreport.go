@@ -16,7 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// maxSkippedShown limits the skipped rows in the plan. The results list all of them.
+// maxSkippedShown limits the skipped and the unverified rows in the plan. The results list all of them.
 const maxSkippedShown = 10
 
 // printPlan shows what the command will sign, and each row that needs attention. Like printStatement, it prints
@@ -36,11 +36,14 @@ func (f *admitFlags) printPlan(c *cobra.Command, network *ledger.Network, r admi
 	for _, note := range list.Notes {
 		fmt.Fprintf(&t, "note        %s\n", note)
 	}
-	for _, status := range []admission.Status{admission.Ready, admission.Skipped, admission.Invalid} {
+	for _, status := range []admission.Status{admission.Ready, admission.Skipped, admission.Unverified, admission.Invalid} {
 		rows := list.With(status)
+		if status == admission.Unverified && len(rows) == 0 {
+			continue
+		}
 		fmt.Fprintf(&t, "%-12s%s\n", status, countOf(len(rows), "row"))
 		for i, row := range rows {
-			if status == admission.Skipped && i == maxSkippedShown {
+			if (status == admission.Skipped || status == admission.Unverified) && i == maxSkippedShown {
 				fmt.Fprintf(&t, "  and %d more\n", len(rows)-i)
 				break
 			}
@@ -60,7 +63,7 @@ func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped erro
 	}
 	count := func(status admission.Status) int { return len(list.With(status)) }
 	summary := fmt.Sprintf("%d admitted, %d skipped", count(admission.Admitted), count(admission.Skipped))
-	for _, status := range []admission.Status{admission.Failed, admission.Unknown, admission.Unsent} {
+	for _, status := range []admission.Status{admission.Unverified, admission.Failed, admission.Unknown, admission.Unsent} {
 		if n := count(status); n > 0 {
 			summary += fmt.Sprintf(", %d %s", n, status)
 		}
@@ -81,6 +84,8 @@ func (f *admitFlags) report(c *cobra.Command, list *admission.List, stopped erro
 		return &failure{code: cause.code, name: cause.name, err: fmt.Errorf("%s: %w", summary, cause.err), hint: joinClauses(cause.hint, rerunHint)}
 	case count(admission.Failed) > 0:
 		return exitError(exitRefused, errors.New(summary), "the results give the reason for each failed row")
+	case count(admission.Unverified) > 0:
+		return exitError(exitConfig, errors.New(summary), "another member may sponsor the unverified accounts; to check, add --dry-run and use an API key that is not bound to accounts")
 	case f.dryRun:
 		summary = "Dry run: nothing was signed"
 	}
