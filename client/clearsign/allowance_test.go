@@ -80,4 +80,9 @@ func TestStatementsOfAllowancesAndRecoveries(t *testing.T) {
 			}
 		}
 	}
+	for _, choice := range []ledger.Choice{ledger.ChoiceNo, ledger.ChoiceVeto} {
+		if text := d.Statement(network, &ledger.Body{Op: &ledger.CastVote{Proposal: 1, Choice: choice}}, now); strings.Contains(text, "take control") {
+			t.Errorf("a vote against a recovery is described as its approval:\n%s", text)
+		}
+	}
 }

@@ -142,7 +142,7 @@ func (d Describer) warnings(op ledger.Operation) (text string) {
 	case *ledger.ProposeRecovery:
 		return d.recoveryWarning(o.Member)
 	case *ledger.CastVote:
-		if p := d.FindProposal(ledger.ProposalID(o.Proposal)); p != nil && len(p.Actions) > 0 {
+		if p := d.FindProposal(ledger.ProposalID(o.Proposal)); o.Choice == ledger.ChoiceYes && p != nil && len(p.Actions) > 0 {
 			if recovery, ok := p.Actions[0].(*ledger.RecoverAdminAction); ok { // always the only action
 				return d.recoveryWarning(recovery.Member)
 			}

@@ -72,6 +72,7 @@ func TestSentences(t *testing.T) {
 			Type: ledger.EventRecoveryEnded, Other: bank, Symbol: "keysChanged"},
 		"First Bank voted veto on proposal 4":              {Type: ledger.EventVoteCast, Other: bank, Number: 4, Decimals: 3},
 		"The proposal 4 ended: executed":                   {Type: ledger.EventProposalEnded, Number: 4, Name: "executed"},
+		"Protocol version 3 took effect (“genesis”)":       {Type: ledger.EventUpgradeApplied, Number: 3, Name: "genesis"},
 		"The account First Bank was frozen by the network": {Type: ledger.EventAccountFrozen, Account: bank},
 	} {
 		if got := describer.Event(&event).String(); got != want {

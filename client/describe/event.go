@@ -68,7 +68,7 @@ var events = map[ledger.EventType]string{
 	ledger.EventThresholdChanged: "{status} now needs more than {number}/{second} of the active members",
 	ledger.EventUpgradeScheduled: "An upgrade to protocol version {number} was scheduled for {height}, release {name}",
 	ledger.EventUpgradeCancelled: "The upgrade to protocol version {number} was cancelled",
-	ledger.EventUpgradeApplied:   "The network upgraded to protocol version {number}, release {name}",
+	ledger.EventUpgradeApplied:   "Protocol version {number} took effect ({name})",
 	ledger.EventResolution:       "The members resolved {text}{document}",
 }
 

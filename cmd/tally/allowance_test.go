@@ -49,6 +49,10 @@ func TestAllowanceFlagsNeverWidenARight(t *testing.T) {
 		"allowance list":                                      "one of these flags is required",
 		"allowance list --spender ADDRESS --owner EMPTY":      "--owner is empty",
 		"transfer MONEY --to ADDRESS --owner EMPTY":           "--owner is empty",
+		"asset issue MONEY --owner EMPTY":                     "--owner is empty",
+		"account admit ADDRESS --owner EMPTY":                 "--owner is empty",
+		"account admit --file rows.txt --owner=":              "--owner is empty",
+		"allowance show --spender ADDRESS --owner BLANK":      "--owner is empty",
 		"pay rows.csv --owner EMPTY":                          "--owner is empty",
 	} {
 		var out strings.Builder

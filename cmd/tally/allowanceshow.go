@@ -116,9 +116,14 @@ func namedAccount(book *addressbook.Book, account crypto.Address) string {
 }
 
 // warnOfSurvivingAllowances lists the sender's allowances if body replaces the sender's keys. A user who replaces
-// a stolen key would otherwise assume that the thief has lost all access.
+// a stolen key would otherwise assume that the thief has lost all access. node is nil if the command is offline.
 func warnOfSurvivingAllowances(ctx context.Context, c *cobra.Command, node *client.Client, body *ledger.Body) {
 	if body.Op.Kind() != ledger.KindSetKeys {
+		return
+	}
+	const unknown = "allowances stay valid after a change of keys, and this account's allowances could not be read (%v); check them with `tally allowance list --owner %s`"
+	if node == nil {
+		warn(c, unknown, "--rpc was not given", body.Sender)
 		return
 	}
 	if params, err := node.Params(ctx); err == nil && params.Protocol < ledger.ProtocolAllowances {
@@ -126,7 +131,7 @@ func warnOfSurvivingAllowances(ctx context.Context, c *cobra.Command, node *clie
 	}
 	list, err := node.Allowances(ctx, wire.AllowanceFilter{Owner: &body.Sender})
 	if err != nil {
-		warn(c, "allowances stay valid after a change of keys, and this account's allowances could not be read (%v); check them with `tally allowance list --owner %s`", err, body.Sender)
+		warn(c, unknown, err, body.Sender)
 	}
 	if len(list) == 0 {
 		return

@@ -32,7 +32,7 @@ var commandHints = map[string]string{
 	ledger.CodeNonceTooLow.String():          "`tally account show` shows the account's next nonce",
 	ledger.CodeNonceTooHigh.String():         "`tally account show` shows the account's next nonce",
 	ledger.CodeExpired.String():              "the transaction can be signed again with a later expiry (--valid-for)",
-	ledger.CodeUnauthorized.String():         "the sender and every payer must sign, with --also-sign or `tally tx sign`; `tally tx show` with --rpc lists the missing signatures",
+	ledger.CodeUnauthorized.String():         "each account that authorises the transaction must sign, with --also-sign or `tally tx sign`; `tally tx show` with --rpc lists the missing signatures",
 	ledger.CodeSuperfluous.String():          "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
 	ledger.CodeTooManySignatures.String():    "`tally tx show` with --rpc compares the signatures with the accounts' current keys",
 	ledger.CodeUnknownSender.String():        noAccountHint,

@@ -16,7 +16,7 @@ import (
 
 // removalWarning says which assets and how many customers each removal among actions would strand. The node has to
 // read every account to answer, so the lookups end after the time limit. A failed lookup is reported as unknown,
-// and does not prevent the removal.
+// and does not prevent the removal. node is nil if the command is offline.
 func removalWarning(ctx context.Context, node *client.Client, actions ledger.ActionList, limit time.Duration) string {
 	ctx, cancel := awake.WithTimeout(ctx, limit)
 	defer cancel()
@@ -30,10 +30,14 @@ func removalWarning(ctx context.Context, node *client.Client, actions ledger.Act
 }
 
 func strandedText(ctx context.Context, node *client.Client, member crypto.Address) string {
+	const unknown = "warning     it is unknown which assets and how many customers the removal of %s strands: %s\n"
+	if node == nil {
+		return fmt.Sprintf(unknown, member, "add --rpc to ask a node")
+	}
 	sponsored, err := node.Sponsored(ctx, member)
 	switch {
 	case err != nil:
-		return fmt.Sprintf("warning     it is unknown which assets and how many customers the removal of %s strands: %s\n", member, unknownReason(err))
+		return fmt.Sprintf(unknown, member, unknownReason(err))
 	case sponsored.Accounts == 0 && len(sponsored.Assets) == 0:
 		return fmt.Sprintf("removal     of %s strands no customer accounts and no assets\n", member)
 	}

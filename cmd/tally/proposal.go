@@ -66,7 +66,7 @@ func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.C
 		list, o.err = flags.build(o.ctx, o.c, o.node)
 	}
 	if o.connected() {
-		o.err = o.warnOfActions(list, checkNotice)
+		o.err = warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, list, checkNotice)
 	}
 	return list
 }
@@ -88,7 +88,7 @@ func newProposalVote() *cobra.Command {
 			o.fail(exitError(exitUsage, fmt.Errorf("vote %q: must be yes, no or veto", o.arguments[1]), ""))
 		}
 		if p := o.proposal(id); p != nil && choice == ledger.ChoiceYes {
-			o.fail(o.warnOfActions(p.Actions, nil))
+			o.fail(warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, p.Actions, nil))
 		}
 		return &ledger.CastVote{Proposal: uint64(id), Choice: choice}
 	})
@@ -248,8 +248,7 @@ func paramsText(p *wire.Params) string {
 
 // warnOfActions prints a warning for each upgrade and removal among actions, and any warning about voting powers.
 // The check function, if not nil, is called first and can reject an upgrade's height.
-func (o *operationBuilder) warnOfActions(actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
-	ctx, c, node := o.ctx, o.c, o.node
+func warnOfActions(ctx context.Context, c *cobra.Command, node *client.Client, timeout time.Duration, actions ledger.ActionList, check func(upgrade.Chain, uint64) error) error {
 	for _, action := range actions {
 		u, ok := action.(*ledger.ScheduleUpgradeAction)
 		if !ok {
@@ -270,7 +269,7 @@ func (o *operationBuilder) warnOfActions(actions ledger.ActionList, check func(u
 		return nil
 	}
 	// The other half of the timeout remains for building the transaction.
-	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(removalWarning(ctx, node, actions, o.flags.node.timeout/2)))
+	fmt.Fprint(c.ErrOrStderr(), safetext.Escape(removalWarning(ctx, node, actions, timeout/2)))
 	warning, err := powerWarning(ctx, node, actions)
 	fmt.Fprint(c.ErrOrStderr(), warning)
 	return err

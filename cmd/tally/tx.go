@@ -186,8 +186,8 @@ func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txf
 	}
 	err = withPolicyHint(ctx, node, err)
 	if needed := t.Body.Op.Kind().Protocol(); needed > ledger.FirstProtocol { // the file is valid, so the node does not know the operation
-		err = withHint(err, ledger.CodeMalformed.String(), fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active; "+
-			"if it is not, upgrade with `tally proposal create --schedule-upgrade`", needed))
+		err = withHint(err, ledger.CodeMalformed.String(), fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active or scheduled; "+
+			"after the upgrade, this file can be committed until it expires", needed))
 	}
 	return reportOutcome(c, clearsign.Online(ctx, node), receipt, err, func() string { return name })
 }

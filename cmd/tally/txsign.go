@@ -70,6 +70,8 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 		}
 		d = clearsign.Online(ctx, node)
 	}
+	warnOfSurvivingAllowances(ctx, c, node, &t.Body)
+	f.warnOfProposal(ctx, c, node, t.Body.Op)
 	confirmed, err := review(c, d, t.Network, t.Body, f.yes, "Sign as "+k.Address.String()+"?")
 	if err != nil {
 		return err
@@ -115,8 +117,39 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	if status.outcome.Reason == wire.ReasonOpen || client.IsNotPermitted(status.rejection) {
 		warnOfRejection(c, status.rejection)
 	}
-	warnOfSurvivingAllowances(ctx, c, node, &t.Body)
 	return nil
+}
+
+// warnOfProposal prints the warnings of `tally proposal` if op creates a proposal or votes yes on one. node is nil
+// without --rpc. A failed lookup does not prevent signing, because signing needs no node.
+func (f *signFlags) warnOfProposal(ctx context.Context, c *cobra.Command, node *client.Client, op ledger.Operation) {
+	actions, err := supportedActions(ctx, node, op)
+	switch {
+	case len(actions) == 0:
+	case node != nil:
+		err = warnOfActions(ctx, c, node, f.node.timeout, actions, nil)
+	case !asJSON(c):
+		fmt.Fprint(c.ErrOrStderr(), removalWarning(ctx, nil, actions, 0))
+	}
+	if err != nil {
+		warn(c, "not checked: the effects of the proposal: %v", err)
+	}
+}
+
+// supportedActions returns the actions that op proposes or votes yes on. If node is nil, it returns none for a vote.
+func supportedActions(ctx context.Context, node *client.Client, op ledger.Operation) (ledger.ActionList, error) {
+	if propose, ok := op.(*ledger.Propose); ok {
+		return propose.Actions, nil
+	}
+	vote, ok := op.(*ledger.CastVote)
+	if !ok || vote.Choice != ledger.ChoiceYes || node == nil {
+		return nil, nil
+	}
+	p, err := node.Proposal(ctx, ledger.ProposalID(vote.Proposal))
+	if err != nil {
+		return nil, err
+	}
+	return p.Actions, nil
 }
 
 // neededKeys returns keys without those whose signatures the ledger would reject as superfluous, and reports each
