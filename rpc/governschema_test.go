@@ -52,15 +52,18 @@ var goldenAttribute = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*")`)
 // TestGoldenEventsFitTheDocument: so do the events.
 func TestGoldenEventsFitTheDocument(t *testing.T) {
 	c := theContract(t)
-	golden, err := os.ReadFile(filepath.Join("..", "ledger", "testdata", "outcomes.txt"))
-	if err != nil {
-		t.Fatal(err)
+	var golden []byte
+	for _, file := range []string{"outcomes.txt", "protocol3.txt"} {
+		golden = append(golden, must(os.ReadFile(filepath.Join("..", "ledger", "testdata", file)))...)
 	}
 	seen := map[ledger.EventType]bool{}
 	for _, line := range strings.Split(string(golden), "\n") {
 		name, list, found := strings.Cut(line, ": attributes = ")
 		if !found {
 			continue
+		}
+		if numbered, ok := strings.CutPrefix(name, "event "); ok { // as in "event allowanceUsed 2"
+			name, _, _ = strings.Cut(numbered, " ")
 		}
 		var attributes []ledger.Attribute
 		for _, m := range goldenAttribute.FindAllStringSubmatch(list, -1) {
