@@ -270,6 +270,11 @@ func TestUpgrade(t *testing.T) {
 		if version, err := ledger.ReadProtocol(r); err != nil || version != 2 {
 			t.Errorf("validator %d follows version %d (%v)", i, version, err)
 		}
+		for height, want := range map[ledger.Height]uint64{at - 1: 1, at: 2} {
+			if version, err := n.nodes[i].Backend().ProtocolAt(height); err != nil || version != want {
+				t.Errorf("block %d has version %d (%v), want %d", height, version, err, want)
+			}
+		}
 	}
 	n.stop(old)
 	_, err := New(n.configuration(old), string(n.files.Home(old)), Options{Logger: n.log, Application: oldRules})

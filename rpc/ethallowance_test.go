@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math/big"
-	"slices"
 	"strings"
 	"testing"
 
@@ -320,6 +319,29 @@ func TestEthPrunedAllowanceIsNotZero(t *testing.T) {
 	}
 }
 
+// upgradedAtBlock2 is a withoutOldStates whose first block had the protocol version before allowances.
+type upgradedAtBlock2 struct{ withoutOldStates }
+
+func (n upgradedAtBlock2) ProtocolAt(height ledger.Height) (uint64, error) {
+	if height < 2 {
+		return ledger.ProtocolAllowances - 1, nil
+	}
+	return n.memory.ProtocolAt(height)
+}
+
+func TestEthAllowanceBeforeTheUpgradeStaysZero(t *testing.T) {
+	w := newTokenNode(t, ledger.Protocol)
+	w.sendEuroCall(t, bobKey, tokenData(t, "approve", alice, 10))
+	w.node.commit(t)
+	w.harness = newHarnessOver(t, jsonrpc.Options{}, w.node, upgradedAtBlock2{withoutOldStates{w.node}})
+	if before, now := w.bobAllows(t, alice, "0x1"), w.bobAllows(t, alice, "latest"); before != 0 || now != 10 {
+		t.Errorf("the allowance is %d before the upgrade, and %d now", before, now)
+	}
+	if a := w.call(t, "eth_call", w.euroCall(bob, tokenData(t, "allowance", bob, alice)), "0x2"); a.Error == nil || a.Error.Code != wire.CodeNotFound {
+		t.Errorf("the pruned allowance is %s %+v", a.Result, a.Error)
+	}
+}
+
 // The supplier is the spender, and the rival is only a payee.
 func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
 	w := newTokenNode(t, ledger.Protocol)
@@ -358,7 +380,7 @@ func TestBoundKeysSeeOnlyTheirAllowances(t *testing.T) {
 	}
 	tx := walletResult[eth.Transaction](t, w, "rival", "eth_getTransactionByHash", used.TransactionHash)
 	r := walletResult[eth.Receipt](t, w, "rival", "eth_getTransactionReceipt", used.TransactionHash)
-	if !tx.Partial || !r.Partial || len(tx.Input) > 0 || !slices.Equal(tx.To[:], r.To[:]) {
+	if !tx.Partial || !r.Partial || len(tx.Input) > 0 || *tx.To != common.Address(w.euro()) || *r.To != *tx.To {
 		t.Errorf("the payee sees %+v and %+v", tx, r)
 	}
 }

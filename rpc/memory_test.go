@@ -450,6 +450,14 @@ func (m *memory) StateAt(height ledger.Height) (ledger.Reader, ledger.UnixTime, 
 	return ledger.MapState(m.states[height]), m.done[height].Time, m.fail
 }
 
+func (m *memory) ProtocolAt(height ledger.Height) (uint64, error) {
+	state, _, err := m.StateAt(height)
+	if err != nil {
+		return 0, err
+	}
+	return ledger.ReadProtocol(state)
+}
+
 func (m *memory) Validators() (*wire.Validators, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

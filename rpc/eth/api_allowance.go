@@ -28,9 +28,12 @@ func (t *erc20) allowance(owner, spender crypto.Address) (ledger.Amount, error) 
 }
 
 // checkNeverGranted returns the error for an allowance at a height whose state is pruned. It returns nil if the
-// network has never had allowances, because the amount is then known to be zero.
+// protocol version at that height had no allowances, because the amount is then known to be zero.
 func (t *erc20) checkNeverGranted() error {
 	if hint, err := upgradeHint(t.node, ledger.KindApprove); hint != "" || err != nil {
+		return err // not upgraded yet, so no header is needed; a node lacks the header of the snapshot that it starts at
+	}
+	if protocol, err := t.node.ProtocolAt(t.height); err != nil || protocol < ledger.ProtocolAllowances {
 		return err
 	}
 	return jsonrpc.KindUnknownHeight.With("historical state is not available: this node no longer has the allowances of block %d; request a recent block", t.height)

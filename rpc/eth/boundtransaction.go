@@ -136,18 +136,22 @@ func (a *API) show(b *apikey.Binding, raw []byte, r *wire.Receipt, at *Place) *T
 }
 
 // excerpt returns what is shown of a transaction that a key cannot see whole, given the key's part of the receipt.
-// An excerpt has no input and no signature. If the key sees exactly one payment, made by the sender, the excerpt
-// has the `to` and `value` that a wallet would have sent, so that programs that scan blocks find the payment.
+// An excerpt has no input and no signature. If the key sees exactly one payment, made by the sender from its own
+// funds or under an allowance, the excerpt has the `to` and `value` that a wallet would have sent, so that programs
+// that scan blocks find the payment.
 func excerpt(net *ledger.Network, r *wire.Receipt) *fields {
 	f := &fields{
 		partial: true, nonce: r.Nonce, to: addressOf(net.VerifyingContract()), value: new(uint256.Int),
 		input: []byte{}, gas: GasCall, used: GasCall,
 	}
-	i := slices.IndexFunc(r.Events, func(e wire.Event) bool { return e.Type == ledger.EventTransfer && e.From == r.Sender })
+	underAllowance := r.Kind == ledger.KindTransferFrom.String() // a token call, even for the settlement asset
+	i := slices.IndexFunc(r.Events, func(e wire.Event) bool {
+		return e.Type == ledger.EventTransfer && (e.From == r.Sender || underAllowance)
+	})
 	if i < 0 || countLogs(r.Events) > 1 {
 		return f
 	}
-	if e := &r.Events[i]; e.Asset == net.Settlement {
+	if e := &r.Events[i]; e.Asset == net.Settlement && !underAllowance {
 		f.to, f.value = addressOf(e.To), Wei(net, e.Amount)
 	} else {
 		f.to = addressOf(e.Asset)

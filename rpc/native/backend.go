@@ -63,6 +63,10 @@ type State interface {
 	// block's time. It returns ErrUnknownHeight above Height, or if the state is
 	// pruned.
 	StateAt(height ledger.Height) (ledger.Reader, ledger.UnixTime, error)
+	// ProtocolAt returns the protocol version in the header of the block at height, which is from 1 to Height. It
+	// does not need the block's state. If the validators skipped an upgrade at that height, the version is the
+	// skipped one.
+	ProtocolAt(height ledger.Height) (uint64, error)
 	// View opens the state after the block at height, which is at most Height. It
 	// returns ErrUnknownHeight if that state is unavailable.
 	View(height ledger.Height) (View, error)

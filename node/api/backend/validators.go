@@ -51,6 +51,14 @@ func (b *Backend) StateAt(height ledger.Height) (ledger.Reader, ledger.UnixTime,
 	return prunableReader{view}, block.Time, nil
 }
 
+func (b *Backend) ProtocolAt(height ledger.Height) (uint64, error) {
+	meta, _, err := b.load(height)
+	if err != nil {
+		return 0, err
+	}
+	return meta.Header.Version.App, nil
+}
+
 // prunableReader reads the state at a past height. Each commit prunes the oldest state, so that height may be
 // pruned during the read. Reading a pruned state returns an unknown-height error and does not stop the node.
 type prunableReader struct{ ledger.Reader }
