@@ -88,8 +88,33 @@ func TestEachPartyOfADebitSeesItsOwnLegs(t *testing.T) {
 			t.Errorf("%s sees %+v with the events %+v", customer, tx.Tx.Op, r.Events)
 		}
 	}
-	// The proof of a single leg would show the payee what remains of the allowance.
-	k.fails("notPermitted", k.notary, "ledger_getReceiptProof", k.do(k.shop, debitOfLegs(legs[1])).Hash)
+}
+
+func TestPayeeSeesTheMemoIfItSeesEveryLeg(t *testing.T) {
+	k := newBankWithAllowances(t)
+	issue := k.terms(k.shop, 5)
+	issue.Purpose = ledger.PurposeIssue
+	k.do(alice, issue)
+	k.do(bob, k.terms(k.shop, 100))
+	k.do(bob, k.terms(k.notary, 100))
+	own, other := k.leg(bob, k.notary, 2, ""), k.leg(bob, alice, 2, "")
+	for _, c := range []struct {
+		sender crypto.Address
+		op     ledger.Operation
+		memo   string
+	}{
+		{k.shop, debitOfLegs(own), "memo"},
+		{k.shop, debitOfLegs(own, own), "memo"},
+		{k.shop, &ledger.IssueFor{Owner: alice, Asset: own.Asset, To: k.notary, Amount: issue.Amount}, "memo"}, // exhausts the allowance
+		{k.shop, debitOfLegs(own, other), ""},
+		{bob, &ledger.RevokeAllAllowances{}, ""}, // also concerns the shop
+	} {
+		hash := k.do(c.sender, c.op).Hash
+		if tx := askFor[wire.Transaction](k, k.notary, "ledger_getTransaction", hash); tx.Tx.Memo != c.memo || !tx.Partial || len(tx.Raw) > 0 {
+			t.Errorf("%+v is shown as %+v", c.op, tx)
+		}
+		k.fails("notPermitted", k.notary, "ledger_getReceiptProof", hash) // the proof would show the allowance's events
+	}
 }
 
 func TestSenderWithoutAnAllowanceLearnsNothingAboutTheOwner(t *testing.T) {
@@ -167,5 +192,17 @@ func TestGrantDoesNotTellAFrozenSpenderFromAMissingOne(t *testing.T) {
 		if r := askFor[wire.Receipt](k, alice, "ledger_sendRawTransactionSync", wire.Bytes(revoke.Raw)); r.Code != 0 {
 			t.Errorf("%+v", r)
 		}
+	}
+}
+
+// docs/SECURITY.md lists this under "What a customer can learn".
+func TestSpenderThatMayAdmitAnyoneLearnsWhetherAnAccountExists(t *testing.T) {
+	k := newBankWithAllowances(t)
+	admit := k.terms(k.shop, 5)
+	admit.Purpose, admit.Asset = ledger.PurposeAdmit, crypto.Address{}
+	k.do(founder, admit)
+	k.do(founder, &ledger.FreezeAccount{Account: k.notary})
+	for _, account := range []crypto.Address{alice, k.notary} {
+		k.rejection(k.shop, &ledger.AdmitFor{Owner: founder, Account: account}, ledger.CodeAccountExists, "accountExists")
 	}
 }

@@ -35,7 +35,7 @@ func TestMandates(t *testing.T) {
 	h := harnessOf(t, indextest.Indexed(t, explorertest.SQLite(t), m.Chain), known)
 	for name, test := range map[string]func(*testing.T, *harness){
 		"allowances": testAllowances, "payments": testCollectedPayments, "statements": testCollectedStatements,
-		"partial": testPartialCollection, "recovery": testRecovery,
+		"partial": testPartialCollection, "memos": testPayeesMemos, "recovery": testRecovery,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, h) })
 	}
@@ -101,6 +101,19 @@ func testPartialCollection(t *testing.T, h *harness) {
 	}
 	if d := decode[query.TransactionDetail](t, h, "bob", "/transactions/{hash}", ""); d.Partial || d.Movements != 2 || !d.First.DirectDebit() {
 		t.Errorf("the spender sees %s", mustJSON(d))
+	}
+}
+
+// A third party pays carol and issues to alice under allowances.
+func testPayeesMemos(t *testing.T, h *harness) {
+	for name, memo := range map[string]string{"carol": "ORDER-MEMO", "alice": "ISSUE-MEMO"} {
+		payee := ledgertest.Address(name)
+		for _, format := range []string{"", ".csv", ".xml"} {
+			text := getAs(t, h.API, payee, http.MethodGet, Prefix+"/accounts/"+payee.String()+"/statement"+format+"?asset=EUR").Body.String()
+			if !strings.Contains(text, memo) || strings.Contains(text, "SECRET-MEMO") {
+				t.Errorf("%s's statement%s is\n%s", name, format, text)
+			}
+		}
 	}
 }
 

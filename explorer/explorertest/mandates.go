@@ -39,8 +39,8 @@ func NewMandates(t testing.TB) *Mandates {
 		{From: alice, To: bob, Asset: eur, Amount: cents(30_00), Reference: "POWER-1"},
 		{From: carol, To: bob, Asset: eur, Amount: cents(77_77), Reference: "SECRET-LEG"},
 	}}, "SECRET-MEMO")
-	m.Order = m.Sign("dave", &ledger.TransferFrom{Legs: []ledger.Leg{{From: alice, To: carol, Asset: eur, Amount: cents(5_00)}}}, "")
-	m.Issue = m.Sign("dave", &ledger.IssueFor{Owner: ledgertest.Address("issuer"), Asset: eur, To: alice, Amount: cents(9_00)}, "")
+	m.Order = m.Sign("dave", &ledger.TransferFrom{Legs: []ledger.Leg{{From: alice, To: carol, Asset: eur, Amount: cents(5_00)}}}, "ORDER-MEMO")
+	m.Issue = m.Sign("dave", &ledger.IssueFor{Owner: ledgertest.Address("issuer"), Asset: eur, To: alice, Amount: cents(9_00)}, "ISSUE-MEMO")
 	m.Admit = m.Sign("dave", &ledger.AdmitFor{Owner: ledgertest.Address("m0"), Account: ledgertest.Address("newcomer")}, "")
 	m.Apply(m.Debits, m.Order, m.Issue, m.Admit)
 	m.Refused = m.Sign("bob", &ledger.TransferFrom{Legs: []ledger.Leg{{From: alice, To: bob, Asset: eur, Amount: cents(70_01)}}}, "")

@@ -27,9 +27,23 @@ func (r *Reader) Provable(ctx context.Context, hash crypto.Hash) (*TransactionDe
 	return t, err
 }
 
-// partialViews returns the visible events of each transaction that the key cannot see in full, by position. The
+// partialView is what a key sees of a transaction that it cannot see in full.
+type partialView struct {
+	events    []Event
+	keepsMemo bool
+}
+
+// memo returns the transaction's memo if the key may see it, and otherwise "".
+func (v partialView) memo(text string) string {
+	if v.keepsMemo {
+		return text
+	}
+	return ""
+}
+
+// partialViews returns the view of each transaction that the key cannot see in full, by position. The
 // result has no entry for the other transactions.
-func (q *reading) partialViews(places ...Place) map[int64][]Event {
+func (q *reading) partialViews(places ...Place) map[int64]partialView {
 	if q.binding() == nil {
 		return nil
 	}
@@ -37,40 +51,46 @@ func (q *reading) partialViews(places ...Place) map[int64][]Event {
 	for _, p := range places {
 		positions = append(positions, p.position())
 	}
-	views := map[int64][]Event{}
+	views := map[int64]partialView{}
 	for part := range slices.Chunk(slices.Compact(positions), batchSize) {
 		others, counts := q.sentByOthers(part)
 		own := q.ownEvents(others)
-		var candidates []any // all of their events are visible, so their bodies decide
+		var candidates []any // the key may see every leg, so their bodies decide
 		for position, count := range counts {
-			if views[position] = own[position]; len(own[position]) == count {
+			if views[position] = (partialView{events: own[position]}); len(own[position]) >= count.movements {
 				candidates = append(candidates, position)
 			}
 		}
 		for position, body := range q.bodies(candidates) {
-			if body != nil && visible.Whole(q.binding(), body, wireEvents(own[position])) {
+			switch {
+			case body == nil:
+			case len(own[position]) == counts[position].events && visible.Whole(q.binding(), body, wireEvents(own[position])):
 				delete(views, position)
+			default:
+				views[position] = partialView{own[position], visible.SeesEveryUse(q.binding(), body)}
 			}
 		}
 	}
 	return views
 }
 
-// sentByOthers returns the positions of the transactions that the key's accounts did not send, and their numbers
-// of events.
-func (q *reading) sentByOthers(positions []any) (others []any, events map[int64]int) {
-	events = map[int64]int{}
+// eventCounts holds the number of a transaction's events, and how many of them are movements.
+type eventCounts struct{ events, movements int }
+
+// sentByOthers returns the positions of the transactions that the key's accounts did not send, and their counts.
+func (q *reading) sentByOthers(positions []any) (others []any, counts map[int64]eventCounts) {
+	counts = map[int64]eventCounts{}
 	q.each("transactions' senders", func(scan store.Scanner) error {
 		var position int64
 		var sender crypto.Address
-		var count int
-		err := scan(&position, store.Bytes(sender[:]), &count)
+		var count eventCounts
+		err := scan(&position, store.Bytes(sender[:]), &count.events, &count.movements)
 		if !visible.Any(q.binding(), sender) {
-			others, events[position] = append(others, position), count
+			others, counts[position] = append(others, position), count
 		}
 		return err
-	}, "SELECT position, sender, events FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
-	return others, events
+	}, "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	return others, counts
 }
 
 // bodies decodes the transactions at the positions. A malformed transaction has a nil body.
@@ -139,7 +159,7 @@ func (t *Transaction) placed(events []Event) []Event {
 }
 
 // restrictTransactions reduces each transaction to the part that the key can see. It returns the partial views.
-func (q *reading) restrictTransactions(list []Transaction) map[int64][]Event {
+func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView {
 	if q.binding() == nil {
 		return nil
 	}
@@ -151,12 +171,12 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64][]Event {
 	var firsts []match
 	for i := range list {
 		t := &list[i]
-		events, ok := views[t.position()]
+		seen, ok := views[t.position()]
 		if !ok {
 			continue
 		}
-		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, "", 0, uint64(len(events)), 0, nil
-		for _, e := range events {
+		t.Partial, t.Memo, t.SizeBytes, t.Events, t.Movements, t.First = true, seen.memo(t.Memo), 0, uint64(len(seen.events)), 0, nil
+		for _, e := range seen.events {
 			if e.PaymentID() == "" {
 				continue
 			}
@@ -174,15 +194,15 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64][]Event {
 // restrictDetail reduces a transaction to the part that the key can see, or fails with ErrNotFound if there is none.
 func (q *reading) restrictDetail(d *TransactionDetail) {
 	summary := []Transaction{d.Transaction}
-	events, partial := q.restrictTransactions(summary)[d.position()]
+	seen, partial := q.restrictTransactions(summary)[d.position()]
 	if !partial {
 		return
 	}
-	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(events)) {
+	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(seen.events)) {
 		q.fail(ErrNotFound)
 	}
 	*d = TransactionDetail{Transaction: summary[0], BlockHash: d.BlockHash, Signers: []crypto.Address{}, Raw: wire.Bytes{}}
-	d.EventList = d.placed(events[:min(len(events), MaxEvents)])
+	d.EventList = d.placed(seen.events[:min(len(seen.events), MaxEvents)])
 }
 
 // restrictPayment removes what a payment says about a transaction that the key cannot see in full. It fails with
@@ -191,16 +211,16 @@ func (q *reading) restrictPayment(p *Payment) {
 	shown := true
 	if p.Hash == nil { // a block-level movement
 		shown = visible.Event(q.binding(), new(p.event(0)))
-	} else if events, partial := q.partialViews(p.Place)[p.position()]; partial {
-		p.Partial, p.Memo, p.Movements = true, "", 0
-		shown = slices.ContainsFunc(events, func(e Event) bool { return e.Order == p.Order })
+	} else if seen, partial := q.partialViews(p.Place)[p.position()]; partial {
+		p.Partial, p.Memo, p.Movements = true, seen.memo(p.Memo), 0
+		shown = slices.ContainsFunc(seen.events, func(e Event) bool { return e.Order == p.Order })
 	}
 	if !shown {
 		q.fail(ErrNotFound)
 	}
 }
 
-// hideMemos removes the memos of the transactions that the key cannot see in full.
+// hideMemos removes the memos that the key may not see, and marks their lines as partial.
 func (q *reading) hideMemos(lines []StatementLine) {
 	if q.binding() == nil {
 		return
@@ -211,7 +231,7 @@ func (q *reading) hideMemos(lines []StatementLine) {
 	}
 	views := q.partialViews(places...)
 	for i := range lines {
-		if _, partial := views[lines[i].position()]; partial {
+		if seen, partial := views[lines[i].position()]; partial && !seen.keepsMemo {
 			lines[i].Partial, lines[i].Memo = true, ""
 		}
 	}

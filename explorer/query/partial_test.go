@@ -134,3 +134,25 @@ func paymentsOfTheBatch(t *testing.T, r *Reader) {
 		}
 	}
 }
+
+func TestPayeeUnderAnAllowanceSeesTheMemoButGetsNoProof(t *testing.T) {
+	m := explorertest.NewMandates(t)
+	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+		r, _ := indexed(t, d, m.Chain)
+		for name, tx := range map[string]*ledger.Tx{"carol": m.Order, "alice": m.Issue} {
+			ctx := boundTo(t, name)
+			visibleTransactionsOnly(t, ctx, r, m.Chain)
+			seen, err := r.Transaction(ctx, tx.Hash)
+			if err != nil || seen.Memo != tx.Memo {
+				t.Fatalf("%s sees %+v, %v", name, seen, err)
+			}
+			if p, err := r.Payment(ctx, seen.First.ID); err != nil || p.Memo != tx.Memo {
+				t.Errorf("%s sees the payment %+v, %v", name, p, err)
+			}
+			if _, err := r.Provable(ctx, tx.Hash); err != ErrPartial {
+				t.Errorf("%s's proof: %v", name, err)
+			}
+		}
+		visibleTransactionsOnly(t, boundTo(t, "issuer"), r, m.Chain)
+	})
+}

@@ -68,7 +68,7 @@ type Payment struct {
 	Movement
 	Memo      string `json:"memo" doc:"The transaction's memo"`
 	Movements uint64 `json:"movements" doc:"The number of movements in the transaction; 0 for a block-level movement"`
-	Partial   bool   `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'memo' is then empty and 'movements' is 0"`
+	Partial   bool   `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'movements' is then 0, and 'memo' is empty unless the key sees every leg of a payment under an allowance"`
 }
 
 // Payment returns the movement that has the given payment ID. The movement can be of any type.

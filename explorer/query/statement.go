@@ -56,7 +56,7 @@ type StatementLine struct {
 	Memo          string          `json:"memo"`      // the transaction's memo
 	Available     ledger.Amount   `json:"available"` // the balance after the movement
 	Held          ledger.Amount   `json:"held"`
-	Partial       bool            `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction; 'memo' is then empty"`
+	Partial       bool            `json:"partial,omitempty" doc:"True if 'memo' is omitted because the API key can see only a part of the transaction"`
 }
 
 // StatementLine.ShownReference returns the line's own reference, or else its hold's.

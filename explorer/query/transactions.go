@@ -43,7 +43,7 @@ type Transaction struct {
 	Movements uint64         `json:"movements"` // number of events that move an asset
 	// First is the transaction's first movement. Transaction lists show it as a summary.
 	First   *Movement `json:"first"`
-	Partial bool      `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction. The events, their counts and 'first' then cover only the key's accounts, and the memo, size, raw bytes, body, body hash, signers and validUntil are empty or 0"`
+	Partial bool      `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction. The events, their counts and 'first' then cover only the key's accounts, and the size, raw bytes, body, body hash, signers and validUntil are empty or 0. The memo is empty unless the key sees every leg of a payment under an allowance"`
 }
 
 // TransactionDetail is a transaction with its signers, raw bytes and events.

@@ -17,6 +17,7 @@ func TestMandatePages(t *testing.T) {
 	t.Run("recovery", func(t *testing.T) { testRecoveryPages(t, pages, m) })
 	t.Run("customers", func(t *testing.T) {
 		expect(t, asCustomer(pages, "alice"), "/", http.StatusOK, "70.00 EUR", "45.00 EUR", "!991.00 EUR", "!recovery")
+		expect(t, asCustomer(pages, "carol"), "/transactions/"+m.Order.Hash.String(), http.StatusOK, "ORDER-MEMO", "Its signatures are not shown")
 		expect(t, asCustomer(pages, "carol"), "/allowances", http.StatusOK, "No matching allowances")
 		expect(t, asCustomer(pages, "carol"), "/allowances?owner="+addressOf("alice"), http.StatusForbidden)
 		for path, body := range crawl(t, asCustomer(pages, "alice"), 100) {
@@ -30,7 +31,7 @@ func TestMandatePages(t *testing.T) {
 func testAllowancePages(t *testing.T, pages http.Handler, m *explorertest.Mandates) {
 	for path, texts := range map[string][]string{
 		"/accounts/" + addressOf("alice"): {"Allowances granted", "!Allowances received", "70.00 EUR", "per calendar month", "2027-02-01",
-			"every 7 days",
+			"every 7 days", "pay only",
 			"(direct debit)", "under an allowance)"},
 		"/accounts/" + addressOf("dave"):           {"Allowances received", "!Allowances granted", "19 accounts", "991.00 EUR", "in total"},
 		"/accounts/" + addressOf("carol"):          {"!Allowances granted"},

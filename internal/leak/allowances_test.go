@@ -46,7 +46,7 @@ func (c *chain) allowancesBlock() {
 		c.whole(c.grant(customer, c.bond, ledger.NewAmount(3300)), tenant),
 		c.partial(debit(c.secretLeg(stranger, merchant, c.eur), leg(customer, supplier, c.eur, 3400)), supplier),
 		// The customer is only the payee, so it must not see what remains of the allowance.
-		c.partial(debit(leg(employer, customer, c.eur, 3500)), supplier),
+		c.partialWithMemo(debit(leg(employer, customer, c.eur, 3500)), "A memo for the payee", supplier),
 		c.secret(&ledger.ProposeRecovery{
 			Member: address(member), Threshold: 1, Keys: []ledger.Key{{Address: address(signer), Weight: 1}}, VotingPeriod: 3600,
 		}, member),

@@ -195,7 +195,12 @@ func (c *chain) whole(op ledger.Operation, names ...string) *ledger.Tx {
 
 // partial returns a transaction of which the customer can see only a part.
 func (c *chain) partial(op ledger.Operation, names ...string) *ledger.Tx {
-	tx := c.next(op, c.secretText(), names...)
+	return c.partialWithMemo(op, c.secretText(), names...)
+}
+
+// partialWithMemo is like partial, but does not make the memo a marker.
+func (c *chain) partialWithMemo(op ledger.Operation, memo string, names ...string) *ledger.Tx {
+	tx := c.next(op, memo, names...)
 	if !slices.Contains(names, customer) { // the body hash could confirm a guess of the other legs
 		c.markers.addHash("the body hash of "+tx.Hash.String(), tx.BodyHash)
 	}

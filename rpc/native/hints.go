@@ -16,7 +16,7 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeNonceTooHigh:        "the node may be lagging, and the nonce can become usable later: resend the same bytes, and " + askOutcome,
 	ledger.CodeExpired:             "signing again with a later validUntil (Unix seconds) and the same nonce is safe; " + askOutcome,
 	ledger.CodeInvalidSignature:    "a signature is 65 bytes, r ‖ s ‖ v, with low s",
-	ledger.CodeUnauthorized:        "sign the result of ledger_typedData for exactly this transaction, with the keys of the sender and of every paying account",
+	ledger.CodeUnauthorized:        "sign the result of ledger_typedData for exactly this transaction, with the keys of the sender and of every paying account; under an allowance, only the sender signs",
 	ledger.CodeInsufficientBalance: "ledger_getBalance returns the available balance",
 	ledger.CodeUnknownAsset:        "ledger_listAssets lists the assets and their addresses",
 

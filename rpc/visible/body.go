@@ -1,6 +1,8 @@
 package visible
 
 import (
+	"slices"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -8,8 +10,8 @@ import (
 )
 
 // Body returns the part of a transaction's body that a party sees, given all of the transaction's events. If the
-// body or the events are incomplete, partial is true and the body has no memo. Body does not check that the key
-// is a party.
+// body or the events are incomplete, partial is true, and the body has no memo unless SeesEveryUse is true. Body
+// does not check that the key is a party.
 func Body(b *apikey.Binding, body *ledger.Body, events []wire.Event) (seen ledger.Body, partial bool) {
 	seen = *body
 	if Any(b, body.Sender) {
@@ -17,10 +19,18 @@ func Body(b *apikey.Binding, body *ledger.Body, events []wire.Event) (seen ledge
 	}
 	events, fewerEvents := Events(b, body.Sender, events)
 	seen.Op, partial = operation(b, body.Op, events)
-	if partial = partial || fewerEvents; partial {
+	if partial = partial || fewerEvents; partial && !SeesEveryUse(b, body) {
 		seen.Memo = ""
 	}
 	return seen, partial
+}
+
+// SeesEveryUse reports whether the body uses allowances, and one of the key's accounts is the owner or the payee in
+// each use. The key then sees the whole operation and its memo, although the transaction is partial for a payee,
+// who does not see the allowance's events.
+func SeesEveryUse(b *apikey.Binding, body *ledger.Body) bool {
+	uses := body.AllowanceUses()
+	return len(uses) > 0 && !slices.ContainsFunc(uses, func(u ledger.AllowanceUse) bool { return !Any(b, u.Owner, u.Payee) })
 }
 
 // Whole reports whether the key may see everything in a transaction, including its raw bytes and its proof.

@@ -4,7 +4,8 @@
 // A key sees the whole of a transaction that one of its accounts sent. Of any other transaction, it sees only the
 // events and legs that name one of its accounts. If that is not all of them, the answer is partial. A partial
 // answer must also omit whatever describes the whole transaction: its memo, raw bytes, signatures, size, totals
-// and body hash. The body hash is omitted because it could confirm a guess of the other legs.
+// and body hash. The body hash is omitted because it could confirm a guess of the other legs. SeesEveryUse is the
+// only exception, and only for the memo.
 //
 // A key that is not a party to a transaction must get the same answer as for a transaction that does not exist.
 //

@@ -129,7 +129,7 @@ type Transaction struct {
 	Height     *uint64      `json:"height"`
 	Index      *uint32      `json:"index"`
 	BlockHash  *crypto.Hash `json:"blockHash"`
-	Partial    bool         `json:"partial,omitempty"` // other accounts' legs are omitted; memo, bodyHash, signatures and raw are blank
+	Partial    bool         `json:"partial,omitempty"` // other accounts' legs are omitted; bodyHash, signatures and raw are blank, and memo can be
 }
 
 // Block is the result of ledger_getBlock.
