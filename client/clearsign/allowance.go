@@ -27,13 +27,13 @@ func (d Describer) Quantity(amount ledger.Amount, asset crypto.Address) string {
 }
 
 // exposure says what the owner risks by granting an allowance. It returns "" for other operations.
-func (d Describer) exposure(op ledger.Operation, now time.Time) string {
+func (d Describer) exposure(body *ledger.Body, now time.Time) string {
 	var terms ledger.AllowanceTerms
-	switch o := op.(type) {
+	switch o := body.Op.(type) {
 	case *ledger.GrantAllowance:
 		terms = ledger.AllowanceTerms(*o)
 	case *ledger.Approve:
-		terms = ledger.AllowanceTerms{Purpose: ledger.PurposePay, Asset: o.Asset, Amount: o.Amount, AnyPayee: true}
+		terms = ledger.AllowanceTerms{Spender: o.Spender, Purpose: ledger.PurposePay, Asset: o.Asset, Amount: o.Amount, AnyPayee: true}
 	}
 	if terms.Amount.IsZero() {
 		return ""
@@ -44,6 +44,10 @@ func (d Describer) exposure(op ledger.Operation, now time.Time) string {
 		text += "any payee   the spender can admit any new account, and the owner's member sponsors it\n"
 	case terms.AnyPayee:
 		text += "any payee   the spender chooses who receives the funds, and can choose itself\n"
+	}
+	if found := d.findAllowance(ledger.AllowanceID{Owner: body.Sender, Spender: terms.Spender, Purpose: terms.Purpose, Asset: terms.Asset}); found != nil {
+		old := found.Record()
+		return text + fmt.Sprintf("replaces    the current allowance to %s; already used: %s\n", d.AllowanceTerms(&old.AllowanceTerms), d.Quantity(old.Spent, old.Asset))
 	}
 	return text + "replaces    the owner's current allowance for this spender, purpose and asset, if there is one\n"
 }

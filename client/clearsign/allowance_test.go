@@ -64,7 +64,7 @@ func TestStatementsOfAllowancesAndRecoveries(t *testing.T) {
 			"grants OTHER an allowance to pay up to 12.5 USD per calendar month (UTC) from the owner's balance, to any payee, until 2023-12-24 22:13:20 UTC",
 			"at most 25 USD before the expiry (up to 2 periods", "can choose itself"},
 		&ledger.GrantAllowance{Purpose: ledger.PurposeIssue, Asset: gold, Amount: huge, Period: 60, Payees: []crypto.Address{owner, other}, Expiry: expiry}: {
-			"units of asset GOLD every 1 minute, only to OWNER, OTHER, until", "at most the maximum amount before"},
+			"units of asset GOLD every minute, only to OWNER, OTHER, until", "at most the maximum amount before"},
 		&ledger.Approve{Spender: other, Asset: usd, Amount: amount}: {"for 366 days", "at most 12.5 USD before the expiry\n", "can choose itself"},
 		&ledger.Approve{Spender: other, Asset: usd}:                 {"revokes the allowance of OTHER to pay USD"},
 		&ledger.TransferFrom{Legs: []ledger.Leg{

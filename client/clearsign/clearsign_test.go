@@ -21,6 +21,7 @@ var (
 
 // informed is the describer of who knows one asset, one hold, one proposal and its proposer.
 var informed = Describer{
+	findAllowance: Offline.findAllowance,
 	findAsset: func(a crypto.Address) *wire.Asset {
 		if a != usd {
 			return nil

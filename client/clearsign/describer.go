@@ -26,6 +26,7 @@ type Describer struct {
 	findHold      func(crypto.Address) *wire.OpenHold
 	FindProposal  func(ledger.ProposalID) *wire.Proposal
 	findMember    func(admin crypto.Address) *wire.Member
+	findAllowance func(ledger.AllowanceID) *wire.Allowance
 	issuerBalance func(*wire.Asset) *ledger.Amount
 }
 
@@ -35,6 +36,7 @@ var Offline = Describer{
 	findHold:      func(crypto.Address) *wire.OpenHold { return nil },
 	FindProposal:  func(ledger.ProposalID) *wire.Proposal { return nil },
 	findMember:    func(crypto.Address) *wire.Member { return nil },
+	findAllowance: func(ledger.AllowanceID) *wire.Allowance { return nil },
 	issuerBalance: func(*wire.Asset) *ledger.Amount { return nil },
 }
 
@@ -57,6 +59,14 @@ func Online(ctx context.Context, node *client.Client) Describer {
 		findMember: cached(func(address crypto.Address) (*wire.Member, bool) {
 			member, err := node.Member(ctx, address)
 			return member, err == nil && member.Member == address
+		}),
+		findAllowance: cached(func(id ledger.AllowanceID) (*wire.Allowance, bool) {
+			allowance, err := node.Allowance(ctx, id)
+			if err != nil {
+				return nil, false
+			}
+			record := allowance.Record()
+			return allowance, record.ID() == id
 		}),
 		issuerBalance: func(asset *wire.Asset) *ledger.Amount {
 			b, err := node.Balance(ctx, asset.Issuer, asset.Asset, nil)

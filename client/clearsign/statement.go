@@ -31,7 +31,7 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 	if body.Memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(body.Memo))
 	}
-	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.exposure(body.Op, now) + d.warnings(body.Op))
+	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.exposure(body, now) + d.warnings(body.Op))
 	for _, address := range assets {
 		if a := find(address); a != nil {
 			fmt.Fprintf(&t, "asset       %s is %s, %s, with %d decimals, issued by %s\n", a.Symbol, address, safetext.Quote(a.Name), a.Decimals, a.Issuer)

@@ -1,6 +1,8 @@
 package describe
 
 import (
+	"strings"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -106,7 +108,11 @@ func Renewal(t *ledger.AllowanceTerms) string {
 	case t.Monthly: // invalid, but a rejected transaction is also described
 		return "every " + Duration(t.Period) + " and " + monthly
 	}
-	return "every " + Duration(t.Period)
+	length := Duration(t.Period)
+	if unit, one := strings.CutPrefix(length, "1 "); one && !strings.Contains(unit, " ") {
+		length = unit
+	}
+	return "every " + length
 }
 
 // allowanceEnds completes the sentence of an allowanceEnded event.

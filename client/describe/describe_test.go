@@ -64,7 +64,7 @@ func TestSentences(t *testing.T) {
 			Type: ledger.EventTransfer, From: bank, To: other, Asset: usd, Amount: ledger.NewAmount(123450), Reference: "<b>7</b>"},
 		"7 smallest units of " + other.String() + " was issued to First Bank": {
 			Type: ledger.EventIssue, To: bank, Asset: other, Amount: ledger.NewAmount(7)},
-		other.String() + " used 1 account of its allowance from First Bank to admit accounts, leaving 1,000 accounts": {
+		other.String() + " used 1 account of the allowance that First Bank granted it to admit accounts, leaving 1,000 accounts": {
 			Type: ledger.EventAllowanceUsed, From: bank, To: other, Name: "admit", Amount: ledger.NewAmount(1), Remaining: ledger.NewAmount(1000)},
 		"The allowance from First Bank for " + other.String() + " to pay USD expired": {
 			Type: ledger.EventAllowanceEnded, From: bank, To: other, Name: "pay", Asset: usd, Symbol: "expired"},

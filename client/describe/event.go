@@ -19,7 +19,7 @@ var events = map[ledger.EventType]string{
 	ledger.EventHoldReleased: "{money} was released from hold {hold} to {from}{expired}",
 
 	ledger.EventAllowanceGranted: "{from} granted {to} an allowance to {granted}",
-	ledger.EventAllowanceUsed:    "{to} used {quantity} of its allowance from {from} to {right}, leaving {remaining}",
+	ledger.EventAllowanceUsed:    "{to} used {quantity} of the allowance that {from} granted it to {right}, leaving {remaining}",
 	ledger.EventAllowanceEnded:   "The allowance from {from} for {to} to {right} {allowanceEnd}",
 
 	ledger.EventAccountCreated:   "The account {account} was opened",

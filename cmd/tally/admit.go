@@ -79,7 +79,7 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 			return err
 		}
 		if err := registrar.Check(c.Context(), list, counter[int](newProgress(c), "Checked %d of %d accounts")); err != nil {
-			return err
+			return withKindHint(admission.Operation(registrar.Owner, registrar.Sender).Kind(), err)
 		}
 		f.printPlan(c, node.Network(), registrar, list)
 		var stopped error

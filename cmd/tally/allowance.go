@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -123,6 +125,9 @@ func (f *grantFlags) grant(o *operationBuilder) ledger.Operation {
 	} else if op.Amount, err = client.ParseDecimal(f.amount, 0); err != nil {
 		o.fail(exitError(exitUsage, fmt.Errorf("--amount %q: must be a whole number of accounts", f.amount), ""))
 	}
+	if op.Amount.IsZero() {
+		o.fail(exitError(exitUsage, errors.New("--amount must be positive"), "to end an allowance, use `tally allowance revoke`"))
+	}
 	return op
 }
 
@@ -150,6 +155,9 @@ func parsePeriod(text string) (seconds uint64, monthly bool, err error) {
 	if text == "" || text == "month" {
 		return 0, text != "", nil
 	}
+	if _, err := strconv.ParseUint(strings.TrimSuffix(text, "m"), 10, 64); err == nil && strings.HasSuffix(text, "m") {
+		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: could mean minutes or months", text), "use month for each calendar month, or give days (90d) or seconds (60s)")
+	}
 	var period secondsFlag
 	if period.Set(text) != nil || period.seconds() < ledger.MinAllowancePeriod || period.seconds() > ledger.MaxAllowancePeriod {
 		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: must be month, or a duration from 60s to 366d in whole seconds", text), "")
@@ -159,9 +167,10 @@ func parsePeriod(text string) (seconds uint64, monthly bool, err error) {
 
 func newAllowanceRevoke() *cobra.Command {
 	c := &cobra.Command{
-		Use:     "revoke",
-		Short:   "Revoke one allowance, or all of them",
-		Long:    "Revoke an allowance that the sender has granted, or all of them with --all. This also works while the asset is paused. The spender can use the allowance until the revocation is committed.",
+		Use:   "revoke",
+		Short: "Revoke one allowance, or all of them",
+		Long: "Revoke an allowance that the sender has granted, or all of them with --all. This also works while the asset is paused. The spender can use the allowance until the revocation is committed.\n\n" +
+			"If the owner's keys were replaced, pass its address with --from and its keys with --also-sign.",
 		Example: "  tally allowance revoke --spender 0x7099… --asset USD\n  tally allowance revoke --spender 0x90F7… --purpose admit\n  tally allowance revoke --all",
 	}
 	f := addRightFlags(c)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -79,7 +80,11 @@ func newAllowanceShow() *cobra.Command {
 		}
 		a, err := node.Allowance(ctx, id)
 		if err != nil {
-			return withHint(err, client.NameNotFound, "it was never granted, or it has been revoked, been used up or expired; "+listAllowancesHint)
+			hint := "it was never granted, or it has been revoked, been used up or expired; " + listAllowancesHint
+			if upgrade, ok := errors.AsType[*failure](requireProtocol(ctx, node, ledger.KindGrantAllowance)); ok {
+				hint = fmt.Sprintf("allowances need protocol version %d; %s", ledger.ProtocolAllowances, upgrade.hint)
+			}
+			return withHint(err, client.NameNotFound, hint)
 		}
 		return show(c, a, allowanceText(clearsign.Online(ctx, node), f.book, a.Record()))
 	})
@@ -113,35 +118,4 @@ func namedAccount(book *addressbook.Book, account crypto.Address) string {
 		return fmt.Sprintf("%s (%s)", account, safetext.Quote(name))
 	}
 	return account.String()
-}
-
-// warnOfSurvivingAllowances lists the sender's allowances if body replaces the sender's keys. A user who replaces
-// a stolen key would otherwise assume that the thief has lost all access. node is nil if the command is offline.
-func warnOfSurvivingAllowances(ctx context.Context, c *cobra.Command, node *client.Client, body *ledger.Body) {
-	if body.Op.Kind() != ledger.KindSetKeys {
-		return
-	}
-	const unknown = "allowances stay valid after a change of keys, and this account's allowances could not be read (%v); check them with `tally allowance list --owner %s`"
-	if node == nil {
-		warn(c, unknown, "--rpc was not given", body.Sender)
-		return
-	}
-	if params, err := node.Params(ctx); err == nil && params.Protocol < ledger.ProtocolAllowances {
-		return
-	}
-	list, err := node.Allowances(ctx, wire.AllowanceFilter{Owner: &body.Sender})
-	if err != nil {
-		warn(c, unknown, err, body.Sender)
-	}
-	if len(list) == 0 {
-		return
-	}
-	d, lines := clearsign.Online(ctx, node), ""
-	for i := range list {
-		a := list[i].Record()
-		lines += fmt.Sprintf("  %s can %s\n", a.Spender, d.AllowanceTerms(&a.AllowanceTerms))
-	}
-	warn(c, "changing the keys does not revoke the account's %s:\n%s"+
-		"Revoke any that you no longer trust with `tally allowance revoke`. If a key was stolen, change the keys and then run `tally allowance revoke --all`.",
-		countOf(len(list), "allowance"), lines)
 }

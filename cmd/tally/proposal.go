@@ -42,7 +42,7 @@ func newProposalCreate() *cobra.Command {
 	c.Flags().Var(&delay, "delay", "the time between passing and taking effect, during which members may veto; up to 90d")
 	checkNotice := func(chain upgrade.Chain, height uint64) error {
 		err := chain.CheckNotice(height, time.Duration(notice), time.Duration(period+delay))
-		return exitError(exitUsage, err, "choose a later height, with a safety margin; --upgrade-notice sets the notice period")
+		return exitError(exitUsage, err, "choose a later height, with a safety margin; --upgrade-notice sets the notice period, and --upgrade-notice 0 allows no time for notice or voting, which suits a devnet")
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {

@@ -77,7 +77,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 	if err != nil {
 		return err
 	}
-	warnOfSurvivingAllowances(o.ctx, c, o.node, &body)
+	warnOfAllowances(o.ctx, c, o.node, &body)
 	switch {
 	case f.out != "":
 		warnOfRejection(c, predictRejection(o.ctx, o.node, body))

@@ -70,7 +70,7 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 		}
 		d = clearsign.Online(ctx, node)
 	}
-	warnOfSurvivingAllowances(ctx, c, node, &t.Body)
+	warnOfAllowances(ctx, c, node, &t.Body)
 	f.warnOfProposal(ctx, c, node, t.Body.Op)
 	confirmed, err := review(c, d, t.Network, t.Body, f.yes, "Sign as "+k.Address.String()+"?")
 	if err != nil {
@@ -120,7 +120,7 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	return nil
 }
 
-// warnOfProposal prints the warnings of `tally proposal` if op creates a proposal or votes yes on one. node is nil
+// warnOfProposal warns of a proposal's effects if op creates the proposal or votes yes on it. node is nil
 // without --rpc. A failed lookup does not prevent signing, because signing needs no node.
 func (f *signFlags) warnOfProposal(ctx context.Context, c *cobra.Command, node *client.Client, op ledger.Operation) {
 	actions, err := supportedActions(ctx, node, op)
