@@ -42,13 +42,13 @@ type allowance struct {
 }
 
 // allowed lists the intended changes. An entry that matches no change fails the test.
-var allowed = []allowance{
+var allowed = append([]allowance{
 	{JSONRPC, `ProofValidator.signature: pattern was "^0x[0-9a-fA-F]{130}$", and is "^0x([0-9a-fA-F]{128})?$"`,
 		"the description was wrong: every release returns 64 bytes, or none for a missing vote"},
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
 	{GoPackages, "ledger.Protocol: value changed from 1 to 3", "a network activates the new protocol version only by a vote"},
 	{GoPackages, "ledger.Protocol: value changed from 2 to 3", "a network activates the new protocol version only by a vote"},
-}
+}, protocol3Changes()...)
 
 // Check fails for each change that is not allowed, and for each unused allowance in the area.
 func Check(t testing.TB, area Area, changes []string) {
