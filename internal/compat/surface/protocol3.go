@@ -14,7 +14,9 @@ func protocol3Changes() (changes []allowance) {
 		"grantAllowance", "revokeAllowance", "revokeAllAllowances", "approve", "transferFrom", "issueFor", "admitFor", "proposeRecovery", "cancelRecovery",
 	} {
 		title := strings.ToUpper(name[:1]) + name[1:]
-		add(JSONRPC, "TypedMessage: may now be Typed%s", title)
+		if name != "transferFrom" { // whose message has the same fields as that of transfer
+			add(JSONRPC, "TypedMessage: may now be Typed%s", title)
+		}
 		add(JSONRPC, "UnsignedTransaction.%s: the field is new, and readers refuse what they do not know", name)
 		add(JSONRPC, `UnsignedTransaction: may now be {"required":[%q],"title":"UnsignedTransactionWith%s"}`, name, title)
 	}
