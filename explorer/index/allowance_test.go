@@ -1,6 +1,7 @@
 package index
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
@@ -40,7 +41,7 @@ func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 	if len(want["allowances"]) == 0 {
 		t.Fatal("the chain has no allowances")
 	}
-	for version := int64(1); version <= 5; version++ {
+	migrate := func(t *testing.T, version int64) {
 		explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 			db := d.Open(t)
 			run(t, db, until{chain.Source(), 3}, 3, Options{})
@@ -57,6 +58,9 @@ func TestAllowancesAreIndexedAfterAMigration(t *testing.T) {
 			run(t, db, chain.Source(), chain.Top(), Options{})
 			same(t, dump(t, db), want)
 		})
+	}
+	for version := int64(1); version <= 5; version++ {
+		t.Run(fmt.Sprint("schema", version), func(t *testing.T) { migrate(t, version) })
 	}
 }
 
