@@ -58,6 +58,7 @@ await tally health --home srv/tally --ready
 tally member nodes set "$NODE" "$REPLICA_NODE" --home srv/tally --yes
 
 echo '== the replica is ahead of the backup, and the archive is ahead of the replica'
+await reached 3 # a backup of fewer blocks has no signed state root, so it cannot be verified
 tally backup --home srv/tally mnt/backup/tally
 start_replica
 await reached $(($(height) + 1)) --rpc $REPLICA_RPC
