@@ -94,7 +94,10 @@ type RPC struct {
 type Webhooks struct{ File string }
 
 // Metrics configures the HTTP server for /metrics, /healthz and /readyz.
-type Metrics struct{ Listen string }
+type Metrics struct {
+	Listen string
+	Pprof  bool // also serve /debug/pprof/
+}
 
 // Explorer configures the embedded explorer.
 type Explorer struct {

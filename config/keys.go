@@ -113,6 +113,9 @@ var settings = []setting{
 	text("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.",
 		"an empty string or "+listenForm,
 		func(c *Config) *string { return &c.Metrics.Listen }, optional(goodListen)),
+	boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
+		"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.",
+		func(c *Config) *bool { return &c.Metrics.Pprof }),
 	text("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.",
 		"an empty string or "+listenForm,
 		func(c *Config) *string { return &c.Explorer.Listen }, optional(goodListen)),

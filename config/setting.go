@@ -120,6 +120,13 @@ func text(name, defaultValue, doc, want string, field func(*Config) *string, goo
 	return scalar(name, defaultValue, doc, want, textForm, field, good)
 }
 
+// boolean defines a setting that is false by default.
+func boolean(name, doc string, field func(*Config) *bool) setting {
+	written := func(raw any) (string, bool) { b, ok := raw.(bool); return strconv.FormatBool(b), ok }
+	of := form[bool]{written, strconv.ParseBool, func(b bool) any { return b }}
+	return scalar(name, false, doc, "true or false", of, field, func(bool) bool { return true })
+}
+
 // duration defines a duration setting with the range [low, high].
 func duration(name string, defaultValue time.Duration, doc string, field func(*Config) *time.Duration, low, high time.Duration) setting {
 	want := fmt.Sprintf(`a duration from %s to %s, such as "%s"`, durationText(low), durationText(high), durationText(high/2))

@@ -38,6 +38,7 @@ func newDevnet() *cobra.Command {
 	origins := c.Flags().StringSlice("allow-origin", nil, "additional web `ORIGINS` that may call the API, such as https://app.example; * allows all")
 	skip := c.Flags().UintSlice("skip-upgrades", nil, "skip the upgrades at these `HEIGHTS`, whose protocol versions this release does not support")
 	apiKeys := c.Flags().String("api-keys", "", "require an API key from this keys `FILE` for JSON-RPC and the explorer; SIGHUP reloads the file")
+	pprof := c.Flags().Bool("pprof", false, "serve Go's profiler at /debug/pprof/ on the metrics ports")
 	level := c.Flags().String("log-level", "warn", "the minimum `LEVEL` to log to standard error: debug, info, warn or error")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		settings := config.Default()
@@ -65,7 +66,7 @@ func newDevnet() *cobra.Command {
 			if c.RPC.KeysFile = keysFile; c.Explorer.Listen != "" {
 				c.Explorer.KeysFile = keysFile
 			}
-			c.RPC.AllowedOrigins = *origins
+			c.RPC.AllowedOrigins, c.Metrics.Pprof = *origins, *pprof
 			for _, height := range *skip {
 				c.Consensus.SkipUpgrades = append(c.Consensus.SkipUpgrades, uint64(height))
 			}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/pprof"
 	"slices"
 	"strings"
 
@@ -30,8 +31,8 @@ type Health struct {
 	Reasons []string `json:"reasons"` // the problems; empty if OK
 }
 
-// Handler serves /metrics, /healthz and /readyz. /healthz fails if the process should be restarted,
-// and /readyz fails if clients should not be sent to this node.
+// Handler serves /metrics, /healthz, /readyz and, if enabled, the profiler. /healthz fails if the process should
+// be restarted, and /readyz fails if clients should not be sent to this node.
 func (m *Monitor) Handler() http.Handler {
 	mux := http.NewServeMux()
 	metrics := promhttp.InstrumentMetricHandler(m.Registry, promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
@@ -41,6 +42,12 @@ func (m *Monitor) Handler() http.Handler {
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unhealthy()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unready()) })
+	if m.Data.Config.Metrics.Pprof {
+		// pprof.Cmdline is omitted, because a command line can contain secrets.
+		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	}
 	return mux
 }
 
