@@ -40,6 +40,7 @@ type Config struct {
 	Client   client.Options // API key and TLS options; may be zero
 	Rate     float64        // transactions per second; 0 uses Inflight instead
 	Inflight int            // transactions in flight, if Rate is 0
+	Count    int            // with Inflight, the number of transactions, which are all presigned; 0: no limit
 	Legs     int            // legs per transfer; 1 for SchemeEthereum
 	Accounts int            // MinAccounts..MaxAccounts
 	Duration time.Duration  // duration of the load, excluding funding and signing
@@ -55,6 +56,8 @@ type Config struct {
 	// Stage, if set, receives the progress of the stages before and after the load. The done and total arguments
 	// count the stage's steps; both are 0 if the stage does not count steps.
 	Stage func(name string, done, total int)
+	// Begin, if set, is called when funding and signing are finished and the load starts.
+	Begin func()
 	// Live, if set, receives statistics once per second during the load.
 	Live func(Live)
 }
@@ -70,6 +73,10 @@ func (c *Config) Check() error {
 		return fmt.Errorf("in flight %d: must be from 1 to %d", c.Inflight, MaxInflight)
 	case c.Rate > 0 && c.Inflight != 0:
 		return fmt.Errorf("--rate and --inflight: give only one of them")
+	case c.Count < 0 || c.Count > maxPresigned:
+		return fmt.Errorf("count %d: must be from 1 to %d", c.Count, maxPresigned)
+	case c.Count > 0 && c.Rate > 0:
+		return fmt.Errorf("a count needs a number in flight, not a rate")
 	case c.Legs < 1 || c.Legs > ledger.MaxLegs:
 		return fmt.Errorf("legs %d: must be from 1 to %d", c.Legs, ledger.MaxLegs)
 	case c.Scheme == SchemeEthereum && c.Legs != 1:
@@ -149,6 +156,9 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, err
 	}
 	e := newEngine(&cfg, p)
+	if cfg.Begin != nil {
+		cfg.Begin()
+	}
 	e.drive(ctx)
 	// An interrupted run is still reported, which needs an uncancelled context.
 	ctx = context.WithoutCancel(ctx)

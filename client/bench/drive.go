@@ -97,7 +97,7 @@ func (e *engine) feed(ctx context.Context) {
 		ctx, cancel = context.WithDeadline(ctx, e.start.Add(e.cfg.Duration))
 		defer cancel()
 	}
-	for i := uint64(0); e.cfg.Rate == 0 || i < e.plan.total; i++ {
+	for i := uint64(0); e.plan.total == 0 || i < e.plan.total; i++ {
 		due, ok := e.nextDue(ctx, i)
 		if !ok {
 			break

@@ -58,7 +58,7 @@ func newPlan(ctx context.Context, c *client.Client, cfg *Config) (*plan, error) 
 	if p.asset, err = c.Asset(ctx, name); err != nil {
 		return nil, err
 	}
-	if cfg.Rate > 0 {
+	if p.total = uint64(cfg.Count); cfg.Rate > 0 {
 		p.total = uint64(math.Ceil(cfg.Rate * cfg.Duration.Seconds()))
 	}
 	p.accounts = make([]account, cfg.Accounts)
