@@ -1,0 +1,114 @@
+// Command compare measures two builds of tally under the same workloads, and prints their figures and ratios.
+// scripts/compare builds the binaries and runs it.
+//
+// The speed of a shared machine drifts, so the builds alternate, and each ratio is the median of the ratios of
+// adjacent runs. This process generates the load for both builds. Every run starts a new devnet with its
+// explorer, on loopback. It needs Linux, because it reads the nodes' resource usage from /proc.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"regexp"
+	"slices"
+	"syscall"
+)
+
+type options struct {
+	old, new string // the binaries
+	only     *regexp.Regexp
+	pairs    int
+	scale    float64
+	port     int
+	profiles string
+}
+
+func main() {
+	o, err := parseFlags(os.Args[1:])
+	if err != nil {
+		if !errors.Is(err, flag.ErrHelp) {
+			fmt.Fprintln(os.Stderr, "compare:", err)
+		}
+		os.Exit(2)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	rows, err := compare(ctx, o)
+	printTable(os.Stdout, rows) // an error does not discard the workloads that finished
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "compare:", err)
+		os.Exit(1)
+	}
+}
+
+func parseFlags(args []string) (o options, err error) {
+	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
+	flags.StringVar(&o.old, "old", "", "the `binary` to compare with; if omitted, only the new one is measured")
+	flags.StringVar(&o.new, "new", "", "the `binary` to measure")
+	only := flags.String("only", "", "run the workloads whose names match this `pattern`; by default, all except ten-million")
+	flags.IntVar(&o.pairs, "pairs", 3, "the `number` of runs of each build in each workload")
+	flags.Float64Var(&o.scale, "scale", 1, "the `factor` by which to lengthen each run")
+	flags.IntVar(&o.port, "base-port", 18545, "the devnets' base `port`")
+	flags.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the new build to this `directory`")
+	if err := flags.Parse(args); err != nil {
+		return o, err
+	}
+	switch {
+	case flags.NArg() > 0:
+		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	case o.new == "":
+		return o, errors.New("--new is required")
+	case o.pairs < 1 || !(o.scale > 0):
+		return o, errors.New("--pairs and --scale must be above 0")
+	case *only == "":
+		return o, nil
+	}
+	if o.only, err = regexp.Compile(*only); err == nil && !slices.ContainsFunc(workloads, o.selects) {
+		err = fmt.Errorf("--only %s matches no workload; see scripts/compare --help", *only)
+	}
+	return o, err
+}
+
+func (o options) selects(w workload) bool {
+	if o.only == nil {
+		return !w.long
+	}
+	return o.only.MatchString(w.name)
+}
+
+// compare runs the selected workloads and returns the rows of the table.
+func compare(ctx context.Context, o options) (rows []row, err error) {
+	for _, w := range workloads {
+		if !o.selects(w) {
+			continue
+		}
+		var old, new [][]figure
+		for pair := range o.pairs {
+			order := []bool{false, true}
+			if pair%2 == 1 {
+				slices.Reverse(order)
+			}
+			for _, isNew := range order {
+				r, results, label := run{options: o, workload: w, binary: o.new}, &new, "new"
+				if !isNew {
+					r.binary, r.profiles, results, label = o.old, "", &old, "old"
+				}
+				if r.binary == "" {
+					continue
+				}
+				figures, err := r.measure(ctx)
+				if err != nil {
+					return rows, fmt.Errorf("workload %s, %s build: %w", w.name, label, err)
+				}
+				fmt.Fprintln(os.Stderr, w.name, label, figures)
+				*results = append(*results, figures)
+			}
+		}
+		rows = append(rows, summarise(w.title, old, new)...)
+	}
+	return rows, nil
+}

@@ -1,0 +1,179 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/bench"
+	"github.com/tallystick/tallystick/crypto/mnemonic"
+	"github.com/tallystick/tallystick/node/setup/layout"
+)
+
+// workload is a network and the load that it receives.
+type workload struct {
+	name, title string
+	validators  int
+	separate    bool // each validator is a process
+	long        bool // runs only if it is selected by name
+	load        func(context.Context, *run) ([]figure, error)
+}
+
+var workloads = []workload{
+	{name: "saturated-4", title: "Four validators, saturated", validators: 4, load: saturated(60_000)},
+	{name: "saturated-1", title: "One validator, saturated", validators: 1, load: saturated(150_000)},
+	{name: "saturated-7", title: "Seven validators, saturated", validators: 7, load: saturated(30_000)},
+	{name: "light-4", title: "Four validators at 20 transfers/s", validators: 4, load: steady(20)},
+	{name: "down-4", title: "The same with one validator down", validators: 4, separate: true, load: oneDown},
+	{name: "light-16", title: "Sixteen validators at 5 transfers/s", validators: 16, load: steady(5)},
+	{name: "ten-million", title: "One validator, ten million transfers", validators: 1, long: true, load: tenMillion},
+}
+
+const (
+	accounts = 200
+	inflight = 2000
+	// steadyTime is the length of a load at a fixed rate.
+	steadyTime = 15 * time.Second
+	// afterFailure is the time from a validator's failure to the start of the measurement.
+	afterFailure = 10 * time.Second
+)
+
+// run is one run of a workload with one binary.
+type run struct {
+	options
+	workload
+	binary string
+	net    *network
+}
+
+func (r *run) measure(ctx context.Context) (figures []figure, err error) {
+	dir, err := os.MkdirTemp("", "tally-compare-")
+	if err != nil {
+		return nil, err
+	}
+	r.net = &network{binary: r.binary, dir: dir, pprof: r.profiles != ""}
+	defer func() { err = errors.Join(err, r.net.stop(), os.RemoveAll(dir)) }()
+	if err := r.net.start(ctx, r.validators, r.port, r.separate); err != nil {
+		return nil, err
+	}
+	return r.load(ctx, r)
+}
+
+// sample is the result of a load. The time and the usage cover the explorer's catching up.
+type sample struct {
+	*bench.Result
+	usage
+	elapsed time.Duration
+}
+
+func (s sample) cpuPerTransfer() time.Duration { return s.cpu / time.Duration(s.Committed) }
+
+// send sends a load to all running validators, and fails unless every transfer is committed.
+func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
+	key, err := mnemonic.Derive(layout.Mnemonic, "", 0)
+	if err != nil {
+		return s, err
+	}
+	c.URLs, c.Funder, c.Accounts, c.Legs, c.Seed = r.net.RPC, client.NewLocalSigner(key), accounts, 1, "compare"
+	var began time.Time
+	var before usage
+	var beforeErr error
+	profiled, begin := func() error { return nil }, c.Begin
+	c.Begin = func() {
+		if begin != nil {
+			begin()
+		}
+		if r.profiles != "" {
+			profiled = r.net.profile(ctx, r.profiles, r.name)
+		}
+		before, beforeErr = r.net.usage()
+		began = time.Now()
+	}
+	if s.Result, err = bench.Run(ctx, c); err != nil {
+		return s, err
+	}
+	if s.Committed == 0 || s.Committed != s.Submitted || s.NotTaken > 0 {
+		return s, fmt.Errorf("%d of %d transfers were committed; refusals: %v", s.Committed, s.Submitted+s.NotTaken, s.Reasons)
+	}
+	if err := r.net.awaitExplorer(ctx); err != nil {
+		return s, err
+	}
+	s.elapsed = time.Since(began)
+	s.usage, err = r.net.usage()
+	s.cpu, s.written = s.cpu-before.cpu, s.written-before.written
+	return s, errors.Join(beforeErr, err, profiled())
+}
+
+// closedLoop returns a load that keeps the network saturated until it has committed a number of transfers.
+func (r *run) closedLoop(transfers int) bench.Config {
+	return bench.Config{Inflight: inflight, Count: max(1, int(float64(transfers)*r.scale)), Duration: bench.MaxDuration}
+}
+
+func (r *run) openLoop(rate float64) bench.Config {
+	return bench.Config{Rate: rate, Duration: time.Duration(float64(steadyTime) * r.scale)}
+}
+
+func saturated(transfers int) func(context.Context, *run) ([]figure, error) {
+	return func(ctx context.Context, r *run) ([]figure, error) {
+		s, err := r.send(ctx, r.closedLoop(transfers))
+		if err != nil {
+			return nil, err
+		}
+		return []figure{
+			{"Transfers/s", float64(s.Committed) / s.elapsed.Seconds()},
+			{"CPU per transfer, µs", s.cpuPerTransfer().Seconds() * 1e6},
+			{"Written per transfer, KB", float64(s.written) / float64(s.Committed) / 1000},
+		}, nil
+	}
+}
+
+func steady(rate float64) func(context.Context, *run) ([]figure, error) {
+	return func(ctx context.Context, r *run) ([]figure, error) {
+		s, err := r.send(ctx, r.openLoop(rate))
+		if err != nil {
+			return nil, err
+		}
+		return []figure{
+			{"CPU per transfer, ms", s.cpuPerTransfer().Seconds() * 1e3},
+			{"p50, ms", s.LatencyMs.P50}, {"p90, ms", s.LatencyMs.P90}, {"p99, ms", s.LatencyMs.P99},
+		}, nil
+	}
+}
+
+// oneDown kills a validator, and measures the others once they have run under load for afterFailure.
+func oneDown(ctx context.Context, r *run) ([]figure, error) {
+	load := r.openLoop(20)
+	load.Duration = afterFailure
+	r.net.RPC = r.net.RPC[:r.validators-1]
+	load.Begin = r.net.killLast
+	if _, err := r.send(ctx, load); err != nil {
+		return nil, err
+	}
+	return steady(20)(ctx, r)
+}
+
+// tenMillion compares the first and the tenth million transfers of one chain. A million's cost is its CPU time
+// in units of the signature recoveries that were timed meanwhile, which cancels the machine's drift.
+func tenMillion(ctx context.Context, r *run) ([]figure, error) {
+	var costs, memory []float64
+	for million := 1; million <= 10; million++ {
+		load, timer := r.closedLoop(1_000_000), new(recoveryTimer)
+		load.Begin = timer.start
+		s, err := r.send(ctx, load)
+		recovery := timer.stop()
+		if err != nil {
+			return nil, err
+		}
+		costs, memory = append(costs, float64(s.cpuPerTransfer())/float64(recovery)), append(memory, float64(s.resident)/(1<<20))
+		fmt.Fprintf(os.Stderr, "million %d: %.0f transfers/s, %s of CPU per transfer, %s per recovery, %d bytes written per transfer, %d MiB\n",
+			million, float64(s.Committed)/s.elapsed.Seconds(), s.cpuPerTransfer(), recovery, s.written/s.Committed, s.resident>>20)
+	}
+	return []figure{
+		{"First million, recoveries per transfer", costs[0]}, {"Tenth million, recoveries per transfer", costs[9]},
+		{"Tenth/first", costs[9] / costs[0]},
+		{"Memory after the first million, MiB", memory[0]}, {"Memory after the tenth million, MiB", memory[9]},
+	}, nil
+}
