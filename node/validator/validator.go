@@ -80,7 +80,8 @@ func (v *Validator) openSigner() error {
 			"make sure that no other machine runs with this validator's key", "reason", lost)
 	}
 	v.signer = signer.New(key, signer.Options{
-		ChainID: data.Genesis.Doc.ChainID, PauseFile: data.Home.ValidatorPauseFile(), Lost: lost != nil, Started: v.o.Started,
+		StateFile: data.Home.ValidatorStateFile(), PauseFile: data.Home.ValidatorPauseFile(),
+		ChainID: data.Genesis.Doc.ChainID, Lost: lost != nil, Started: v.o.Started,
 		Log: v.log, Stop: v.o.Fail,
 	})
 	if v.remote != nil {

@@ -6,8 +6,8 @@
 //
 // # Last-sign state
 //
-// Signer wraps the file signer. Before consensus starts, it advances the last-sign state to the
-// validator's latest vote in the consensus WAL (wal.go), in the chain's commits and at connected peers
+// Signer keeps the last-sign state in the file signer's format (laststate.go). Before consensus starts,
+// it advances that state to the validator's latest vote in the consensus WAL (wal.go), in the chain's commits and at connected peers
 // (peers.go). Every vote is synced to the WAL before it is sent, so the WAL alone is enough after a
 // crash. Peers cannot forge a vote, because it carries this validator's signature.
 //

@@ -40,6 +40,8 @@ type Chain interface {
 type Options struct {
 	// ChainID is included in every signed message.
 	ChainID string
+	// StateFile stores the last-sign state.
+	StateFile string
 	// PauseFile stores the VoteHold while voting is paused.
 	PauseFile string
 	// Lost means that the last-sign state was missing. Voting pauses unless the WAL contains a vote.
@@ -68,7 +70,7 @@ type Signer struct {
 	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
 
 	mu     sync.Mutex      // guards the fields below; held during disk writes
-	file   *privval.FilePV // holds the last-sign state
+	file   *privval.FilePV // holds the key and the last-sign state; its methods are not used
 	hold   *VoteHold       // nil unless voting is paused
 	fatal  error           // why signing has stopped permanently, such as a duplicate key
 	missed *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
@@ -76,7 +78,7 @@ type Signer struct {
 
 var _ types.PrivValidator = (*Signer)(nil)
 
-// New wraps CometBFT's file signer. Call ReadWAL and then Open before consensus starts.
+// New takes the key and last-sign state of CometBFT's file signer. Call ReadWAL and then Open before consensus starts.
 func New(file *privval.FilePV, o Options) *Signer {
 	return &Signer{Options: o, file: file, address: file.Key.Address, public: file.Key.PubKey}
 }
@@ -203,7 +205,7 @@ func (s *Signer) checkMaySign(at HRS) error {
 		return s.fatal
 	}
 	if at == RecordHRS(&s.file.LastSignState) {
-		return nil // the file signer returns the stored signature or refuses
+		return nil // signOnce returns the stored signature or refuses
 	}
 	if s.Lost {
 		s.Lost = false
@@ -268,17 +270,11 @@ func (s *Signer) SeeCommits(from, to int64) {
 }
 
 // raise saves a signature as the last-sign state. The caller must hold mu.
-func (s *Signer) raise(to signedVote) (err error) {
-	defer func() { // CometBFT panics if it cannot write the file
-		if r := recover(); r != nil {
-			err = fmt.Errorf("write the last-sign state: %v", r)
-		}
-	}()
+func (s *Signer) raise(to signedVote) error {
 	record := &s.file.LastSignState
 	record.Height, record.Round, record.Step = to.at.Height, to.at.Round, to.at.Step
 	record.Signature, record.SignBytes = to.signature, to.bytes
-	record.Save()
-	return nil
+	return saveLastSignState(s.StateFile, record)
 }
 
 // signedVote is a signature and its sign bytes.

@@ -68,7 +68,7 @@ func (v *validator) start() {
 	}
 	v.began = v.began.Add(time.Minute)
 	v.Signer = New(file, Options{
-		ChainID: chainID, PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
+		ChainID: chainID, StateFile: v.path("state"), PauseFile: v.path("hold"), Lost: v.lost, Started: v.began,
 		Log: slog.New(slog.NewTextHandler(io.MultiWriter(&v.log, v.t.Output()), nil)), Stop: func(err error) { v.stops = append(v.stops, err) },
 	})
 	if err := errors.Join(v.ReadWAL(v.path("cs.wal/wal"), v.chain.Height()), v.Open(v.chain)); err != nil {

@@ -15,12 +15,9 @@ var ErrUnreachable = errors.New("the remote signer is unreachable")
 // signVote signs a vote with the local or remote key and saves the last-sign state. The caller must hold
 // mu.
 func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
-	if s.Remote == nil {
-		return s.file.SignVote(chainID, vote)
-	}
 	asked := *vote
 	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
-	err := s.signRemotely(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
+	err := s.signOnce(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
 	if s.missed = nil; errors.Is(err, ErrUnreachable) {
 		s.missed = &asked
 		return fmt.Errorf("%w: %w", ErrPaused, err) // the remote signer client has already logged this
@@ -30,17 +27,14 @@ func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
 
 // signProposal is like signVote. A missed proposal is not retried, because the next proposer replaces it.
 func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error {
-	if s.Remote == nil {
-		return s.file.SignProposal(chainID, proposal)
-	}
 	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
-	return s.signRemotely(ProposalHRS(proposal), message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
+	return s.signOnce(ProposalHRS(proposal), message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
 }
 
-// signRemotely accepts at most one signature per height, round and step, regardless of the remote signer's own
+// signOnce accepts at most one signature per height, round and step, regardless of a remote signer's own
 // state. It saves the signature before returning it, and serves repeated requests from that copy. The `message`
 // function returns the sign bytes with the current timestamp, which the signer may change. The caller must hold mu.
-func (s *Signer) signRemotely(at HRS, message func() []byte, signature *[]byte, when *time.Time, sign func() error) error {
+func (s *Signer) signOnce(at HRS, message func() []byte, signature *[]byte, when *time.Time, signRemotely func() error) error {
 	record := &s.file.LastSignState
 	if at == RecordHRS(record) {
 		return SignAgain(record, message(), signature, when)
@@ -48,11 +42,17 @@ func (s *Signer) signRemotely(at HRS, message func() []byte, signature *[]byte, 
 	if _, err := record.CheckHRS(at.Height, at.Round, at.Step); err != nil {
 		return err
 	}
-	if err := sign(); err != nil {
+	var err error
+	if s.Remote != nil {
+		err = signRemotely()
+	} else {
+		*signature, err = s.file.Key.PrivKey.Sign(message())
+	}
+	if err != nil {
 		return err
 	}
 	if err := s.raise(signedVote{signed{at, *signature}, message()}); err != nil {
-		s.fatal = err
+		*signature, s.fatal = nil, err
 		s.Stop(err)
 		return err
 	}

@@ -1,0 +1,48 @@
+package signer
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+
+	cometjson "github.com/cometbft/cometbft/libs/json"
+	"github.com/cometbft/cometbft/privval"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
+)
+
+// sectorBytes is the largest write that disks perform atomically.
+const sectorBytes = 512
+
+// saveLastSignState durably writes a last-sign state in CometBFT's JSON format.
+//
+// The state is saved for every vote, and replacing a file costs several times as much as overwriting it. The JSON
+// is therefore padded with spaces to one sector, and a file of that size is overwritten in place. A power failure
+// leaves the old or the new sector. A file of any other size is replaced atomically.
+func saveLastSignState(path string, state *privval.FilePVLastSignState) error {
+	data, err := cometjson.Marshal(state)
+	if err == nil {
+		data = append(append(data, bytes.Repeat([]byte{' '}, max(0, sectorBytes-len(data)-1))...), '\n')
+		if info, statErr := os.Lstat(path); statErr == nil && info.Mode().IsRegular() && info.Size() == sectorBytes && len(data) == sectorBytes {
+			err = overwrite(path, data)
+		} else {
+			err = atomicfile.Write(path, 0o600, atomicfile.Bytes(data))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("write the last-sign state: %w", err)
+	}
+	return nil
+}
+
+func overwrite(path string, data []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if _, err = file.Write(data); err == nil {
+		err = syncData(file)
+	}
+	return errors.Join(err, file.Close())
+}
