@@ -268,8 +268,11 @@ func (n *Node) Start(ctx context.Context) error {
 		return err
 	}
 	n.startIndex(ctx)
-	n.spawn(n.engine.SignalPending, n.engine.PushVotes, n.sync.Run, n.monitor.WatchSigning, n.monitor.WatchPeers, n.monitor.WatchRecoveries, n.api.WatchReloads)
+	n.spawn(n.engine.SignalPending, n.engine.Relay, n.sync.Run, n.monitor.WatchSigning, n.monitor.WatchPeers, n.monitor.WatchRecoveries, n.api.WatchReloads)
 	n.spawn(func(ctx context.Context) { n.validator.Run(ctx, n.sync) })
+	n.spawn(func(ctx context.Context) {
+		n.engine.ReportPresence(ctx, func() bool { return n.validator.Paused() == "" })
+	})
 	if err := n.startServices(); err != nil {
 		return err
 	}

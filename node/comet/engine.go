@@ -28,6 +28,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/node/comet/presence"
+	"github.com/tallystick/tallystick/node/comet/relay"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
@@ -51,13 +53,15 @@ type Engine struct {
 	Config    *cometconfig.Config
 	Chain     Chain
 	Consensus *consensus.State
-	Reactor   *consensus.Reactor
+	Reactor   *relay.Reactor     // the caller must install it, or a wrapper of it, as ConsensusReactor
 	PubKey    cometcrypto.PubKey // this node's consensus key
 	Log       Logger
 
 	node     *cometnode.Node
 	app      *app.Application
 	signal   *mempoolSignal
+	presence *presence.Reactor
+	timeouts timeouts
 	counters byteCounters
 	panicked atomic.Pointer[string] // the panic that ended consensus
 }
@@ -86,7 +90,11 @@ func New(o Options) (_ *Engine, err error) {
 		return nil, err
 	}
 	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
-	e.Consensus, e.Reactor, e.PubKey = env.ConsensusState.(*consensus.State), e.node.ConsensusReactor(), env.PubKey
+	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
+	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.presence.Meshed)
+	e.SetReactor("PRESENCE", e.presence)
+	e.timeouts.absent = e.presence.Absent
+	e.timeouts.install(e.Consensus)
 	for _, db := range o.Databases.open {
 		db.syncing = func() bool { return e.Running() && e.Syncing() }
 	}

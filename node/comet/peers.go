@@ -1,8 +1,12 @@
 package comet
 
 import (
+	"context"
+
 	cometnode "github.com/cometbft/cometbft/node"
 	"github.com/cometbft/cometbft/p2p"
+
+	"github.com/tallystick/tallystick/node/comet/presence"
 )
 
 // The prefixes of the ABCI query paths with which CometBFT asks whether a peer may connect.
@@ -34,4 +38,22 @@ func (e *Engine) Peers() []p2p.Peer { return e.node.Switch().Peers().Copy() }
 func HasChannel(p p2p.Peer, channel byte) bool {
 	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)
 	return info.HasChannel(channel)
+}
+
+// Relay sends this validator's votes and proposals to its peers, and controls gossip, until ctx ends.
+func (e *Engine) Relay(ctx context.Context) {
+	e.Reactor.Run(ctx, e.node.EventBus(), e.PubKey.Address())
+}
+
+// ReportPresence tells the peers which validators this node can reach, until ctx ends. The `voting` function
+// reports whether this node can sign.
+func (e *Engine) ReportPresence(ctx context.Context, voting func() bool) {
+	own := presence.Address(e.PubKey.Address())
+	e.presence.Run(ctx, func() presence.Local {
+		validators := e.timeouts.validators.Load()
+		if validators == nil {
+			return presence.Local{}
+		}
+		return presence.Local{Validators: *validators, Own: own, Voting: voting()}
+	})
 }

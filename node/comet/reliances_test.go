@@ -65,7 +65,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"signer.Reactor.SwitchToConsensus", "blocksync/reactor.go", `conR.SwitchToConsensus(state, blocksSynced > 0 || stateSynced)`},
 	{"signer.Reactor.SwitchToConsensus", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
-	{"signer.Signer.raise, remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
+	{"remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
 	{"signer.Signer.Missed, comet.Logger.Reported", "consensus/state.go", `"failed signing vote", "height", cs.Height, "round", cs.Round, "vote", vote, "err", err) return }`},
 	{"signer.voteOf", "types/vote_set.go", `GetByIndex(valIndex int32) *Vote { if voteSet == nil { return nil } voteSet.mtx.Lock()`},
 	{"signer.voteOf", "types/vote_set.go", `Size() int { if voteSet == nil { return 0 }`},
@@ -78,7 +78,13 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.EvidenceReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(EvidenceReactor)},
 	{"comet.MempoolReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(MempoolReactor)},
 	{"comet.Engine.SetReactor", "node/node.go", `n.sw.RemoveReactor(name, existingReactor) } n.sw.AddReactor(name, reactor) … mp.AddChannel(chDesc.ID)`},
-	{"comet.Engine.PushVotes, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
+	{"relay.Reactor.AddPeer, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
+	{"relay.session", "consensus/reactor.go", `go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(peer, peerState)
+		… gossipDataRoutine( … !peer.IsRunning() … gossipVotesRoutine( … !peer.IsRunning() … queryMaj23Routine( … !peer.IsRunning()`},
+	{"relay.broadcaster", "consensus/reactor.go", `conR.Switch.BroadcastAsync(p2p.Envelope{ ChannelID: StateChannel, Message: nrsMsg,
+		… msg := &cmtcons.HasVote{ … conR.Switch.TryBroadcast(`},
+	{"comet.timeouts.adjust", "consensus/state.go", `cs.Validators = validators … cs.scheduleTimeout(cs.config.Propose(round), height, round, cstypes.RoundStepPropose)
+		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
 	{"signer.Reactor, fork.Gate", "blocksync/reactor.go", `SwitchToConsensus(state sm.State, skipWAL bool) } … r.Switch.Reactor(` + strconv.Quote(ConsensusReactor)},

@@ -3,7 +3,6 @@ package signer
 import (
 	"bytes"
 
-	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
@@ -13,10 +12,16 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
+// ConsensusReactor is CometBFT's consensus reactor, or a wrapper of it.
+type ConsensusReactor interface {
+	p2p.Reactor
+	SwitchToConsensus(s state.State, skipWAL bool)
+}
+
 // Reactor wraps CometBFT's consensus reactor. It delays consensus until peers have reported this
 // validator's latest vote, and passes the validator's own votes from peers to the Signer.
 type Reactor struct {
-	*consensus.Reactor
+	ConsensusReactor
 	signer *Signer
 	peers  *Peers
 	quit   <-chan struct{}
@@ -24,7 +29,7 @@ type Reactor struct {
 
 // NewReactor wraps r. Closing the `quit` channel ends the wait for peers. The caller must close that channel
 // before the switch stops.
-func NewReactor(r *consensus.Reactor, s *Signer, p *Peers, quit <-chan struct{}) *Reactor {
+func NewReactor(r ConsensusReactor, s *Signer, p *Peers, quit <-chan struct{}) *Reactor {
 	return &Reactor{r, s, p, quit}
 }
 
@@ -44,7 +49,7 @@ func (r *Reactor) SwitchToConsensus(s state.State, skipWAL bool) {
 			r.signer.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
 		}
 	}
-	r.Reactor.SwitchToConsensus(s, skipWAL)
+	r.ConsensusReactor.SwitchToConsensus(s, skipWAL)
 }
 
 // Receive implements p2p.Reactor.
@@ -54,7 +59,7 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 			r.signer.See(vote)
 		}
 	}
-	r.Reactor.Receive(e)
+	r.ConsensusReactor.Receive(e)
 }
 
 // oldCommits is the number of recent commits that are searched for a validator's signature. If the

@@ -1,0 +1,88 @@
+package relay
+
+import (
+	"testing"
+	"time"
+
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// quiet returns a fixture whose gossip has stopped. Both nodes have started height 7 at the returned time.
+func quiet(t *testing.T) (*fixture, time.Time) {
+	f, now := newFixture(t), time.Now().Add(time.Hour)
+	first := <-f.sessions
+	if !first.IsRunning() {
+		t.Fatal("a new connection does not gossip")
+	}
+	f.enter(7, 0, cstypes.RoundStepPropose)
+	f.reactor.progress.step(7, cstypes.RoundStepPropose, now)
+	if f.reactor.review(now); first.IsRunning() || !f.IsRunning() {
+		t.Fatal("gossip with a meshed peer continues, or the connection has ended")
+	}
+	return f, now
+}
+
+func TestGossipRunsOnlyWhenPushingIsNotEnough(t *testing.T) {
+	const late = lateAfter + time.Millisecond
+	for name, c := range map[string]struct {
+		change func(*fixture, time.Time)
+		after  time.Duration
+		want   bool
+	}{
+		"a block in time":      {func(*fixture, time.Time) {}, lateAfter, false},
+		"a late block":         {func(*fixture, time.Time) {}, late, true},
+		"a peer is not meshed": {func(f *fixture, _ time.Time) { f.meshed = false }, 0, true},
+		"a large block":        {func(f *fixture, _ time.Time) { f.vote(cmtproto.PrevoteType, 7, 0, int(types.BlockPartSizeBytes)+1) }, 0, true},
+		"a peer one behind":    {func(f *fixture, now time.Time) { f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now) }, 0, false},
+		"a peer two behind":    {func(f *fixture, now time.Time) { f.reactor.progress.step(9, cstypes.RoundStepNewHeight, now) }, 0, true},
+		"a peer two ahead":     {func(f *fixture, _ time.Time) { f.enter(9, 0, cstypes.RoundStepNewHeight) }, 0, true},
+		"a peer stays behind an idle node": {func(f *fixture, now time.Time) {
+			f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now)
+		}, late, true},
+		"both are idle": {func(f *fixture, now time.Time) {
+			f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now)
+			f.enter(8, 0, cstypes.RoundStepNewHeight)
+		}, time.Minute, false},
+		"rounds fail quickly": {func(f *fixture, now time.Time) {
+			f.reactor.progress.step(7, cstypes.RoundStepPropose, now.Add(lateAfter))
+		}, late, true},
+		"steps are reported out of order": {func(f *fixture, now time.Time) {
+			f.reactor.progress.step(7, cstypes.RoundStepNewHeight, now)
+			f.reactor.progress.step(6, cstypes.RoundStepCommit, now.Add(lateAfter))
+		}, late, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, now := quiet(t)
+			c.change(f, now)
+			f.reactor.review(now.Add(c.after))
+			if got := f.reactor.links[f.ID()].gossip != nil; got != c.want {
+				t.Fatalf("gossip runs: %t, want %t", got, c.want)
+			}
+			if c.want && !(<-f.sessions).IsRunning() {
+				t.Error("the gossip routines would exit at once")
+			}
+		})
+	}
+}
+
+func TestAnnouncementsThatOnlyGossipUsesAreOmitted(t *testing.T) {
+	f, now := quiet(t)
+	announce := func() {
+		b := broadcaster{reactor: f.reactor}
+		b.TryBroadcast(p2p.Envelope{Message: &cmtcons.HasVote{Height: 7}})
+		for _, step := range []cstypes.RoundStepType{cstypes.RoundStepPropose, cstypes.RoundStepPrevote} {
+			b.BroadcastAsync(p2p.Envelope{Message: &cmtcons.NewRoundStep{Height: 7, Step: uint32(step)}})
+		}
+		b.BroadcastAsync(p2p.Envelope{Message: &cmtcons.NewValidBlock{Height: 7}})
+	}
+	announce()
+	f.expect("NewRoundStep", "NewValidBlock")
+	f.meshed = false
+	f.reactor.review(now)
+	announce()
+	f.expect("HasVote", "NewRoundStep", "NewRoundStep", "NewValidBlock")
+}

@@ -1,0 +1,122 @@
+// Package relay wraps CometBFT's consensus reactor, so that consensus needs fewer and faster messages.
+//
+// CometBFT polls for votes and block parts that a peer lacks, relays every vote to every peer, and announces every
+// vote that it receives. Polling delays each step, and the number of messages grows with the cube of the number
+// of validators. This package changes two things:
+//
+//   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
+//   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
+//
+// Gossip always resumes if a block is late, so liveness depends only on CometBFT's own protocol. The messages are
+// CometBFT's, so peers need not use this package.
+package relay
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	"github.com/cometbft/cometbft/types"
+)
+
+// Reactor is the consensus reactor. It is safe for concurrent use.
+type Reactor struct {
+	*consensus.Reactor
+	consensus *consensus.State
+	meshed    func(p2p.ID) bool
+	// startGossip starts CometBFT's gossip routines, which run until the peer's IsRunning returns false.
+	startGossip func(p2p.Peer)
+
+	mu       sync.Mutex // guards the fields below, and the links' fields
+	links    map[p2p.ID]*link
+	progress progress
+	own      []ownMessage // the latest messages, oldest first
+}
+
+// link is a connection to a peer.
+type link struct {
+	peer   p2p.Peer
+	state  *consensus.PeerState
+	pushed uint64    // the number of the last own message that was sent or skipped
+	gossip *session  // nil while gossip is stopped
+	needed time.Time // when gossip was last needed
+}
+
+// New wraps a consensus reactor. The `meshed` function reports whether a peer and this node both receive every
+// vote from its author. It must not block.
+func New(r *consensus.Reactor, state *consensus.State, meshed func(p2p.ID) bool) *Reactor {
+	return &Reactor{Reactor: r, consensus: state, meshed: meshed, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
+}
+
+// Run pushes the messages of the validator with the given address, and starts and stops gossip, until ctx ends.
+func (r *Reactor) Run(ctx context.Context, bus *types.EventBus, address types.Address) {
+	const subscriber = "relay"
+	for ctx.Err() == nil {
+		votes, err := bus.Subscribe(ctx, subscriber, types.EventQueryVote, 1024)
+		if err != nil {
+			return // the node is stopping
+		}
+		r.follow(ctx, votes, address)
+		_ = bus.UnsubscribeAll(context.WithoutCancel(ctx), subscriber) // fails only if already unsubscribed
+	}
+}
+
+// follow returns when ctx ends, or when CometBFT cancels the subscription because it is read too slowly.
+func (r *Reactor) follow(ctx context.Context, votes types.Subscription, address types.Address) {
+	for tick := time.Tick(reviewInterval); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-votes.Canceled():
+			return
+		case <-tick:
+			r.review(time.Now())
+		case m := <-votes.Out():
+			if vote := m.Data().(types.EventDataVote).Vote; string(vote.ValidatorAddress) == string(address) {
+				r.voted(vote, r.consensus.GetRoundState)
+				r.review(time.Now())
+			}
+		}
+	}
+}
+
+// SetSwitch implements p2p.Reactor.
+func (r *Reactor) SetSwitch(s p2p.Switcher) { r.Reactor.SetSwitch(broadcaster{s, r}) }
+
+// AddPeer implements p2p.Reactor. A connection starts with gossip.
+func (r *Reactor) AddPeer(p p2p.Peer) {
+	l := &link{peer: p, state: p.Get(types.PeerStateKey).(*consensus.PeerState), gossip: &session{Peer: p}, needed: time.Now()}
+	first := l.gossip
+	r.mu.Lock()
+	if p.IsRunning() { // otherwise RemovePeer may already have been called
+		r.links[p.ID()] = l
+	}
+	r.mu.Unlock()
+	r.startGossip(first)
+}
+
+// RemovePeer implements p2p.Reactor.
+func (r *Reactor) RemovePeer(p p2p.Peer, reason any) {
+	r.mu.Lock()
+	if l := r.links[p.ID()]; l != nil && l.peer == p {
+		delete(r.links, p.ID())
+	}
+	r.mu.Unlock()
+	r.Reactor.RemovePeer(p, reason)
+}
+
+// Receive implements p2p.Reactor. A peer that enters a round gets the messages that it was not ready for.
+func (r *Reactor) Receive(e p2p.Envelope) {
+	r.Reactor.Receive(e)
+	if _, stepped := e.Message.(*cmtcons.NewRoundStep); !stepped {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l := r.links[e.Src.ID()]; l != nil {
+		l.push(r.own)
+	}
+}
