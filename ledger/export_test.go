@@ -8,6 +8,11 @@ func (tx *Tx) AssumeSigners(signers ...crypto.Address) {
 	tx.Signers, tx.recovered, tx.sigFault = signers, true, Applied
 }
 
+// KeyAllowanceSlot is the key of one of an owner's MaxAllowances slots.
+func KeyAllowanceSlot(owner crypto.Address, number uint8) []byte {
+	return appendSlotID([]byte(prefixSlot), slotID{owner, number})
+}
+
 // EncodedTypes lists the EIP-712 types of all operations, each with those that
 // it uses.
 func EncodedTypes() (out []string) {

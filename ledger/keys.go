@@ -95,11 +95,6 @@ func KeyAllowancesTo(spender crypto.Address) []byte {
 	return slices.Concat([]byte(prefixAllowance), spender[:])
 }
 
-// KeyAllowanceSlot is the key of one of an owner's MaxAllowances slots, whose record identifies an allowance.
-func KeyAllowanceSlot(owner crypto.Address, number uint8) []byte {
-	return appendSlotID([]byte(prefixSlot), slotID{owner, number})
-}
-
 // KeyRecovery is the key of a member's pending recovery.
 func KeyRecovery(member crypto.Address) []byte {
 	return slices.Concat([]byte(prefixRecovery), member[:])
