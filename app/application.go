@@ -209,15 +209,11 @@ func (a *Application) load() (*committed, error) {
 
 // read sets c's reader and loads the values that c caches.
 func (c *committed) read(net *ledger.Network, r ledger.Reader) error {
-	params, err := r.Get([]byte(ledger.KeyParams))
+	p, err := ledger.ReadParams(r)
 	if err != nil {
 		return fmt.Errorf("read params: %w", err)
 	}
-	c.net, c.reader = net, paramsReader{r, params}
-	p, err := ledger.ReadParams(c.reader)
-	if err != nil {
-		return fmt.Errorf("read params: %w", err)
-	}
+	c.net, c.reader = net, paramsReader{r, &p}
 	c.weights, c.maxBytes = weightsOf(&p), p.MaxBlockBytes
 	members, err := ledger.ReadMembers(r)
 	if err != nil {

@@ -12,19 +12,14 @@ var (
 	errCancelled = errors.New("execution is cancelled")
 )
 
-// paramsReader serves the parameters from memory, because every validation reads them.
+// paramsReader keeps the decoded parameters, because every validation reads them.
 type paramsReader struct {
 	ledger.Reader
-	params []byte
+	params *ledger.Params
 }
 
-// Get implements ledger.Reader.
-func (r paramsReader) Get(key []byte) ([]byte, error) {
-	if string(key) == ledger.KeyParams {
-		return r.params, nil
-	}
-	return r.Reader.Get(key)
-}
+// Params provides the parameters to ledger.ReadParams.
+func (r paramsReader) Params() ledger.Params { return *r.params }
 
 // Warm implements ledger.Warmer.
 func (r paramsReader) Warm(keys [][]byte) { warm(r.Reader, keys) }

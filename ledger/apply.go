@@ -94,6 +94,7 @@ func Simulate(net *Network, time UnixTime, r Reader, tx *Tx) (TxResult, error) {
 	if err != nil {
 		return TxResult{}, err
 	}
+	defer s.release()
 	return s.runAlone(tx)
 }
 

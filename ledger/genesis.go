@@ -153,7 +153,7 @@ func ParseGenesis(data []byte) (*Genesis, error) {
 // Build validates the genesis and builds the initial state. Errors name the invalid
 // field.
 func (g *Genesis) Build() (*GenesisState, error) {
-	b := genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: empty{}, tables: emptyTables}}
+	b := genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: empty{}, tables: new(emptyTables)}}
 	for _, step := range []func() error{b.protocol, b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure} {
 		if err := step(); err != nil {
 			return nil, fmt.Errorf("genesis app_state: %w", err)

@@ -15,6 +15,7 @@ func Includable(net *Network, time UnixTime, r Reader, tx *Tx) (Code, error) {
 	if err != nil {
 		return 0, err
 	}
+	defer s.release()
 	return s.verdict(s.includable(tx))
 }
 

@@ -169,8 +169,12 @@ func (s *state) setParams(p Params) {
 	s.paramsTable.set(c, p)
 }
 
-// ReadParams reads the parameters from committed state.
+// ReadParams reads the parameters from committed state. Every validation needs them, so a Reader that has
+// already decoded them can provide them with the method Params() Params.
 func ReadParams(r Reader) (Params, error) {
+	if decoded, ok := r.(interface{ Params() Params }); ok {
+		return decoded.Params(), nil
+	}
 	value, err := r.Get([]byte(KeyParams))
 	if err != nil {
 		return Params{}, fmt.Errorf("read params: %w", err)

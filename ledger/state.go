@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -33,7 +34,7 @@ type state struct {
 	params Params
 	time   UnixTime
 
-	tables
+	*tables
 
 	height        Height
 	again         bool   // the voters or thresholds changed, so open proposals must be recounted
@@ -70,6 +71,8 @@ type tables struct {
 	slotTable        table[slotID, AllowanceID]
 	recoveryTable    table[crypto.Address, Recovery]
 	unconfirmedTable table[crypto.Address, byte]
+
+	used []records // the tables that have cells
 }
 
 // emptyTables is the initial value of a state's tables, before anything is read.
@@ -109,6 +112,7 @@ type records interface {
 	undo(mark int)
 	touched() int
 	changes(out []Change) []Change
+	reset()
 }
 
 // The `all` method returns every table. The largest tables are listed in the order of their key prefixes.
@@ -128,7 +132,24 @@ func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &state{reader: r, tables: emptyTables, net: net, params: params, keptParams: params, time: time}, nil
+	s := blankStates.Get().(*state)
+	s.reader, s.net, s.time, s.params, s.keptParams = r, net, time, params, params
+	return s, nil
+}
+
+// blankStates is a pool of states that contain no records. Allocating a state's tables costs more than
+// validating a transaction against them.
+var blankStates = sync.Pool{New: func() any { return &state{tables: new(emptyTables)} }}
+
+// release erases s and lets newState reuse its memory. Calling it is optional. Afterwards, neither s nor its
+// cells may be used, but its events remain valid.
+func (s *state) release() {
+	for _, t := range s.used {
+		t.reset()
+	}
+	s.used = s.used[:0]
+	*s = state{tables: s.tables}
+	blankStates.Put(s)
 }
 
 // fail records the first environment failure or broken invariant, and ignores nil.
@@ -195,7 +216,7 @@ func (s *state) symbol(symbol string) *cell[string, crypto.Address] {
 
 // keep adds the effects so far to the block, so that state.undo no longer rolls them back.
 func (s *state) keep() {
-	for _, t := range s.all() {
+	for _, t := range s.used {
 		t.keep()
 	}
 	s.keptCreated, s.keptParams = s.created, s.params
@@ -203,7 +224,7 @@ func (s *state) keep() {
 
 // undo rolls back the effects since the last call to state.keep.
 func (s *state) undo() {
-	for _, t := range s.all() {
+	for _, t := range s.used {
 		t.undo(0)
 	}
 	s.created, s.params, s.again = s.keptCreated, s.keptParams, false

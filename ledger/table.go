@@ -38,7 +38,7 @@ type table[K comparable, V any] struct {
 	kind   *recordKind[K, V]
 	expect int // expected number of records; the initial capacity of cells
 	cells  map[K]*cell[K, V]
-	free   []cell[K, V]  // preallocated cells
+	batch  []cell[K, V]  // the newest cells; its spare capacity is zeroed
 	dirty  []*cell[K, V] // modified cells, in order of first modification
 	saved  []savedCell[K, V]
 	key    []byte // scratch buffer for one key
@@ -78,11 +78,11 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 			s.fail(fmt.Errorf("state key %q: %w", t.key, err))
 		}
 	}
-	if len(t.free) == 0 {
-		t.free = make([]cell[K, V], cellBatchSize)
+	if len(t.batch) == cap(t.batch) {
+		t.batch = make([]cell[K, V], 0, cellBatchSize)
 	}
-	c := &t.free[0]
-	t.free = t.free[1:]
+	t.batch = t.batch[:len(t.batch)+1]
+	c := &t.batch[len(t.batch)-1]
 	c.id, c.value = id, value
 	if len(raw) > 0 {
 		c.committed, c.present = raw, true
@@ -90,8 +90,23 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 	if t.cells == nil {
 		t.cells = make(map[K]*cell[K, V], t.expect)
 	}
+	if len(t.cells) == 0 {
+		s.used = append(s.used, t)
+	}
 	t.cells[id] = c
 	return c
+}
+
+// reset empties the table. It keeps the table's memory for reuse, unless the table has grown large.
+func (t *table[K, V]) reset() {
+	if len(t.cells) > cellBatchSize || cap(t.saved) > cellBatchSize {
+		*t = table[K, V]{kind: t.kind}
+		return
+	}
+	clear(t.cells)
+	clear(t.batch)
+	clear(t.saved[:cap(t.saved)])
+	t.batch, t.dirty, t.saved = t.batch[:0], t.dirty[:0], t.saved[:0]
 }
 
 func (t *table[K, V]) set(c *cell[K, V], v V) {

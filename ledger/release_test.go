@@ -1,0 +1,35 @@
+package ledger
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+)
+
+// A released state must not carry records or changes into its next use, however many it held.
+func TestReleasedStateIsBlank(t *testing.T) {
+	r := MapState{KeyParams: encodeParams(DefaultParams())}
+	for _, count := range []int{1, cellBatchSize, cellBatchSize + 1, 3 * cellBatchSize, 2} {
+		s, err := newState(nil, 1, r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range count {
+			c := s.account(crypto.Address{byte(i)})
+			if c.present || c.touched || c.committed != nil || c.value.Status != 0 {
+				t.Fatalf("%d records: account %d starts as %+v", count, i, c)
+			}
+			s.accountTable.set(c, Account{Status: StatusActive})
+		}
+		if changes := s.changes(); len(changes) != count || !bytes.Equal(changes[0].Key, KeyAccount(crypto.Address{})) {
+			t.Errorf("%d records: %d changes", count, len(changes))
+		}
+		if s.err != nil || s.created != 0 || len(s.used) != 1 {
+			t.Errorf("%d records: error %v, %d created, %d tables used", count, s.err, s.created, len(s.used))
+		}
+		s.created++
+		s.fail(errSupply)
+		s.release()
+	}
+}
