@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/crypto/sha3"
+	"github.com/ethereum/go-ethereum/crypto/keccak"
 )
 
 // HashSize is the number of bytes in a Hash.
@@ -82,8 +82,9 @@ func Keccak256(parts ...[]byte) Hash {
 	return sum
 }
 
-// sponge is the part of x/crypto's Keccak that this package uses. Unlike Sum, Read
-// extracts the hash without copying the state.
+// sponge is the part of go-ethereum's Keccak that this package uses. That implementation
+// has assembly for amd64, which x/crypto's lacks. Unlike Sum, Read extracts the hash
+// without copying the state.
 type sponge interface {
 	hash.Hash
 	io.Reader
@@ -96,7 +97,7 @@ type hasher struct {
 }
 
 var hashers = sync.Pool{New: func() any {
-	return &hasher{sponge: sha3.NewLegacyKeccak256().(sponge)}
+	return &hasher{sponge: keccak.NewLegacyKeccak256().(sponge)}
 }}
 
 // decodeHex fills dst from 0x and exactly 2·len(dst) hexadecimal digits.

@@ -17,7 +17,7 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	out = strconv.AppendUint(append(out, `,"index":`...), uint64(r.Index), 10)
 	out = appendHash(append(out, `,"blockHash":`...), &r.BlockHash)
 	out = strconv.AppendUint(append(out, `,"blockTime":`...), r.BlockTime, 10)
-	out = appendString(append(out, `,"sender":`...), r.Sender.String())
+	out = appendAddress(append(out, `,"sender":`...), r.Sender)
 	out = strconv.AppendUint(append(out, `,"nonce":`...), r.Nonce, 10)
 	out = appendString(append(out, `,"kind":`...), r.Kind)
 	out = strconv.AppendUint(append(out, `,"code":`...), uint64(r.Code), 10)
@@ -80,12 +80,17 @@ func (e *Event) appendJSON(out []byte) ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			out = appendString(out, address.String())
+			out = appendAddress(out, address)
 		default:
 			out = appendString(out, a.Value)
 		}
 	}
 	return append(out, '}'), nil
+}
+
+func appendAddress(out []byte, a crypto.Address) []byte {
+	out, _ = a.AppendText(append(out, '"')) // never fails
+	return append(out, '"')
 }
 
 func appendHash(out []byte, h *crypto.Hash) []byte {
