@@ -160,7 +160,7 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 	var version, method json.RawMessage
 	for m := range members(raw) {
 		var field *json.RawMessage
-		switch m.name() {
+		switch string(unquote(m.key)) {
 		case "id":
 			field = &c.id
 		case "jsonrpc":
@@ -173,7 +173,7 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 			continue
 		}
 		if *field != nil {
-			return call{}, KindRequest.With("the call has the field %q twice", m.name())
+			return call{}, KindRequest.With("the call has the field %q twice", unquote(m.key))
 		}
 		*field = m.value
 	}
@@ -185,9 +185,10 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 		return c, KindRequest.With(`the field "jsonrpc" must be "2.0"`)
 	case method == nil:
 		return c, KindRequest.With(`the field "method" is missing`)
-	case method[0] != '"' || json.Unmarshal(method, &c.name) != nil || c.name == "":
+	case method[0] != '"' || string(method) == `""`:
 		return c, KindRequest.With(`the field "method" must be a method's name`)
 	}
+	c.name = string(unquote(method))
 	return c, nil
 }
 

@@ -1,8 +1,6 @@
 package jsonrpc
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -62,18 +60,17 @@ func (req *Request) Text() (s string, ok bool) {
 
 // TextOf parses a JSON string.
 func (req *Request) TextOf(raw []byte) (s string, ok bool) {
+	text, ok := req.contentOf(raw)
+	return string(text), ok
+}
+
+// contentOf is like TextOf, but its result may be a subslice of raw.
+func (req *Request) contentOf(raw []byte) (text []byte, ok bool) {
 	if raw[0] != '"' {
 		req.Fail("is %s", TypeName(raw))
-		return "", false
+		return nil, false
 	}
-	if bytes.IndexByte(raw, '\\') < 0 { // nothing is escaped
-		return string(raw[1 : len(raw)-1]), true
-	}
-	if err := json.Unmarshal(raw, &s); err != nil {
-		req.Fail("is invalid: %s", err)
-		return "", false
-	}
-	return s, true
+	return unquote(raw), true
 }
 
 // maxInteger is the largest integer that all JSON parsers read exactly.
@@ -146,11 +143,15 @@ func (req *Request) HashOf(s string) crypto.Hash {
 
 // Bytes takes a byte string parameter: 0x followed by hex digits.
 func (req *Request) Bytes() (b wire.Bytes) {
-	s, ok := req.Text()
+	raw := req.Take()
+	if raw == nil {
+		return nil
+	}
+	text, ok := req.contentOf(raw)
 	if !ok {
 		return nil
 	}
-	if err := b.UnmarshalText([]byte(s)); err != nil {
+	if err := b.UnmarshalText(text); err != nil {
 		req.Fail("is not raw bytes: %v", err)
 	}
 	return b

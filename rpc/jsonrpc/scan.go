@@ -16,16 +16,16 @@ type objectMember struct {
 	value []byte
 }
 
-// name returns the decoded key.
-func (m objectMember) name() string {
-	if bytes.IndexByte(m.key, '\\') < 0 {
-		return string(m.key[1 : len(m.key)-1])
+// unquote returns the content of a JSON string. The result is a subslice of raw if nothing is escaped.
+func unquote(raw []byte) []byte {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return raw[1 : len(raw)-1]
 	}
-	var name string
-	if err := json.Unmarshal(m.key, &name); err != nil {
-		return "" // cannot happen in valid JSON
+	var s string
+	if err := json.Unmarshal(raw, &s); err != nil {
+		return nil // cannot happen in valid JSON
 	}
-	return name
+	return []byte(s)
 }
 
 // members yields the members of the object in raw.
@@ -77,15 +77,17 @@ func skip(raw []byte, i int) int {
 
 // stringEnd returns the offset just past the string that starts at i.
 func stringEnd(raw []byte, i int) int {
-	for i++; i < len(raw); i++ {
-		switch raw[i] {
-		case '\\':
-			i++
-		case '"':
+	for {
+		n := bytes.IndexByte(raw[i+1:], '"')
+		if n < 0 {
+			return len(raw)
+		}
+		i += 1 + n
+		// The quote is escaped if it follows an odd number of backslashes.
+		if backslashes := i - len(bytes.TrimRight(raw[:i], `\`)); backslashes%2 == 0 {
 			return i + 1
 		}
 	}
-	return len(raw)
 }
 
 // valueEnd returns the offset just past the value that starts at i.

@@ -58,7 +58,7 @@ func compareMembers(t *testing.T, raw []byte) {
 		if err := d.Decode(&want); err != nil {
 			t.Fatal(err)
 		}
-		if key != got.name() || !bytes.Equal(want, got.value) {
+		if key != string(unquote(got.key)) || !bytes.Equal(want, got.value) {
 			t.Fatalf("member %q: %q in %q", got.key, got.value, raw)
 		}
 	}

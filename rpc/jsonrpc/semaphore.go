@@ -51,6 +51,9 @@ func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 // Acquire waits for a slot, with no limit on the time or the number of waiters.
 // It returns false if ctx ends first.
 func (g Semaphore) Acquire(ctx context.Context) bool {
+	if g.TryAcquire() {
+		return true
+	}
 	g.waiting.Add(1)
 	defer g.waiting.Add(-1)
 	select {
