@@ -1,14 +1,17 @@
 package bench
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -49,6 +52,8 @@ const (
 	firstRedial = 100 * time.Millisecond
 	lastRedial  = 2 * time.Second
 	maxAnswer   = 32 << 20
+	// batchBytes is the most that a link buffers before it writes.
+	batchBytes = 32 << 10
 )
 
 // link is the connection to one node: a queue, and one WebSocket with many
@@ -81,23 +86,27 @@ func (r *router) push(j *job, at int) {
 }
 
 // next waits until a job is available and the link's window has space, and
-// returns the job. It returns nil once the link is disconnected.
-func (r *router) next(l *link) *job {
+// appends the jobs that can be sent now to `jobs`, which must be empty. It appends none once the link is
+// disconnected.
+func (r *router) next(l *link, jobs []*job) []*job {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for ; l.up; r.ready.Wait() {
 		for _, from := range r.links {
-			if len(l.waiting) < windowSize && len(from.queue) > 0 && (from == l || !from.up) {
+			for len(l.waiting) < windowSize && len(from.queue) > 0 && (from == l || !from.up) {
 				j := from.queue[0]
 				from.queue[0] = nil
 				from.queue = from.queue[1:]
 				j.attempts++
 				l.waiting[j.index] = j
-				return j
+				jobs = append(jobs, j)
 			}
 		}
+		if len(jobs) > 0 {
+			break
+		}
 	}
-	return nil
+	return jobs
 }
 
 // take removes and returns the job that is waiting for the response with this
@@ -106,8 +115,10 @@ func (r *router) take(l *link, id uint64) *job {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j := l.waiting[id]
+	if len(l.waiting) == windowSize {
+		r.ready.Broadcast()
+	}
 	delete(l.waiting, id)
-	r.ready.Broadcast()
 	return j
 }
 
@@ -132,12 +143,11 @@ func (l *link) run(ctx context.Context) {
 	pause := firstRedial
 	for ctx.Err() == nil {
 		dialer := websocket.Dialer{HandshakeTimeout: handshake, ReadBufferSize: 64 << 10, WriteBufferSize: 16 << 10, TLSClientConfig: l.secure}
-		if transport, ok := http.DefaultTransport.(*http.Transport); ok { // dial the same way as the client does
-			dialer.NetDialContext = transport.DialContext
-		}
+		under := new(batchConn)
+		dialer.NetDialContext = under.dial
 		if conn, _, err := dialer.DialContext(ctx, l.url, l.header); err == nil {
 			pause = firstRedial
-			l.serve(ctx, conn)
+			l.serve(ctx, conn, under)
 		}
 		awake.Sleep(ctx, pause)
 		pause = min(2*pause, lastRedial)
@@ -145,7 +155,7 @@ func (l *link) run(ctx context.Context) {
 }
 
 // serve uses one connection until it breaks or ctx ends.
-func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
+func (l *link) serve(ctx context.Context, conn *websocket.Conn, under *batchConn) {
 	l.connect(l, true)
 	end := func() {
 		l.connect(l, false)
@@ -159,7 +169,7 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
 		end()
 	})
 	others.Go(func() { keepAlive(conn, quit) })
-	l.write(conn)
+	l.write(conn, under)
 	end()
 	close(quit)
 	others.Wait()
@@ -167,14 +177,53 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
 	clear(l.waiting)
 }
 
-func (l *link) write(conn *websocket.Conn) {
+// write sends jobs until the link is disconnected. Jobs that are queued together share a system call.
+func (l *link) write(conn *websocket.Conn, under *batchConn) {
 	var buffer []byte
-	for j := l.next(l); j != nil; j = l.next(l) {
-		buffer = appendRequest(buffer[:0], j.index, j.raw, callWait.Milliseconds())
-		if conn.SetWriteDeadline(time.Now().Add(idleTimeout)) != nil || conn.WriteMessage(websocket.TextMessage, buffer) != nil {
+	for jobs := l.next(l, nil); len(jobs) > 0; jobs = l.next(l, jobs[:0]) {
+		if conn.SetWriteDeadline(time.Now().Add(idleTimeout)) != nil {
 			return
 		}
+		for i, j := range jobs {
+			under.more.Store(i < len(jobs)-1)
+			buffer = appendRequest(buffer[:0], j.index, j.raw, callWait.Milliseconds())
+			if conn.WriteMessage(websocket.TextMessage, buffer) != nil {
+				return
+			}
+		}
 	}
+}
+
+// batchConn is a connection that buffers a write if another one follows immediately.
+type batchConn struct {
+	net.Conn
+	more atomic.Bool // another write follows the next one
+
+	mu     sync.Mutex
+	unsent *bufio.Writer // guarded by mu
+}
+
+// dial connects in the same way as the client does.
+func (c *batchConn) dial(ctx context.Context, network, address string) (_ net.Conn, err error) {
+	dial := new(net.Dialer).DialContext
+	if transport, ok := http.DefaultTransport.(*http.Transport); ok && transport.DialContext != nil {
+		dial = transport.DialContext
+	}
+	if c.Conn, err = dial(ctx, network, address); err != nil {
+		return nil, err
+	}
+	c.unsent = bufio.NewWriterSize(c.Conn, batchBytes)
+	return c, nil
+}
+
+func (c *batchConn) Write(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n, err := c.unsent.Write(b)
+	if err == nil && !c.more.Load() {
+		err = c.unsent.Flush()
+	}
+	return n, err
 }
 
 func (l *link) read(conn *websocket.Conn) {

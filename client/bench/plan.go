@@ -130,15 +130,19 @@ func (p *plan) raw(i uint64) (raw []byte, ready bool) {
 	return p.sign(i), false
 }
 
-// presignRate is the rate, in transactions per second, from which the number of transactions to presign is
-// computed if the run has no fixed rate.
-const presignRate = 3000
+// A run without a fixed rate or count presigns enough transactions for presignRate per second, or for
+// presignSlotRate per second and transaction in flight if that is less.
+const (
+	presignRate     = 10_000
+	presignSlotRate = 200
+)
 
 // presign signs the run's transactions on all cores.
 func (p *plan) presign(ctx context.Context, cfg *Config) error {
 	count := p.total
 	if count == 0 {
-		count = min(uint64(presignRate*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned)
+		rate := float64(min(presignRate, presignSlotRate*cfg.Inflight))
+		count = min(uint64(rate*cfg.Duration.Seconds())+uint64(cfg.Inflight), maxPresigned)
 	}
 	p.signed = make([][]byte, count)
 	var next atomic.Uint64

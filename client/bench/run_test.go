@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holiman/uint256"
@@ -92,6 +93,31 @@ func TestRunInFlight(t *testing.T) {
 		}
 		if most.Load() != 4 {
 			t.Errorf("%d in flight, 4 were asked for", most.Load())
+		}
+	})
+}
+
+// A run with a count presigns exactly that many transactions, calls Begin once before it sends any, and ends
+// when all are answered.
+func TestRunWithCountAndBegin(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		cfg, l, _ := small(t)
+		cfg.Rate, cfg.Inflight, cfg.Count, cfg.Duration = 0, 10, 25, MaxDuration
+		signed, begun := 0, 0
+		cfg.Stage = func(name string, done, _ int) {
+			if name == "sign" {
+				signed = done
+			}
+		}
+		cfg.Begin = func() {
+			synctest.Wait()
+			if begun++; signed != cfg.Count || l.applied != 1 {
+				t.Errorf("Begin was called with %d signed and %d applied, want %d and only the funding", signed, l.applied, cfg.Count)
+			}
+		}
+		r := run(t, cfg)
+		if begun != 1 || r.Submitted != 25 || r.Committed != 25 || r.SignedLate != 0 || len(r.Differences) != 0 {
+			t.Errorf("Begin was called %d times; result %+v", begun, r)
 		}
 	})
 }
