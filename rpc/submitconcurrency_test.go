@@ -165,4 +165,4 @@ func TestTurnWaitsForNoPlace(t *testing.T) {
 }
 
 // admittedAtOnce is how many transactions of clients are admitted at a time.
-func admittedAtOnce() int { return max(1, runtime.GOMAXPROCS(0)/2) }
+func admittedAtOnce() int { return max(runtime.GOMAXPROCS(0)/2, min(runtime.GOMAXPROCS(0), 2)) }

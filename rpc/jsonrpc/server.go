@@ -150,7 +150,7 @@ func NewServer(o Options) (*Server, error) {
 		Searches:      NewSemaphore(min(searchesPerCPU*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
 		requests:      NewSemaphore(o.MaxWaiting + 4*o.MaxConcurrent),
 		WebSockets:    NewSemaphore(o.MaxConnections),
-		Admissions:    NewSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
+		Admissions:    NewSemaphore(admissionSlots(runtime.GOMAXPROCS(0))),
 		Subscriptions: NewSemaphore(o.MaxSubscriptions),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
