@@ -76,8 +76,8 @@ func (e *Event) appendJSON(out []byte) ([]byte, error) {
 		case numbers[a.Key]:
 			out = append(out, a.Value...)
 		case addresses[a.Key]:
-			address, err := crypto.ParseAddress(a.Value)
-			if err != nil {
+			var address crypto.Address
+			if _, err := hex.Decode(address[:], []byte(a.Value[len("0x"):])); err != nil {
 				return nil, err
 			}
 			out = appendAddress(out, address)
