@@ -53,3 +53,11 @@ func TestBodyCapacity(t *testing.T) {
 		}
 	}
 }
+
+func TestAdmissionSlots(t *testing.T) {
+	for processors, want := range map[int]int{1: 1, 2: 2, 3: 2, 5: 2, 6: 3, 64: 32} {
+		if got := admissionSlots(processors); got != want {
+			t.Errorf("%d slots for %d processors, want %d", got, processors, want)
+		}
+	}
+}
