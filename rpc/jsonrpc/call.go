@@ -216,13 +216,18 @@ func (s *Server) countUnsent(m *message, bytes int) bool {
 func (s *Server) release(m *message) { s.unsent.Add(-m.unsent) }
 
 // Admitting a transaction takes tens of microseconds of CPU, and a client can send any number of
-// transactions. So that it cannot starve consensus, admission has few slots, and each admission first lets other
-// runnable goroutines run. A WebSocket is not read while its message waits for an admission slot, so connections
+// transactions. So that it cannot starve consensus, admission has few slots, and regularly yields to other
+// runnable goroutines. A WebSocket is not read while its message waits for an admission slot, so connections
 // take turns, and a client that sends too much experiences backpressure.
 
 // admissionSlots returns half of the processors, but at least two if there are two. Admission is more than half
 // of a busy node's work, so a single slot would leave part of the second processor idle.
 func admissionSlots(processors int) int { return max(processors/2, min(processors, 2)) }
+
+// admissionsPerYield is the number of admissions after which one yields the processor. Goroutines that pass a slot
+// to each other share a time slice, and would otherwise keep the processor for 10 ms. Yielding every time would
+// keep the mempool short under load, and so produce more and smaller blocks.
+const admissionsPerYield = 16
 
 // Admit waits for an admission slot and then runs submit, which passes a
 // transaction to the node.
@@ -233,7 +238,8 @@ func (req *Request) Admit(ctx context.Context, submit func() error) error {
 	}
 	req.message.admitting = false
 	defer places.Release() // even if submit panics
-	// Goroutines that pass a slot to each other share a time slice, and would keep the processor for 10 ms.
-	runtime.Gosched()
+	if req.server.admitted.Add(1)%admissionsPerYield == 0 {
+		runtime.Gosched()
+	}
 	return submit()
 }

@@ -122,7 +122,8 @@ type Server struct {
 	accessVersion atomic.Uint64 // counts the calls of SetAccess
 	upgrader      websocket.Upgrader
 
-	unsent atomic.Int64 // bytes of unsent results
+	unsent   atomic.Int64  // bytes of unsent results
+	admitted atomic.Uint64 // counts admissions; see admissionsPerYield
 
 	stopping context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
