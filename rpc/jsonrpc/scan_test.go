@@ -14,7 +14,7 @@ func FuzzScan(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for _, seed := range []string{
 		`{}`, `[]`, ` [ ] `, `{"a":1}`, `{"a" : {"b":[1,"]"]} , "c":"\"}"}`, `[1, true,null ,"a,\\",{"x":[]},-1.5e3]`,
-		`{"\u0061":"\\\"","a":[[[[]]]]}`, "[\n1\t,\r2 ]", `{"":""}`, `["\\"]`,
+		`{"\u0061":"\\\"","a":[[[[]]]]}`, "[\n1\t,\r2 ]", `{"":""}`, `["\\"]`, `["\\\\","\\\"\""]`,
 	} {
 		f.Add([]byte(seed))
 	}
@@ -58,7 +58,7 @@ func compareMembers(t *testing.T, raw []byte) {
 		if err := d.Decode(&want); err != nil {
 			t.Fatal(err)
 		}
-		if key != got.name() || !bytes.Equal(want, got.value) {
+		if key != string(unquote(got.key)) || !bytes.Equal(want, got.value) {
 			t.Fatalf("member %q: %q in %q", got.key, got.value, raw)
 		}
 	}

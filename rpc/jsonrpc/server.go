@@ -122,7 +122,8 @@ type Server struct {
 	accessVersion atomic.Uint64 // counts the calls of SetAccess
 	upgrader      websocket.Upgrader
 
-	unsent atomic.Int64 // bytes of unsent results
+	unsent   atomic.Int64  // bytes of unsent results
+	admitted atomic.Uint64 // counts admissions; see admissionsPerYield
 
 	stopping context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
@@ -150,7 +151,7 @@ func NewServer(o Options) (*Server, error) {
 		Searches:      NewSemaphore(min(searchesPerCPU*runtime.GOMAXPROCS(0), o.MaxConcurrent)),
 		requests:      NewSemaphore(o.MaxWaiting + 4*o.MaxConcurrent),
 		WebSockets:    NewSemaphore(o.MaxConnections),
-		Admissions:    NewSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
+		Admissions:    NewSemaphore(admissionSlots(runtime.GOMAXPROCS(0))),
 		Subscriptions: NewSemaphore(o.MaxSubscriptions),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())

@@ -17,7 +17,7 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	out = strconv.AppendUint(append(out, `,"index":`...), uint64(r.Index), 10)
 	out = appendHash(append(out, `,"blockHash":`...), &r.BlockHash)
 	out = strconv.AppendUint(append(out, `,"blockTime":`...), r.BlockTime, 10)
-	out = appendString(append(out, `,"sender":`...), r.Sender.String())
+	out = appendAddress(append(out, `,"sender":`...), r.Sender)
 	out = strconv.AppendUint(append(out, `,"nonce":`...), r.Nonce, 10)
 	out = appendString(append(out, `,"kind":`...), r.Kind)
 	out = strconv.AppendUint(append(out, `,"code":`...), uint64(r.Code), 10)
@@ -76,16 +76,21 @@ func (e *Event) appendJSON(out []byte) ([]byte, error) {
 		case numbers[a.Key]:
 			out = append(out, a.Value...)
 		case addresses[a.Key]:
-			address, err := crypto.ParseAddress(a.Value)
-			if err != nil {
+			var address crypto.Address
+			if _, err := hex.Decode(address[:], []byte(a.Value[len("0x"):])); err != nil {
 				return nil, err
 			}
-			out = appendString(out, address.String())
+			out = appendAddress(out, address)
 		default:
 			out = appendString(out, a.Value)
 		}
 	}
 	return append(out, '}'), nil
+}
+
+func appendAddress(out []byte, a crypto.Address) []byte {
+	out, _ = a.AppendText(append(out, '"')) // never fails
+	return append(out, '"')
 }
 
 func appendHash(out []byte, h *crypto.Hash) []byte {
