@@ -15,6 +15,7 @@ var undo = map[int64][]string{
 	},
 	5: {"DROP TABLE validator_periods"},
 	6: {"DROP TABLE allowances"},
+	7: {"DROP TABLE transaction_hashes", "CREATE INDEX transactions_hash ON transactions (hash, position)"},
 }
 
 // Downgrade returns a database to an earlier schema version, so that opening it runs the later migrations again.

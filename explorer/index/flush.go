@@ -91,7 +91,7 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 	return nil
 }
 
-// load reads the hash, time and validators of the last indexed block.
+// load reads the hash, time and validators of the last indexed block, and the number of transactions.
 func (s *state) load(ctx context.Context, height ledger.Height) error {
 	var proposer []byte // empty for genesis
 	err := s.w.QueryRow(ctx, "SELECT hash, time_ms, proposer FROM blocks WHERE height = ?", int64(height)).
@@ -103,6 +103,9 @@ func (s *state) load(ctx context.Context, height ledger.Height) error {
 	err = s.w.QueryRow(ctx, "SELECT height, validators FROM validator_sets ORDER BY height DESC LIMIT 1").Scan(&s.set.height, &s.set.validators)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return fmt.Errorf("read the latest validator set: %w", err)
+	}
+	if s.txCount, err = store.CountTransactions(ctx, s.w); err != nil {
+		return err
 	}
 	s.periods, err = store.ResumePeriods(ctx, s.w, height)
 	return err

@@ -43,6 +43,14 @@ var ErrOtherNetwork = errors.New("the database belongs to another network")
 // many small blocks.
 const minCommitInterval = 200 * time.Millisecond
 
+// Under heavy load, consecutive commits would rewrite mostly the same pages. A database transaction that already has
+// busyTxs transactions therefore waits for more blocks, until it is maxCommitDelay old. The delay must be shorter
+// than the time for which a query waits for the index.
+const (
+	busyTxs        = 200
+	maxCommitDelay = time.Second
+)
+
 // Options configure the index. The zero value is valid.
 type Options struct {
 	Logger   *slog.Logger          // nil: none
@@ -275,7 +283,7 @@ func checkNetwork(ctx context.Context, w *store.Writer, net *ledger.Network) err
 }
 
 // batch indexes the fetched block f in one transaction, together with any later blocks that are already
-// fetched.
+// fetched or, under heavy load, that arrive within maxCommitDelay.
 func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fetched) error {
 	started := time.Now()
 	if x.o.CheckSpace != nil {
@@ -287,7 +295,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 		return err
 	}
 	blocks, txs, size := 0, 0, uint64(0)
-	var last ledger.Height
+	var last *explorer.Block
 	for f != nil {
 		group, events := prefetch.group(f)
 		if err := s.prefetch(ctx, events); err != nil {
@@ -299,20 +307,22 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 				return err
 			}
 			prefetch.release(f)
-			blocks, txs, size, last = blocks+1, txs+len(b.Txs), size+b.SizeBytes, b.Height
+			blocks, txs, size, last = blocks+1, txs+len(b.Txs), size+b.SizeBytes, b
 		}
-		f = nil
-		if blocks < batchBlocks && txs < batchTxs && size < batchBytes {
-			f = prefetch.ready()
+		if blocks >= batchBlocks || txs >= batchTxs || size >= batchBytes {
+			break
+		}
+		if f = prefetch.ready(); f == nil && txs >= busyTxs && len(last.Txs) > 0 { // an empty block ends a burst
+			f = prefetch.await(maxCommitDelay - time.Since(started))
 		}
 	}
-	if err := s.commit(ctx, last); err != nil {
+	if err := s.commit(ctx, last.Height); err != nil {
 		return err
 	}
 	x.setErr(nil)
-	x.metrics.committed(last, x.Head(), blocks, txs, time.Since(started))
+	x.metrics.committed(last.Height, x.Head(), blocks, txs, time.Since(started))
 	if blocks == batchBlocks || txs >= batchTxs {
-		x.log.Info("indexing", "height", last, "of", x.Head(), "transactions", txs)
+		x.log.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -115,6 +116,16 @@ func (f *prefetcher) ready() *fetched {
 	case b := <-f.blocks: // nil if the channel is closed
 		return b
 	default:
+		return nil
+	}
+}
+
+// prefetcher.await returns the next block, or nil if it is not fetched within the timeout.
+func (f *prefetcher) await(timeout time.Duration) *fetched {
+	select {
+	case b := <-f.blocks: // nil if the channel is closed
+		return b
+	case <-time.After(timeout):
 		return nil
 	}
 }

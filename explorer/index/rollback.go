@@ -103,7 +103,7 @@ func (r *rollback) findChanged() {
 }
 
 func (r *rollback) deleteRows() {
-	for _, table := range []string{"transactions", "subjects", "events", "movements", "entries", "supplies", "validator_keys"} {
+	for _, table := range []string{"transactions", "transaction_hashes", "subjects", "events", "movements", "entries", "supplies", "validator_keys"} {
 		r.exec("DELETE FROM "+table+" WHERE position >= ?", int64(r.first))
 	}
 	r.exec(r.w.DeleteMemos(), int64(r.first))

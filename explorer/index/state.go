@@ -29,6 +29,7 @@ type state struct {
 	prevHash crypto.Hash // hash of the last block
 	prevTime int64       // time of the last block, in milliseconds
 	set      validatorSet
+	txCount  int64 // number of transactions in the chain so far
 
 	prevProposer ledger.ConsensusAddress // proposer of the last block
 	periods      *store.PeriodTracker

@@ -213,7 +213,7 @@ var allAtPosition = regexp.MustCompile(`SEARCH m .*\(position=\?\)`)
 var bounded = regexp.MustCompile(`FROM (blocks ORDER BY|assets )`)
 
 // growing are the tables that grow with the chain.
-const growing = "blocks|transactions|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
+const growing = "blocks|transactions|transaction_hashes|subjects|events|movements|entries|balances|supplies|versions|accounts|holds|allowances|memos|trigrams|statistics|validator_sets|validator_periods"
 
 var (
 	// A table of SQLite read from end to end that has first to be sorted, or is not

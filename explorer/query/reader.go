@@ -44,6 +44,7 @@ type database interface {
 	store.Read
 	View(ctx context.Context, read func(store.Read) error) error
 	Wait(ctx context.Context, height ledger.Height) error
+	HashPositions(condition string) string
 	IndexedBy(index string) string
 	JoinMovement() string
 	Merge(queries []string, orderBy string, limit int) string

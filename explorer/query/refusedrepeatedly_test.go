@@ -35,6 +35,9 @@ func TestOftenRefused(t *testing.T) {
 		if err := w.Exec(t.Context(), "UPDATE transactions SET hash = ?, code = ? WHERE position IN (SELECT position FROM transactions WHERE position < ? ORDER BY position LIMIT ?)", hash, code, last, often); err != nil {
 			t.Fatal(err)
 		}
+		if err := w.Exec(t.Context(), "UPDATE transaction_hashes SET short_hash = ? WHERE position IN (SELECT position FROM transactions WHERE hash = ?)", store.ShortHash(crypto.Hash(hash)), hash); err != nil {
+			t.Fatal(err)
+		}
 		if err := w.CommitAside(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -247,6 +248,17 @@ func (h hexRange) where(column string, size int) (string, []any) {
 	return where + " AND substr(" + column + ", " + strconv.Itoa(behind+1) + ") IN (" + store.Marks(len(h.ends)) + ")", append(args, h.ends...)
 }
 
+// hexRange.short returns a range that contains the store.ShortHash of every hash in h.
+func (h hexRange) short() hexRange {
+	short := hexRange{low: h.low[:min(len(h.low), store.ShortHashPrefix)]}
+	short.high = slices.Concat(h.high[:store.ShortHashPrefix], bytes.Repeat([]byte{0xff}, store.ShortHashSuffix))
+	for _, end := range h.ends {
+		end := end.([]byte)
+		short.ends = append(short.ends, end[max(0, len(end)-store.ShortHashSuffix):])
+	}
+	return short
+}
+
 // search.digits searches for the complete and partial hashes and addresses in text.
 func (s *search) digits(text string) {
 	list := hexIn(text)
@@ -273,8 +285,9 @@ func scoreOf(n partialHex, size int) float64 {
 func (s *search) hashes(h hexRange, score float64) {
 	where, args := h.where("hash", crypto.HashSize)
 	s.blocks(where, score, args...)
-	where, args = h.where("t.hash", crypto.HashSize)
-	s.transactions("transaction", score, "SELECT t.hash, t.kind, t.code, t.memo FROM transactions t WHERE "+where+" ORDER BY t.hash", args...)
+	short, shortArgs := h.short().where("short_hash", store.ShortHashPrefix+store.ShortHashSuffix)
+	s.transactions("transaction", score, "SELECT hash, kind, code, memo FROM transactions WHERE position IN ("+s.db.HashPositions(short)+" LIMIT ?) AND "+
+		where+" ORDER BY hash, position", slices.Concat(shortArgs, []any{scanned}, args)...)
 }
 
 // search.transactions runs a query and adds its rows to the search results. The query must select the hash,

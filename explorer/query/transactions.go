@@ -216,7 +216,8 @@ func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*Transactio
 // again, so one hash can have several positions. findTransaction returns the position at which the nonce was
 // spent, or the first position if the nonce was never spent.
 func (q *reading) findTransaction(hash crypto.Hash) (found store.Position) {
-	q.row("transaction", "SELECT position FROM transactions WHERE hash = ? ORDER BY code IN ("+unspent+"), position LIMIT 1", []any{hash[:]}, &found)
+	q.row("transaction", "SELECT position FROM transactions WHERE position IN ("+q.db.HashPositions("short_hash = ?")+") AND hash = ?"+
+		" ORDER BY code IN ("+unspent+"), position LIMIT 1", []any{store.ShortHash(hash), hash[:]}, &found)
 	return found
 }
 

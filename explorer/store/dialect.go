@@ -18,6 +18,10 @@ type dialect struct {
 	// The `match` query selects the positions of matching memos, newest first. Its parameters are the full-text
 	// query, an upper bound on the position, and a limit.
 	match string
+	// everySegment is a condition that is always true, but lets the database seek in each segment of transaction_hashes.
+	everySegment string
+	// The `insert` keywords start a statement that writes buffered rows.
+	insert string
 	// The `begin` statement starts a write transaction.
 	begin string
 	// snapshot is the isolation level at which all queries of a transaction see the same snapshot.
@@ -28,10 +32,15 @@ var sqlite = dialect{
 	name: "sqlite",
 	schema: strings.NewReplacer(
 		"{clustered}", "WITHOUT ROWID",
+		"{bytes}", "BLOB",
 		"{whole}", "INTEGER", // makes the primary key an alias of the rowid
 		"{memos}", "CREATE VIRTUAL TABLE memos USING fts5 (words, tokenize = \"unicode61 remove_diacritics 0 categories 'L* N* M* Co'\")",
 	),
-	match:    "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
+	match:        "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
+	everySegment: "segment IN (WITH RECURSIVE s (n) AS (SELECT " + lastSegment + " UNION ALL SELECT n - 1 FROM s WHERE n > 0) SELECT n FROM s)",
+	// An error discards the whole transaction anyway. With the default, OR ABORT, SQLite would copy every page that
+	// a statement changes, so that it could undo that statement alone.
+	insert:   "INSERT OR FAIL",
 	begin:    "BEGIN IMMEDIATE",
 	snapshot: sql.LevelDefault,
 }
@@ -53,6 +62,7 @@ var postgres = dialect{
 	name: "postgres",
 	schema: strings.NewReplacer(
 		"{clustered}", "",
+		"{bytes}", "BYTEA",
 		"{whole}", "BIGINT",
 		"{memos}", `CREATE TABLE memos (
   position BIGINT NOT NULL PRIMARY KEY,
@@ -61,11 +71,13 @@ var postgres = dialect{
 );
 CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	),
-	dollar:   true,
-	copies:   true,
-	match:    matchPostgres,
-	begin:    "BEGIN",
-	snapshot: sql.LevelRepeatableRead,
+	dollar:       true,
+	copies:       true,
+	match:        matchPostgres,
+	everySegment: "segment = ANY (ARRAY(SELECT generate_series(0, " + lastSegment + ")))",
+	insert:       "INSERT",
+	begin:        "BEGIN",
+	snapshot:     sql.LevelRepeatableRead,
 }
 
 // memoColumn is the column of memos that holds the position.

@@ -1,48 +1,39 @@
 package store
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"fmt"
+	"encoding/binary"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// The `ordered` map lists the tables whose rows arrive unsorted. Each value is the number of leading columns
-// that form the table's primary key. Sorted rows are inserted faster, because each index page is located and
-// written only once.
-var ordered = map[*Table]int{
-	Subjects: 2, Entries: 5, Balances: 2, Versions: 3, Supplies: 3, TrigramRows: 3, ProposalWordRows: 2, NewAccounts: 1, Accounts: 1, Holders: 2, NewHolds: 1, Holds: 1,
-	Allowances: 1,
+// sortColumn lists the tables whose rows arrive in random key order, with the index of the column that scatters them.
+var sortColumn = map[*Table]int{
+	Subjects: 0, Entries: 0, Balances: 0, Versions: 1, Supplies: 0, Hashes: 1, NewAccounts: 0, Accounts: 0, Holders: 1,
+	NewHolds: 0, Holds: 0, Allowances: 0,
 }
 
-// sortRows sorts rows by their table's primary key.
-func sortRows(t *Table, rows [][]any) {
-	columns := ordered[t]
-	if columns == 0 || len(rows) < 2 {
-		return
+// sortRows groups rows that belong on the same index page, so that they are inserted faster. The order does not
+// affect the result, so it compares only the first four bytes of one column, and otherwise keeps the chain order.
+func sortRows(t *Table, rows [][]any) [][]any {
+	column, ok := sortColumn[t]
+	if !ok {
+		return rows
 	}
-	slices.SortFunc(rows, func(a, b []any) int {
-		for i := range columns {
-			if c := compare(a[i], b[i]); c != 0 {
-				return c
-			}
-		}
-		return 0
-	})
-}
-
-func compare(a, b any) int {
-	switch a := a.(type) {
-	case int64:
-		return cmp.Compare(a, b.(int64))
-	case []byte:
-		return bytes.Compare(a, b.([]byte))
+	keys := make([]uint64, len(rows)) // the four bytes, then the row's index
+	for i, row := range rows {
+		var prefix [4]byte
+		copy(prefix[:], row[column].([]byte))
+		keys[i] = uint64(binary.BigEndian.Uint32(prefix[:]))<<32 | uint64(i)
 	}
-	panic(fmt.Sprintf("store: unsupported key type %T", a))
+	slices.Sort(keys)
+	sorted := make([][]any, len(rows))
+	for i, key := range keys {
+		sorted[i] = rows[uint32(key)]
+	}
+	return sorted
 }
 
 // COPY needs extra round trips, so it is used only for at least this many rows.

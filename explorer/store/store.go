@@ -90,7 +90,7 @@ func (s *Store) openSQLite(path string) error {
 		q := url.Values{"_pragma": append([]string{"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(NORMAL)"}, pragmas...)}
 		return (&url.URL{Scheme: "file", Opaque: (&url.URL{Path: file}).EscapedPath(), RawQuery: q.Encode()}).String()
 	}
-	if s.write, err = sql.Open("sqlite", dsn("cache_size(-24000)", "wal_autocheckpoint(4000)", "temp_store(MEMORY)")); err != nil {
+	if s.write, err = sql.Open("sqlite", dsn("cache_size(-48000)", "wal_autocheckpoint(16000)", "temp_store(MEMORY)")); err != nil {
 		return err
 	}
 	s.write.SetMaxOpenConns(1)

@@ -7,6 +7,7 @@ var (
 	ValidatorSets    = &Table{"validator_sets", []string{"height", "power", "validators"}, nil}
 	ValidatorPeriods = &Table{"validator_periods", []string{"kind", "validator", "start_height", "start_ms", "start_clock", "end_height", "end_ms", "end_clock", "key_left", "detected"}, []string{"kind", "validator", "start_height"}}
 	Transactions     = &Table{"transactions", []string{"position", "hash", "body_hash", "sender", "nonce", "kind", "envelope", "code", "valid_until", "size_bytes", "events", "movements", "first_movement", "memo", "signers", "raw"}, nil}
+	Hashes           = &Table{"transaction_hashes", []string{"segment", "short_hash", "position"}, nil}
 	Subjects         = &Table{"subjects", []string{"subject", "position"}, nil}
 	Events           = &Table{"events", []string{"position", "n", "type", "asset", "body"}, nil}
 	Movements        = &Table{"movements", []string{"position", "n", "type", "asset", "payer", "payee", "amount", "hold", "reference", "reference_key"}, nil}
@@ -50,5 +51,5 @@ var FromBlocks = map[*Table]string{
 	Supplies: "asset, position, n", Versions: "kind, key, height", AssetCounts: "asset", ValidatorKeys: "address",
 	Counts: "name", Statistics: "seconds, start", TrigramRows: "trigram, kind, key", Memos: "1", ProposalWordRows: "word, proposal",
 	Accounts: "account", Assets: "asset", Holders: "asset, account", Holds: "hold", Members: "member", Proposals: "proposal",
-	ValidatorPeriods: "kind, validator, start_height", Allowances: "allowance",
+	ValidatorPeriods: "kind, validator, start_height", Allowances: "allowance", Hashes: "position",
 }

@@ -171,8 +171,7 @@ func (w *Writer) FlushIfLarge(ctx context.Context) error {
 // Flush writes the buffered rows.
 func (w *Writer) Flush(ctx context.Context) error {
 	for _, t := range w.order {
-		rows := w.rows[t]
-		sortRows(t, rows)
+		rows := sortRows(t, w.rows[t])
 		write := w.insert
 		switch {
 		case w.s.d.copies && len(t.keys) == 0 && len(rows) >= minCopyRows:
@@ -256,7 +255,7 @@ type Table struct {
 // insertion returns the statement that inserts `size` rows.
 func (t *Table) insertion(d *dialect, size int) string {
 	row := "(" + Marks(len(t.columns)) + ")"
-	return "INSERT INTO " + t.name + " (" + t.columnList(d) + ") VALUES " + strings.TrimSuffix(strings.Repeat(row+", ", size), ", ") + t.onConflict()
+	return d.insert + " INTO " + t.name + " (" + t.columnList(d) + ") VALUES " + strings.TrimSuffix(strings.Repeat(row+", ", size), ", ") + t.onConflict()
 }
 
 func (t *Table) columnList(d *dialect) string {
