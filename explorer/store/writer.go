@@ -223,9 +223,16 @@ func (w *Writer) commit(ctx context.Context) error {
 }
 
 // The `chunks` array lists how many rows an INSERT statement may have, largest first.
-var chunks = [...]int{512, 64, 8, 1}
+var chunks = [...]int{64, 8, 1}
 
 func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if w.s.d == &sqlite {
+		// These statements are short, and the driver would start a goroutine for each to watch the context.
+		ctx = context.WithoutCancel(ctx)
+	}
 	args := make([]any, 0, chunks[0]*len(t.columns))
 	for _, size := range chunks {
 		if len(rows) < size {
