@@ -1,7 +1,7 @@
 // Package index follows a chain and writes the explorer's tables.
 //
-// It reads blocks in order from a Source, and writes their events and the resulting state. While it is catching
-// up, one database transaction covers many blocks; once caught up, it commits each block separately. The cursor
+// It reads blocks in order from a Source, and writes their events and the resulting state. One database
+// transaction covers the blocks that are available, and under heavy load those of up to a second. The cursor
 // (the last indexed height) is updated in the same transaction, so each block is indexed exactly once even
 // after a crash. Batching does not affect the rows.
 //

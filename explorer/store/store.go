@@ -90,6 +90,8 @@ func (s *Store) openSQLite(path string) error {
 		q := url.Values{"_pragma": append([]string{"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(NORMAL)"}, pragmas...)}
 		return (&url.URL{Scheme: "file", Opaque: (&url.URL{Path: file}).EscapedPath(), RawQuery: q.Encode()}).String()
 	}
+	// The cache holds the pages that a large commit changes. A checkpoint covers several such commits, so it copies
+	// the pages that they share only once.
 	if s.write, err = sql.Open("sqlite", dsn("cache_size(-48000)", "wal_autocheckpoint(16000)", "temp_store(MEMORY)")); err != nil {
 		return err
 	}

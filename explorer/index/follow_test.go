@@ -1,0 +1,57 @@
+package index
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// paced is a chain that produces block h at start + h × pace. Its last block is empty if endsEmpty is set.
+type paced struct {
+	*finished
+	start     time.Time
+	endsEmpty bool
+}
+
+const pace = 300 * time.Millisecond
+
+func (p paced) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
+	b, err := p.finished.Block(ctx, h)
+	if b != nil {
+		awake.Sleep(ctx, time.Until(p.start.Add(time.Duration(h) * pace)))
+	}
+	if p.endsEmpty && int(h) == p.blocks {
+		b.Txs, b.Results = nil, nil
+	}
+	return b, err
+}
+
+func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		each      int
+		endsEmpty bool
+		want      time.Duration // when block 1 becomes visible
+	}{
+		{"light load", busyTxs - 1, false, pace},
+		{"heavy load", busyTxs, false, pace + maxCommitDelay},
+		{"a burst that ends", busyTxs, true, 2 * pace},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			chain := newFinished(t, 10, 2*c.each, c.each)
+			synctest.Test(t, func(t *testing.T) {
+				db, start := explorertest.SQLite(t).Open(t), time.Now()
+				run(t, db, paced{chain, start, c.endsEmpty}, 1, Options{})
+				if got := time.Since(start); got != c.want {
+					t.Errorf("block 1 was committed after %s, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}

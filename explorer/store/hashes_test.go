@@ -1,0 +1,44 @@
+package store_test
+
+import (
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/store"
+)
+
+// The migration assigns the same segments and short hashes as the indexer, and a lookup searches every segment.
+func TestHashesAreMigratedIntoSegments(t *testing.T) {
+	const count = store.SegmentSize + 2
+	hash := crypto.Hash{0, 0xff, 0x80, 0, 4, 29: 29, 30: 0, 31: 0xc3} // not valid text
+	d := explorertest.SQLite(t)
+	w, err := d.Open(t).Writer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	explorertest.Downgrade(t, w, 6)
+	exec := func(query string, args ...any) {
+		if err := w.Exec(t.Context(), query, args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	exec("DROP TABLE transactions") // the migration reads only two columns, and narrow rows are quicker to create
+	exec("CREATE TABLE transactions (position INTEGER PRIMARY KEY, hash BYTEA)")
+	exec("CREATE INDEX transactions_hash ON transactions (hash) WHERE position = 0")
+	exec("WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < ?) INSERT INTO transactions SELECT 3 * n, ? FROM s", count, make([]byte, 32))
+	exec("UPDATE transactions SET hash = ? WHERE position IN (?, ?)", hash[:], 3*store.SegmentSize, 3*(store.SegmentSize+1))
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	db := d.Open(t)
+	if got, err := store.CountTransactions(t.Context(), db); err != nil || got != count {
+		t.Errorf("counted %d transactions, want %d: %v", got, count, err)
+	}
+	var found, first int
+	err = db.QueryRow(t.Context(), "SELECT count(*), min(position) FROM ("+db.HashPositions("short_hash = ?")+") p", store.ShortHash(hash)).Scan(&found, &first)
+	if err != nil || found != 2 || first != 3*store.SegmentSize {
+		t.Errorf("found %d positions from %d, want one on each side of the segment boundary: %v", found, first, err)
+	}
+}
