@@ -171,8 +171,7 @@ func (w *Writer) FlushIfLarge(ctx context.Context) error {
 // Flush writes the buffered rows.
 func (w *Writer) Flush(ctx context.Context) error {
 	for _, t := range w.order {
-		rows := w.rows[t]
-		sortRows(t, rows)
+		rows := sortRows(t, w.rows[t])
 		write := w.insert
 		switch {
 		case w.s.d.copies && len(t.keys) == 0 && len(rows) >= minCopyRows:
@@ -224,9 +223,16 @@ func (w *Writer) commit(ctx context.Context) error {
 }
 
 // The `chunks` array lists how many rows an INSERT statement may have, largest first.
-var chunks = [...]int{512, 64, 8, 1}
+var chunks = [...]int{64, 8, 1}
 
 func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if w.s.d == &sqlite {
+		// These statements are short, and the driver would start a goroutine for each to watch the context.
+		ctx = context.WithoutCancel(ctx)
+	}
 	args := make([]any, 0, chunks[0]*len(t.columns))
 	for _, size := range chunks {
 		if len(rows) < size {
@@ -256,7 +262,7 @@ type Table struct {
 // insertion returns the statement that inserts `size` rows.
 func (t *Table) insertion(d *dialect, size int) string {
 	row := "(" + Marks(len(t.columns)) + ")"
-	return "INSERT INTO " + t.name + " (" + t.columnList(d) + ") VALUES " + strings.TrimSuffix(strings.Repeat(row+", ", size), ", ") + t.onConflict()
+	return d.insert + " INTO " + t.name + " (" + t.columnList(d) + ") VALUES " + strings.TrimSuffix(strings.Repeat(row+", ", size), ", ") + t.onConflict()
 }
 
 func (t *Table) columnList(d *dialect) string {
