@@ -97,17 +97,12 @@ func (a *Application) run(e *execution, c *committed) {
 		e.err = err
 		return
 	}
-	// Build the response while the state tree is being hashed.
-	response := make(chan *abci.ResponseFinalizeBlock, 1)
-	go func() {
-		defer a.timed("respond")()
-		response <- toResponse(e.block.Txs, result)
-	}()
-	e.staged, e.err = a.stage(e, result.Changes)
-	e.response = <-response
-	if e.err != nil {
+	if e.staged, e.err = a.stage(e, result.Changes); e.err != nil {
 		return
 	}
+	responded := a.timed("respond")
+	e.response = toResponse(result)
+	responded()
 	root := e.staged.Root()
 	e.response.AppHash = root[:]
 	e.response.ValidatorUpdates = validatorUpdates(result.Validators)

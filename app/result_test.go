@@ -2,6 +2,8 @@ package app
 
 import (
 	"bytes"
+	"fmt"
+	"reflect"
 	"testing"
 
 	abci "github.com/cometbft/cometbft/abci/types"
@@ -52,33 +54,71 @@ func TestResultFromABCI(t *testing.T) {
 			t.Errorf("result %d: %v", i, err)
 			continue
 		}
-		var again abci.ExecTxResult
-		tx := c.Decode(txs[i])
-		fillResult(&again, tx, &r)
-		x, _ := again.Marshal()
-		y, _ := in.Marshal()
-		if !bytes.Equal(x, y) {
-			t.Errorf("result %d: written again it is\n%v, was\n%v", i, &again, in)
-		}
-		if in.Log != "" || in.Info != "" || in.GasWanted != 0 || in.GasUsed != 0 {
-			t.Errorf("result %d carries what is not consensus data: %v", i, in)
-		}
-		if _, named := attribute(in, "sender"); named != r.Code.SpendsNonce() {
-			t.Errorf("result %d (%s): sender named %v", i, r.Code, named)
-		}
-		if hash, _ := attribute(in, "hash"); hash != tx.Hash.String() {
-			t.Errorf("result %d: hash %s", i, hash)
+		if again := toResult(&r); !reflect.DeepEqual(&again, in) || len(in.Events) > 0 {
+			t.Errorf("result %d: encoded again it is\n%v, was\n%v", i, &again, in)
 		}
 	}
 }
 
-func attribute(r *abci.ExecTxResult, key string) (string, bool) {
-	for _, a := range r.Events[0].Attributes {
-		if a.Key == key {
-			return a.Value, true
+// asLegacy returns a response as releases 0.1.0 and 0.2.0 stored it.
+func asLegacy(t *testing.T, c *chain, txs [][]byte, res *abci.ResponseFinalizeBlock) *abci.ResponseFinalizeBlock {
+	legacy := *res
+	legacy.TxResults = nil
+	for i, in := range res.TxResults {
+		r, err := ResultFromABCI(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tx := c.Decode(txs[i])
+		attributes := []abci.EventAttribute{{Key: "hash", Value: tx.Hash.String()}, {Key: "bodyHash", Value: r.BodyHash.String()}}
+		if r.Code.SpendsNonce() {
+			attributes = append(attributes,
+				abci.EventAttribute{Key: "sender", Value: fmt.Sprintf("0x%x", tx.Sender[:])},
+				abci.EventAttribute{Key: "nonce", Value: fmt.Sprint(uint64(tx.Nonce))})
+		}
+		events := appendEvents([]abci.Event{{Type: "tx", Attributes: attributes}}, r.Events)
+		legacy.TxResults = append(legacy.TxResults, &abci.ExecTxResult{Code: in.Code, Codespace: in.Codespace, Data: in.Data, Events: events})
+	}
+	return &legacy
+}
+
+func TestMigrateResponse(t *testing.T) {
+	c := newChain(t, Options{}, nil)
+	txs := variety(c)
+	res := c.block(txs...)
+	stored := asLegacy(t, c, txs, res)
+	for range 2 {
+		if err := MigrateResponse(stored); err != nil {
+			t.Fatal(err)
+		}
+		same(t, "migrated", stored, res)
+	}
+	stored = asLegacy(t, c, txs, res)
+	stored.TxResults[0].Events = stored.TxResults[0].Events[:1]
+	if MigrateResponse(stored) == nil {
+		t.Error("a result that has lost its events was migrated")
+	}
+}
+
+func TestResultFromABCIRejectsCorruptedOutcomes(t *testing.T) {
+	c := newChain(t, Options{}, nil)
+	res := c.block(variety(c)...)
+	for _, in := range res.TxResults {
+		rejects := func(what string, corrupt func(*abci.ExecTxResult)) {
+			r := *in
+			corrupt(&r)
+			if _, err := ResultFromABCI(&r); err == nil {
+				t.Errorf("outcome %x: accepted with %s", in.Info, what)
+			}
+		}
+		rejects("another code", func(r *abci.ExecTxResult) { r.Code, r.Codespace = uint32(ledger.CodeUnknownAsset), CodespaceLedger })
+		rejects("an event", func(r *abci.ExecTxResult) { r.Events = make([]abci.Event, 1) })
+		rejects("a trailing byte", func(r *abci.ExecTxResult) { r.Info += "\x00" })
+		for i := range len(in.Info) {
+			rejects("a missing end", func(r *abci.ExecTxResult) { r.Info = r.Info[:i] })
+			rejects("a changed byte", func(r *abci.ExecTxResult) { r.Info = r.Info[:i] + string([]byte{r.Info[i] ^ 1}) + r.Info[i+1:] })
 		}
 	}
-	return "", false
 }
 
 // clone is a deep copy of a result.
@@ -95,10 +135,10 @@ func clone(t testing.TB, in *abci.ExecTxResult) *abci.ExecTxResult {
 	return out
 }
 
-// A result changed anywhere is no longer one.
-func TestResultFromABCICorrupted(t *testing.T) {
+func TestResultFromABCIRejectsCorruptedLegacyResults(t *testing.T) {
 	c := newChain(t, Options{}, nil)
-	res := c.block(variety(c)...)
+	txs := variety(c)
+	res := asLegacy(t, c, txs, c.block(txs...))
 	transfer, refused := res.TxResults[6], res.TxResults[4]
 	cases := map[string]func(r *abci.ExecTxResult){
 		"code":                    func(r *abci.ExecTxResult) { r.Code = uint32(ledger.CodeUnknownAsset) },
@@ -174,8 +214,7 @@ func TestResultRoundTrip(t *testing.T) {
 				})
 			}
 		}
-		var out abci.ExecTxResult
-		fillResult(&out, &ledger.Tx{}, &r)
+		out := toResult(&r)
 		back, err := ResultFromABCI(&out)
 		if err != nil {
 			t.Fatal(err)
@@ -215,9 +254,9 @@ func TestReceiptIsProvable(t *testing.T) {
 	if proof.Verify(lastResultsHash, forged) == nil {
 		t.Error("a forged amount is proved")
 	}
-	// Events and codespace are not in the hash themselves.
+	// The outcome and codespace are not in the hash themselves.
 	for _, in := range res.TxResults {
-		in.Events, in.Codespace = nil, ""
+		in.Info, in.Codespace = "", ""
 	}
 	if !bytes.Equal(lastResultsHash, state.TxResultsHash(res.TxResults)) {
 		t.Error("the results hash covers more than code, data and gas")

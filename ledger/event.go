@@ -90,10 +90,11 @@ type Event struct {
 // hex with 0x, numbers in decimal.
 type Attribute struct{ Key, Value string }
 
-// field converts one event field to RLP, and to and from text.
+// field converts one event field to and from RLP and text.
 type field struct {
 	key   string
 	write func(*encoder, *Event)
+	read  func(*decoder, *Event) // nil if the RLP form is the field's text
 	text  func(*Event) string
 	parse func(*Event, string) bool
 }
@@ -255,6 +256,25 @@ func (e *Event) encode(w *encoder) {
 		f.write(w, e)
 	}
 	w.end(l)
+}
+
+// The `event` method is the inverse of Event.encode.
+func (d *decoder) event() (e Event) {
+	l := d.list()
+	e.Type = EventType(l.uintUpTo(255))
+	if e.spec() == nil {
+		d.fail()
+		return Event{}
+	}
+	for _, f := range e.spec().fields {
+		if f.read != nil {
+			f.read(&l, &e)
+		} else if !f.parse(&e, string(l.bytes())) {
+			l.fail()
+		}
+	}
+	d.close(l)
+	return e
 }
 
 // Parties returns the accounts, members and holds that the event concerns, in no

@@ -12,6 +12,7 @@ func addressField(key string, at func(*Event) *crypto.Address) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.address(*at(e)) },
+		read:  func(d *decoder, e *Event) { *at(e) = d.address() },
 		text:  func(e *Event) string { return "0x" + hex.EncodeToString(at(e)[:]) },
 		parse: func(e *Event, s string) bool {
 			if len(s) != 42 || s[:2] != "0x" {
@@ -28,6 +29,7 @@ func hashField(key string, at func(*Event) *crypto.Hash) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.bytes(at(e)[:]) },
+		read:  func(d *decoder, e *Event) { d.fixed(at(e)[:]) },
 		text:  func(e *Event) string { return at(e).String() },
 		parse: func(e *Event, s string) bool { return at(e).UnmarshalText([]byte(s)) == nil },
 	}
@@ -41,6 +43,7 @@ func amountFieldAt(key string, at func(*Event) *Amount) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.amount(*at(e)) },
+		read:  func(d *decoder, e *Event) { *at(e) = d.amount() },
 		text:  func(e *Event) string { return at(e).String() },
 		parse: func(e *Event, s string) bool { return at(e).UnmarshalText([]byte(s)) == nil },
 	}
@@ -60,6 +63,7 @@ func numberField[T ~uint8 | ~uint32 | ~uint64](key string, limit uint64, at func
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.uint(uint64(*at(e))) },
+		read:  func(d *decoder, e *Event) { *at(e) = T(d.uintUpTo(limit)) },
 		text:  func(e *Event) string { return strconv.FormatUint(uint64(*at(e)), 10) },
 		parse: func(e *Event, s string) bool {
 			v, err := strconv.ParseUint(s, 10, 64)

@@ -159,7 +159,7 @@ func FuzzGenesis(tf *testing.F) {
 	})
 }
 
-// FuzzParseEvent: what is accepted is what Attributes makes.
+// FuzzParseEvent: what is accepted is what Attributes makes, and survives encoding in an outcome.
 func FuzzParseEvent(tf *testing.F) {
 	f := fuzztest.New(tf)
 	for i := range eventSpecs {
@@ -173,6 +173,8 @@ func FuzzParseEvent(tf *testing.F) {
 			e.Name, e.Symbol, e.Keys = string(PurposePay), string(AllowanceExpired), payeesText([]crypto.Address{{1}, {2}})
 		case EventRecoveryEnded:
 			e.Symbol = string(RecoveryCompleted)
+		case EventHoldReleased:
+			e.Number = uint64(HoldExpired)
 		}
 		var parts []string
 		for _, a := range e.Attributes() {
@@ -189,6 +191,11 @@ func FuzzParseEvent(tf *testing.F) {
 		e, ok := ParseEvent(name, attributes)
 		if ok && (e.Type.Name() != name || !reflect.DeepEqual(e.Attributes(), attributes)) {
 			t.Fatalf("%s %q became %+v", name, attributes, e)
+		}
+		if r := (TxResult{Events: []Event{e}}); ok {
+			if back, ok := ParseOutcome(r.Outcome()); !ok || !reflect.DeepEqual(back, r) {
+				t.Fatalf("the outcome of %+v is parsed as %+v", r, back)
+			}
 		}
 	})
 }

@@ -100,6 +100,23 @@ func (r *TxResult) write(w *encoder) {
 	w.end(outer)
 }
 
+// ParseOutcome is the inverse of Outcome. ok is false if the input is malformed or has an unknown event type.
+func ParseOutcome(outcome []byte) (r TxResult, ok bool) {
+	d := decoder{rest: outcome}
+	outer := d.list()
+	r.Code = Code(outer.uintUpTo(1<<32 - 1))
+	outer.fixed(r.BodyHash[:])
+	list := outer.list()
+	for len(list.rest) > 0 {
+		r.Events = append(r.Events, list.event())
+	}
+	outer.close(list)
+	if d.close(outer); !d.done() {
+		return TxResult{}, false
+	}
+	return r, true
+}
+
 // scratch is a pool of encoders for temporary output.
 var scratch = sync.Pool{New: func() any { return new(encoder) }}
 

@@ -18,6 +18,8 @@ import (
 //
 // CometBFT's gossip routines outlive its stores by a few seconds, and pebble panics if it is used
 // after Close. A closed DB therefore behaves as if it were empty, and its writes fail.
+//
+// DB stores block results under different keys than CometBFT does; see outcomesKey.
 type DB struct {
 	name    string
 	db      *pebbledb.DB
@@ -69,31 +71,42 @@ func (d *DB) Get(key []byte) ([]byte, error) {
 		return nil, nil
 	}
 	defer d.leave()
-	return d.db.Get(key)
+	value, err := d.db.Get(key)
+	if moved := outcomesKey(key); moved != nil && value == nil && err == nil {
+		return d.db.Get(moved)
+	}
+	return value, err
 }
 
 func (d *DB) Has(key []byte) (bool, error) {
-	if !d.enter() {
-		return false, nil
-	}
-	defer d.leave()
-	return d.db.Has(key)
+	value, err := d.Get(key)
+	return value != nil, err
 }
 
 func (d *DB) Set(key, value []byte) error {
-	return d.write(func() error { return d.db.Set(key, value) })
+	return d.writeOne(func(b cometdb.Batch) error { return b.Set(key, value) }, cometdb.Batch.Write)
 }
 
 func (d *DB) SetSync(key, value []byte) error {
-	return d.write(func() error { return d.db.SetSync(key, value) })
+	return d.writeOne(func(b cometdb.Batch) error { return b.Set(key, value) }, cometdb.Batch.WriteSync)
 }
 
 func (d *DB) Delete(key []byte) error {
-	return d.write(func() error { return d.db.Delete(key) })
+	return d.writeOne(func(b cometdb.Batch) error { return b.Delete(key) }, cometdb.Batch.Write)
 }
 
 func (d *DB) DeleteSync(key []byte) error {
-	return d.write(func() error { return d.db.DeleteSync(key) })
+	return d.writeOne(func(b cometdb.Batch) error { return b.Delete(key) }, cometdb.Batch.WriteSync)
+}
+
+// writeOne fills a batch and commits it.
+func (d *DB) writeOne(fill, commit func(cometdb.Batch) error) error {
+	b := d.NewBatch()
+	defer b.Close()
+	if err := fill(b); err != nil {
+		return err
+	}
+	return commit(b)
 }
 
 func (d *DB) Iterator(start, end []byte) (cometdb.Iterator, error) {
@@ -167,11 +180,21 @@ type batch struct {
 }
 
 func (b *batch) Set(key, value []byte) error {
-	return b.database.write(func() error { return b.Batch.Set(key, value) })
+	return b.database.write(func() error {
+		if moved := outcomesKey(key); moved != nil {
+			return errors.Join(b.Batch.Set(moved, value), b.Batch.Delete(key))
+		}
+		return b.Batch.Set(key, value)
+	})
 }
 
 func (b *batch) Delete(key []byte) error {
-	return b.database.write(func() error { return b.Batch.Delete(key) })
+	return b.database.write(func() error {
+		if moved := outcomesKey(key); moved != nil {
+			return errors.Join(b.Batch.Delete(moved), b.Batch.Delete(key))
+		}
+		return b.Batch.Delete(key)
+	})
 }
 
 func (b *batch) Write() error { return b.database.write(b.Batch.Write) }

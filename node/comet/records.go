@@ -1,6 +1,7 @@
 package comet
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -15,9 +16,27 @@ func seenCommitKey(height int64) []byte { return fmt.Appendf(nil, "SC:%d", heigh
 
 // The keys of CometBFT's records in the state database.
 func validatorsKey(height int64) []byte { return fmt.Appendf(nil, "validatorsKey:%d", height) }
-func resultsKey(height int64) []byte    { return fmt.Appendf(nil, "abciResponsesKey:%d", height) }
+func resultsKey(height int64) []byte    { return fmt.Appendf(nil, resultsPrefix+"%d", height) }
 func paramsKey(height int64) []byte     { return fmt.Appendf(nil, "consensusParamsKey:%d", height) }
 func lastResultsKey() []byte            { return []byte("lastABCIResponseKey") }
+
+const (
+	resultsPrefix  = "abciResponsesKey:"
+	outcomesPrefix = "outcomesKey:"
+)
+
+// outcomesKey returns the key under which DB stores the value of a resultsKey, or nil for any other key.
+//
+// Releases 0.1.0 and 0.2.0 cannot decode the results that this release stores, and would stop on them after a
+// downgrade. They do not see results under this key, so they read the receipt index or replay the block instead.
+// A value under the resultsKey itself was written by one of those releases. DB deletes that value whenever it
+// writes the key, so the value is the newer one if both exist.
+func outcomesKey(key []byte) []byte {
+	if height, ok := bytes.CutPrefix(key, []byte(resultsPrefix)); ok {
+		return append([]byte(outcomesPrefix), height...)
+	}
+	return nil
+}
 
 // ValidatorsSince looks up the validator set of the given height in CometBFT's state store, and returns the
 // height at which that set last changed. The same set may have been in use even earlier.

@@ -86,6 +86,28 @@ func TestDeleteResultsRemovesCometBFTsRecords(t *testing.T) {
 	}
 }
 
+func TestResultsAreHiddenFromEarlierReleases(t *testing.T) {
+	c := storedChain(t, 1)
+	raw, key := c.StateDB.db, resultsKey(1) // earlier releases use the database directly
+	want := func(when string, visible, read string) {
+		t.Helper()
+		direct, err := raw.Get(key)
+		must(t, err)
+		got, err := EncodedResults(c.StateDB, 1)
+		must(t, err)
+		if string(direct) != visible || string(got) != read {
+			t.Errorf("%s: earlier releases read %q and this release reads %q, want %q and %q", when, direct, got, visible, read)
+		}
+	}
+	must(t, raw.Set(key, []byte("legacy")))
+	want("after an earlier release wrote", "legacy", "legacy")
+	must(t, c.StateDB.Set(key, []byte("current")))
+	want("after this release wrote", "", "current")
+	must(t, raw.Set(key, []byte("legacy")))
+	must(t, c.StateDB.Delete(key))
+	want("after a deletion", "", "")
+}
+
 // Only the slow method advances the proposer priorities from the height at which the set was stored.
 func TestLoadValidatorsFastSkipsPriorities(t *testing.T) {
 	c := storedChain(t, 1)

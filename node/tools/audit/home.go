@@ -8,10 +8,12 @@ import (
 	"slices"
 
 	cometdb "github.com/cometbft/cometbft-db"
+	abci "github.com/cometbft/cometbft/abci/types"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
+	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet"
@@ -120,11 +122,11 @@ func (s *Home) compareResults(o *Outcome) error {
 	if err != nil {
 		return fmt.Errorf("read the results of block %d: %w", o.Height, err)
 	}
-	results, err := o.Response.Marshal()
-	if err != nil {
-		return err
+	if len(saved) == 0 { // old results are removed once the receipt index has them
+		return nil
 	}
-	if len(saved) > 0 && !bytes.Equal(saved, results) { // old results are removed once the receipt index has them
+	var stored abci.ResponseFinalizeBlock
+	if stored.Unmarshal(saved) != nil || app.MigrateResponse(&stored) != nil || !same(&stored, o.Response) {
 		return differs(int64(o.Height), Results, "the node's stored results differ from the computed results")
 	}
 	return nil
