@@ -5,9 +5,15 @@ import (
 	"testing"
 )
 
-func TestOpenCachedKeepsBlocksAlongsideFullMemtables(t *testing.T) {
-	const bufferBytes = 16 << 20
-	db, err := OpenCached("test", t.TempDir(), bufferBytes)
+func TestCacheKeepsBlocksAlongsideFullMemtables(t *testing.T) {
+	for name, open := range map[string]func(string, string, int64) (*DB, error){"Open": Open, "OpenCached": OpenCached, "OpenDense": OpenDense} {
+		t.Run(name, func(t *testing.T) { checkCache(t, open) })
+	}
+}
+
+func checkCache(t *testing.T, open func(name, dir string, bufferBytes int64) (*DB, error)) {
+	const bufferBytes = 8 << 20
+	db, err := open("test", t.TempDir(), bufferBytes)
 	if err != nil {
 		t.Fatal(err)
 	}

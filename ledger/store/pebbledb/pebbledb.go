@@ -45,6 +45,26 @@ func options(bufferBytes int64) *pebble.Options {
 	return o.EnsureDefaults()
 }
 
+// Settings for databases that keep growing, mostly at the ends of key ranges.
+const (
+	// growingL0Threshold replaces l0Threshold. Merging eight memtables at once halves the rewrites of the base
+	// level, but a read may have to search eight tables in level 0.
+	growingL0Threshold = 16
+	// growingTableSize replaces tableSize. A compaction rewrites every table that its input overlaps, so small
+	// tables keep the old part of a key range out of the compactions of its neighbours.
+	growingTableSize = 2 << 20
+	// growingLevelRatio is the size ratio of adjacent levels. Pebble's default is 10.
+	growingLevelRatio = 5
+)
+
+func growingOptions(bufferBytes int64) *pebble.Options {
+	o := options(bufferBytes)
+	o.L0CompactionThreshold, o.L0StopWritesThreshold = growingL0Threshold, 2*growingL0Threshold
+	o.Levels[0].TargetFileSize, o.FlushSplitBytes = growingTableSize, growingTableSize
+	o.Experimental.LevelMultiplier = growingLevelRatio
+	return o
+}
+
 // fatalLogger logs only fatal errors.
 type fatalLogger struct{}
 
@@ -64,36 +84,42 @@ type DB struct {
 	pebble  *pebble.DB
 	dropped bool
 	failure *failure
-	writes  sync.WaitGroup // writes that pebble has not finished
+	stalls  *stalls
+	writes  sync.WaitGroup // writes that are running in separate goroutines
 }
 
 var _ dbm.DB = (*DB)(nil)
 
 // Open opens or creates the database <name>.db in dir and locks it against other processes.
-// Memtables use up to twice bufferBytes; 0 means DefaultBufferBytes.
+// Memtables use up to twice bufferBytes, and recently read blocks another quarter; 0 means DefaultBufferBytes.
 func Open(name, dir string, bufferBytes int64) (*DB, error) {
-	return open(name, dir, options(cmp.Or(bufferBytes, DefaultBufferBytes)))
+	o := options(cmp.Or(bufferBytes, DefaultBufferBytes))
+	return openWithCache(name, dir, o, o.MemTableSize/4)
 }
 
-// OpenCached is like Open, but also caches recently read blocks, for data that is read at random. The cache and
-// the memtables together use up to three times bufferBytes. Pebble charges memtables to its cache, so the default
-// cache has no space left for blocks.
+// OpenCached is like Open, but is tuned for data that keeps growing and is read at random, such as an index.
+// Recently read blocks use up to bufferBytes.
 func OpenCached(name, dir string, bufferBytes int64) (*DB, error) {
-	bufferBytes = cmp.Or(bufferBytes, DefaultBufferBytes)
-	o := options(bufferBytes)
-	o.Cache = pebble.NewCache(3 * bufferBytes)
-	defer o.Cache.Unref() // an open database has its own reference
-	return open(name, dir, o)
+	o := growingOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
+	return openWithCache(name, dir, o, o.MemTableSize)
 }
 
 // OpenDense is like Open, but is tuned for data that is written once and rarely read, such as blocks. The
 // database uses an eighth less disk space, but each read decompresses eight times as much. Zstandard would save
 // more, but pebble cannot read its own output with the current zstd library.
 func OpenDense(name, dir string, bufferBytes int64) (*DB, error) {
-	o := options(cmp.Or(bufferBytes, DefaultBufferBytes))
+	o := growingOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 32 << 10
 	}
+	return openWithCache(name, dir, o, o.MemTableSize/4)
+}
+
+// openWithCache opens a database whose cache has at least cacheBytes for blocks. Pebble charges its two memtables
+// to the cache, so the default cache has no space left for blocks.
+func openWithCache(name, dir string, o *pebble.Options, cacheBytes uint64) (*DB, error) {
+	o.Cache = pebble.NewCache(int64(2*o.MemTableSize + cacheBytes))
+	defer o.Cache.Unref() // an open database has its own reference
 	return open(name, dir, o)
 }
 
@@ -103,7 +129,7 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	failure := watchForFailure(dir, o)
+	failure, stalls := watchForFailure(dir, o), watchForStalls(o)
 	p, err := pebble.Open(dir, o)
 	if err != nil {
 		return nil, failure.checkRead(err)
@@ -112,7 +138,7 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	return &DB{pebble: p, dropped: dropped, failure: failure}, nil
+	return &DB{pebble: p, dropped: dropped, failure: failure, stalls: stalls}, nil
 }
 
 // Dropped reports whether Open removed tables that were not in the manifest. Such tables are either harmless

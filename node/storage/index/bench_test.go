@@ -1,11 +1,14 @@
 package index
 
 import (
+	"encoding/binary"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
+
+func be32(v uint32) []byte { return binary.BigEndian.AppendUint32(nil, v) }
 
 // payments is a block of single transfers between twice as many accounts, the
 // same in every block, as they come out of execution.

@@ -15,11 +15,15 @@ import (
 
 // placeBytes encodes a chain position as an 8-byte height and a 4-byte transaction index. Receipt keys and
 // transaction lookups use this form.
-func placeBytes(p ledger.Place) []byte { return append(height8(p.Height), be32(p.Index)...) }
+func placeBytes(p ledger.Place) []byte { return heightAnd(p.Height, p.Index) }
 
 // position encodes a chain position as an 8-byte height and a 4-byte order within the block, so that history
 // keys sort in chain order.
-func position(p ledger.Place) []byte { return append(height8(p.Height), be32(p.Order())...) }
+func position(p ledger.Place) []byte { return heightAnd(p.Height, p.Order()) }
+
+func heightAnd(h ledger.Height, n uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(make([]byte, 0, positionSize), uint64(h)), n)
+}
 
 const positionSize = 12
 

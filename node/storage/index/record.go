@@ -108,7 +108,6 @@ func appendKey(to []byte, space byte, parts ...[]byte) []byte {
 }
 
 func be64(v uint64) []byte { return binary.BigEndian.AppendUint64(nil, v) }
-func be32(v uint32) []byte { return binary.BigEndian.AppendUint32(nil, v) }
 
 func height8(h ledger.Height) []byte { return be64(uint64(h)) }
 
