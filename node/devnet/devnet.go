@@ -25,9 +25,6 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// heapHeadroom limits uncollected garbage, because a devnet shares a developer's machine.
-const heapHeadroom = 128 << 20
-
 // Options configure a development network. Zero fields select the defaults.
 type Options struct {
 	layout.Network
@@ -62,7 +59,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("devnet in %s: %w", o.Dir, err)
 	}
 	defer files.Unlock()
-	go node.TuneHeap(ctx, heapHeadroom)
+	go node.TuneHeap(ctx)
 	if err := o.CheckPorts(); err != nil {
 		return err
 	}
