@@ -211,7 +211,7 @@ func EventTypes() []EventType {
 	return types
 }
 
-// Name returns the type's name in JSON and in ABCI events.
+// Name returns the type's name in JSON and in block-level ABCI events.
 func (t EventType) Name() string {
 	if eventSpecOf[t] == nil {
 		return "unknown"
