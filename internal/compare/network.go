@@ -109,12 +109,13 @@ func (n *network) monitor(validator int) string {
 	return strings.TrimSuffix(n.Metrics[validator], "/metrics")
 }
 
-// awaitExplorer waits until the explorer has every block that its node has now.
-func (n *network) awaitExplorer(ctx context.Context) error {
-	want, err := height(ctx, n.monitor(0)+"/healthz")
-	if err != nil {
-		return err
-	}
+// height returns the height of the explorer's node.
+func (n *network) height(ctx context.Context) (uint64, error) {
+	return height(ctx, n.monitor(0)+"/healthz")
+}
+
+// awaitExplorer waits until the explorer has indexed a height.
+func (n *network) awaitExplorer(ctx context.Context, want uint64) error {
 	return await(ctx, func() error {
 		have, err := height(ctx, n.Explorer+"/api/v1/status")
 		if err == nil && have < want {

@@ -67,6 +67,7 @@ type sample struct {
 	*bench.Result
 	usage
 	elapsed time.Duration
+	blocks  uint64
 }
 
 func (s sample) cpuPerTransfer() time.Duration { return s.cpu / time.Duration(s.Committed) }
@@ -80,7 +81,8 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 	c.URLs, c.Funder, c.Accounts, c.Legs, c.Seed = r.net.RPC, client.NewLocalSigner(key), accounts, 1, "compare"
 	var began time.Time
 	var before usage
-	var beforeErr error
+	var first uint64
+	var beforeErr, heightErr error
 	profiled, begin := func() error { return nil }, c.Begin
 	c.Begin = func() {
 		if begin != nil {
@@ -89,6 +91,7 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 		if r.profiles != "" {
 			profiled = r.net.profile(ctx, r.profiles, r.name)
 		}
+		first, heightErr = r.net.height(ctx)
 		before, beforeErr = r.net.usage()
 		began = time.Now()
 	}
@@ -98,13 +101,17 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 	if s.Committed == 0 || s.Committed != s.Submitted || s.NotTaken > 0 {
 		return s, fmt.Errorf("%d of %d transfers were committed; refusals: %v", s.Committed, s.Submitted+s.NotTaken, s.Reasons)
 	}
-	if err := r.net.awaitExplorer(ctx); err != nil {
+	last, err := r.net.height(ctx)
+	if err == nil {
+		err = r.net.awaitExplorer(ctx, last)
+	}
+	if err != nil {
 		return s, err
 	}
-	s.elapsed = time.Since(began)
+	s.elapsed, s.blocks = time.Since(began), last-first
 	s.usage, err = r.net.usage()
 	s.cpu, s.written = s.cpu-before.cpu, s.written-before.written
-	return s, errors.Join(beforeErr, err, profiled())
+	return s, errors.Join(beforeErr, heightErr, err, profiled())
 }
 
 // closedLoop returns a load that keeps the network saturated until it has committed a number of transfers.
@@ -126,6 +133,7 @@ func saturated(transfers int) func(context.Context, *run) ([]figure, error) {
 			{"Transfers/s", float64(s.Committed) / s.elapsed.Seconds()},
 			{"CPU per transfer, µs", s.cpuPerTransfer().Seconds() * 1e6},
 			{"Written per transfer, KB", float64(s.written) / float64(s.Committed) / 1000},
+			{"Transfers per block", float64(s.Committed) / float64(s.blocks)},
 		}, nil
 	}
 }
