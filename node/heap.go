@@ -21,22 +21,22 @@ const (
 )
 
 // TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. A small heap
-// may grow by heapHeadroom bytes between collections, and a large one may double.
-func TuneHeap(ctx context.Context) {
+// may grow by headroom bytes between collections, and a large one may double.
+func TuneHeap(ctx context.Context, headroom uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	for wait := time.Duration(0); awake.Sleep(ctx, wait); wait = heapInterval {
-		debug.SetGCPercent(heapPercent(liveHeap()))
+		debug.SetGCPercent(heapPercent(liveHeap(), headroom))
 	}
 }
 
 // heapPercent returns the GOGC value for a live heap.
-func heapPercent(live uint64) int {
+func heapPercent(live, headroom uint64) int {
 	if live == 0 {
 		return maxHeapPercent
 	}
-	return int(max(100, min(maxHeapPercent, heapHeadroom*100/live)))
+	return int(max(100, min(maxHeapPercent, headroom*100/live)))
 }
 
 // liveHeap returns the bytes that survived the last collection.

@@ -16,7 +16,7 @@ func TestHeapPercent(t *testing.T) {
 		{512 << 20, 100},
 		{8 << 30, 100},
 	} {
-		if got := heapPercent(test.live); got != test.want {
+		if got := heapPercent(test.live, heapHeadroom); got != test.want {
 			t.Errorf("with %d bytes alive: %d percent, want %d", test.live, got, test.want)
 		}
 	}

@@ -14,7 +14,7 @@ var StopWithin = 5 * time.Second
 
 // Run runs a node until it fails or ctx ends, and then stops it. The end of ctx is not an error.
 func Run(ctx context.Context, c config.Config, home string, o Options) error {
-	go TuneHeap(ctx)
+	go TuneHeap(ctx, heapHeadroom)
 	n, err := newUnlessCancelled(ctx, c, home, o)
 	if n == nil {
 		return err

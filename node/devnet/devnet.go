@@ -25,6 +25,9 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
+// heapHeadroom limits uncollected garbage, because a devnet shares a developer's machine.
+const heapHeadroom = 128 << 20
+
 // Options configure a development network. Zero fields select the defaults.
 type Options struct {
 	layout.Network
@@ -59,7 +62,7 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("devnet in %s: %w", o.Dir, err)
 	}
 	defer files.Unlock()
-	go node.TuneHeap(ctx)
+	go node.TuneHeap(ctx, heapHeadroom)
 	if err := o.CheckPorts(); err != nil {
 		return err
 	}
