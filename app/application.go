@@ -54,7 +54,7 @@ type Options struct {
 	// its proposals to meet the target. 0 disables pacing.
 	Pace int
 	// Linger is the maximum time that this node waits for transactions before it
-	// proposes, so that a quiet network produces fewer blocks. 0 disables waiting.
+	// proposes, so that the network produces fewer blocks. 0 disables waiting.
 	Linger time.Duration
 	// MaxBlockTimeAge limits how far the next block's time may lag real time. Beyond the limit,
 	// this node proposes an empty block, so that block time catches up first. 0 disables the check.

@@ -28,6 +28,7 @@ func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrep
 		return nil, err
 	}
 	a.linger(ctx)
+	a.fill(ctx)
 	defer a.leave()
 	if err := a.enter(); err != nil {
 		return nil, err
