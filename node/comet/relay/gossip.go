@@ -24,7 +24,7 @@ type progress struct {
 	height int64
 	idle   bool      // the height's first round has not started
 	since  time.Time // when the node reached the height or, unless it is idle, started the first round
-	large  bool      // the last block that this validator prevoted for has several parts
+	large  bool      // the last block that this validator prevoted for is too large to push
 }
 
 // step records a step of consensus. Steps can be reported out of order.

@@ -36,10 +36,12 @@ func TestGossipRunsOnlyWhenPushingIsNotEnough(t *testing.T) {
 		"a block in time":      {func(*fixture, time.Time) {}, lateAfter, false},
 		"a late block":         {func(*fixture, time.Time) {}, late, true},
 		"a peer is not meshed": {func(f *fixture, _ time.Time) { f.meshed = false }, 0, true},
-		"a large block":        {func(f *fixture, _ time.Time) { f.vote(cmtproto.PrevoteType, 7, 0, int(types.BlockPartSizeBytes)+1) }, 0, true},
-		"a peer one behind":    {func(f *fixture, now time.Time) { f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now) }, 0, false},
-		"a peer two behind":    {func(f *fixture, now time.Time) { f.reactor.progress.step(9, cstypes.RoundStepNewHeight, now) }, 0, true},
-		"a peer two ahead":     {func(f *fixture, _ time.Time) { f.enter(9, 0, cstypes.RoundStepNewHeight) }, 0, true},
+		"a large block": {func(f *fixture, _ time.Time) {
+			f.vote(cmtproto.PrevoteType, 7, 0, maxPushedParts*int(types.BlockPartSizeBytes)+1)
+		}, 0, true},
+		"a peer one behind": {func(f *fixture, now time.Time) { f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now) }, 0, false},
+		"a peer two behind": {func(f *fixture, now time.Time) { f.reactor.progress.step(9, cstypes.RoundStepNewHeight, now) }, 0, true},
+		"a peer two ahead":  {func(f *fixture, _ time.Time) { f.enter(9, 0, cstypes.RoundStepNewHeight) }, 0, true},
 		"a peer stays behind an idle node": {func(f *fixture, now time.Time) {
 			f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now)
 		}, late, true},

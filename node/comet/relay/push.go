@@ -13,23 +13,27 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// keptMessages is the number of own messages that are kept for peers that are not ready. It covers two heights
-// of two rounds each. Gossip serves a peer that is further behind.
-const keptMessages = 12
+const (
+	// keptMessages is the number of own messages that are kept for peers that are not ready. It covers two heights
+	// of two rounds each. Gossip serves a peer that is further behind.
+	keptMessages = 12
+	// maxPushedParts limits a pushed block to 256 KiB, or about 2,000 transfers. Larger blocks are left to gossip, in
+	// which peers share the parts, so that the proposer's bandwidth is not the limit.
+	maxPushedParts = 4
+)
 
-// ownMessage is one of this validator's votes, or one of its proposals with the block's only part.
+// ownMessage is one of this validator's votes, or one of its proposals with the block.
 type ownMessage struct {
 	number   uint64 // counts from 1
 	height   int64
 	round    int32
 	vote     *types.Vote // nil for a proposal
 	proposal *types.Proposal
-	part     *types.Part
+	parts    *types.PartSet
 }
 
 // voted pushes a vote of this validator, which CometBFT has synced to its log. After a prevote for the validator's
-// own single-part block, it also pushes the proposal. Larger blocks are left to gossip, in which peers share the
-// parts.
+// own block, it also pushes the proposal, unless the block is large.
 func (r *Reactor) voted(vote *types.Vote, roundState func() *cstypes.RoundState) {
 	r.add(ownMessage{height: vote.Height, round: vote.Round, vote: vote})
 	parts := vote.BlockID.PartSetHeader.Total
@@ -37,15 +41,16 @@ func (r *Reactor) voted(vote *types.Vote, roundState func() *cstypes.RoundState)
 		return
 	}
 	r.mu.Lock()
-	r.progress.large = parts > 1
+	r.progress.large = parts > maxPushedParts
 	r.mu.Unlock()
-	if parts > 1 {
+	if parts > maxPushedParts {
 		return
 	}
 	rs := roundState()
-	if rs.Height == vote.Height && rs.Round == vote.Round && rs.Proposal != nil && rs.ProposalBlock != nil && rs.ProposalBlockParts.Total() == 1 &&
+	if rs.Height == vote.Height && rs.Round == vote.Round && rs.Proposal != nil && rs.ProposalBlock != nil &&
+		rs.ProposalBlockParts.HasHeader(vote.BlockID.PartSetHeader) && rs.Proposal.BlockID.Equals(vote.BlockID) &&
 		bytes.Equal(rs.Validators.GetProposer().Address, vote.ValidatorAddress) {
-		r.add(ownMessage{height: vote.Height, round: vote.Round, proposal: rs.Proposal, part: rs.ProposalBlockParts.GetPart(0)})
+		r.add(ownMessage{height: vote.Height, round: vote.Round, proposal: rs.Proposal, parts: rs.ProposalBlockParts})
 	}
 }
 
@@ -101,8 +106,10 @@ func (l *link) pushProposal(at *cstypes.PeerRoundState, m ownMessage) {
 		return
 	}
 	l.state.SetHasProposal(m.proposal)
-	part, err := m.part.ToProto()
-	if err == nil && l.peer.TrySend(p2p.Envelope{ChannelID: consensus.DataChannel, Message: &cmtcons.BlockPart{Height: m.height, Round: m.round, Part: *part}}) {
-		l.state.SetHasProposalBlockPart(m.height, m.round, 0)
+	for i := range int(m.parts.Total()) {
+		part, err := m.parts.GetPart(i).ToProto()
+		if err == nil && l.peer.TrySend(p2p.Envelope{ChannelID: consensus.DataChannel, Message: &cmtcons.BlockPart{Height: m.height, Round: m.round, Part: *part}}) {
+			l.state.SetHasProposalBlockPart(m.height, m.round, i)
+		}
 	}
 }

@@ -82,8 +82,8 @@ func (f *fixture) expect(want ...string) {
 func TestPushSendsEachMessageOnce(t *testing.T) {
 	f := newFixture(t)
 	f.enter(7, 0, cstypes.RoundStepPropose)
-	f.vote(cmtproto.PrevoteType, 7, 0, 100)
-	f.expect("Vote", "Proposal", "BlockPart")
+	f.vote(cmtproto.PrevoteType, 7, 0, int(types.BlockPartSizeBytes)+1)
+	f.expect("Vote", "Proposal", "BlockPart", "BlockPart")
 	if at := f.state.GetRoundState(); !at.Proposal || !at.ProposalBlockParts.IsFull() || !at.Prevotes.GetIndex(1) {
 		t.Errorf("gossip would send the messages again: %+v", at)
 	}
