@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,6 +19,11 @@ import (
 func (n *Network) delayPackets(i int, d Latency) {
 	n.t.Helper()
 	host, bridge := n.tap(n.validators[i].host, "eth0"), n.tap(n.bridge, fmt.Sprint("host", i))
+	if slices.Contains(d.Only, i) {
+		d.RoundTrip *= 2
+	} else if len(d.Only) > 0 {
+		d.RoundTrip = 0
+	}
 	lost := rand.New(rand.NewPCG(d.Seed, uint64(i)))
 	go carry(host, bridge, d.RoundTrip/4, func() bool { return lost.Float64() < d.Loss })
 	go carry(bridge, host, d.RoundTrip/4, func() bool { return false })

@@ -93,8 +93,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.presence.Meshed)
 	e.SetReactor("PRESENCE", e.presence)
-	e.timeouts.absent = e.presence.Absent
-	e.timeouts.install(e.Consensus)
+	e.timeouts.install(e.Consensus, e.presence.Absent, o.Registry)
 	for _, db := range o.Databases.open {
 		db.syncing = func() bool { return e.Running() && e.Syncing() }
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/tallystick/tallystick/node/comet/presence"
 )
@@ -41,12 +43,17 @@ func newAdjustedTicker[T ~timeout](ticker consensus.TimeoutTicker, schedule func
 type timeouts struct {
 	round      *cstypes.RoundState // the live state, which only the consensus goroutine may read
 	absent     func(presence.Address) bool
+	skipped    prometheus.Counter
 	validators atomic.Pointer[[]presence.Address] // the latest validator set; nil until consensus starts
 }
 
 // install makes consensus use t. Consensus must not have started.
-func (t *timeouts) install(state *consensus.State) {
-	t.round = &state.RoundState
+func (t *timeouts) install(state *consensus.State, absent func(presence.Address) bool, r prometheus.Registerer) {
+	t.round, t.absent = &state.RoundState, absent
+	t.skipped = promauto.With(r).NewCounter(prometheus.CounterOpts{
+		Name: "tallystick_node_proposers_skipped_total",
+		Help: "Rounds in which this node did not wait for the proposer, because that validator was unreachable or could not vote.",
+	})
 	ticker := consensus.NewTimeoutTicker()
 	state.SetTimeoutTicker(newAdjustedTicker(ticker, ticker.ScheduleTimeout, t.adjust))
 }
@@ -72,6 +79,7 @@ func (t *timeouts) adjust(to timeout) time.Duration {
 	}
 	switch to.Step {
 	case cstypes.RoundStepPropose:
+		t.skipped.Inc()
 		return 0
 	case cstypes.RoundStepPrecommitWait:
 		if block, decided := t.round.Votes.Precommits(to.Round).TwoThirdsMajority(); decided && block.IsZero() {

@@ -8,6 +8,7 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/node/comet/presence"
 )
@@ -47,7 +48,7 @@ func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
 			_, err = round.Votes.AddVote(vote, "", false)
 			must(t, err)
 		}
-		adjuster := timeouts{round: round, absent: func(a presence.Address) bool { return bytes.Equal(a[:], set.GetProposer().Address) == c.proposerAbsent }}
+		adjuster := timeouts{round: round, skipped: prometheus.NewCounter(prometheus.CounterOpts{}), absent: func(a presence.Address) bool { return bytes.Equal(a[:], set.GetProposer().Address) == c.proposerAbsent }}
 		want := time.Second
 		if c.skipped {
 			want = 0

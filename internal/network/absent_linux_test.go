@@ -1,0 +1,64 @@
+package network
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// Validator 3 is 300 ms away, and reaches the others only through validator 2, as through a sentry. Its votes are
+// too late for any commit.
+func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
+	t.Parallel()
+	const far, relay = 3, 2
+	n := New(t, 4, Options{
+		Hosts: true, Latency: Latency{RoundTrip: 300 * time.Millisecond, Only: []int{far}},
+		Config: func(i int, c *config.Config) {
+			slowBlocks(i, c)
+			c.Consensus.TimeoutPropose = 2 * time.Second
+			switch i {
+			case far:
+				c.P2P.Peers = nil
+			case relay:
+			default:
+				c.P2P.Peers = c.P2P.Peers[:len(c.P2P.Peers)-1] // the last is the far validator
+			}
+		},
+	})
+	for i := range far {
+		n.Start(i)
+	}
+	n.WaitCaughtUp(0, 1, relay)
+	load := n.StartLoad(LoadOptions{To: []int{0, 1, relay}})
+	n.Until("the absent proposer is skipped", func() error {
+		metrics, err := n.Monitor(0, "/metrics")
+		if err == nil && !skippedAProposer.Match(metrics) {
+			err = errors.New("no round was skipped")
+		}
+		return err
+	})
+
+	n.Start(far)
+	address := n.WaitHeight(far, 1).ValidatorAddress
+	next := n.WaitHeight(0, 1).Height
+	n.Until("the far validator has proposed a block", func() error {
+		for last := n.WaitHeight(0, 1).Height; next <= last; next++ {
+			var b wire.Block
+			if err := json.Unmarshal(n.Blocks(0, next, next)[0], &b); err != nil || bytes.Equal(b.Proposer, address) {
+				return err
+			}
+		}
+		return fmt.Errorf("it has proposed no block below height %d", next)
+	})
+	load.Stop()
+	load.Verify(0, 1, relay)
+}
+
+var skippedAProposer = regexp.MustCompile(`(?m)^tallystick_node_proposers_skipped_total [1-9]`)
