@@ -1,0 +1,62 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// If the machine's speed changes between pairs, the ratio of the medians would be wrong.
+func TestRatioIsTheMedianOfThePairs(t *testing.T) {
+	runs := func(values ...float64) (all [][]figure) {
+		for _, v := range values {
+			all = append(all, []figure{{"Rate", v}})
+		}
+		return all
+	}
+	var out strings.Builder
+	printTable(&out, append(summarise("Both", runs(1000, 2000, 4000), runs(1500, 5000, 6000)), summarise("Alone", nil, runs(1.5, 2.5))...))
+	for _, want := range []string{"| Both | Rate | 2000 | 5000 | 1.50 (1.50–2.50) |\n", "| Alone | Rate |  | 2.00 |  |\n"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the table lacks %q:\n%s", want, &out)
+		}
+	}
+}
+
+func TestFlags(t *testing.T) {
+	for args, want := range map[string]string{
+		"--new a":                "saturated-4 saturated-1 saturated-7 light-4 down-4 light-16",
+		"--new a --only ten|-16": "light-16 ten-million",
+		"--new a --only nothing": "matches no workload",
+		"--new a --only (":       "missing closing )",
+		"--new a --scale NaN":    "must be above 0",
+		"--new a --pairs 0":      "must be above 0",
+		"--new a b":              "unexpected argument",
+		"--old a":                "--new is required",
+	} {
+		var got []string
+		o, err := parseFlags(strings.Fields(args))
+		for _, w := range workloads {
+			if err == nil && o.selects(w) {
+				got = append(got, w.name)
+			}
+		}
+		if err != nil && !strings.Contains(err.Error(), want) || err == nil && strings.Join(got, " ") != want {
+			t.Errorf("%s: workloads %v, error %v; want %s", args, got, err, want)
+		}
+	}
+}
+
+func TestUsageOfThisProcess(t *testing.T) {
+	var u usage
+	for u.cpu == 0 {
+		u = usage{}
+		if err := u.add(os.Getpid()); err != nil || u.resident < 1<<20 {
+			t.Fatalf("%+v, %v", u, err)
+		}
+	}
+	var timer recoveryTimer
+	if timer.start(); timer.stop() <= 0 {
+		t.Error("a recovery takes no time")
+	}
+}
