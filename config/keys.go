@@ -187,7 +187,8 @@ var settings = []setting{
 
 	duration("consensus.heartbeat_interval", 10*time.Second, "The time between empty blocks on an idle network.",
 		func(c *Config) *time.Duration { return &c.Consensus.HeartbeatInterval }, time.Second, time.Hour),
-	timeout("consensus.timeout_propose", time.Second, "How long the first round of a height waits for a block proposal.",
+	timeout("consensus.timeout_propose", time.Second, "How long the first round of a height waits for a block proposal.\n"+
+		"A node does not wait for a proposer that has been unreachable for a few seconds.",
 		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPropose }),
 	timeout("consensus.timeout_propose_delta", 500*time.Millisecond, "The increase in timeout_propose for each further round.",
 		func(c *Config) *time.Duration { return &c.Consensus.TimeoutProposeDelta }),

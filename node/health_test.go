@@ -55,6 +55,24 @@ func (n *testnet) isReady(i int) {
 	})
 }
 
+func TestProfilerCanBeEnabled(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	usual := net.o.Configure
+	net.o.Configure = func(i int, c *config.Config) {
+		usual(i, c)
+		c.Metrics.Pprof = true
+	}
+	net.startAll()
+	base := "http://" + net.nodes[0].MetricsAddress() + "/debug/pprof/"
+	if status, body := get(t, base+"goroutine?debug=1"); status != http.StatusOK || !strings.Contains(body, "receiveRoutine") {
+		t.Errorf("status %d: %.200s", status, body)
+	}
+	if status, body := get(t, base+"cmdline"); status != http.StatusNotFound {
+		t.Errorf("the command line is served: status %d: %s", status, body)
+	}
+}
+
 func TestHealthOfARunningNode(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
@@ -65,6 +83,9 @@ func TestHealthOfARunningNode(t *testing.T) {
 	}
 	net.isReady(0)
 	net.reach(0, n.Height()+1) // CometBFT counts a block's validators after its commit
+	if status, _ := get(t, "http://"+n.MetricsAddress()+"/debug/pprof/"); status != http.StatusNotFound {
+		t.Errorf("the profiler is served by default: status %d", status)
+	}
 	status, body := get(t, "http://"+n.MetricsAddress()+"/metrics")
 	for _, metric := range []string{
 		"cometbft_consensus_height", "cometbft_mempool_size", "cometbft_consensus_validators", "tallystick_app_height",
