@@ -12,28 +12,10 @@ import (
 // Checkpoint copies the database's current content to dir, which must not exist, while writes
 // continue. Data files are immutable, so they are hard-linked if dir is on the same file system.
 func (d *DB) Checkpoint(dir string) error {
-	if err := d.flush(); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
+	if err := d.write(d.pebble.Flush); err != nil { // without a flush, the next checkpoint would hold the same data in a different file
 		return err
 	}
 	return d.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
-}
-
-// flush writes the memtables to tables, while other writes continue.
-func (d *DB) flush() error {
-	var flushed <-chan struct{}
-	err := d.write(func() (err error) {
-		flushed, err = d.pebble.AsyncFlush()
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	select {
-	case <-flushed:
-		return nil
-	case <-d.failure.happened:
-		return d.failure.report()
-	}
 }
 
 // OpenAtRest is like Open, but disables compactions. Opening and closing a database this way flushes and

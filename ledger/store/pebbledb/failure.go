@@ -45,8 +45,8 @@ var tableNumber = regexp.MustCompile(`\btable (\d{6,})\b`)
 // failure records the first error after which a database must not be written.
 //
 // Pebble retries a failed flush or compaction indefinitely and, once enough tables have piled up, blocks
-// every write without returning an error. A write that can stall therefore waits until either pebble finishes it
-// or a failure is recorded.
+// every write without returning an error. Each write therefore waits until either pebble finishes it or a
+// failure is recorded.
 type failure struct {
 	dir      string
 	happened chan struct{} // closed after err is set and notify has returned
@@ -138,6 +138,31 @@ func (d *DB) OnFailure(notify func(error)) {
 	}
 }
 
+// write runs an operation that pebble can stall. If the database fails first, write returns the
+// failure and leaves the operation running, so its outcome is unknown.
+func (d *DB) write(operation func() error) error {
+	if d.failure.failed() {
+		return d.failure.report()
+	}
+	done := make(chan error, 1)
+	d.writes.Add(1)
+	go func() {
+		defer d.writes.Done()
+		defer func() {
+			if r := recover(); r != nil { // pebble panics if it cannot create a log file
+				d.failure.set(fmt.Errorf("%v", r))
+			}
+		}()
+		done <- operation()
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-d.failure.happened:
+		return d.failure.report()
+	}
+}
+
 // Close writes buffered data to disk and closes the database. If the database has failed and no caller has
 // received that error yet, Close returns the error. A failed database with a stalled write stays open until the
 // process exits.
@@ -145,8 +170,6 @@ func (d *DB) Close() error {
 	closed := make(chan error, 1)
 	go func() {
 		d.writes.Wait()
-		d.stalls.writing.Lock()
-		defer d.stalls.writing.Unlock()
 		closed <- d.pebble.Close()
 	}()
 	var err error

@@ -79,7 +79,6 @@ func TestFailureReleasesStalledWriteAndClose(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
 	cause := errors.New("disk failure")
-	db.stalls.options.L0StopWritesThreshold = 0 // every write can stall
 	err = db.write(func() error {
 		db.failure.set(cause)
 		<-release

@@ -9,10 +9,10 @@ import (
 func OpenInMemory(bufferBytes int64) (*DB, error) {
 	o := options(bufferBytes)
 	o.FS = vfs.NewMem()
-	failure, stalls := watchForFailure("in memory", o), watchForStalls(o)
+	failure := watchForFailure("in memory", o)
 	p, err := pebble.Open("", o)
 	if err != nil {
 		return nil, err
 	}
-	return &DB{pebble: p, failure: failure, stalls: stalls}, nil
+	return &DB{pebble: p, failure: failure}, nil
 }

@@ -84,8 +84,7 @@ type DB struct {
 	pebble  *pebble.DB
 	dropped bool
 	failure *failure
-	stalls  *stalls
-	writes  sync.WaitGroup // writes that are running in separate goroutines
+	writes  sync.WaitGroup // writes that pebble has not finished
 }
 
 var _ dbm.DB = (*DB)(nil)
@@ -129,7 +128,7 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	failure, stalls := watchForFailure(dir, o), watchForStalls(o)
+	failure := watchForFailure(dir, o)
 	p, err := pebble.Open(dir, o)
 	if err != nil {
 		return nil, failure.checkRead(err)
@@ -138,7 +137,7 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	return &DB{pebble: p, dropped: dropped, failure: failure, stalls: stalls}, nil
+	return &DB{pebble: p, dropped: dropped, failure: failure}, nil
 }
 
 // Dropped reports whether Open removed tables that were not in the manifest. Such tables are either harmless
