@@ -26,29 +26,26 @@ type Address [AddressSize]byte
 
 // String returns the EIP-55 text of a. It costs one hash.
 func (a Address) String() string {
-	var text [addressTextSize]byte
-	return string(a.appendText(text[:0]))
-}
-
-const addressTextSize = len("0x") + 2*AddressSize
-
-func (a Address) appendText(out []byte) []byte {
-	out = hex.AppendEncode(append(out, "0x"...), a[:])
-	digits := out[len(out)-2*AddressSize:]
+	const prefix = 2
+	var text [prefix + 2*AddressSize]byte
+	copy(text[:], "0x")
+	digits := text[prefix:]
+	hex.Encode(digits, a[:])
 	sum := Keccak256(digits)
-	// A letter is upper case if its nibble of the sum is 8 or more. A branch on that would be unpredictable.
 	for i, c := range digits {
-		isLetter, isHigh := c>>6, sum[i/2]>>(7-4*(i%2))&1
-		digits[i] = c - isLetter*isHigh*('a'-'A')
+		nibble := sum[i/2] >> 4
+		if i%2 == 1 {
+			nibble = sum[i/2] & 0x0f
+		}
+		if c >= 'a' && nibble >= 8 {
+			digits[i] = c - 'a' + 'A'
+		}
 	}
-	return out
+	return string(text[:])
 }
-
-// AppendText appends the EIP-55 text of a to out. It never fails.
-func (a Address) AppendText(out []byte) ([]byte, error) { return a.appendText(out), nil }
 
 // MarshalText returns the EIP-55 text of a. It never fails.
-func (a Address) MarshalText() ([]byte, error) { return a.AppendText(make([]byte, 0, addressTextSize)) }
+func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
 // UnmarshalText parses text with ParseAddress. On error, a is unchanged.
 func (a *Address) UnmarshalText(text []byte) error {

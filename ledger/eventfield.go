@@ -13,10 +13,7 @@ func addressField(key string, at func(*Event) *crypto.Address) field {
 		key:   key,
 		write: func(w *encoder, e *Event) { w.address(*at(e)) },
 		read:  func(d *decoder, e *Event) { *at(e) = d.address() },
-		text: func(e *Event) string {
-			var text [2 + 2*crypto.AddressSize]byte
-			return string(hex.AppendEncode(append(text[:0], "0x"...), at(e)[:]))
-		},
+		text:  func(e *Event) string { return "0x" + hex.EncodeToString(at(e)[:]) },
 		parse: func(e *Event, s string) bool {
 			if len(s) != 42 || s[:2] != "0x" {
 				return false

@@ -183,7 +183,8 @@ func (s *state) read(key []byte) []byte {
 
 // expect sizes the tables for a block with the given number of legs.
 func (s *state) expect(legs int) {
-	s.accountTable.expect, s.balanceTable.expect = 2*legs, 2*legs
+	s.accountTable.reserve(2 * legs)
+	s.balanceTable.reserve(2 * legs)
 }
 
 // writeAddress writes a record that is a raw 20-byte address: the asset for a symbol,

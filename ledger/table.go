@@ -97,6 +97,13 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 	return c
 }
 
+// reserve prepares an unused table for n records. It discards the small map of a reused table.
+func (t *table[K, V]) reserve(n int) {
+	if n > cellBatchSize && len(t.cells) == 0 {
+		t.expect, t.cells = n, nil
+	}
+}
+
 // reset empties the table. It keeps the table's memory for reuse, unless the table has grown large.
 func (t *table[K, V]) reset() {
 	if len(t.cells) > cellBatchSize || cap(t.saved) > cellBatchSize {

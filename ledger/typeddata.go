@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"sync"
-
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -12,7 +10,8 @@ import (
 // "Tallystick", version: "1", chainId, verifyingContract} with the last 20
 // bytes of the network hash as verifyingContract.
 func (n *Network) TypedDataDigest(body *Body) crypto.Hash {
-	return crypto.TypedDataDigest(n.domain, hashBody(body, nil))
+	m := messageOf(body, nil)
+	return crypto.TypedDataDigest(n.domain, m.hash())
 }
 
 // TypedData is a transaction body in the format that eth_signTypedData_v4 accepts.
@@ -45,7 +44,7 @@ var domainFields = []TypedField{
 // decimal strings.
 func (n *Network) TypedData(body *Body) TypedData {
 	message := map[string]any{}
-	hashBody(body, message)
+	messageOf(body, message)
 	typ := specs[body.Op.Kind()].typ
 	types := map[string][]TypedField{"EIP712Domain": domainFields, typ.name: typ.fields}
 	for _, part := range typ.parts {
@@ -59,40 +58,24 @@ func (n *Network) TypedData(body *Body) TypedData {
 
 // message is a typed-data struct under construction.
 type message struct {
-	words   []byte         // typeHash, then 32 bytes per field; a nested value follows temporarily, until it is hashed
-	values  map[string]any // by field name; nil if only the hash is needed
-	typ     *structType    // collects the field definitions; nil if they are already known
-	visitor visitor        // used by hashStruct; stored here to avoid an allocation
+	words  []byte         // typeHash, then 32 bytes per field
+	values map[string]any // by field name; nil if only the hash is needed
+	typ    *structType    // collects the field definitions; nil if they are already known
 }
 
-// messages is a pool of empty messages.
-var messages = sync.Pool{New: func() any { return new(message) }}
-
-// hashBody returns the EIP-712 hashStruct of b. If the `values` map is not nil, the field values are also stored
-// in that map.
-func hashBody(b *Body, values map[string]any) crypto.Hash {
-	m := messages.Get().(*message)
-	hash := m.hashStruct(specs[b.Op.Kind()].typ, b, values)
-	messages.Put(m)
-	return hash
+func newMessage(typ *structType, values map[string]any) *message {
+	return &message{words: append(make([]byte, 0, 32*10), typ.hash[:]...), values: values}
 }
 
-// hashStruct is like hashBody for any struct. It leaves the message as it was.
-func (m *message) hashStruct(typ *structType, x fielded, values map[string]any) crypto.Hash {
-	begin, outer := len(m.words), m.values
-	m.words, m.values = append(m.words, typ.hash[:]...), values
-	m.visitor = visitor{mode: modeTypedData, m: m}
-	x.fields(&m.visitor)
-	m.values = outer
-	return m.hashFrom(begin)
+// messageOf builds the message for b. If the `values` map is not nil, the field values are also stored in that
+// map.
+func messageOf(b *Body, values map[string]any) *message {
+	m := newMessage(specs[b.Op.Kind()].typ, values)
+	b.fields(&visitor{mode: modeTypedData, m: m})
+	return m
 }
 
-// hashFrom removes the words from the byte offset `begin` onwards, and returns their hash.
-func (m *message) hashFrom(begin int) crypto.Hash {
-	words := m.words[begin:]
-	m.words = m.words[:begin]
-	return crypto.Keccak256(words)
-}
+func (m *message) hash() crypto.Hash { return crypto.Keccak256(m.words) }
 
 func (m *message) add(name, typ string, word [32]byte, value func() any) {
 	m.words = append(m.words, word[:]...)
@@ -118,17 +101,19 @@ func addWords[T any](m *message, name, typ string, list []T, encode func(T) (wor
 
 // array adds a list of structs of one type.
 func (m *message) array(name string, typ *structType, n int, item func(i int) fielded) {
-	begin, values := len(m.words), []any{}
+	hashes := make([]byte, 0, 32*n)
+	values := make([]any, n)
 	for i := range n {
 		var shown map[string]any
 		if m.values != nil {
 			shown = map[string]any{}
-			values = append(values, shown)
 		}
-		hash := m.hashStruct(typ, item(i), shown)
-		m.words = append(m.words, hash[:]...)
+		part := newMessage(typ, shown)
+		item(i).fields(&visitor{mode: modeTypedData, m: part})
+		h := part.hash()
+		hashes, values[i] = append(hashes, h[:]...), shown
 	}
-	m.add(name, typ.name+"[]", m.hashFrom(begin), func() any { return values })
+	m.add(name, typ.name+"[]", crypto.Keccak256(hashes), func() any { return values })
 	if m.typ != nil {
 		m.typ.parts = append(m.typ.parts, typ)
 		m.typ.form[len(m.typ.form)-1].Fields = typ.form

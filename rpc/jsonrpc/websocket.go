@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -246,11 +245,7 @@ func (c *webSocket) cut() {
 // send sends a message. A client that does not read it in time is disconnected. If `more` is set, another
 // message follows immediately, and the two may be written together.
 func (c *webSocket) send(message []byte, more bool, timeout time.Duration) error {
-	if c.writers.Add(1) == 1 && !more && c.unanswered.InUse() > 1 {
-		// A block makes hundreds of calls runnable at once, but they run one after another and would each
-		// need a system call. The first one yields, so that the others buffer their responses for it to flush.
-		runtime.Gosched()
-	}
+	c.writers.Add(1)
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
 	// If another writer is waiting for writeMu, that writer flushes both messages together.

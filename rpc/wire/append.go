@@ -17,7 +17,7 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	out = strconv.AppendUint(append(out, `,"index":`...), uint64(r.Index), 10)
 	out = appendHash(append(out, `,"blockHash":`...), &r.BlockHash)
 	out = strconv.AppendUint(append(out, `,"blockTime":`...), r.BlockTime, 10)
-	out = appendAddress(append(out, `,"sender":`...), r.Sender)
+	out = appendString(append(out, `,"sender":`...), r.Sender.String())
 	out = strconv.AppendUint(append(out, `,"nonce":`...), r.Nonce, 10)
 	out = appendString(append(out, `,"kind":`...), r.Kind)
 	out = strconv.AppendUint(append(out, `,"code":`...), uint64(r.Code), 10)
@@ -76,21 +76,16 @@ func (e *Event) appendJSON(out []byte) ([]byte, error) {
 		case numbers[a.Key]:
 			out = append(out, a.Value...)
 		case addresses[a.Key]:
-			var address crypto.Address
-			if _, err := hex.Decode(address[:], []byte(a.Value[len("0x"):])); err != nil {
+			address, err := crypto.ParseAddress(a.Value)
+			if err != nil {
 				return nil, err
 			}
-			out = appendAddress(out, address)
+			out = appendString(out, address.String())
 		default:
 			out = appendString(out, a.Value)
 		}
 	}
 	return append(out, '}'), nil
-}
-
-func appendAddress(out []byte, a crypto.Address) []byte {
-	out, _ = a.AppendText(append(out, '"')) // never fails
-	return append(out, '"')
 }
 
 func appendHash(out []byte, h *crypto.Hash) []byte {
