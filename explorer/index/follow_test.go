@@ -24,7 +24,7 @@ const pace = 300 * time.Millisecond
 func (p paced) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
 	b, err := p.finished.Block(ctx, h)
 	if b != nil {
-		awake.Sleep(ctx, time.Until(p.start.Add(time.Duration(h) * pace)))
+		awake.Sleep(ctx, time.Until(p.start.Add(time.Duration(h)*pace)))
 	}
 	if p.endsEmpty && int(h) == p.blocks {
 		b.Txs, b.Results = nil, nil

@@ -27,9 +27,9 @@ const (
 
 // outcomesKey returns the key under which DB stores the value of a resultsKey, or nil for any other key.
 //
-// Releases 0.1.0 and 0.2.0 cannot decode the results that this release stores, and would stop on them after a
-// downgrade. They do not see results under this key, so they read the receipt index or replay the block instead.
-// A value under the resultsKey itself was written by one of those releases. DB deletes that value whenever it
+// Release 0.2.0 cannot decode the results that this release stores, and would stop on them after a downgrade. It
+// does not see results under this key, so it reads the receipt index or replays the block instead.
+// A value under the resultsKey itself was written by an earlier release. DB deletes that value whenever it
 // writes the key, so the value is the newer one if both exist.
 func outcomesKey(key []byte) []byte {
 	if height, ok := bytes.CutPrefix(key, []byte(resultsPrefix)); ok {
