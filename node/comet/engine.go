@@ -91,9 +91,10 @@ func New(o Options) (_ *Engine, err error) {
 	}
 	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
-	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.presence.Meshed)
+	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed)
 	e.SetReactor("PRESENCE", e.presence)
-	e.timeouts.install(e.Consensus, e.presence.Absent, o.Registry)
+	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
+	e.timeouts.install(e.Consensus, o.Registry)
 	for _, db := range o.Databases.open {
 		db.syncing = func() bool { return e.Running() && e.Syncing() }
 	}

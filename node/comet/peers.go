@@ -42,7 +42,7 @@ func HasChannel(p p2p.Peer, channel byte) bool {
 
 // Relay sends this validator's votes and proposals to its peers, and controls gossip, until ctx ends.
 func (e *Engine) Relay(ctx context.Context) {
-	e.Reactor.Run(ctx, e.node.EventBus(), e.PubKey.Address())
+	e.Reactor.Run(ctx, e.node.EventBus())
 }
 
 // ReportPresence tells the peers which validators this node can reach, until ctx ends. The `voting` function

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
@@ -39,17 +40,19 @@ func newAdjustedTicker[T ~timeout](ticker consensus.TimeoutTicker, schedule func
 	return adjustedTicker[T]{ticker, schedule, adjust}
 }
 
-// timeouts skips the rounds of absent proposers. CometBFT's configuration is never changed.
+// timeouts skips the rounds of absent proposers. CometBFT's configuration is never changed. It also passes on the
+// validator set and the proposer, which other goroutines could only read by waiting for the consensus lock.
 type timeouts struct {
 	round      *cstypes.RoundState // the live state, which only the consensus goroutine may read
 	absent     func(presence.Address) bool
+	proposing  func(height int64, round int32, proposer types.Address) // called before each round's proposal
 	skipped    prometheus.Counter
 	validators atomic.Pointer[[]presence.Address] // the latest validator set; nil until consensus starts
 }
 
 // install makes consensus use t. Consensus must not have started.
-func (t *timeouts) install(state *consensus.State, absent func(presence.Address) bool, r prometheus.Registerer) {
-	t.round, t.absent = &state.RoundState, absent
+func (t *timeouts) install(state *consensus.State, r prometheus.Registerer) {
+	t.round = &state.RoundState
 	t.skipped = promauto.With(r).NewCounter(prometheus.CounterOpts{
 		Name: "tallystick_node_proposers_skipped_total",
 		Help: "Rounds in which this node did not wait for the proposer, because that validator was unreachable or could not vote.",
@@ -73,6 +76,9 @@ func (t *timeouts) adjust(to timeout) time.Duration {
 		addresses[i] = presence.Address(v.Address)
 	}
 	t.validators.Store(&addresses)
+	if to.Step == cstypes.RoundStepPropose {
+		t.proposing(to.Height, to.Round, set.GetProposer().Address)
+	}
 
 	if to.Round != t.round.Round || int(to.Round) >= set.Size()/3 || !t.absent(presence.Address(set.GetProposer().Address)) {
 		return to.Duration

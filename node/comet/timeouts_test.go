@@ -48,7 +48,10 @@ func TestOnlyTheWaitsOfAnAbsentProposersRoundAreSkipped(t *testing.T) {
 			_, err = round.Votes.AddVote(vote, "", false)
 			must(t, err)
 		}
-		adjuster := timeouts{round: round, skipped: prometheus.NewCounter(prometheus.CounterOpts{}), absent: func(a presence.Address) bool { return bytes.Equal(a[:], set.GetProposer().Address) == c.proposerAbsent }}
+		adjuster := timeouts{
+			round: round, proposing: func(int64, int32, types.Address) {}, skipped: prometheus.NewCounter(prometheus.CounterOpts{}),
+			absent: func(a presence.Address) bool { return bytes.Equal(a[:], set.GetProposer().Address) == c.proposerAbsent },
+		}
 		want := time.Second
 		if c.skipped {
 			want = 0

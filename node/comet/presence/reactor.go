@@ -50,8 +50,8 @@ type Reactor struct {
 // peer is a connection. Reactor.mu guards its fields.
 type peer struct {
 	connection p2p.Peer
-	report     report // nil until the peer has sent one
-	sent       []byte // the last report that the connection accepted; nil before the first
+	report     report // its latest; empty before the first
+	sent       []byte // the last report that the connection accepted
 }
 
 // view is the immutable result of an update.
@@ -109,11 +109,11 @@ func (r *Reactor) update(l Local, now time.Time) {
 		}
 		next.missing[a] = since
 	}
-	encoded := append([]byte{}, own.encode()...)
+	encoded := own.encode()
 	for id, p := range r.peers {
 		// If two machines use one key, each must receive the other's votes in order to notice.
 		next.meshed[id] = !duplicate && own.direct(p.report)
-		if (p.sent == nil || !bytes.Equal(p.sent, encoded)) && p.connection.TrySend(p2p.Envelope{ChannelID: Channel, Message: &gogotypes.BytesValue{Value: encoded}}) {
+		if !bytes.Equal(p.sent, encoded) && p.connection.TrySend(p2p.Envelope{ChannelID: Channel, Message: &gogotypes.BytesValue{Value: encoded}}) {
 			p.sent = encoded
 		}
 	}
@@ -140,7 +140,7 @@ func (r *Reactor) merge(l Local) (own report, duplicate bool) {
 		}
 	}
 	for _, p := range r.peers {
-		if hops, listed := p.report[unreported]; listed || p.report == nil {
+		if hops, listed := p.report[unreported]; listed {
 			own.add(unreported, hops+1)
 		}
 	}
@@ -160,7 +160,11 @@ const peerKey = "tallystick.presence"
 
 // InitPeer implements p2p.Reactor.
 func (*Reactor) InitPeer(p p2p.Peer) p2p.Peer {
-	p.Set(peerKey, &peer{connection: p})
+	state := &peer{connection: p}
+	if info, _ := p.NodeInfo().(p2p.DefaultNodeInfo); !info.HasChannel(Channel) {
+		state.report = report{unreported: 0}
+	}
+	p.Set(peerKey, state)
 	return p
 }
 

@@ -3,6 +3,7 @@ package presence
 import (
 	"bytes"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ type network struct {
 	now    time.Time
 	mail   []func()
 	sent   int
+	old    int // the node that runs an earlier release, or -1
 }
 
 // end is node `from`'s connection to node `to`.
@@ -41,10 +43,18 @@ func (e *end) TrySend(m p2p.Envelope) bool {
 	return true
 }
 
+// NodeInfo announces the channel, unless the other node is an earlier release.
+func (e *end) NodeInfo() p2p.NodeInfo {
+	if e.to == e.net.old {
+		return p2p.DefaultNodeInfo{}
+	}
+	return p2p.DefaultNodeInfo{Channels: []byte{Channel}}
+}
+
 func address(i int) Address { return Address{byte(i + 1)} }
 
 func newNetwork(validators, others int, links ...[2]int) *network {
-	n := &network{ends: map[[2]int]*end{}, now: time.Unix(1, 0)}
+	n := &network{ends: map[[2]int]*end{}, now: time.Unix(1, 0), old: -1}
 	var set []Address
 	for i := range validators {
 		set = append(set, address(i))
@@ -84,12 +94,12 @@ func (n *network) isolate(node int) {
 	}
 }
 
-// run advances the time. A node whose Local has no address sends no reports, like an earlier release.
+// run advances the time.
 func (n *network) run(d time.Duration) {
 	for range d / interval {
 		n.now = n.now.Add(interval)
 		for i, r := range n.nodes {
-			if n.locals[i].Own != unreported {
+			if i != n.old {
 				r.update(n.locals[i], n.now)
 			}
 		}
@@ -141,14 +151,25 @@ func TestValidatorBehindSentriesIsAbsentOnlyWhileItIsDown(t *testing.T) {
 }
 
 func TestNoValidatorIsAbsentWhileANodeSendsNoReports(t *testing.T) {
-	n := newNetwork(4, 1, append(mesh(3), [2]int{3, 4}, [2]int{4, 0})...)
-	n.locals[4] = Local{}
+	n := newNetwork(4, 1, mesh(3)...)
+	n.old = 4
+	n.connect(3, 4)
+	n.connect(4, 0)
 	if n.run(2 * settle); n.nodes[1].Absent(address(3)) || n.meshed(1, 2) {
 		t.Error("a validator behind an earlier release was ignored")
 	}
 	n.isolate(4)
 	if n.run(settle); !n.nodes[1].Absent(address(3)) || !n.meshed(1, 2) {
 		t.Error("the earlier release still has an effect after it has left")
+	}
+}
+
+func TestReconnectingPeerDoesNotEndAnAbsence(t *testing.T) {
+	n := newNetwork(4, 1, mesh(3)...)
+	n.run(settle)
+	n.connect(4, 0)
+	if n.run(interval); !n.nodes[0].Absent(address(3)) {
+		t.Error("a peer that has not reported yet was taken for an earlier release")
 	}
 }
 
@@ -185,12 +206,13 @@ func TestAddressesOutsideTheValidatorSetAreNotPassedOn(t *testing.T) {
 
 func TestDecodeRejectsInvalidReports(t *testing.T) {
 	a, b := report{address(0): 1}.encode(), report{address(1): maxHops}.encode()
-	if r, err := decode(append(bytes.Clone(a), b...)); err != nil || len(r) != 2 {
+	if r, err := decode(slices.Concat(a, b[1:])); err != nil || len(r) != 2 {
 		t.Fatalf("a valid report: %v, %v", r, err)
 	}
 	for name, in := range map[string][]byte{
-		"truncated": a[1:], "unsorted": append(bytes.Clone(b), a...), "repeated": bytes.Repeat(a, 2),
-		"too many hops": report{address(0): maxHops + 1}.encode(), "too long": bytes.Repeat(a, maxEntries+1),
+		"empty": nil, "truncated": a[:entryBytes], "another format": slices.Concat([]byte{format + 1}, a[1:]),
+		"unsorted": slices.Concat(b, a[1:]), "repeated": slices.Concat(a, a[1:]),
+		"too many hops": report{address(0): maxHops + 1}.encode(), "too long": slices.Concat(a, bytes.Repeat(a[1:], maxEntries)),
 	} {
 		if r, err := decode(in); err == nil {
 			t.Errorf("%s: accepted as %v", name, r)
@@ -203,7 +225,7 @@ func FuzzDecode(tf *testing.F) {
 	f.Add(report{unreported: 2, address(0): 0, address(1): maxHops}.encode())
 	f.Fuzz(func(t *testing.T, in []byte) {
 		r, err := decode(in)
-		if err == nil && len(r)*entryBytes != len(in) {
+		if err == nil && 1+len(r)*entryBytes != len(in) {
 			t.Errorf("%x is read as %v", in, r)
 		}
 		for a, hops := range r {

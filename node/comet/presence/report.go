@@ -15,6 +15,7 @@ type Address [20]byte
 var unreported Address
 
 const (
+	format = 1
 	// maxHops is the longest path that is reported. When a validator disappears, its former neighbours learn
 	// ever longer paths from each other, until the length exceeds maxHops.
 	maxHops = 8
@@ -40,8 +41,10 @@ func (r report) direct(other report) bool {
 	return !unknown && len(r) > 0 && maps.EqualFunc(r, other, func(a, b uint8) bool { return a <= 1 && b <= 1 })
 }
 
-// encode returns the entries in ascending order. An entry is an address followed by one byte for the hops.
-func (r report) encode() (out []byte) {
+// encode returns the format number and the entries in ascending order. An entry is an address followed by one byte
+// for the hops. The result is never empty, because CometBFT can lose an empty message.
+func (r report) encode() []byte {
+	out := []byte{format}
 	for _, a := range slices.SortedFunc(maps.Keys(r), func(a, b Address) int { return bytes.Compare(a[:], b[:]) }) {
 		out = append(append(out, a[:]...), r[a])
 	}
@@ -50,11 +53,11 @@ func (r report) encode() (out []byte) {
 
 // decode accepts only the output of encode.
 func decode(in []byte) (report, error) {
-	if len(in)%entryBytes != 0 || len(in) > maxEntries*entryBytes {
-		return nil, fmt.Errorf("presence: a report of %d bytes is not a list of at most %d entries", len(in), maxEntries)
+	if len(in)%entryBytes != 1 || len(in) > 1+maxEntries*entryBytes || in[0] != format {
+		return nil, fmt.Errorf("presence: a report of %d bytes is not a list of at most %d entries in format %d", len(in), maxEntries, format)
 	}
 	r := report{}
-	for entry := range slices.Chunk(in, entryBytes) {
+	for entry := range slices.Chunk(in[1:], entryBytes) {
 		r.add(Address(entry), entry[entryBytes-1])
 	}
 	if !bytes.Equal(r.encode(), in) {

@@ -21,10 +21,10 @@ const (
 
 // progress is this node's position in consensus.
 type progress struct {
-	height int64
-	idle   bool      // the height's first round has not started
-	since  time.Time // when the node reached the height or, unless it is idle, started the first round
-	large  bool      // the last block that this validator prevoted for is too large to push
+	height   int64
+	idle     bool      // the height's first round has not started
+	since    time.Time // when the node reached the height or, unless it is idle, started the first round
+	unpushed bool      // the latest block was not pushed, usually because it is too large
 }
 
 // step records a step of consensus. Steps can be reported out of order.
@@ -43,7 +43,13 @@ func (p *progress) needsGossip(peerHeight int64, now time.Time) bool {
 	case p.idle && peerHeight >= p.height:
 		return false
 	}
-	return p.large || now.Sub(p.since) > lateAfter
+	return p.unpushed || now.Sub(p.since) > lateAfter
+}
+
+func (r *Reactor) setUnpushed(unpushed bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.progress.unpushed = unpushed
 }
 
 // session is a peer as CometBFT's gossip routines see it. They exit when the session ends.

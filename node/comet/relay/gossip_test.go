@@ -39,6 +39,14 @@ func TestGossipRunsOnlyWhenPushingIsNotEnough(t *testing.T) {
 		"a large block": {func(f *fixture, _ time.Time) {
 			f.vote(cmtproto.PrevoteType, 7, 0, maxPushedParts*int(types.BlockPartSizeBytes)+1)
 		}, 0, true},
+		"a large proposal arrives": {func(f *fixture, _ time.Time) {
+			large := cmtproto.BlockID{PartSetHeader: cmtproto.PartSetHeader{Total: maxPushedParts + 1}}
+			f.reactor.received(p2p.Envelope{Src: f, Message: &cmtcons.Proposal{Proposal: cmtproto.Proposal{BlockID: large}}})
+		}, 0, true},
+		"the round ended before the proposal was pushed": {func(f *fixture, _ time.Time) {
+			f.reactor.StartRound(8, 0, f.self.Address)
+			f.reactor.voted(prevote(7), func() *cstypes.RoundState { return &cstypes.RoundState{Height: 8} })
+		}, 0, true},
 		"a peer one behind": {func(f *fixture, now time.Time) { f.reactor.progress.step(8, cstypes.RoundStepNewHeight, now) }, 0, false},
 		"a peer two behind": {func(f *fixture, now time.Time) { f.reactor.progress.step(9, cstypes.RoundStepNewHeight, now) }, 0, true},
 		"a peer two ahead":  {func(f *fixture, _ time.Time) { f.enter(9, 0, cstypes.RoundStepNewHeight) }, 0, true},

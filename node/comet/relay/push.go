@@ -32,26 +32,42 @@ type ownMessage struct {
 	parts    *types.PartSet
 }
 
+// StartRound records the proposer of a round. It does not block.
+func (r *Reactor) StartRound(height int64, round int32, proposer types.Address) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if bytes.Equal(proposer, r.address) {
+		r.turn.height, r.turn.round = height, round
+	}
+}
+
+// mayHaveProposed reports whether this validator's latest turn is the vote's round or a later one.
+func (r *Reactor) mayHaveProposed(vote *types.Vote) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return cmp.Or(cmp.Compare(r.turn.height, vote.Height), cmp.Compare(r.turn.round, vote.Round)) >= 0
+}
+
 // voted pushes a vote of this validator, which CometBFT has synced to its log. After a prevote for the validator's
-// own block, it also pushes the proposal, unless the block is large.
+// own block, it also pushes the proposal, unless the block is large. Only a proposer calls roundState, which waits
+// for the consensus lock and would delay the next vote.
 func (r *Reactor) voted(vote *types.Vote, roundState func() *cstypes.RoundState) {
 	r.add(ownMessage{height: vote.Height, round: vote.Round, vote: vote})
-	parts := vote.BlockID.PartSetHeader.Total
-	if vote.Type != cmtproto.PrevoteType || parts == 0 {
+	parts := vote.BlockID.PartSetHeader
+	if vote.Type != cmtproto.PrevoteType || parts.Total == 0 {
 		return
 	}
-	r.mu.Lock()
-	r.progress.large = parts > maxPushedParts
-	r.mu.Unlock()
-	if parts > maxPushedParts {
-		return
+	unpushed := parts.Total > maxPushedParts
+	if !unpushed && r.mayHaveProposed(vote) {
+		// The round may have ended, for example if this validator can commit alone.
+		rs := roundState()
+		unpushed = rs.Height != vote.Height || rs.Round != vote.Round || rs.Proposal == nil || !rs.Proposal.BlockID.Equals(vote.BlockID) ||
+			rs.ProposalBlock == nil || !rs.ProposalBlockParts.HasHeader(parts)
+		if !unpushed {
+			r.add(ownMessage{height: vote.Height, round: vote.Round, proposal: rs.Proposal, parts: rs.ProposalBlockParts})
+		}
 	}
-	rs := roundState()
-	if rs.Height == vote.Height && rs.Round == vote.Round && rs.Proposal != nil && rs.ProposalBlock != nil &&
-		rs.ProposalBlockParts.HasHeader(vote.BlockID.PartSetHeader) && rs.Proposal.BlockID.Equals(vote.BlockID) &&
-		bytes.Equal(rs.Validators.GetProposer().Address, vote.ValidatorAddress) {
-		r.add(ownMessage{height: vote.Height, round: vote.Round, proposal: rs.Proposal, parts: rs.ProposalBlockParts})
-	}
+	r.setUnpushed(unpushed)
 }
 
 // add records a message and pushes it to the peers that are ready.

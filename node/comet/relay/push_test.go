@@ -13,6 +13,7 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/mock"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 )
@@ -38,7 +39,7 @@ func newFixture(t *testing.T) *fixture {
 	f.state = consensus.NewPeerState(f)
 	f.Set(types.PeerStateKey, f.state)
 	f.reactor = &Reactor{
-		links: map[p2p.ID]*link{}, meshed: func(p2p.ID) bool { return f.meshed }, startGossip: func(p p2p.Peer) { f.sessions <- p },
+		address: f.self.Address, links: map[p2p.ID]*link{}, meshed: func(p2p.ID) bool { return f.meshed }, startGossip: func(p p2p.Peer) { f.sessions <- p },
 	}
 	f.reactor.AddPeer(f)
 	return f
@@ -55,7 +56,7 @@ func (f *fixture) TrySend(e p2p.Envelope) bool {
 func (f *fixture) enter(height int64, round int32, step cstypes.RoundStepType) {
 	f.state.ApplyNewRoundStepMessage(&consensus.NewRoundStepMessage{Height: height, Round: round, Step: step})
 	f.state.EnsureVoteBitArrays(height, 4)
-	f.reactor.links[f.ID()].push(f.reactor.own)
+	f.reactor.received(p2p.Envelope{Src: f, Message: &cmtcons.NewRoundStep{}})
 }
 
 // vote casts a vote for a block of the given size, which this validator has proposed.
@@ -63,10 +64,10 @@ func (f *fixture) vote(kind cmtproto.SignedMsgType, height int64, round int32, b
 	parts := types.NewPartSetFromData(make([]byte, blockBytes), types.BlockPartSizeBytes)
 	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: parts.Header()}
 	vote := &types.Vote{Type: kind, Height: height, Round: round, BlockID: id, ValidatorAddress: f.self.Address, ValidatorIndex: 1, Timestamp: time.Now()}
+	f.reactor.StartRound(height, round, f.self.Address)
 	f.reactor.voted(vote, func() *cstypes.RoundState {
 		return &cstypes.RoundState{
 			Height: height, Round: round, Proposal: types.NewProposal(height, round, -1, id), ProposalBlock: new(types.Block), ProposalBlockParts: parts,
-			Validators: types.NewValidatorSet([]*types.Validator{f.self}),
 		}
 	})
 }
@@ -141,4 +142,17 @@ func TestOwnMessagesAreBounded(t *testing.T) {
 	if own := f.reactor.own; len(own) != keptMessages || own[keptMessages-1].height != 3*keptMessages {
 		t.Errorf("kept %+v", own)
 	}
+}
+
+func TestOnlyAProposerWaitsForTheConsensusLock(t *testing.T) {
+	f := newFixture(t)
+	f.enter(7, 0, cstypes.RoundStepPropose)
+	f.reactor.StartRound(6, 3, f.self.Address)
+	f.reactor.StartRound(7, 0, make(types.Address, 20))
+	f.reactor.voted(prevote(7), func() *cstypes.RoundState { panic("the round state was read") })
+	f.expect("Vote")
+}
+
+func prevote(height int64) *types.Vote {
+	return &types.Vote{Type: cmtproto.PrevoteType, Height: height, BlockID: types.BlockID{PartSetHeader: types.PartSetHeader{Total: 1}}}
 }

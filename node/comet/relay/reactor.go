@@ -12,6 +12,7 @@
 package relay
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"time"
@@ -26,6 +27,7 @@ import (
 type Reactor struct {
 	*consensus.Reactor
 	consensus *consensus.State
+	address   types.Address // this node's consensus address
 	meshed    func(p2p.ID) bool
 	// startGossip starts CometBFT's gossip routines, which run until the peer's IsRunning returns false.
 	startGossip func(p2p.Peer)
@@ -33,7 +35,11 @@ type Reactor struct {
 	mu       sync.Mutex // guards the fields below, and the links' fields
 	links    map[p2p.ID]*link
 	progress progress
-	own      []ownMessage // the latest messages, oldest first
+	turn     struct {
+		height int64
+		round  int32
+	} // the latest round in which this validator was the proposer
+	own []ownMessage // the latest messages, oldest first
 }
 
 // link is a connection to a peer.
@@ -45,27 +51,27 @@ type link struct {
 	needed time.Time // when gossip was last needed
 }
 
-// New wraps a consensus reactor. The `meshed` function reports whether a peer and this node both receive every
-// vote from its author. It must not block.
-func New(r *consensus.Reactor, state *consensus.State, meshed func(p2p.ID) bool) *Reactor {
-	return &Reactor{Reactor: r, consensus: state, meshed: meshed, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
+// New wraps the consensus reactor of the node with the given consensus address. The `meshed` function reports
+// whether a peer and this node both receive every vote from its author. It must not block.
+func New(r *consensus.Reactor, state *consensus.State, address types.Address, meshed func(p2p.ID) bool) *Reactor {
+	return &Reactor{Reactor: r, consensus: state, address: address, meshed: meshed, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
 }
 
-// Run pushes the messages of the validator with the given address, and starts and stops gossip, until ctx ends.
-func (r *Reactor) Run(ctx context.Context, bus *types.EventBus, address types.Address) {
+// Run pushes this validator's messages, and starts and stops gossip, until ctx ends.
+func (r *Reactor) Run(ctx context.Context, bus *types.EventBus) {
 	const subscriber = "relay"
 	for ctx.Err() == nil {
 		votes, err := bus.Subscribe(ctx, subscriber, types.EventQueryVote, 1024)
 		if err != nil {
 			return // the node is stopping
 		}
-		r.follow(ctx, votes, address)
+		r.follow(ctx, votes)
 		_ = bus.UnsubscribeAll(context.WithoutCancel(ctx), subscriber) // fails only if already unsubscribed
 	}
 }
 
 // follow returns when ctx ends, or when CometBFT cancels the subscription because it is read too slowly.
-func (r *Reactor) follow(ctx context.Context, votes types.Subscription, address types.Address) {
+func (r *Reactor) follow(ctx context.Context, votes types.Subscription) {
 	for tick := time.Tick(reviewInterval); ; {
 		select {
 		case <-ctx.Done():
@@ -75,7 +81,7 @@ func (r *Reactor) follow(ctx context.Context, votes types.Subscription, address 
 		case <-tick:
 			r.review(time.Now())
 		case m := <-votes.Out():
-			if vote := m.Data().(types.EventDataVote).Vote; string(vote.ValidatorAddress) == string(address) {
+			if vote := m.Data().(types.EventDataVote).Vote; bytes.Equal(vote.ValidatorAddress, r.address) {
 				r.voted(vote, r.consensus.GetRoundState)
 				r.review(time.Now())
 			}
@@ -108,15 +114,26 @@ func (r *Reactor) RemovePeer(p p2p.Peer, reason any) {
 	r.Reactor.RemovePeer(p, reason)
 }
 
-// Receive implements p2p.Reactor. A peer that enters a round gets the messages that it was not ready for.
+// Receive implements p2p.Reactor.
 func (r *Reactor) Receive(e p2p.Envelope) {
 	r.Reactor.Receive(e)
-	if _, stepped := e.Message.(*cmtcons.NewRoundStep); !stepped {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if l := r.links[e.Src.ID()]; l != nil {
-		l.push(r.own)
+	r.received(e)
+}
+
+// received sends a peer that enters a round the messages that it was not ready for. It starts gossip if a large
+// block is proposed, so that peers share its parts. A forged proposal can only start gossip needlessly.
+func (r *Reactor) received(e p2p.Envelope) {
+	switch m := e.Message.(type) {
+	case *cmtcons.NewRoundStep:
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if l := r.links[e.Src.ID()]; l != nil {
+			l.push(r.own)
+		}
+	case *cmtcons.Proposal:
+		if m.Proposal.BlockID.PartSetHeader.Total > maxPushedParts {
+			r.setUnpushed(true)
+			r.review(time.Now())
+		}
 	}
 }
