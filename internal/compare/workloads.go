@@ -111,6 +111,9 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 	s.elapsed, s.blocks = time.Since(began), last-first
 	s.usage, err = r.net.usage()
 	s.cpu, s.written = s.cpu-before.cpu, s.written-before.written
+	if err == nil && s.written == 0 {
+		err = fmt.Errorf("nothing was written to a disk: set TMPDIR to a directory on a disk instead of %s", os.TempDir())
+	}
 	return s, errors.Join(beforeErr, heightErr, err, profiled())
 }
 
