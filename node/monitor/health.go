@@ -42,7 +42,8 @@ func (m *Monitor) Handler() http.Handler {
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unhealthy()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unready()) })
-	if m.Data.Config.Metrics.Pprof {
+	if c := m.Data.Config.Metrics; c.Pprof && c.Listen != "" {
+		m.Data.Log.Warn("metrics.pprof is enabled: anyone who can reach metrics.listen can profile this node", "listen", c.Listen)
 		// pprof.Cmdline is omitted, because a command line can contain secrets.
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
