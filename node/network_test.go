@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/cometbft/cometbft/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -67,7 +68,8 @@ func readsVotesBack(t *testing.T, home nodehome.Dir) {
 	}
 	looked := map[int64]bool{}
 	for _, v := range votes {
-		if looked[v.Height] {
+		// Peers also send precommits for the previous block, which the node may have got from block sync.
+		if looked[v.Height] || v.Type == cmtproto.PrecommitType {
 			continue
 		}
 		looked[v.Height] = true

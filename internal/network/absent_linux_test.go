@@ -13,8 +13,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Validator 3 is 300 ms away, and reaches the others only through validator 2, as through a sentry. Its votes are
-// too late for any commit.
+// Validator 3 is 300 ms away, and reaches the others only through validator 2, as through a sentry. Under load, its
+// votes are too late for any commit.
 func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 	t.Parallel()
 	const far, relay = 3, 2
@@ -36,7 +36,6 @@ func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 		n.Start(i)
 	}
 	n.WaitCaughtUp(0, 1, relay)
-	load := n.StartLoad(LoadOptions{To: []int{0, 1, relay}})
 	n.Until("the absent proposer is skipped", func() error {
 		metrics, err := n.Monitor(0, "/metrics")
 		if err == nil && !skippedAProposer.Match(metrics) {
@@ -47,7 +46,9 @@ func TestAbsentProposerIsSkippedUntilItReturns(t *testing.T) {
 
 	n.Start(far)
 	address := n.WaitHeight(far, 1).ValidatorAddress
-	next := n.WaitHeight(0, 1).Height
+	n.WaitCaughtUp(n.All()...)
+	load := n.StartLoad(LoadOptions{To: []int{0, 1, relay}})
+	next := n.WaitHeight(0, 1).Height + 4 // after a turn under load
 	n.Until("the far validator has proposed a block", func() error {
 		for last := n.WaitHeight(0, 1).Height; next <= last; next++ {
 			var b wire.Block

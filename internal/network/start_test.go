@@ -256,7 +256,7 @@ func TestConsensusFailureEndsProcess(t *testing.T) {
 	if code <= 0 {
 		t.Errorf("exit code %d", code)
 	}
-	for _, want := range []string{"consensus stopped at height", "priv_validator_state.json"} {
+	for _, want := range []string{"write the last-sign state", "priv_validator_state.json"} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the log does not say %q:\n%s", want, lastLines(log, shownLines))
 		}
