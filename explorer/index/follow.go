@@ -312,7 +312,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 		if blocks >= batchBlocks || txs >= batchTxs || size >= batchBytes {
 			break
 		}
-		if f = prefetch.ready(); f == nil && txs >= busyTxs && len(last.Txs) > 0 { // an empty block ends a burst
+		if f = prefetch.ready(); f == nil && txs >= busyTxs && inBurst(last) {
 			f = prefetch.await(maxCommitDelay - time.Since(started))
 		}
 	}
@@ -325,6 +325,12 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 		x.log.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
 	}
 	return nil
+}
+
+// inBurst reports whether more transactions probably follow a block. An empty block ends a burst. A block whose time
+// is far from the present is not from a running chain.
+func inBurst(b *explorer.Block) bool {
+	return len(b.Txs) > 0 && time.Since(time.Unix(int64(b.Time), 0)).Abs() < time.Minute
 }
 
 func (x *Index) write(ctx context.Context, s *state, b *explorer.Block) error {

@@ -37,15 +37,22 @@ func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
 		name      string
 		each      int
 		endsEmpty bool
+		age       time.Duration // of the first block
 		want      time.Duration // when block 1 becomes visible
 	}{
-		{"light load", busyTxs - 1, false, pace},
-		{"heavy load", busyTxs, false, pace + maxCommitDelay},
-		{"a burst that ends", busyTxs, true, 2 * pace},
+		{"light load", busyTxs - 1, false, 0, pace},
+		{"heavy load", busyTxs, false, 0, pace + maxCommitDelay},
+		{"a burst that ends", busyTxs, true, 0, 2 * pace},
+		{"a halted chain", busyTxs, false, time.Hour, pace},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			chain := newFinished(t, 10, 2*c.each, c.each)
 			synctest.Test(t, func(t *testing.T) {
+				first, err := chain.Block(t.Context(), 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(time.Until(time.Unix(int64(first.Time), 0)) + c.age)
 				db, start := explorertest.SQLite(t).Open(t), time.Now()
 				run(t, db, paced{chain, start, c.endsEmpty}, 1, Options{})
 				if got := time.Since(start); got != c.want {
