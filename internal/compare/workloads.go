@@ -66,11 +66,18 @@ func (r *run) measure(ctx context.Context) (figures []figure, err error) {
 type sample struct {
 	*bench.Result
 	usage
-	elapsed time.Duration
-	blocks  uint64
+	elapsed  time.Duration
+	blocks   uint64
+	recovery time.Duration // the mean CPU time of a signature recovery during the load
 }
 
 func (s sample) cpuPerTransfer() time.Duration { return s.cpu / time.Duration(s.Committed) }
+
+// recoveriesPerTransfer returns the CPU time per transfer in units of a signature recovery, which cancels most of
+// the machine's drift.
+func (s sample) recoveriesPerTransfer() float64 {
+	return float64(s.cpuPerTransfer()) / float64(s.recovery)
+}
 
 // send sends a load to all running validators, and fails unless every transfer is committed.
 func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
@@ -82,6 +89,7 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 	var began time.Time
 	var before usage
 	var first uint64
+	var timer recoveryTimer
 	var beforeErr, heightErr error
 	profiled, begin := func() error { return nil }, c.Begin
 	c.Begin = func() {
@@ -93,9 +101,11 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 		}
 		first, heightErr = r.net.height(ctx)
 		before, beforeErr = r.net.usage()
+		timer.start()
 		began = time.Now()
 	}
-	if s.Result, err = bench.Run(ctx, c); err != nil {
+	s.Result, err = bench.Run(ctx, c)
+	if s.recovery = timer.stop(); err != nil {
 		return s, err
 	}
 	if s.Committed == 0 || s.Committed != s.Submitted || s.NotTaken > 0 {
@@ -135,6 +145,7 @@ func saturated(transfers int) func(context.Context, *run) ([]figure, error) {
 		return []figure{
 			{"Transfers/s", float64(s.Committed) / s.elapsed.Seconds()},
 			{"CPU per transfer, µs", s.cpuPerTransfer().Seconds() * 1e6},
+			{"CPU per transfer, recoveries", s.recoveriesPerTransfer()},
 			{"Written per transfer, KB", float64(s.written) / float64(s.Committed) / 1000},
 			{"Transfers per block", float64(s.Committed) / float64(s.blocks)},
 		}, nil
@@ -166,21 +177,17 @@ func oneDown(ctx context.Context, r *run) ([]figure, error) {
 	return steady(20)(ctx, r)
 }
 
-// tenMillion compares the first and the tenth million transfers of one chain. A million's cost is its CPU time
-// in units of the signature recoveries that were timed meanwhile, which cancels the machine's drift.
+// tenMillion compares the first and the tenth million transfers of one chain.
 func tenMillion(ctx context.Context, r *run) ([]figure, error) {
 	var costs, memory []float64
 	for million := 1; million <= 10; million++ {
-		load, timer := r.closedLoop(1_000_000), new(recoveryTimer)
-		load.Begin = timer.start
-		s, err := r.send(ctx, load)
-		recovery := timer.stop()
+		s, err := r.send(ctx, r.closedLoop(1_000_000))
 		if err != nil {
 			return nil, err
 		}
-		costs, memory = append(costs, float64(s.cpuPerTransfer())/float64(recovery)), append(memory, float64(s.resident)/(1<<20))
+		costs, memory = append(costs, s.recoveriesPerTransfer()), append(memory, float64(s.resident)/(1<<20))
 		fmt.Fprintf(os.Stderr, "million %d: %.0f transfers/s, %s of CPU per transfer, %s per recovery, %d bytes written per transfer, %d MiB\n",
-			million, float64(s.Committed)/s.elapsed.Seconds(), s.cpuPerTransfer(), recovery, s.written/s.Committed, s.resident>>20)
+			million, float64(s.Committed)/s.elapsed.Seconds(), s.cpuPerTransfer(), s.recovery, s.written/s.Committed, s.resident>>20)
 	}
 	return []figure{
 		{"First million, recoveries per transfer", costs[0]}, {"Tenth million, recoveries per transfer", costs[9]},
