@@ -149,7 +149,7 @@ func (d *DB) write(operation func() error) error {
 	go func() {
 		defer d.writes.Done()
 		defer func() {
-			if r := recover(); r != nil { // pebble panics if it cannot create a log file
+			if r := recover(); r != nil { // the log cannot be created or written
 				d.failure.set(fmt.Errorf("%v", r))
 			}
 		}()

@@ -6,10 +6,12 @@ package pebbledb
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble"
@@ -70,7 +72,14 @@ type fatalLogger struct{}
 
 func (fatalLogger) Infof(string, ...any) {}
 
-func (fatalLogger) Fatalf(format string, args ...any) { pebble.DefaultLogger.Fatalf(format, args...) }
+// Fatalf ends the process, unless a write to the log failed. Pebble reports that error on the writer's goroutine,
+// where DB.write turns the panic into a failure, so that the node can explain it.
+func (fatalLogger) Fatalf(format string, args ...any) {
+	if strings.Contains(format, "fatal commit error") {
+		panic(fmt.Sprintf(format, args...))
+	}
+	pebble.DefaultLogger.Fatalf(format, args...)
+}
 
 var (
 	errKeyEmpty    = errors.New("key cannot be empty")

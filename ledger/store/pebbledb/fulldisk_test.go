@@ -1,0 +1,52 @@
+package pebbledb
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/vfs"
+)
+
+// fullDisk is a file system on which writes fail once the flag is set.
+type fullDisk struct {
+	vfs.FS
+	full *atomic.Bool
+}
+
+type fullFile struct {
+	vfs.File
+	full *atomic.Bool
+}
+
+func (d fullDisk) Create(name string) (vfs.File, error) {
+	file, err := d.FS.Create(name)
+	return fullFile{file, d.full}, err
+}
+
+func (f fullFile) Write(data []byte) (int, error) {
+	if f.full.Load() {
+		return 0, syscall.ENOSPC
+	}
+	return f.File.Write(data)
+}
+
+// By default, pebble would end the process.
+func TestFailedLogWriteFailsTheDatabase(t *testing.T) {
+	o, disk := options(1<<20), fullDisk{vfs.NewMem(), new(atomic.Bool)}
+	o.FS = disk
+	db, err := open("test", t.TempDir(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	disk.full.Store(true)
+	for range 2 {
+		err := db.SetSync([]byte("key"), []byte("value"))
+		if _, failed := errors.AsType[*FailedError](err); !failed || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) {
+			t.Errorf("got %v, want a failure that names the full disk", err)
+		}
+	}
+}
