@@ -23,7 +23,7 @@ const (
 	packetBytes = 64 << 10
 	// flushThrottle is how long small messages are buffered before they are sent together.
 	flushThrottle = 2 * time.Millisecond
-	// gossipSleep is how long an idle gossip routine sleeps. It adds latency to every consensus step.
+	// gossipSleep is how long an idle gossip routine sleeps. It adds latency to every relayed message.
 	gossipSleep = 25 * time.Millisecond
 	// peerBytesPerSecond limits the traffic with one peer in each direction. The limit is high enough not to
 	// slow a local network, but bounds the load that one peer can cause.
