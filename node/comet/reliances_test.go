@@ -57,7 +57,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"wal.EachIntact", "consensus/replay.go", `crc32.MakeTable(crc32.Castagnoli)`},
 	{"wal.EachIntact, wal.Split", "consensus/wal.go", `Format: 4 bytes CRC sum + 4 bytes length + arbitrary-length value`},
 	{"wal.maxPayloadBytes", "consensus/wal.go", `maxMsgSizeBytes = maxMsgSize + 24`},
-	{"wal.readableBytes", "consensus/wal.go", `if options.IgnoreDataCorruptionErrors && IsDataCorruptionError(err) { … continue`},
+	{"wal.withoutDamage", "consensus/wal.go", `if options.IgnoreDataCorruptionErrors && IsDataCorruptionError(err) { … continue`},
 	{"wal.EnsureEndHeight", "consensus/state.go", `cs.blockStore.SaveBlock( … endMsg := EndHeightMessage{height} if err := cs.wal.WriteSync(endMsg)`},
 	{"signer.ownRecords", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},

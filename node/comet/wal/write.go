@@ -1,8 +1,10 @@
 package wal
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/consensus"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 // AppendEndHeight writes an end-of-height marker. Consensus must not have started.
@@ -53,12 +57,12 @@ func update(head string, f func(*consensus.BaseWAL) error) error {
 	return nil
 }
 
-// open truncates a partly written last record, because CometBFT could not read anything appended after that
-// record. It then opens the WAL.
+// open removes the damaged records from the WAL's current file, because CometBFT could not read the records after
+// them. It then opens the WAL.
 func open(head string) (*consensus.BaseWAL, error) {
 	data, err := os.ReadFile(head)
-	if end := readableBytes(data); err == nil && end < len(data) {
-		err = os.Truncate(head, int64(end))
+	if intact := withoutDamage(data); err == nil && len(intact) < len(data) {
+		err = atomicfile.WriteFile(head, 0o600, intact)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -70,19 +74,44 @@ func open(head string) (*consensus.BaseWAL, error) {
 	return w, w.Start()
 }
 
-// readableBytes returns the length of the prefix of a file that CometBFT can read. CometBFT skips a
-// corrupt record only if the next one is intact.
-func readableBytes(data []byte) (length int) {
-	for {
-		end, intact := firstRecord(data[length:])
-		if !intact && end > 0 {
-			_, intact = firstRecord(data[length+end:])
+// withoutDamage returns the intact records of a file. It keeps the records that follow a damaged one, because they
+// can include this validator's latest votes. Without those, the validator would forget its lock, and a network
+// that needs its votes would halt.
+func withoutDamage(data []byte) []byte {
+	kept := make([]byte, 0, len(data))
+	for len(data) > 0 {
+		end, intact := firstRecord(data)
+		if intact {
+			kept = append(kept, data[:end]...)
+		} else {
+			end = damagedBytes(data)
 		}
-		if !intact {
-			return length
-		}
-		length += end
+		data = data[end:]
 	}
+	return kept
+}
+
+// damagedBytes returns the length of the damaged record at the start of data. A payload contains bytes that peers
+// chose, which can look like records. The payload of a partly written last record is therefore never searched. Its
+// checksum distinguishes it from a complete record whose length is wrong.
+func damagedBytes(data []byte) int {
+	if end, _ := firstRecord(data); end > 0 {
+		if _, intact := firstRecord(data[end:]); intact {
+			return end
+		}
+	}
+	if len(data) <= headerBytes {
+		return len(data)
+	}
+	length := int64(binary.BigEndian.Uint32(data[4:]))
+	torn := length <= maxPayloadBytes && headerBytes+length > int64(len(data))
+	for end := headerBytes; end < len(data); end++ {
+		if _, intact := firstRecord(data[end:]); intact &&
+			(!torn || crc32.Checksum(data[headerBytes:end], castagnoli) == binary.BigEndian.Uint32(data)) {
+			return end
+		}
+	}
+	return len(data)
 }
 
 // retention is how long a rotated WAL file is kept after a later block is committed. A restart needs only

@@ -43,10 +43,8 @@ func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 	whole := encode(t, 19, 20)
 	part := make([]byte, 30_000) // the flushed start of a block part
 	binary.BigEndian.PutUint32(part[4:], 65_600)
-	flipped := bytes.Clone(whole)
-	flipped[headerBytes] ^= 1 // the next record is intact
 	for name, c := range map[string]struct{ file, kept []byte }{
-		"intact": {whole, whole}, "torn": {slices.Concat(whole, part), whole}, "flipped bit": {flipped, flipped},
+		"intact": {whole, whole}, "torn": {slices.Concat(whole, part), whole},
 	} {
 		t.Run(name, func(t *testing.T) {
 			head := filepath.Join(t.TempDir(), "wal")
@@ -67,6 +65,33 @@ func TestRecordsAfterATornOneAreReplayed(t *testing.T) {
 				return after.Close()
 			}))
 		})
+	}
+}
+
+// The records after a damaged one can include the validator's votes for the current height.
+func TestDamageLosesOnlyTheDamagedRecord(t *testing.T) {
+	before, damaged, after := encode(t, 18), encode(t, 19), encode(t, 20, 21)
+	for bit := range 8 * len(damaged) {
+		flipped := bytes.Clone(damaged)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		if got := withoutDamage(slices.Concat(before, flipped, after)); !bytes.Equal(got, slices.Concat(before, after)) {
+			t.Errorf("bit %d: the markers %v remain, want 18, 20 and 21", bit, intactMarkers(got))
+		}
+	}
+	head := filepath.Join(t.TempDir(), "wal")
+	must(t, os.WriteFile(head, slices.Concat(before, make([]byte, 512), after), 0o600))
+	must(t, EnsureEndHeight(head, 20))
+	if got, want := intactMarkers(read(t, head)), []int64{18, 20, 21}; !slices.Equal(got, want) {
+		t.Errorf("after a zeroed sector: got the markers %v, want %v", got, want)
+	}
+}
+
+// A transaction can contain bytes that look like a record.
+func TestTornRecordIsNotSearchedForRecords(t *testing.T) {
+	whole, part := encode(t, 19), make([]byte, 100)
+	binary.BigEndian.PutUint32(part[4:], 65_600)
+	if got := withoutDamage(slices.Concat(whole, part, encode(t, 20))); !bytes.Equal(got, whole) {
+		t.Errorf("the markers %v remain, want only 19", intactMarkers(got))
 	}
 }
 
