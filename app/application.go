@@ -61,6 +61,9 @@ type Options struct {
 	MaxBlockTimeAge time.Duration
 	// MaxTxBytes limits the size of one transaction. It defaults to ledger.MaxTxBytes.
 	MaxTxBytes int
+	// SuccessorState returns the initial state of a successor network, which its genesis document does not contain.
+	// It is needed only before block 1.
+	SuccessorState func() (*ledger.GenesisState, error)
 	// HoldHistory lets Admit reject payments to the IDs of ended holds. Optional.
 	HoldHistory ledger.HoldHistory
 	// Version is the software's version, for Info.

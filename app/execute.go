@@ -124,7 +124,7 @@ func (a *Application) stage(e *execution, changes []ledger.Change) (*store.Stage
 	}
 	defer a.timed("stage")()
 	if e.genesis != nil {
-		changes = e.genesis.join(changes)
+		changes = e.genesis.state.With(changes)
 	}
 	return a.store.Stage(changes)
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"sort"
 	"time"
 
 	abci "github.com/cometbft/cometbft/abci/types"
@@ -15,8 +14,8 @@ import (
 
 // genesis is the initial state, which is kept in memory until block 1 is committed.
 type genesis struct {
-	changes []ledger.Change // ascending by key
-	root    [32]byte
+	state ledger.SortedState
+	root  [32]byte
 }
 
 // Info reports the store's last commit to CometBFT. It never reports state that exists
@@ -72,7 +71,11 @@ func (a *Application) buildGenesis(req *abci.RequestInitChain) (*ledger.Genesis,
 	if err != nil {
 		return nil, nil, err
 	}
-	state, err := doc.Build()
+	build := doc.Build
+	if doc.Predecessor != nil && a.options.SuccessorState != nil {
+		build = a.options.SuccessorState
+	}
+	state, err := build()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -146,15 +149,11 @@ func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime
 	}
 	root := staged.Root()
 	staged.Discard()
-	overlay := make(ledger.MapState, len(state.Changes))
-	for _, c := range state.Changes {
-		overlay[string(c.Key)] = c.Value
-	}
 	c := &committed{time: at, root: root}
-	if err := c.read(state.Network, overlay); err != nil {
+	if err := c.read(state.Network, ledger.SortedState(state.Changes)); err != nil {
 		return err
 	}
-	a.genesis = &genesis{changes: state.Changes, root: root}
+	a.genesis = &genesis{state: state.Changes, root: root}
 	a.latest.Store(c)
 	a.pending.mu.Lock()
 	a.pending.setState(c)
@@ -180,23 +179,4 @@ func checkGenesisRequest(req *abci.RequestInitChain) error {
 		return fmt.Errorf("consensus_params.abci.vote_extensions_enable_height is %d: it must be 0, because this ledger has no vote extensions", p.Abci.VoteExtensionsEnableHeight)
 	}
 	return nil
-}
-
-// join merges the changes of genesis and block 1, sorted by key. Block 1's writes
-// override genesis, and keys that it deletes are omitted.
-func (g *genesis) join(block []ledger.Change) []ledger.Change {
-	out := make([]ledger.Change, 0, len(g.changes)+len(block))
-	rest := g.changes
-	for _, c := range block {
-		n := sort.Search(len(rest), func(i int) bool { return bytes.Compare(rest[i].Key, c.Key) >= 0 })
-		out = append(out, rest[:n]...)
-		rest = rest[n:]
-		if len(rest) > 0 && bytes.Equal(rest[0].Key, c.Key) {
-			rest = rest[1:]
-		}
-		if c.Value != nil {
-			out = append(out, c)
-		}
-	}
-	return append(out, rest...)
 }

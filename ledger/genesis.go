@@ -1,8 +1,8 @@
 package ledger
 
 import (
-	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -24,6 +24,8 @@ type Genesis struct {
 	Accounts   []GenesisAccount `json:"accounts"`
 	Holders    []GenesisHolder  `json:"holders,omitempty"`
 	Balances   []GenesisBalance `json:"balances"`
+	// Predecessor is set if the network is a successor, which continues another network's state. See BuildFrom.
+	Predecessor *Predecessor `json:"predecessor,omitempty"`
 }
 
 // GenesisParams is the JSON form of Params.
@@ -137,11 +139,12 @@ var genesisSchema = jsonfile.Required("networkId", "chainId", "settlement").Opti
 	Object("accounts", jsonfile.Required("address").Optional("threshold", "member").
 		OptionalObject("keys", jsonfile.Required("address", "weight"))).
 	Object("balances", jsonfile.Required("account", "symbol", "amount")).
-	OptionalObject("holders", jsonfile.Required("account", "symbol"))
+	OptionalObject("holders", jsonfile.Required("account", "symbol")).
+	OptionalObject("predecessor", predecessorSchema)
 
-// ParseGenesis strictly decodes app_state. The `protocol`, `members` and `holders` fields are optional. So are an
-// account's `keys`, `threshold` and `member` fields, and the parameters `minProposalDelay`, `keyRotationCooldown`
-// and `thresholds`. Unknown fields are errors.
+// ParseGenesis strictly decodes app_state. The `protocol`, `members`, `holders` and `predecessor` fields are optional.
+// So are an account's `keys`, `threshold` and `member` fields, and the parameters `minProposalDelay`,
+// `keyRotationCooldown` and `thresholds`. Unknown fields are errors.
 func ParseGenesis(data []byte) (*Genesis, error) {
 	var g Genesis
 	if err := jsonfile.UnmarshalStrict(data, genesisSchema, &g); err != nil {
@@ -151,24 +154,41 @@ func ParseGenesis(data []byte) (*Genesis, error) {
 }
 
 // Build validates the genesis and builds the initial state. Errors name the invalid
-// field.
+// field. For a successor, use BuildFrom.
 func (g *Genesis) Build() (*GenesisState, error) {
-	b := genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: empty{}, tables: new(emptyTables)}}
-	for _, step := range []func() error{b.protocol, b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure} {
+	if g.Predecessor != nil {
+		return nil, errors.New("genesis app_state: predecessor: the initial state of a successor is built from its predecessor's state")
+	}
+	b := newGenesisBuilder(g, empty{})
+	if err := runSteps(b.protocol, b.params, b.accounts, b.members, b.assets, b.network, b.holders, b.balances, b.failure); err != nil {
+		return nil, err
+	}
+	changes := append(b.s.changes(), b.networkRecord(), Change{[]byte(KeyParams), encodeParams(b.s.params)})
+	sortChanges(changes)
+	return &GenesisState{Network: b.net, Params: b.s.params, Changes: changes, Events: b.s.events}, nil
+}
+
+func newGenesisBuilder(g *Genesis, before Reader) *genesisBuilder {
+	return &genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: before, tables: new(emptyTables)}}
+}
+
+// runSteps calls the steps of a genesisBuilder in order, until one fails.
+func runSteps(steps ...func() error) error {
+	for _, step := range steps {
 		if err := step(); err != nil {
-			return nil, fmt.Errorf("genesis app_state: %w", err)
+			return fmt.Errorf("genesis app_state: %w", err)
 		}
 	}
-	changes := append(b.s.changes(),
-		Change{[]byte(KeyNetwork), encode(96, nil, func(w *encoder) { writeRecord(w, b.net) })},
-		Change{[]byte(KeyParams), encodeParams(b.s.params)})
-	slices.SortFunc(changes, func(x, y Change) int { return bytes.Compare(x.Key, y.Key) })
-	return &GenesisState{Network: b.net, Params: b.s.params, Changes: changes, Events: b.s.events}, nil
+	return nil
+}
+
+func (b *genesisBuilder) networkRecord() Change {
+	return Change{[]byte(KeyNetwork), encode(96, nil, func(w *encoder) { writeRecord(w, b.net) })}
 }
 
 func (b *genesisBuilder) failure() error { return b.s.err }
 
-// genesisBuilder populates an empty state.
+// genesisBuilder builds the initial state.
 type genesisBuilder struct {
 	g       *Genesis
 	net     *Network

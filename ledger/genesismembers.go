@@ -45,12 +45,9 @@ func (b *genesisBuilder) members() error {
 }
 
 func (b *genesisBuilder) member(m *GenesisMember) error {
-	record, err := m.record()
+	record, err := b.memberRecord(m)
 	if err != nil {
 		return err
-	}
-	if b.s.evenPower(m.Power) != Applied {
-		return fmt.Errorf("power: %d is odd, but voting powers must be even from protocol %d", m.Power, ProtocolAllowances)
 	}
 	admin := b.s.account(m.Admin)
 	if !admin.present || admin.value.Member != m.Admin {
@@ -71,6 +68,15 @@ func (b *genesisBuilder) member(m *GenesisMember) error {
 	}
 	b.s.keyOwnerTable.set(owner, m.Admin)
 	return nil
+}
+
+// memberRecord is like GenesisMember.record, but also applies the rules of the initial protocol version.
+func (b *genesisBuilder) memberRecord(m *GenesisMember) (Member, error) {
+	record, err := m.record()
+	if err == nil && b.s.evenPower(m.Power) != Applied {
+		err = fmt.Errorf("power: %d is odd, but voting powers must be even from protocol %d", m.Power, ProtocolAllowances)
+	}
+	return record, err
 }
 
 // Check reports the first invalid field, as Build would. It performs only the checks

@@ -38,12 +38,17 @@ func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Add)
 	s.schedule(holdDue(id, h.Expiry))
 	s.holdTable.set(c, *h)
-	s.emit(Event{
-		Type: EventHoldCreated, Other: id, From: h.From, To: h.To, Account: h.Arbiter, Asset: h.Asset,
-		Amount: h.Amount, Until: h.Expiry, Reference: h.Reference,
-	})
+	s.emit(holdCreated(id, h))
 	s.countHold(h, 1)
 	return Applied
+}
+
+// holdCreated returns the event that fully describes a new hold.
+func holdCreated(id crypto.Address, h *Hold) Event {
+	return Event{
+		Type: EventHoldCreated, Other: id, From: h.From, To: h.To, Account: h.Arbiter, Asset: h.Asset,
+		Amount: h.Amount, Until: h.Expiry, Reference: h.Reference,
+	}
 }
 
 // captureHold pays part or all of a hold to its payee. It checks, in order, that the hold is open, the

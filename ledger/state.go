@@ -300,8 +300,7 @@ func (s *state) takeEvents() []Event {
 	return taken
 }
 
-// MapState is an in-memory Reader. It is used for states that are small or not yet on
-// disk: at genesis and in tests.
+// MapState is an in-memory Reader for small states, such as those of tests.
 type MapState map[string][]byte
 
 // Get implements Reader.

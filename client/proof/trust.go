@@ -128,14 +128,14 @@ func Genesis(document []byte) (Trust, error) {
 	if err != nil {
 		return Trust{}, fmt.Errorf("genesis document: %w", jsonfile.At(document, "app_state", errors.Unwrap(err)))
 	}
-	built, err := state.Build()
+	net, _, err := state.Validate()
 	if err != nil {
 		return Trust{}, fmt.Errorf("genesis document: %w", err)
 	}
-	if fields.ChainID != built.Network.ID {
-		return Trust{}, fmt.Errorf("genesis document: chain_id is %q, but app_state.networkId is %q", fields.ChainID, built.Network.ID)
+	if fields.ChainID != net.ID {
+		return Trust{}, fmt.Errorf("genesis document: chain_id is %q, but app_state.networkId is %q", fields.ChainID, net.ID)
 	}
-	trust.Network = built.Network
+	trust.Network = net
 	for _, m := range state.Members {
 		if m.Power > 0 {
 			trust.Validators = append(trust.Validators, Validator{m.ConsensusKey, m.Power})
