@@ -135,6 +135,9 @@ func (n *Node) open(c config.Config) error {
 		return fmt.Errorf("configuration: %w", err)
 	}
 	g, err := genesis.Read(n.home.GenesisFile())
+	if err == nil {
+		err = g.CheckStateFile()
+	}
 	if err != nil {
 		return err
 	}

@@ -162,7 +162,11 @@ func checkCards(cards []*card.Card, doc *types.GenesisDoc, state *ledger.Genesis
 		case i >= len(state.Members):
 			return fmt.Errorf("cards[%d]: %s is not among app_state.members", i, c)
 		}
-		if field := memberDiffers(state.Members[i], c.Member()); field != "" {
+		want := c.Member()
+		if state.Predecessor != nil {
+			want.Admin = state.Members[i].Admin // the card may be signed by another key of the account; see adminOf
+		}
+		if field := memberDiffers(state.Members[i], want); field != "" {
 			return fmt.Errorf("app_state.members[%d].%s: does not match the card of %s", i, field, c)
 		}
 	}

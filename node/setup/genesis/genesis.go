@@ -1,6 +1,6 @@
 // Package genesis builds, validates and installs a network's genesis document. A document is built from the
-// founders' cards (Founding) or from a Spec. The document is fully validated before CometBFT reads it, because
-// CometBFT would fill in missing fields differently on each node.
+// founders' cards (Founding), from another network's last state (Succession), or from a Spec. The document is
+// fully validated before CometBFT reads it, because CometBFT would fill in missing fields differently on each node.
 package genesis
 
 import (
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -141,20 +142,25 @@ type Document struct {
 	Doc     *types.GenesisDoc
 	Ledger  *ledger.Genesis
 	Network *ledger.Network
-	Events  []ledger.Event // the events that created the initial state
+	Events  []ledger.Event // the events that created the initial state; nil for a successor, see OpeningEvents
 	Params  ledger.Params
 	Cards   []*card.Card      // empty in a test network
 	Hash    [sha256.Size]byte // of the document's text
 	text    []byte
-	resaved bool // the file's encoding or line endings differ from the normalised text
+	resaved bool   // the file's encoding or line endings differ from the normalised text
+	dir     string // the directory that contains the file
+	opening opening
 
 	Validators int // the number of initial validators
 }
 
 // BlockResults presents the genesis as an unsigned block 0, whose hash commits to the network and its
-// initial events.
+// initial events. For a successor, the document's hash takes the place of the events' digest.
 func (g *Document) BlockResults(net *ledger.Network) *feed.BlockResults {
 	digest := ledger.BlockEventsDigest(g.Events)
+	if g.Ledger.Predecessor != nil {
+		digest = g.Hash
+	}
 	return &feed.BlockResults{
 		Hash: crypto.Keccak256([]byte("tallystick/genesis"), net.Hash[:], digest[:]),
 		Time: ledger.UnixTime(g.Doc.GenesisTime.Unix()), Receipts: []*wire.Receipt{}, Events: g.Events,
@@ -205,7 +211,7 @@ func Read(path string) (*Document, error) {
 	if err != nil {
 		return nil, fmt.Errorf("genesis document %s: %w", path, withLine(text, err))
 	}
-	g.resaved = !bytes.Equal(text, data)
+	g.resaved, g.dir = !bytes.Equal(text, data), filepath.Dir(path)
 	return g, nil
 }
 
@@ -233,8 +239,8 @@ func Parse(data []byte) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	built, err := state.Build()
-	if err != nil {
+	g := &Document{Doc: &doc, Ledger: state, Hash: sha256.Sum256(data), text: data}
+	if err := g.buildOrValidate(); err != nil {
 		return nil, err
 	}
 	validators, err := founders(&doc, state)
@@ -251,10 +257,8 @@ func Parse(data []byte) (*Document, error) {
 	if err := doc.ValidateAndComplete(); err != nil {
 		return nil, err
 	}
-	return &Document{
-		Doc: &doc, Ledger: state, Network: built.Network, Events: built.Events, Params: built.Params, Cards: cards,
-		Hash: sha256.Sum256(data), text: data, Validators: len(validators),
-	}, nil
+	g.Cards, g.Validators = cards, len(validators)
+	return g, nil
 }
 
 // parseAppState decodes app_state, and checks that the fields that CometBFT's part repeats have the same values.

@@ -1,6 +1,7 @@
 package genesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -67,7 +68,11 @@ func Install(home nodehome.Dir, path string, joins bool) (*Installed, error) {
 	if err := checkSameOrAbsent(home.GenesisFile(), g.text); err != nil {
 		return nil, err
 	}
-	done := &Installed{Home: home, Member: mine.Name, Report: *g.report(), Peers: []string{}}
+	report, err := g.report()
+	if err != nil {
+		return nil, err
+	}
+	done := &Installed{Home: home, Member: mine.Name, Report: *report, Peers: []string{}}
 	done.Hash = done.Report.Hash
 	for _, c := range g.Cards {
 		if c != mine {
@@ -77,7 +82,16 @@ func Install(home nodehome.Dir, path string, joins bool) (*Installed, error) {
 	if err := config.AddPeers(home.ConfigFile(), done.Peers); err != nil {
 		return nil, err
 	}
-	return done, atomicfile.WriteFile(home.GenesisFile(), 0o644, g.text)
+	return done, g.writeInto(home)
+}
+
+// writeInto copies the document into home. A successor's state file is copied first, so that the document is never
+// there without it.
+func (g *Document) writeInto(home nodehome.Dir) error {
+	if err := g.CopyStateFile(string(home)); err != nil {
+		return err
+	}
+	return atomicfile.WriteFile(home.GenesisFile(), 0o644, g.text)
 }
 
 // ReadForJoin reads the genesis document at path, and fails if home has a different genesis document.
@@ -86,7 +100,7 @@ func ReadForJoin(home nodehome.Dir, path string) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g, checkSameOrAbsent(home.GenesisFile(), g.text)
+	return g, cmp.Or(g.CheckStateFile(), checkSameOrAbsent(home.GenesisFile(), g.text))
 }
 
 // Join copies the genesis document at path into a joining node's home, and adds the founders' nodes to
@@ -101,7 +115,7 @@ func Join(home nodehome.Dir, path string) error {
 			return err
 		}
 	}
-	return atomicfile.WriteFile(home.GenesisFile(), 0o644, g.text)
+	return g.writeInto(home)
 }
 
 // AddPeers adds the nodes in the given cards or genesis documents to p2p.peers, and returns those peers.

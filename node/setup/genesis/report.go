@@ -33,8 +33,10 @@ type Report struct {
 	Accounts      int               `json:"accounts"` // including admin accounts
 	Balances      int               `json:"balances"`
 	Warnings      []string          `json:"warnings"`
-	members       []ledger.GenesisMember
-	cards         []*card.Card
+	// Predecessor is set if the network is a successor.
+	Predecessor *ledger.Predecessor `json:"predecessor,omitempty"`
+	members     []ledger.GenesisMember
+	cards       []*card.Card
 }
 
 // Includes returns an error unless the genesis document contains exactly the given card.
@@ -89,16 +91,16 @@ func Describe(path string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.report(), nil
+	return g.report()
 }
 
-func (g *Document) report() *Report {
+func (g *Document) report() (*Report, error) {
 	l := g.Ledger
 	r := &Report{
 		Hash: hex.EncodeToString(g.Hash[:]), NetworkID: l.NetworkID, ChainID: l.ChainID, Time: uint64(g.Doc.GenesisTime.Unix()),
 		Protocol: l.InitialProtocol(), AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
 		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
-		Accounts: len(l.Accounts), Balances: len(l.Balances), members: l.Members, cards: g.Cards,
+		Accounts: len(l.Accounts), Balances: len(l.Balances), Predecessor: l.Predecessor, members: l.Members, cards: g.Cards,
 	}
 	powers := g.powers()
 	total := uint64(0)
@@ -118,6 +120,11 @@ func (g *Document) report() *Report {
 	for _, a := range l.Assets {
 		r.Assets = append(r.Assets, AssetReport{a.Symbol, a.Name, a.Decimals, a.Issuer, r.MemberName(a.Issuer), a.Symbol == l.Settlement})
 	}
+	if l.Predecessor != nil {
+		if err := r.addCarriedOver(g); err != nil {
+			return nil, err
+		}
+	}
 	if len(l.Members) > 0 {
 		for i, t := range g.Params.Thresholds {
 			n := uint64(len(l.Members))
@@ -133,7 +140,26 @@ func (g *Document) report() *Report {
 	if g.resaved {
 		r.Warnings = append(r.Warnings, "an editor has changed the file's encoding or line endings: the hash covers the normalised text, so `sha256sum` prints a different value")
 	}
-	return r
+	return r, nil
+}
+
+// addCarriedOver adds the accounts, balances and assets that a successor takes from its predecessor.
+func (r *Report) addCarriedOver(g *Document) error {
+	events, err := g.OpeningEvents()
+	if err != nil {
+		return err
+	}
+	for i := range events.Len() {
+		switch e := events.At(i); e.Type {
+		case ledger.EventAccountCreated:
+			r.Accounts++
+		case ledger.EventIssue:
+			r.Balances++
+		case ledger.EventAssetCreated:
+			r.Assets = append(r.Assets, AssetReport{e.Symbol, e.Name, e.Decimals, e.Account, r.MemberName(e.Account), e.Asset == g.Network.Settlement})
+		}
+	}
+	return nil
 }
 
 // powers returns the initial voting powers: the members' powers, or those of the listed validators if
@@ -203,6 +229,9 @@ func (r *Report) warn() {
 		r.Warnings = append(r.Warnings, "the network has no members, so it can never be changed by vote. Use it for tests only")
 	} else if !r.Signed {
 		r.Warnings = append(r.Warnings, "the document has no cards, so nothing proves that the members own their keys")
+	}
+	if r.Predecessor != nil {
+		return // a successor's assets already exist
 	}
 	for _, a := range r.Assets {
 		if warning := SymbolWarning(a.Symbol); warning != "" {

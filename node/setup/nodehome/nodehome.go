@@ -30,6 +30,7 @@ import (
 //
 //	config.toml                     the configuration (package config)
 //	genesis.json                    the network's genesis document, the same on every node
+//	predecessor.state               only in a successor network: the state that it continues
 //	member.json                     the organisation that owns the node; optional
 //	chain-started                   the network whose blocks the node has stored (package node/validator/fork)
 //	archives.json                   the directories to which it has archived (package node/storage/archive)

@@ -128,12 +128,23 @@ func (w *Writer) repair(a *Archive, i int, damage error) error {
 	return w.readBack(a, r)
 }
 
-// repairMetadata restores genesis.json, and brings a missing or outdated manifest up to date.
-func (w *Writer) repairMetadata(a *Archive) error {
+// writeGenesis writes genesis.json and a successor's state file, if they are missing or damaged.
+func (w *Writer) writeGenesis(a *Archive) error {
 	if text, err := os.ReadFile(a.GenesisFile()); err != nil || !bytes.Equal(text, w.Genesis) {
 		if err := atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis); err != nil {
 			return err
 		}
+	}
+	if w.CopyStateFile == nil {
+		return nil
+	}
+	return w.CopyStateFile(a.Dir)
+}
+
+// repairMetadata restores the genesis files, and brings a missing or outdated manifest up to date.
+func (w *Writer) repairMetadata(a *Archive) error {
+	if err := w.writeGenesis(a); err != nil {
+		return err
 	}
 	if a.Unlisted == 0 {
 		return nil

@@ -8,7 +8,6 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/smt"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
@@ -49,17 +48,18 @@ func (a *Archive) verify(next Follower, verified func(Range) error) error {
 	return nil
 }
 
-// CheckMetadata returns an error if the manifest is missing, or if genesis.json is missing or damaged. The
-// blocks of such an archive can still be restored.
+// CheckMetadata returns an error if the manifest is missing, or if genesis.json or a successor's state file is
+// missing or damaged. The blocks of such an archive can still be restored.
 func (a *Archive) CheckMetadata() error {
 	if a.NoManifest {
 		return fmt.Errorf("%s has no %s, so files after block %d may be missing too: copy the archive again, or repair it with `tally archive create`",
 			a.Dir, manifestName, a.Last())
 	}
-	if g, err := genesis.Read(a.GenesisFile()); err != nil || a.Of(g) != nil {
+	g, err := genesis.Read(a.GenesisFile())
+	if err != nil || a.Of(g) != nil {
 		return fmt.Errorf("%s is missing or damaged: replace it with the network's genesis document", a.GenesisFile())
 	}
-	return nil
+	return g.CheckStateFile()
 }
 
 // The Of method checks that the archive belongs to the network that the genesis document g defines.
@@ -89,21 +89,11 @@ func Follow(g *genesis.Document) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	state, err := g.Ledger.Build()
+	state, err := g.InitialState()
 	if err != nil {
 		return nil, err
 	}
-	tree, err := smt.Build(0, func(yield func(key, value []byte) bool) {
-		for _, c := range state.Changes {
-			if !yield(c.Key, c.Value) {
-				return
-			}
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	root := tree.Root()
+	root := genesis.Root(state.Changes)
 	return &Follower{network: g.Doc.ChainID, validators: founders.Hash(), last: &types.BlockID{}, root: root[:]}, nil
 }
 

@@ -30,6 +30,8 @@ type Writer struct {
 	Chain   chainproof.Chain // the node's stores
 	Network string
 	Genesis []byte // the text of the network's genesis document
+	// CopyStateFile, if set, copies a successor network's state file into a directory, unless it is already there.
+	CopyStateFile func(dir string) error
 	// MayStart allows the Writer to create an archive if Dir has none. Otherwise a missing archive is an error,
 	// because Dir may be an empty mount point.
 	MayStart bool
@@ -120,7 +122,7 @@ func (w *Writer) startIfAllowed() error {
 		if exists, err := Exists(w.Dir); exists || err != nil { // another writer was faster
 			return err
 		}
-		if err := atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis); err != nil {
+		if err := w.writeGenesis(a); err != nil {
 			return err
 		}
 		w.notify(fmt.Sprintf("Started a new archive in %s.", w.Dir))

@@ -43,7 +43,7 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain comet.Chain, dir st
 		return nil, err
 	}
 	var worked time.Duration
-	return &archive.Writer{Dir: dir, RangeBlocks: RangeBlocks, Chain: chain, Network: g.Doc.ChainID, Genesis: []byte(g.Text()), Step: func(took time.Duration) error {
+	return &archive.Writer{Dir: dir, RangeBlocks: RangeBlocks, Chain: chain, Network: g.Doc.ChainID, Genesis: []byte(g.Text()), CopyStateFile: g.CopyStateFile, Step: func(took time.Duration) error {
 		if worked += took; worked < 10*time.Millisecond {
 			return ctx.Err()
 		}

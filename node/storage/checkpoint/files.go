@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
@@ -15,7 +16,7 @@ import (
 // plainFiles are backed up in addition to the databases. The keys and the last-sign state are
 // omitted, because they must exist on one machine only.
 var plainFiles = []string{
-	"config.toml", "genesis.json", "member.json", "data/genesis.sha256", "data/peers.json", "data/links/*", "data/webhooks/*.json",
+	"config.toml", "genesis.json", genesis.StateFileName, "member.json", "data/genesis.sha256", "data/peers.json", "data/links/*", "data/webhooks/*.json",
 }
 
 // databaseFiles are the files of a stopped node's databases.

@@ -80,7 +80,7 @@ func OpenArchives(dirs []string) (*Archives, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.state, err = NewState(state, app.Options{Logger: slog.New(slog.DiscardHandler), SignerCacheBytes: cacheBytes}, g.Doc); err != nil {
+	if r.state, err = NewState(state, app.Options{Logger: slog.New(slog.DiscardHandler), SignerCacheBytes: cacheBytes}, g); err != nil {
 		return nil, err
 	}
 	return r, nil

@@ -79,7 +79,7 @@ func (r *Results) open(height ledger.Height) error {
 		}
 	}
 	r.App.Logger = r.Data.Log.With("module", "rerun")
-	r.state, err = NewState(s, r.App, r.Data.Genesis.Doc)
+	r.state, err = NewState(s, r.App, r.Data.Genesis)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // State is a ledger state on which blocks are replayed in order.
@@ -20,14 +21,15 @@ type State struct {
 
 // NewState continues from the state in s, or from the genesis document if s is empty. It takes ownership
 // of s.
-func NewState(s *store.Store, o app.Options, doc *types.GenesisDoc) (*State, error) {
+func NewState(s *store.Store, o app.Options, g *genesis.Document) (*State, error) {
+	o.SuccessorState = g.InitialState
 	a, err := app.New(s, o)
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	out := &State{store: s, app: a}
 	if s.Height() == 0 {
-		if out.root, err = a.InitGenesis(doc); err != nil {
+		if out.root, err = a.InitGenesis(g.Doc); err != nil {
 			return nil, errors.Join(err, out.Close())
 		}
 	}

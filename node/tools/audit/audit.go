@@ -89,6 +89,8 @@ type Options struct {
 	Dir string
 	// Progress is called after each block.
 	Progress func(now, last ledger.Height)
+	// Finished, if set, is called with the states after the last block, once all checks have passed.
+	Finished func(sm.State, ledger.Reader)
 	// SaveEvery is the interval between checkpoints; 0 means 30 seconds.
 	SaveEvery time.Duration
 }
@@ -180,6 +182,9 @@ func (a *auditor) run(ctx context.Context) error {
 	if err == nil {
 		err = a.Source.Finish(ctx)
 	}
+	if err == nil && a.Finished != nil {
+		a.Finished(a.chain.state, a.store.Latest())
+	}
 	return err
 }
 
@@ -227,7 +232,9 @@ func (a *auditor) open() error {
 	if a.store, err = store.Open(a.ledgerDir(), store.Options{ProvableHeights: 1, ProvablePeriod: time.Nanosecond}); err != nil {
 		return err
 	}
-	a.app, err = app.New(a.store, app.Options{Logger: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), SignerCacheBytes: 64 << 20})
+	a.app, err = app.New(a.store, app.Options{
+		Logger: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), SignerCacheBytes: 64 << 20, SuccessorState: a.Genesis.InitialState,
+	})
 	if err != nil {
 		return withUpgradeAdvice(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	cometdb "github.com/cometbft/cometbft-db"
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/client"
@@ -32,6 +33,7 @@ type Request struct {
 	Snapshots []*snapshot.Snapshot
 	Dir       string // see Options
 	Progress  func(now, last ledger.Height)
+	Finished  func(sm.State, ledger.Reader) // see Options
 }
 
 // WorkDir returns the subdirectory of parent for an audit of the given directories or URLs. The same
@@ -138,7 +140,7 @@ func runAudit(ctx context.Context, source Source, name string, first, last ledge
 	if err != nil {
 		return nil, err
 	}
-	return Run(ctx, Options{Source: source, Name: name, Genesis: o.Genesis, To: o.To, Start: start, Dir: o.Dir, Progress: o.Progress})
+	return Run(ctx, Options{Source: source, Name: name, Genesis: o.Genesis, To: o.To, Start: start, Dir: o.Dir, Progress: o.Progress, Finished: o.Finished})
 }
 
 // auditStart returns the state from which the audit starts, or nil for genesis. If o.From is set, the state
