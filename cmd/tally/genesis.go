@@ -115,12 +115,9 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 	if f.policy != "" {
 		founding.Params.AccountPolicy = f.policy
 	}
-	if f.time != "" {
-		at, err := time.Parse(time.RFC3339, f.time)
-		if err != nil {
-			return founding, exitError(exitUsage, fmt.Errorf("--time %q is not a valid time", f.time), "use the format 2026-03-01T08:00:00Z")
-		}
-		founding.Time = at
+	var err error
+	if founding.Time, err = parseGenesisTime(f.time); err != nil {
+		return founding, err
 	}
 	if f.settlement != "" {
 		asset, err := parseSettlement(f.settlement, cards)
@@ -134,6 +131,15 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 			"pass --settlement SYMBOL:DECIMALS:NAME:ISSUER, such as EUR:2:Euro:\"Bank A\", or set settlement and assets in --file")
 	}
 	return founding, nil
+}
+
+// parseGenesisTime parses the value of --time. It returns the zero time for an empty value.
+func parseGenesisTime(text string) (time.Time, error) {
+	at, err := time.Parse(time.RFC3339, text)
+	if err != nil && text != "" {
+		return at, exitError(exitUsage, fmt.Errorf("--time %q is not a valid time", text), "use the format 2026-03-01T08:00:00Z")
+	}
+	return at, nil
 }
 
 // parseSettlement parses SYMBOL:DECIMALS:NAME:ISSUER. ISSUER is optional only if exactly one member
@@ -183,11 +189,13 @@ func newGenesisVerify() *cobra.Command {
 		Aliases: []string{"show"},
 		Short:   "Verify and summarise a genesis document",
 		Long: "Verify the genesis document FILE, or the one in --home, as a node does at startup: every field, and the three signatures on each member's card. Each CARD must appear in the document unchanged.\n\n" +
-			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. All founders should compare the hash over a separate channel before starting their nodes.",
-		Example: "  tally genesis verify genesis.json\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
+			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
+			"With --from, the document of a successor network is also compared with the old chain, by repeating `tally genesis export`. The exit code is 9 if they differ.",
+		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 		Args:    cobra.ArbitraryArgs,
 	}
 	home := homeFlag(c)
+	from := c.Flags().StringArray("from", nil, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		path := nodehome.Dir(*home).GenesisFile()
 		if len(arguments) > 0 {
@@ -205,6 +213,9 @@ func newGenesisVerify() *cobra.Command {
 			if err := report.Includes(given); err != nil {
 				return exitError(exitConfig, fmt.Errorf("%s and %s: %w", path, arguments[i], err), "do not use this document until the difference is explained")
 			}
+		}
+		if len(*from) > 0 {
+			return verifySuccessor(c, path, *from)
 		}
 		return show(c, report, genesisText(report))
 	})
@@ -267,6 +278,9 @@ func readStartFile(path string, f *genesis.Founding) error {
 func genesisText(r *genesis.Report) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hash        %s\nnetwork     %s (chain %d)\nprotocol    %d\nstarts      %s\n", r.Hash, r.NetworkID, r.ChainID, r.Protocol, describe.UTC(r.Time))
+	if r.Predecessor != nil {
+		writePredecessor(&b, r.Predecessor)
+	}
 	signed := "each with a card that has three valid signatures"
 	if !r.Signed {
 		signed = "without cards"

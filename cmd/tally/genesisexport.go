@@ -1,0 +1,168 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/tools/successor"
+)
+
+func newGenesisExport() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "export CARD...",
+		Short: "Create the genesis of a successor to a network that cannot continue",
+		Long: "Create the genesis of a new network that continues the state of a permanently halted one. This is an agreement between the members outside consensus: read docs/SUCCESSOR.md first.\n\n" +
+			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, verifies its state by re-execution, and changes nothing in those directories. " +
+			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
+			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
+		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
+		Args:    cobra.ArbitraryArgs,
+	}
+	var terms genesis.Succession
+	c.Flags().StringVar(&terms.NetworkID, "network-id", "", "the successor's `ID`, which no other network has used")
+	c.Flags().Uint64Var(&terms.ChainID, "chain-id", 0, "the successor's chain `ID` for Ethereum wallets; derived from the network ID if omitted")
+	at := c.Flags().String("time", "", "the `TIME` at which the successor starts, such as 2026-03-08T08:00:00Z; holds are extended up to this time; defaults to the time of the latest card")
+	from := c.Flags().StringArray("from", nil, "the home `DIR` of a stopped node, or an archive; repeat for every surviving copy")
+	output := c.Flags().String("output", "successor", "the `DIR` to create")
+	return withAction(c, func(c *cobra.Command, files []string) (err error) {
+		switch {
+		case terms.NetworkID == "":
+			return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-2")
+		case len(*from) == 0:
+			return exitError(exitUsage, errors.New("--from is missing"), "give the home directory or archive of each survivor")
+		}
+		if terms.Time, err = parseGenesisTime(*at); err != nil {
+			return err
+		}
+		if terms.Cards, err = readCards(files); err != nil {
+			return err
+		}
+		report, err := successor.Export(c.Context(), successorOptions(c, *from), terms, *output)
+		if err != nil {
+			return exitError(exitFailed, err, "")
+		}
+		return show(c, report, successorText(report)+fmt.Sprintf("\nWrote %s. Keep %s in the same directory as %s.\n"+
+			"Each member should compare the hash with the others over a separate channel,\nand then run:\n\n  tally genesis install --home NEW_HOME %s\n",
+			*output, genesis.StateFileName, successor.GenesisName, shellWord(filepath.Join(*output, successor.GenesisName))))
+	})
+}
+
+func successorOptions(c *cobra.Command, sources []string) successor.Options {
+	p := newProgress(c)
+	verified := counter[ledger.Height](p, "Verified block %d of %d")
+	return successor.Options{Sources: sources, Progress: func(now, last ledger.Height) {
+		if now < last {
+			verified(now, last)
+		} else if p.last != "" { // a quick export prints nothing
+			p.notify("All blocks are valid. Checking the remaining data and writing the state.")
+		}
+	}}
+}
+
+// verifySuccessor compares a successor's genesis document with copies of its predecessor's chain.
+func verifySuccessor(c *cobra.Command, path string, sources []string) error {
+	g, err := genesis.Read(path)
+	if err != nil {
+		return exitError(exitConfig, err, "")
+	}
+	report, err := successor.Verify(c.Context(), successorOptions(c, sources), g)
+	if errors.Is(err, successor.ErrDiffers) {
+		return exitError(exitDiffers, err, "do not use this document until the difference is explained")
+	}
+	if err != nil {
+		return exitError(exitFailed, err, "")
+	}
+	return show(c, report, successorText(report)+"\nThe genesis document matches the old chain.\n")
+}
+
+// writePredecessor adds the block that a successor continues to the summary of its genesis.
+func writePredecessor(b *strings.Builder, p *ledger.Predecessor) {
+	fmt.Fprintf(b, "\nSuccessor of %s (chain %d)\n  genesis hash  %x\n  last block    %d, at %s\n  block hash    %s\n  state root    %s\n  outage        %s\n",
+		p.NetworkID, p.ChainID, p.GenesisHash[:], p.Height, describe.UTC(uint64(p.BlockTime)), p.BlockHash, p.StateRoot, time.Duration(p.Outage)*time.Second)
+}
+
+// successorText formats the report of an export for the terminal.
+func successorText(r *successor.Report) string {
+	var b strings.Builder
+	b.WriteString(genesisText(r.Report))
+	fmt.Fprintf(&b, "\nCarried over: %s, extended by the outage, and %s, not extended", english.Plural(r.Holds, "open hold", ""), english.Plural(r.Allowances, "allowance", ""))
+	if r.ExpiredAllowances > 0 {
+		fmt.Fprintf(&b, " (%d expired during the outage)", r.ExpiredAllowances)
+	}
+	b.WriteString(".\n")
+	writeMemberChanges(&b, r)
+	b.WriteString("\nNot carried over: blocks, receipts and ended proposals, which stay in the old chain.\n")
+	for _, p := range r.DroppedProposals {
+		fmt.Fprintf(&b, "  proposal %d (%s): %s\n", p.ID, p.Status, strings.Join(p.Actions, ", "))
+	}
+	for _, member := range r.DroppedRecoveries {
+		fmt.Fprintf(&b, "  the pending recovery of the admin account %s\n", member)
+	}
+	if u := r.DroppedUpgrade; u != nil {
+		fmt.Fprintf(&b, "  the scheduled upgrade to protocol %d (%s)\n", u.Version, u.Name)
+	}
+	writeSources(&b, r)
+	return b.String()
+}
+
+func writeMemberChanges(b *strings.Builder, r *successor.Report) {
+	b.WriteString("\nMembership:\n")
+	for _, m := range r.MemberChanges {
+		state := "continues"
+		if m.New {
+			state = "is new"
+		}
+		fmt.Fprintf(b, "  %q %s\n", m.Name, strings.Join(append([]string{state}, m.Changes...), "; "))
+	}
+	for _, m := range r.Gone {
+		if m.RemovedEarlier {
+			fmt.Fprintf(b, "  %q was removed earlier\n", m.Name)
+		} else {
+			fmt.Fprintf(b, "  %q has no card, and is removed\n", m.Name)
+		}
+		if m.Accounts > 0 {
+			fmt.Fprintf(b, "    %s cannot send or receive until adopted: %s\n", english.Plural(m.Accounts, "account", ""), m.AccountsFile)
+		}
+		if len(m.Assets) > 0 {
+			fmt.Fprintf(b, "    nobody can issue, redeem or unfreeze %s without the issuer's keys\n", strings.Join(m.Assets, ", "))
+		}
+	}
+}
+
+func writeSources(b *strings.Builder, r *successor.Report) {
+	b.WriteString("\nSources:\n")
+	for _, s := range r.Sources {
+		fmt.Fprintf(b, "  %s: blocks %d to %d", s.Path, s.First, s.Height)
+		if !s.Compared {
+			b.WriteString("; too old to compare with the exported chain")
+		}
+		if !s.HasVotes {
+			b.WriteString("; has no record of later votes")
+		}
+		b.WriteByte('\n')
+	}
+	if len(r.LaterBlocks) == 0 {
+		b.WriteString("These sources have no precommit for a later block. Each survivor must check its own node.\n")
+	}
+	for _, later := range r.LaterBlocks {
+		content := "Its transactions are unknown."
+		if later.Transactions != nil {
+			content = fmt.Sprintf("It has %s, listed in %s.", english.Plural(len(later.Transactions), "transaction", ""), successor.ReportName)
+		}
+		verdict := "It may have been committed elsewhere."
+		if later.Decided {
+			verdict = "It is committed: restart the survivors' old nodes together, so that they can store it, and export again."
+		}
+		fmt.Fprintf(b, "\nWarning: block %d (%s, round %d) is not included, but validators with %d of %d voting power precommitted it. %s %s\n",
+			later.Height, later.Hash, later.Round, later.Power, later.TotalPower, verdict, content)
+	}
+}
