@@ -88,6 +88,7 @@ func newArchiveCreate() *cobra.Command {
 	}
 	var o archiver.Options
 	c.Flags().BoolVar(&o.New, "new", false, "start a new archive if DIR has none, even if the node has archived to DIR before")
+	c.Flags().BoolVar(&o.Final, "final", false, "also archive the last block, if the chain will not continue; the node must be stopped")
 	durationVar(c, &o.Timeout, "timeout", time.Minute, "how long to wait for a running node that makes no progress")
 	return localCommand(c, func(n localNode, arguments []string) error {
 		dir := arguments[0]

@@ -109,7 +109,7 @@ func (w *Writer) repairAll(a *Archive, checksums bool) (unrepaired, err error) {
 // repair rewrites the file of range i from the node's blocks, if they match the archived block hash.
 func (w *Writer) repair(a *Archive, i int, damage error) error {
 	r := a.Ranges[i]
-	if int64(r.First) < w.Chain.Base() || w.Chain.LoadBlockMeta(int64(r.Last)+1) == nil {
+	if int64(r.First) < w.Chain.Base() || w.Chain.LoadBlockCommit(int64(r.Last)) == nil {
 		return fmt.Errorf("cannot repair the archive because the node does not have all of blocks %d to %d: %w", r.First, r.Last, damage)
 	}
 	if err := w.compare(r.Last, r.Block); err != nil {
@@ -154,11 +154,15 @@ func (w *Writer) repairMetadata(a *Archive) error {
 
 // compare fails unless the node's block at height has the archived hash.
 func (w *Writer) compare(height ledger.Height, archived crypto.Hash) error {
-	next := w.Chain.LoadBlockMeta(int64(height) + 1)
-	if next == nil {
+	var hash []byte
+	if next := w.Chain.LoadBlockMeta(int64(height) + 1); next != nil { // the block itself may have been pruned
+		hash = next.Header.LastBlockID.Hash
+	} else if last := w.Chain.LoadBlockMeta(int64(height)); last != nil {
+		hash = last.BlockID.Hash
+	} else {
 		return fmt.Errorf("the node has no block %d to compare with the archive %s", height+1, w.Dir)
 	}
-	if !bytes.Equal(next.Header.LastBlockID.Hash, archived[:]) {
+	if !bytes.Equal(hash, archived[:]) {
 		return fmt.Errorf("the archive %s has a different block %d than the node, so they belong to different histories: "+
 			"compare both blocks with another member's copy (`tally block show %[2]d`), and keep the archive until you know which is right", w.Dir, height)
 	}

@@ -51,7 +51,7 @@ type Writer struct {
 var ErrBusy = errors.New("another process is writing to the archive")
 
 // Extend writes (seals) the complete ranges up to height `to`, and repairs missing files. The node must have
-// block to+1. Extend returns the height up to which the node's blocks are archived, even if it also returns an
+// the commit of that block. Extend returns the height up to which the node's blocks are archived, even if it also returns an
 // error. Call Confirm before pruning those blocks. Extend is safe to run again after a crash at any point.
 func (w *Writer) Extend(to ledger.Height) (ledger.Height, error) { return w.extend(to, false) }
 

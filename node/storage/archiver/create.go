@@ -12,8 +12,12 @@ import (
 	"sync"
 	"time"
 
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -60,6 +64,8 @@ func newWriter(ctx context.Context, home nodehome.Dir, chain comet.Chain, dir st
 type Options struct {
 	// New permits starting a new archive even in a directory to which this node has archived before.
 	New bool
+	// Final includes the last block of a stopped node, with the commit that the node saw.
+	Final bool
 	// Timeout limits how long a running node may show no progress. 0 means a minute.
 	Timeout time.Duration
 	control.Reporter
@@ -88,9 +94,19 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 	}
 	client := control.Client{DataDir: home.DataDir(), Timeout: cmp.Or(o.Timeout, time.Minute), Reporter: o.Reporter}
 	request := control.Request{Command: control.Archive, Dir: dir, ExtendOnly: existed}
-	_, err = client.CallOr(ctx, request, func() error {
-		return datadir.Inspect(home, func(chain comet.Chain) error { return extend(ctx, home, chain, request, 0, o.Reporter) })
-	})
+	offline := func() error {
+		return datadir.Inspect(home, func(chain comet.Chain) error {
+			if o.Final {
+				chain.BlockStore = finalBlocks{chain.BlockStore}
+			}
+			return extend(ctx, home, chain, request, 0, o.Reporter)
+		})
+	}
+	if !o.Final {
+		_, err = client.CallOr(ctx, request, offline)
+	} else if err = offline(); errors.Is(err, store.ErrLocked) {
+		err = fmt.Errorf("%s is in use, so its last block is not final: stop the node first", home)
+	}
 	if err != nil {
 		return err
 	}
@@ -98,6 +114,13 @@ func Create(ctx context.Context, home nodehome.Dir, dir string, o Options) error
 		o.Notify(fmt.Sprintf("Warning: the archive's directory could not be recorded, so an unmounted volume will not be detected: %s.", err))
 	}
 	return nil
+}
+
+// finalBlocks is a block store whose last block has a commit.
+type finalBlocks struct{ sm.BlockStore }
+
+func (s finalBlocks) LoadBlockCommit(height int64) *types.Commit {
+	return comet.LoadCommit(s.BlockStore, height)
 }
 
 // Handler returns the handler with which a running node serves Create's requests, one at a time.
@@ -113,9 +136,14 @@ func Handler(home nodehome.Dir, chain comet.Chain, log *slog.Logger) control.Han
 	}
 }
 
-// extend archives every block except the last, because a block's commit is stored in the next block.
+// extend archives every block that has a commit. That normally excludes the last block, because a block's commit is
+// stored in the next block.
 func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request control.Request, rest time.Duration, report control.Reporter) error {
-	if chain.Height() < 2 {
+	last := chain.Height()
+	if _, final := chain.BlockStore.(finalBlocks); !final {
+		last--
+	}
+	if last < 1 {
 		return fmt.Errorf("the node in %s has fewer than two blocks, so none can be archived yet: run the command again once it has two", home)
 	}
 	w, err := newWriter(ctx, home, chain, request.Dir, rest)
@@ -129,7 +157,7 @@ func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request c
 	}
 	w.MayStart, w.Notify = !request.ExtendOnly, report.Notify
 	for began := time.Now(); ; {
-		_, err = w.ExtendAll(ledger.Height(chain.Height() - 1))
+		_, err = w.ExtendAll(ledger.Height(last))
 		if !errors.Is(err, archive.ErrBusy) || time.Since(began) >= lockWait || !awake.Sleep(ctx, control.PollInterval) {
 			return disk.Advise(err, request.Dir)
 		}

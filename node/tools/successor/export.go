@@ -81,7 +81,7 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 	case old.genesis.Hash != p.GenesisHash:
 		return nil, fmt.Errorf("the given data belongs to network %q (genesis hash %x), but the predecessor is %q (%x)", old.genesis.Doc.ChainID, old.genesis.Hash, p.NetworkID, p.GenesisHash[:])
 	case last < p.Height:
-		return nil, fmt.Errorf("the given data ends at block %d, but the successor continues from block %d: use a copy that has that block", last, p.Height)
+		return nil, fmt.Errorf("the given data ends at block %d, but the successor continues from block %d: use a copy that has that block; an archive has it only after `tally archive create --final`", last, p.Height)
 	case last > p.Height:
 		return nil, fmt.Errorf("%w: it continues from block %d, but %s has blocks up to %d", ErrDiffers, p.Height, old.highest().Path, last)
 	}
