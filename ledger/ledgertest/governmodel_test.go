@@ -35,6 +35,7 @@ func TestGovernModelAgrees(t *testing.T) {
 		for range 5 + oneOf(rt, 30, "blocks") {
 			playBlock(rt, t, p, model, seen)
 		}
+		checkSuccessor(rt, t, p.Chain)
 		for _, q := range model.world.proposals {
 			seen[q.status]++
 			for _, a := range q.actions {

@@ -29,6 +29,7 @@ func TestModelAgreesOnAccounts(t *testing.T) {
 		for range rapid.IntRange(3, 6).Draw(rt, "blocks") {
 			p.block(rt, t, seen)
 		}
+		checkSuccessor(rt, t, p.chain)
 	})
 }
 

@@ -35,6 +35,7 @@ func TestModelAgreesOnAllowances(t *testing.T) {
 			}
 			p.allowanceBlock(rt, t, draw, seen)
 		}
+		checkSuccessor(rt, t, p.chain)
 	})
 }
 

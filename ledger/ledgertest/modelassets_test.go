@@ -50,6 +50,7 @@ func TestModelAgreesOnRegulatedAssets(t *testing.T) {
 			}
 			p.compare(t, seen, p.chain.Time+1, requests, txs)
 		}
+		checkSuccessor(rt, t, p.chain)
 	})
 }
 

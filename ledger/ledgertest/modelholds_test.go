@@ -165,6 +165,7 @@ func TestModelAgreesOnHolds(t *testing.T) {
 			countEnds(seen, result.Events)
 			p.model.Compare(t, p.chain)
 		}
+		checkSuccessor(rt, t, p.chain)
 	})
 	t.Log(seen)
 }

@@ -32,7 +32,11 @@ func TestOnlyLaterProtocolsChangeTheDocument(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if app, reported := g.Doc.ConsensusParams.Version.App, g.report().Protocol; app != protocol || reported != protocol {
+		report, err := g.report()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if app, reported := g.Doc.ConsensusParams.Version.App, report.Protocol; app != protocol || reported != protocol {
 			t.Errorf("protocol %d: the application version is %d, and the report says %d", protocol, app, reported)
 		}
 	}

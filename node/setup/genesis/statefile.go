@@ -66,7 +66,7 @@ func decodeState(data []byte) (ledger.SortedState, error) {
 func cutRecord(data []byte) (record ledger.Change, rest []byte, ok bool) {
 	for _, field := range []*[]byte{&record.Key, &record.Value} {
 		length, n := binary.Uvarint(data)
-		if n <= 0 || length == 0 || length > uint64(len(data)-n) {
+		if n <= 0 || data[n-1] == 0 || length > uint64(len(data)-n) { // a last byte of 0 is an empty field or a padded length
 			return record, nil, false
 		}
 		end := n + int(length)

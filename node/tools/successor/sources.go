@@ -209,9 +209,15 @@ func (p *predecessor) checkSpace(work string) error {
 		})
 		largest = max(largest, size)
 	}
-	if space, known := disk.SpaceOf(work); known && space.Free < spaceFactor*largest+space.Reserve {
-		return fmt.Errorf("not enough disk space: %s has %s free, and the export needs about %s",
-			filepath.Dir(work), humanize.IBytes(space.Free), humanize.IBytes(spaceFactor*largest+space.Reserve))
+	if space, known := disk.SpaceOf(work); known {
+		return checkSpace(filepath.Dir(work), space, largest)
+	}
+	return nil
+}
+
+func checkSpace(dir string, space disk.Space, stateBytes uint64) error {
+	if needed := spaceFactor*stateBytes + space.Reserve; space.Free < needed {
+		return fmt.Errorf("not enough disk space: %s has %s free, and the export needs about %s", dir, humanize.IBytes(space.Free), humanize.IBytes(needed))
 	}
 	return nil
 }

@@ -1,0 +1,108 @@
+package successor
+
+import (
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/p2p"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+	"github.com/tallystick/tallystick/node/storage/disk"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// homeWithWAL returns a source whose consensus WAL contains the messages.
+func homeWithWAL(t *testing.T, messages ...consensus.Message) *Source {
+	s := &Source{Path: t.TempDir()}
+	w, err := consensus.NewWAL(nodehome.Dir(s.Path).ConsensusLogFile())
+	must(t, err)
+	must(t, w.Start())
+	for _, m := range messages {
+		message, err := consensus.MsgToProto(m)
+		must(t, err)
+		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: *message.(p2p.Wrapper).Wrap().(*cmtcons.Message)}}})
+		must(t, err)
+		must(t, w.WriteSync(record))
+	}
+	must(t, w.Stop())
+	w.Wait()
+	return s
+}
+
+func TestLaterBlocksAreReported(t *testing.T) {
+	set, keys := types.RandValidatorSet(4, 10)
+	state := sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set}
+	block := types.MakeBlock(8, []types.Tx{make([]byte, types.BlockPartSizeBytes), {2}}, &types.Commit{}, nil)
+	parts, err := block.MakePartSet(types.BlockPartSizeBytes)
+	must(t, err)
+	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: parts.Header()}
+	vote := func(i int32, chainID string, height int64, kind cmtproto.SignedMsgType, id types.BlockID) consensus.Message {
+		return &consensus.VoteMessage{Vote: types.MakeVoteNoError(t, keys[i], chainID, i, height, 0, kind, id, time.Now())}
+	}
+	precommit := func(i int32) consensus.Message { return vote(i, "old", 8, cmtproto.PrecommitType, id) }
+	part := func(i int) consensus.Message { return &consensus.BlockPartMessage{Height: 8, Part: parts.GetPart(i)} }
+
+	first := homeWithWAL(t, precommit(0), precommit(1), part(0), vote(2, "old", 8, cmtproto.PrevoteType, id), vote(2, "old", 7, cmtproto.PrecommitType, id),
+		vote(3, "old", 8, cmtproto.PrecommitType, types.BlockID{}), vote(2, "forged", 8, cmtproto.PrecommitType, id))
+	lost := &Source{Path: t.TempDir()}
+	blocks, err := laterBlocks([]*Source{first, lost}, state)
+	must(t, err)
+	if len(blocks) != 1 || blocks[0].Height != 8 || blocks[0].Power != 20 || blocks[0].Decided || blocks[0].Transactions != nil || !first.HasVotes || lost.HasVotes {
+		t.Fatalf("from one WAL: %+v", blocks)
+	}
+	blocks, err = laterBlocks([]*Source{first, homeWithWAL(t, precommit(1), precommit(2), part(1))}, state)
+	must(t, err)
+	want := []crypto.Hash{crypto.Keccak256(block.Txs[0]), crypto.Keccak256(block.Txs[1])}
+	if len(blocks) != 1 || blocks[0].Power != 30 || !blocks[0].Decided || !slices.Equal(blocks[0].Transactions, want) {
+		t.Errorf("from two WALs: %+v", blocks[0])
+	}
+}
+
+type chain struct{ *chaintest.Chain }
+
+func (chain) ValidatorsSince(height int64) (int64, error) { return height, nil }
+
+func archived(t *testing.T, seed uint64, height int64) *Source {
+	w := &archive.Writer{
+		Dir: filepath.Join(t.TempDir(), "archive"), Chain: chain{chaintest.New(t, rand.New(rand.NewPCG(seed, 1)), height+1)}, Network: chaintest.ID,
+		Genesis: []byte("{}"), MayStart: true, Step: func(time.Duration) error { return nil },
+	}
+	_, err := w.ExtendAll(ledger.Height(height))
+	must(t, err)
+	a, err := archive.Open(w.Dir)
+	must(t, err)
+	return &Source{Path: w.Dir, Archive: true, First: a.First(), Height: a.Last(), archive: a}
+}
+
+func TestConflictingHistoriesAreRejected(t *testing.T) {
+	p := predecessor{sources: []*Source{archived(t, 1, 5), archived(t, 2, 3)}}
+	if err := p.compare(t.Context()); err == nil || !strings.Contains(err.Error(), "conflicting histories") {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestTooLittleDiskSpace(t *testing.T) {
+	if err := checkSpace("dir", disk.Space{Free: 4 << 20, Reserve: 1 << 20}, 1<<20); err == nil || !strings.Contains(err.Error(), "4.0 MiB free, and the export needs about 5.0 MiB") {
+		t.Errorf("got the error %v", err)
+	}
+	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))
+}
