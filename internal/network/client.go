@@ -181,5 +181,8 @@ func (c *Client) get(url string) ([]byte, error) {
 	return text, err
 }
 
+// URL returns the address of the JSON-RPC server.
+func (c *Client) URL() string { return c.url }
+
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http/httptest"
-	"os"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -71,9 +69,6 @@ func TestIntents(t *testing.T) {
 	}
 }
 
-// evidenceAge matches the limits in a genesis document within which pruning keeps headers.
-var evidenceAge = regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`)
-
 // newIntentNetwork starts three nodes, of which the full one has a quorum alone, and
 // waits until the pruned one has lost its first blocks.
 func newIntentNetwork(t *testing.T) *Network {
@@ -86,15 +81,7 @@ func newIntentNetwork(t *testing.T) *Network {
 			}
 		},
 	})
-	for _, i := range n.All() {
-		document, err := os.ReadFile(n.Home(i).GenesisFile())
-		if err == nil {
-			err = os.WriteFile(n.Home(i).GenesisFile(), evidenceAge.ReplaceAll(document, []byte(`$1"2"`)), 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
+	n.ShortenEvidenceAge()
 	n.StartAll()
 	n.Until("a node has pruned blocks", func() error {
 		if s, err := n.RPC(prunedNode).Status(t.Context()); err != nil || s.EarliestHeight <= 1 {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -188,6 +189,24 @@ func (n *Network) layOut(o Options) {
 		n.t.Fatal(err)
 	}
 	n.Ledger = state.Network
+}
+
+// evidenceAge matches the limits in a genesis document within which pruning keeps headers.
+var evidenceAge = regexp.MustCompile(`("max_age_(num_blocks|duration)": )"\d+"`)
+
+// ShortenEvidenceAge changes the genesis document of a network that has not started, so that a short chain can be
+// pruned.
+func (n *Network) ShortenEvidenceAge() {
+	n.t.Helper()
+	for _, v := range n.validators {
+		document, err := os.ReadFile(v.home.GenesisFile())
+		if err == nil {
+			err = os.WriteFile(v.home.GenesisFile(), evidenceAge.ReplaceAll(document, []byte(`$1"2"`)), 0o600)
+		}
+		if err != nil {
+			n.t.Fatal(err)
+		}
+	}
 }
 
 // genesisOf returns the ledger's part of the genesis document.
