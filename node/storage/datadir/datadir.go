@@ -122,6 +122,9 @@ func (d *Dir) OpenIndex(chain comet.Chain, network *ledger.Network) (err error) 
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
 	}
+	if g := d.Genesis; g.Ledger.Predecessor != nil {
+		o.Successor = &index.Successor{State: g.InitialState, Events: g.OpeningEvents}
+	}
 	if chain.Base() > 1 {
 		o.Start = func() (*index.Start, error) { return d.indexStart(chain) }
 	}

@@ -61,7 +61,16 @@ func (q *Query) prefix() []byte {
 }
 
 // Places returns the chain positions that match q, up to the indexed height.
-func (x *Index) Places(q Query) (places []ledger.Place, err error) {
+func (x *Index) Places(q Query) ([]ledger.Place, error) {
+	places, err := x.storedPlaces(q)
+	if err != nil {
+		return nil, err
+	}
+	return x.withOpening(q, places)
+}
+
+// storedPlaces returns the positions that have a history key.
+func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	defer x.watch(&err)
 	if strings.IndexByte(q.Reference, 0) >= 0 { // a zero byte terminates the reference in a key
 		return nil, nil

@@ -45,6 +45,8 @@ type Options struct {
 	Network *ledger.Network
 	Genesis []ledger.Event // the events of height 0, from ledger.GenesisState
 	Logger  *slog.Logger   // nil disables logging
+	// Successor replaces Genesis on a successor network, and is nil on other networks.
+	Successor *Successor
 	// Start returns the starting point of a new or rebuilt index on a node that lacks early blocks. If Start is
 	// nil, the index starts at the genesis.
 	Start func() (*Start, error)
@@ -65,7 +67,8 @@ type Index struct {
 
 	failed func(error) // or nil
 
-	genesis []ledger.Event
+	genesis    []ledger.Event
+	openingLen int // see OpeningLen; set by Open
 
 	base    atomic.Uint64 // see Base
 	height  atomic.Uint64

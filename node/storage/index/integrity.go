@@ -49,7 +49,10 @@ func (x *Index) open(dir string, o Options) error {
 	x.db, x.current = db, newCurrentState(db)
 	x.counts, x.unspent = keyCounts{}, 0
 	x.base.Store(0)
-	if err = x.begin(o, mayLackKeys); err == nil {
+	if err = x.begin(o, mayLackKeys); err == nil && o.Successor != nil {
+		err = x.loadOpening()
+	}
+	if err == nil {
 		err = markChecked(dir)
 	}
 	if err != nil {
@@ -82,12 +85,15 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 			return &damageError{differences}
 		}
 	}
+	if o.Start == nil && o.Successor != nil {
+		o.Start = o.Successor.start
+	}
 	if raw == nil && o.Start != nil {
 		start, err := o.Start()
 		if err != nil {
 			return err
 		}
-		return x.start(start)
+		return x.start(start, o.Successor)
 	}
 	if raw == nil {
 		return x.write(&ledger.ExecutedBlock{Events: o.Genesis})

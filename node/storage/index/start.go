@@ -20,9 +20,9 @@ type Start struct {
 // startBatchSize is the number of state keys that Index.start writes per batch.
 const startBatchSize = 4096
 
-// start writes the initial state. The cursor is written last, so after a crash Open finds keys but no cursor,
-// and rebuilds the index.
-func (x *Index) start(s *Start) error {
+// start writes the initial state and, on a successor network, the opening events. The cursor is written last, so
+// after a crash Open finds keys but no cursor, and rebuilds the index.
+func (x *Index) start(s *Start, successor *Successor) error {
 	x.writes.reset()
 	w := &writer{writes: &x.writes, height: s.Block.Height, db: x.db}
 	at, n := height8(s.Block.Height), 0
@@ -35,12 +35,17 @@ func (x *Index) start(s *Start) error {
 		}
 		return errors.Join(w.err, x.writeOut())
 	})
+	if err == nil && successor != nil {
+		err = x.writeOpening(w, successor)
+	}
 	if err != nil {
 		return fmt.Errorf("initialise from block %d: %w", s.Block.Height, err)
 	}
-	w.put(w.at(spaceBlock, at), &blockRecord{s.Block.Hash, uint64(s.Block.Time), s.Block.Root})
-	w.set(w.at(spaceBlockHash, s.Block.Hash[:]), at)
 	height := uint64(s.Block.Height)
+	if height > 0 { // the genesis has no block record
+		w.put(w.at(spaceBlock, at), &blockRecord{s.Block.Hash, uint64(s.Block.Time), s.Block.Root})
+		w.set(w.at(spaceBlockHash, s.Block.Hash[:]), at)
+	}
 	w.put(keyMeta, &metaRecord{formatVersion, x.net.Hash, height, w.counts.list(), 0, height})
 	if err := errors.Join(w.err, x.writeOut()); err != nil {
 		return fmt.Errorf("initialise from block %d: %w", s.Block.Height, err)
