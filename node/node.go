@@ -252,8 +252,11 @@ func (n *Node) openAPI() error {
 	if err != nil {
 		return err
 	}
+	first := g.BlockResults(n.Network())
+	first.Opening = backend.Opening(n.data.Index)
 	n.backend = &backend.Backend{
-		Net: n.Network(), Genesis: g.BlockResults(n.Network()), Params: g.Params, App: n.app, Store: n.data.Ledger, Index: n.data.Index,
+		Net: n.Network(), Genesis: first, Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
+		App: n.app, Store: n.data.Ledger, Index: n.data.Index,
 		History: backend.History{Genesis: g.Text(), Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
 			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 		}},

@@ -78,17 +78,14 @@ func (s feedSource) Member(height ledger.Height, account crypto.Address) (crypto
 // Seek implements feed.Source using the most selective filter condition that
 // the history index supports.
 func (s feedSource) Seek(f *feed.Filter, from ledger.Height) (ledger.Height, error) {
-	top := s.Height()
-	q := native.PlaceQuery{From: ledger.FirstPlace(from), To: ledger.LastPlace(top), Limit: 1}
-	switch {
-	case f.Reference != nil:
-		q.Reference = *f.Reference
-	case f.Account != nil:
-		q.Account = f.Account
-	case f.Asset != nil:
-		q.Asset = f.Asset
-	default:
+	subject, ok := f.Subject()
+	if !ok {
 		return from, nil
+	}
+	top := s.Height()
+	q := native.PlaceQuery{
+		Account: subject.Account, Asset: subject.Asset, Reference: subject.Reference,
+		From: ledger.FirstPlace(from), To: ledger.LastPlace(top), Limit: 1,
 	}
 	places, err := s.Places(q)
 	if err != nil || len(places) == 0 {

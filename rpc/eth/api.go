@@ -45,6 +45,8 @@ type API struct {
 	boundBlocks     *blockCache
 	boundFilters    *filterStore
 	genesisBalances balanceIndex
+
+	openingLogs openingLogs // used only on a successor network
 }
 
 // New returns the Ethereum API, built on the native one. At most maxWaiters calls

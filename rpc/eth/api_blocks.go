@@ -132,12 +132,16 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 // receiptsOf returns the receipts of an existing block, including the synthetic
 // receipt of block 0.
 func (a *API) receiptsOf(height ledger.Height) ([]*wire.Receipt, error) {
+	if height == 0 {
+		c, err := a.completeGenesis(nil)
+		if err != nil {
+			return nil, err
+		}
+		return c.Receipts, nil
+	}
 	done, err := a.node.BlockResults(height)
 	if err != nil || done == nil {
 		return nil, err
-	}
-	if height == 0 {
-		return Genesis(done.Hash, done.Time, done.Events).Receipts, nil
 	}
 	return done.Receipts, nil
 }

@@ -149,11 +149,11 @@ func (l *logSearch) collect(ctx context.Context, heights iter.Seq[ledger.Height]
 			return err
 		}
 		blocks, l.receipts = blocks+1, l.receipts+len(done.Receipts)
-		for _, log := range NewLogs(done) {
-			if l.f.Matches(log) {
-				l.found = append(l.found, log)
-			}
+		logs, err := l.a.matchingLogs(done, nil, l.f)
+		if err != nil {
+			return err
 		}
+		l.found = append(l.found, logs...)
 		// The limits do not apply if the range is a single block, because no smaller range can be requested.
 		if l.from < l.to && (len(l.found) > maxLogs || height < l.to && (blocks >= maxLogBlocks || l.receipts >= maxLogReceipts)) {
 			if len(l.found) <= maxLogs {

@@ -13,14 +13,11 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// content returns all data of a block, or nil if height is above the latest.
+// content returns all data of a block other than block 0, or nil if height is above the latest.
 func (a *API) content(height ledger.Height) (*Content, error) {
 	done, err := a.node.BlockResults(height)
 	if err != nil || done == nil {
 		return nil, err
-	}
-	if height == 0 {
-		return Genesis(done.Hash, done.Time, done.Events), nil
 	}
 	c := &Content{BlockResults: *done}
 	block, err := a.node.Block(height)
@@ -59,6 +56,9 @@ func (a *API) transactions(height ledger.Height) (*Content, error) {
 // latest. Recently requested blocks are cached.
 func (a *API) block(height ledger.Height) (*Block, error) {
 	return a.blocks.load(blockKey{height: height}, func() (*Block, error) {
+		if height == 0 {
+			return a.genesisBlock(nil)
+		}
 		c, err := a.content(height)
 		if err != nil || c == nil {
 			return nil, err

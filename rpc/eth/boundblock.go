@@ -34,7 +34,7 @@ func (a *API) getOwnBlock(_ context.Context, req *jsonrpc.Request, id BlockID, f
 func (a *API) ownBlock(b *apikey.Binding, height ledger.Height) (*Block, error) {
 	return a.boundBlocks.load(blockKey{b, height}, func() (*Block, error) {
 		if height == 0 {
-			return a.ownGenesis(b)
+			return a.genesisBlock(b)
 		}
 		places, _, err := a.ownPlaces(b, height, height)
 		if err != nil {
@@ -73,27 +73,6 @@ func (a *API) blockOf(b *apikey.Binding, height ledger.Height, places []ledger.P
 	})
 	block.Header.Partial = true
 	return block, nil
-}
-
-// ownGenesis returns block 0 with only the key's balances.
-func (a *API) ownGenesis(b *apikey.Binding) (*Block, error) {
-	c, err := a.ownGenesisContent(b)
-	if err != nil {
-		return nil, err
-	}
-	block, err := NewBlock(a.node.Network(), c)
-	if err == nil {
-		block.Header.Partial, block.places[0].partial = true, true
-	}
-	return block, err
-}
-
-func (a *API) ownGenesisContent(b *apikey.Binding) (*Content, error) {
-	own, err := a.ownResults(b, []ledger.Place{ledger.FirstPlace(0)})
-	if err != nil {
-		return nil, err
-	}
-	return Genesis(own.Hash, own.Time, own.Events), nil
 }
 
 // ownTransactions returns the transactions of a block that ownBlock returned.

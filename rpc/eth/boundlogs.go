@@ -48,7 +48,10 @@ func (a *API) ownLogs(ctx context.Context, b *apikey.Binding, f *Filter, from, t
 		if err != nil {
 			return nil, 0, err
 		}
-		found := slices.DeleteFunc(NewLogs(results), func(l *Log) bool { return !f.Matches(l) })
+		found, err := a.matchingLogs(results, b, f)
+		if err != nil {
+			return nil, 0, err
+		}
 		if len(logs)+len(found) > maxLogs && height > from {
 			return logs, height - 1, nil
 		}
@@ -108,7 +111,7 @@ func (a *API) ownResults(b *apikey.Binding, places []ledger.Place) (*feed.BlockR
 		own.Height, own.Hash, own.Time = at.Height, at.Hash, at.Time
 		// Block-level events produce logs only in block 0.
 		if p.Height == 0 {
-			own.Events = a.genesisBalances.of(b, at.Events)
+			own.Events, own.Opening = a.genesisBalances.of(b, at.Events), at.Opening
 		}
 		for _, r := range at.Receipts {
 			shown := *visible.Receipt(b, r)

@@ -76,7 +76,7 @@ func (a *API) ownGenesisReceipt(b *apikey.Binding, hash crypto.Hash) (*Receipt, 
 	if err != nil || genesis.Hash != hash {
 		return nil, err
 	}
-	c, err := a.ownGenesisContent(b)
+	c, err := a.completeGenesis(b)
 	if err != nil {
 		return nil, err
 	}

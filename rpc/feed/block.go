@@ -22,6 +22,7 @@ type BlockResults struct {
 	Time     ledger.UnixTime
 	Receipts []*wire.Receipt // of its transactions, in order
 	Events   []ledger.Event  // block-level events, which precede the transactions
+	Opening  Opening         // replaces Events in a successor network's block 0; nil in every other block
 }
 
 // Block is a block shared by many readers. Derived data is computed once, on
@@ -92,6 +93,9 @@ func (b *Block) weight() int {
 
 // End returns the cursor after everything in the block.
 func (b *Block) End() wire.Cursor {
+	if b.Opening != nil {
+		return wire.Cursor{Index: partIndex((b.Opening.Len() - 1) / PartEvents)}
+	}
 	return wire.Cursor{Height: uint64(b.Height), Index: int64(len(b.Receipts)) - 1}
 }
 

@@ -9,6 +9,9 @@
 // reader that resumes from its last cursor, on any node, misses nothing and sees nothing twice. A filter
 // omits items without changing cursors.
 //
+// A successor network's block 0 can have millions of events. They stay on disk (Opening), and are delivered in parts,
+// each with its own cursor.
+//
 // # Pull
 //
 // Nothing is pushed to or queued for a reader. Each Reader has a cursor and

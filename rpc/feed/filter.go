@@ -29,6 +29,21 @@ type Filter struct {
 // everything reports whether the filter has no conditions.
 func (f *Filter) everything() bool { return *f == Filter{} }
 
+// Subject returns the filter's most selective condition that an index can look up. ok is false if it has none.
+func (f *Filter) Subject() (s Subject, ok bool) {
+	switch {
+	case f.Reference != nil:
+		s.Reference = *f.Reference
+	case f.Account != nil:
+		s.Account = f.Account
+	case f.Asset != nil:
+		s.Asset = f.Asset
+	default:
+		return s, false
+	}
+	return s, true
+}
+
 // partiesOf calls yield with the accounts, members and holds that an event
 // involves, possibly with duplicates.
 func partiesOf(e *ledger.Event, yield func(crypto.Address)) {

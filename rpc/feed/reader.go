@@ -17,6 +17,8 @@ type Reader struct {
 	pick   Pick
 	seeks  []*Filter                // a block that matches none of these can be skipped; nil: no blocks are skipped
 	end    func(*Block) wire.Cursor // returns the cursor after a block
+	parts  partFinder               // finds the parts of a successor's block 0; nil: they are skipped
+	filter *Filter                  // selects the events of those parts
 	height ledger.Height            // the next block to read
 	after  int64                    // the index in that block after which to start
 	seen   wire.Cursor              // everything up to here has been returned
@@ -35,7 +37,7 @@ func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
 // blocks without matches instead of loading them.
 func (f *Feed) ReadNotices(filter *Filter, behind wire.Cursor) *Reader {
 	r := f.Read(func(b *Block, after int64) ([]Item, error) { return b.Notices(filter, after) }, behind)
-	r.seeks = []*Filter{filter}
+	r.seeks, r.parts, r.filter = []*Filter{filter}, filter.findPart, filter
 	return r
 }
 
@@ -82,7 +84,7 @@ func (r *Reader) seek() error {
 }
 
 // Next waits for the next block, and returns the items selected from that block and the cursor at the block's
-// end. items may be empty.
+// end. items may be empty. A successor's block 0 takes one call for each part (see PartEvents).
 func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err error) {
 	if err := r.feed.Wait(ctx, r.height); err != nil {
 		return nil, r.seen, err
@@ -98,6 +100,14 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 	block, err := r.feed.Block(ctx, r.height)
 	if err != nil {
 		return nil, r.seen, err
+	}
+	items, end, isPart, err := r.nextPart(block)
+	if err != nil {
+		return nil, r.seen, err
+	}
+	if isPart {
+		r.after, r.seen = end.Index, end
+		return items, end, nil
 	}
 	if items, err = r.pick(block, r.after); err != nil {
 		return nil, r.seen, err

@@ -40,6 +40,7 @@ type Chain interface {
 
 	// BlockResults returns a block's results, or nil above Height. Height 0 is
 	// the genesis: its Events describe the initial state, and it has no receipts.
+	// On a successor network, Opening replaces those Events.
 	// The cost is proportional to the block's size.
 	BlockResults(height ledger.Height) (*feed.BlockResults, error)
 	// ResultsAt is like BlockResults, but returns only the receipt or the
@@ -228,6 +229,11 @@ type PlaceQuery struct {
 	From, To   ledger.Place // the range, inclusive
 	Descending bool         // newest first
 	Limit      int          // at least 1
+}
+
+// subject returns the query's account, asset or reference.
+func (q *PlaceQuery) subject() feed.Subject {
+	return feed.Subject{Account: q.Account, Asset: q.Asset, Reference: q.Reference}
 }
 
 // Concerns reports whether an event involves the query's account, asset or reference.

@@ -30,6 +30,9 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 	if out == nil || done == nil {
 		return nil, ErrUnknownHeight
 	}
+	if done.Opening != nil {
+		return out, addOpening(out, done.Opening, from)
+	}
 	next := from
 	for next < uint64(len(done.Events)) && len(out.Events) < ContentsEvents {
 		out.Events = append(out.Events, wire.Event{Event: done.Events[next]})
@@ -46,6 +49,21 @@ func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
 		out.Next = &next
 	}
 	return out, nil
+}
+
+// addOpening fills a part of a successor's block 0, starting at the event with the number `from`.
+func addOpening(out *wire.BlockContents, o feed.Opening, from uint64) error {
+	total := uint64(o.Len())
+	from = min(from, total)
+	next := min(from+ContentsEvents, total)
+	if next < total {
+		out.Next = &next
+	}
+	events, err := o.Read(feed.Numbers(int(from), int(next)))
+	for _, e := range events {
+		out.Events = append(out.Events, wire.Event{Event: e})
+	}
+	return err
 }
 
 // addTransactions adds transactions, starting at index `from`, until the part is full. It returns the number

@@ -98,7 +98,12 @@ func (a *API) wasOwnHold(b *apikey.Binding, id crypto.Address) (bool, error) {
 		return e.Type.Movement().UsesHold() && e.Other == id && visible.Event(b, &e)
 	}
 	if len(results.Receipts) == 0 {
-		return slices.ContainsFunc(results.Events, own), nil
+		total, read, err := q.blockEvents(results)
+		if err != nil {
+			return false, err
+		}
+		events, err := read(0, min(total, HistoryEvents))
+		return slices.ContainsFunc(events, own), err
 	}
 	return slices.ContainsFunc(results.Receipts[0].Events, func(e wire.Event) bool { return own(e.Event) }), nil
 }

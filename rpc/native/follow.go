@@ -143,6 +143,9 @@ func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor,
 		return nil, end, jsonrpc.KindLagging.With("the subscription fell %d blocks behind", s.reader.Behind())
 	}
 	for blocks := 1; blocks < roundBlocks && len(items) < roundItems && s.reader.Behind() > 0; blocks++ {
+		if end.Height == 0 && len(items) > 0 {
+			break // one notice of block 0 can fill a round, and a second would be read in vain
+		}
 		next, upTo, err := s.reader.Next(ctx)
 		if err != nil {
 			return nil, end, PrunedError(err)

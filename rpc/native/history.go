@@ -3,6 +3,7 @@ package native
 import (
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -175,18 +176,19 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 			BlockHash: done.Hash, BlockTime: uint64(done.Time), Receipt: receipt, Events: []wire.Event{},
 		})
 	}
-	var events []ledger.Event // block 0 has events for every account, so only the matches are copied
-	for i := range done.Events {
-		if q.Concerns(&done.Events[i]) {
-			events = append(events, done.Events[i])
-		}
+	total, read, err := q.blockEvents(done)
+	if err != nil {
+		return err
 	}
-	for skip < len(events) {
+	for skip < total {
 		if h.full() {
 			h.more = true
 			return nil
 		}
-		some := events[skip:min(skip+HistoryEvents, len(events))]
+		some, err := read(skip, min(skip+HistoryEvents, total))
+		if err != nil {
+			return err
+		}
 		skip += len(some)
 		item := &wire.HistoryItem{
 			Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time), Events: make([]wire.Event, len(some)),
@@ -195,7 +197,7 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 			item.Events[i].Event = some[i]
 		}
 		last := historyCursor{place: at}
-		if skip < len(events) {
+		if skip < total {
 			last.events = skip
 		}
 		if err := h.write(last, item); err != nil {
@@ -203,6 +205,22 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 		}
 	}
 	return nil
+}
+
+// blockEvents returns the number of block-level events that concern the query, and a function that reads a range of
+// those events.
+func (q *PlaceQuery) blockEvents(done *feed.BlockResults) (total int, read func(from, to int) ([]ledger.Event, error), err error) {
+	if o := done.Opening; o != nil {
+		numbers, err := o.Find(q.subject(), 0, math.MaxInt)
+		return len(numbers), func(from, to int) ([]ledger.Event, error) { return o.Read(numbers[from:to]) }, err
+	}
+	var events []ledger.Event // block 0 has events for every account, so only the matches are copied
+	for i := range done.Events {
+		if q.Concerns(&done.Events[i]) {
+			events = append(events, done.Events[i])
+		}
+	}
+	return len(events), func(from, to int) ([]ledger.Event, error) { return events[from:to], nil }, nil
 }
 
 func (h *historyPage) write(last historyCursor, item *wire.HistoryItem) (err error) {

@@ -29,7 +29,7 @@ func (c Cursor) Compare(other Cursor) int {
 }
 
 // BlockEvents contains a block's block-level events, such as those of scheduled items.
-// At height 0 it contains the genesis events.
+// At height 0 it contains the genesis events, which a successor network sends in several notices.
 type BlockEvents struct {
 	Height    uint64      `json:"height"`
 	BlockHash crypto.Hash `json:"blockHash"`

@@ -31,6 +31,7 @@ type Backend struct {
 	Net          *ledger.Network
 	Genesis      *feed.BlockResults // block 0
 	Params       ledger.Params      // the genesis parameters
+	Protocol     uint64             // the protocol version at height 0
 	History      History
 	App          *app.Application
 	Store        *store.Store

@@ -21,7 +21,7 @@ func (b *Backend) Header(height ledger.Height) (*wire.BlockContents, error) {
 	out := &wire.BlockContents{Votes: []wire.CommitVote{}, Events: []wire.Event{}, Transactions: []wire.BlockTransaction{}}
 	if height == 0 {
 		out.Block = wire.Block{Hash: b.Genesis.Hash, Time: uint64(b.Genesis.Time), Proposer: make(wire.Bytes, 20), Transactions: []crypto.Hash{}}
-		out.Params = native.ParamsOf(b.initialProtocol(), &b.Params)
+		out.Params = native.ParamsOf(b.Protocol, &b.Params)
 		return out, nil
 	}
 	if err := b.checkRetained(height); err != nil {
@@ -132,13 +132,4 @@ func (b *Backend) Prove(key []byte) (*wire.StateProof, error) {
 		value = []byte{}
 	}
 	return &wire.StateProof{Height: uint64(height), Key: key, Value: value, Proof: data}, nil
-}
-
-// initialProtocol returns the protocol version of the first block, which the first genesis event states unless it is
-// ledger.FirstProtocol.
-func (b *Backend) initialProtocol() uint64 {
-	if events := b.Genesis.Events; len(events) > 0 && events[0].Type == ledger.EventUpgradeApplied {
-		return events[0].Number
-	}
-	return ledger.FirstProtocol
 }

@@ -155,7 +155,8 @@ type Document struct {
 }
 
 // BlockResults presents the genesis as an unsigned block 0, whose hash commits to the network and its
-// initial events. For a successor, the document's hash takes the place of the events' digest.
+// initial events. For a successor, the document's hash takes the place of the events' digest, and the result has no
+// events: the node sets its Opening field.
 func (g *Document) BlockResults(net *ledger.Network) *feed.BlockResults {
 	digest := ledger.BlockEventsDigest(g.Events)
 	if g.Ledger.Predecessor != nil {
