@@ -152,11 +152,25 @@ func reportText(r *audit.Report) string {
 	for _, a := range r.Assets {
 		fmt.Fprintf(&t, "  %-10s %s of %s\n", a.Symbol, describe.Decimal(a.Balances, a.Decimals), describe.Decimal(a.Supply, a.Decimals))
 	}
+	writeAuditOpening(&t, r.Opening, r.Assets)
 	for _, p := range r.Periods {
 		writeAuditPeriod(&t, p, r.Assets)
 	}
 	writeAuditRecoveries(&t, r.Recoveries)
 	return t.String()
+}
+
+// writeAuditOpening writes what a successor network carried over. It writes nothing for other networks.
+func writeAuditOpening(t *strings.Builder, o *audit.Opening, assets []audit.Asset) {
+	if o == nil {
+		return
+	}
+	fmt.Fprintf(t, "\nCarried over from block %d of network %s: accounts %d, holds %d, allowances %d\n", o.Height, o.Predecessor, o.Accounts, o.Holds, o.Allowances)
+	for _, a := range assets {
+		if sum, ok := o.Balances[a.Address]; ok {
+			fmt.Fprintf(t, "  %-10s opening balances %s\n", a.Symbol, describe.Decimal(sum, a.Decimals))
+		}
+	}
 }
 
 // writeAuditPeriod writes a month's counts and amounts. It mentions allowances only if the month had any.

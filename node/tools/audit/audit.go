@@ -250,6 +250,9 @@ func (a *auditor) open() error {
 	if err != nil {
 		return err
 	}
+	if a.report.Opening, err = openingOf(a.Genesis); err != nil {
+		return err
+	}
 	return a.chain.begin(a.Genesis, root)
 }
 

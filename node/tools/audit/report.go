@@ -30,6 +30,8 @@ type Report struct {
 	Evidence     uint64  `json:"evidence"`
 	Seconds      float64 `json:"seconds"`
 
+	Opening *Opening `json:"opening,omitempty"` // set if a successor network is audited from its genesis
+
 	Assets     []Asset        `json:"assets"`
 	Periods    []*Period      `json:"periods"`    // one per month, in ascending order
 	Recoveries []RecoveryStep `json:"recoveries"` // in chain order
@@ -81,7 +83,8 @@ type Amounts struct {
 	IssuedUnderAllowance ledger.Amount `json:"issuedUnderAllowance"` // part of Issued
 }
 
-// newReport starts a report. When auditing from the genesis, it counts the genesis events.
+// newReport starts a report. When auditing from the genesis, it counts the genesis events. A successor has
+// none; see Opening.
 func newReport(o *Options) *Report {
 	r := &Report{Source: o.Name, Network: o.Genesis.Doc.ChainID, Genesis: o.Genesis.Hash, First: 1, Assets: []Asset{}, Periods: []*Period{}, Recoveries: []RecoveryStep{}}
 	if o.Start != nil {
