@@ -254,7 +254,7 @@ func (n *Node) openAPI() error {
 	}
 	n.backend = &backend.Backend{
 		Net: n.Network(), Genesis: g.BlockResults(n.Network()), Params: g.Params, App: n.app, Store: n.data.Ledger, Index: n.data.Index,
-		History: backend.History{Genesis: g.Text(), Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
+		History: backend.History{Genesis: g.Text(), Predecessor: g.Ledger.Predecessor, Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
 			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 		}},
 		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,

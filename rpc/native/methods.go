@@ -49,7 +49,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 	return []*jsonrpc.Method{
 		{
 			Name: "ledger_status", Handle: func(ctx context.Context, _ *jsonrpc.Request) (any, error) { return a.node.Status(ctx) }, Summary: "Get the node's status and latest height.",
-			Description: "All other methods can return data up to this height. earliestHeight and earliestBlockTime identify the oldest block that the node retains with its receipts; both are omitted if the node has no blocks yet.",
+			Description: "All other methods can return data up to this height. earliestHeight and earliestBlockTime identify the oldest block that the node retains with its receipts; both are omitted if the node has no blocks yet. predecessor is present only on a successor network, and identifies the network and block whose state it continues.",
 			Result:      jsonrpc.Returns("status", jsonrpc.SchemaOf[wire.Status]()),
 			Bound:       jsonrpc.Allow,
 		}, {

@@ -6,6 +6,8 @@ var typeTexts = map[string]string{
 	"TypedDataResult":    "The data to sign for a transaction: a wallet signs `typedData`, whose hash is `digest` (scheme 0), and a program can sign `bodyHash` instead (scheme 1).",
 	"TypedData":          "EIP-712 typed data, in the format of eth_signTypedData_v4.",
 	"Simulation":         "The result that a transaction would have. `status` is `applied`, `refused` (the transaction would only spend its nonce) or `notIncludable` (it would change nothing). `leg` (an index into legs, from 0) and `address` identify the cause of a rejection, if a single leg or address is responsible.",
+	"Predecessor":        "The network whose state a successor network continues. height, blockHash, blockTime and stateRoot refer to the predecessor's last block. outage is the number of seconds from that block to the successor's genesis time. earlier lists the predecessor's own predecessors, oldest first.",
+	"NetworkIDs":         "The two identifiers to which a signature is bound.",
 	"Outcome":            "The outcome of a transaction: `paid`, `failed` or `unknown`. The reason for `paid` is `applied`. The reason for `failed` is `refused`, `nonceSpent`, `expired` or `nonceSkipped`. The reason for `unknown` is `open` or `notRetained`. `receipt` belongs to the transaction that spent the nonce; if the reason is `nonceSpent`, that is a different transaction.",
 	"Receipt":            "The result of a committed transaction. Code 0 means applied; any other code means refused, and `message` gives the reason.",
 	"Transaction":        "A transaction. `height`, `index` and `blockHash` are null while the transaction is pending. `signatures` is empty for Ethereum envelopes.",

@@ -54,6 +54,7 @@ func init() { // in init, because the maps refer to themselves through named
 	fieldSchemas = map[string]func(*schemas) schema{
 		"Status.nodeId":           fixed(pattern("CometBFT's node ID: 40 hex digits without 0x", "^[0-9a-f]{40}$")),
 		"Status.validatorAddress": bytesOf(20, "The address of the node's consensus key, 20 bytes"),
+		"Predecessor.blockTime":   fixed(integer(0, ledger.MaxJSONInteger)),
 		"Block.proposer":          bytesOf(20, "The address of the proposer's consensus key, 20 bytes"),
 		"*.signature":             bytesOf(65, "r ‖ s ‖ v, 65 bytes; v is 0 or 1 (27 and 28 are also accepted)"),
 		"*.scheme":                fixed(schema{{"type", "integer"}, {"enum", []int{0, 1}}}),

@@ -62,6 +62,10 @@ type Status struct {
 	// if the node has no blocks, or runs a release that does not report them.
 	EarliestHeight    uint64 `json:"earliestHeight,omitempty"`
 	EarliestBlockTime uint64 `json:"earliestBlockTime,omitempty"`
+
+	// Predecessor identifies the network whose state this network continues. It is nil unless the network is a
+	// successor.
+	Predecessor *ledger.Predecessor `json:"predecessor,omitempty"`
 }
 
 // Signature is one signature of a native transaction.

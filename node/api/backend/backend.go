@@ -57,7 +57,7 @@ func (b *Backend) Status(context.Context) (*wire.Status, error) {
 	s := &wire.Status{
 		ChainID: b.Net.ChainID, NetworkID: b.Net.ID, CatchingUp: b.Behind(), Reason: b.StatusReason(),
 		Version: b.Version, NodeID: b.NodeID, ValidatorAddress: b.Validator,
-		SettlementAsset: b.Net.Settlement, Protocols: b.App.Protocols(), Halted: b.halted(),
+		SettlementAsset: b.Net.Settlement, Protocols: b.App.Protocols(), Halted: b.halted(), Predecessor: b.History.Predecessor,
 	}
 	block, err := b.Index.Block(b.Height())
 	if err != nil || block == nil {

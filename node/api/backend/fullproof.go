@@ -7,6 +7,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -15,6 +16,8 @@ import (
 type History struct {
 	Genesis  string // the document's text
 	Founders *types.ValidatorSet
+	// Predecessor is the network that the genesis continues, or nil.
+	Predecessor *ledger.Predecessor
 	// Links returns the signed blocks up to height that change the validator set.
 	Links func(height int64) ([]*types.LightBlock, error)
 }
