@@ -25,7 +25,7 @@ func validEthParams(t testing.TB, h *harness) map[string][]any {
 		"eth_getTransactionByHash": {hash}, "eth_getTransactionByBlockNumberAndIndex": {"0x0", "0x0"}, "eth_getTransactionByBlockHashAndIndex": {hash, "0x0"},
 		"eth_getTransactionReceipt": {hash}, "eth_getBlockReceipts": {"safe"}, "eth_getLogs": {map[string]any{"fromBlock": "0x0", "address": h.euro(), "topics": []any{nil, []any{hash}}}},
 		"eth_sendRawTransaction": {raw}, "eth_sendRawTransactionSync": {raw, 100}, "ledger_simulate": {h.payment(1, 1), "latest"},
-		"ledger_getOutcome": {h.payment(1, 1)},
+		"ledger_getOutcome": {h.payment(1, 1), h.node.net.BodyHash(new(h.payment(1, 1)))},
 	}
 }
 

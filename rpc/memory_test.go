@@ -177,6 +177,8 @@ func (m *memory) commitLocked() error {
 
 func (m *memory) Network() *ledger.Network { return m.net }
 
+func (m *memory) Predecessor() *ledger.Predecessor { return nil }
+
 func (m *memory) Height() ledger.Height {
 	m.mu.Lock()
 	defer m.mu.Unlock()

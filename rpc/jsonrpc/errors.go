@@ -105,6 +105,12 @@ var KindWithheld = ErrorKind{"reasonWithheld", wire.CodeRejected,
 	"the ledger rejects the transaction in its current state; the reason is withheld because it may concern another account",
 	"check your own balances and holds, and ask the other parties to check theirs; sign under a new nonce only if ledger_getOutcome says failed"}
 
+// KindPredecessor replaces a rejection on a successor network. Its code is the only one that makes clients of
+// releases up to 0.2.0 report an unknown outcome, although retrying does not help.
+var KindPredecessor = ErrorKind{"predecessor", wire.CodeUnavailable,
+	"the network is a successor and cannot apply the transaction, which may have been paid on its predecessor; the outcome is unknown, and resending does not change that",
+	"do not pay again until you have checked the predecessor's records: see docs/PAYMENTS.md#successor-networks"}
+
 // Error codes that Ethereum tools recognise.
 const (
 	CodeReverted      = 3      // data is the revert reason
@@ -130,7 +136,7 @@ var ErrorKinds = []ErrorKind{
 	KindBatchWaits, KindResponse, KindWebSocketOnly, KindNoKey, KindUnknownKey, KindScope, KindBound, KindUnknownHeight, KindNoSuchAsset, KindNotKept, KindBlockPruned,
 	KindSubscriptions, KindLagging, KindTimeout, KindBusy, KindRate, KindEthRate, KindPoolFull,
 	KindAccountQuota, KindMemberQuota, KindCatchingUp, KindHalted, KindNotProvable, KindBodyTimeout, KindShuttingDown, KindCancelled, KindInternal,
-	KindWithheld,
+	KindWithheld, KindPredecessor,
 }
 
 // With returns an error of this kind with a custom message.

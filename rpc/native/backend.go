@@ -96,13 +96,16 @@ type Backend interface {
 	Pool
 	Peers
 
+	// Predecessor returns the network that this network continues, or nil if there is none.
+	Predecessor() *ledger.Predecessor
 	// Submit offers a raw transaction to the mempool, and returns once it is accepted or rejected. Verdict.Code
 	// is Applied if the transaction entered the mempool, was already pending, or was already committed. Errors:
 	// ErrPoolFull, ErrAccountQuota, ErrMemberQuota, ErrCatchingUp, *HaltedError.
 	Submit(ctx context.Context, raw []byte) (Verdict, error)
 	// WaitReceipt waits for the receipt, or until ctx ends.
 	WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error)
-	// ReceiptByNonce returns nil if the sender has not spent the nonce.
+	// ReceiptByNonce returns nil if the sender has not spent the nonce. It returns a *NotKeptError if the nonce may
+	// have been spent in a pruned block or on the predecessor.
 	ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error)
 
 	// Header returns a block with empty lists of events and transactions, or nil
@@ -187,16 +190,42 @@ var (
 // NotKeptError means that the node does not have the blocks before From.
 type NotKeptError struct {
 	From ledger.Height // the earliest block that it has
+	// Predecessor is set if the missing blocks include those of a predecessor network.
+	Predecessor *ledger.Predecessor
 }
 
 // Error implements error.
 func (e *NotKeptError) Error() string {
-	return fmt.Sprintf("this node retains only the blocks from height %d onwards", e.From)
+	text := fmt.Sprintf("this node retains only the blocks from height %d onwards", e.From)
+	if e.Predecessor != nil {
+		text += fmt.Sprintf(", and no blocks of the predecessor network %q", e.Predecessor.NetworkID)
+	}
+	return text
 }
+
+// where describes the missing blocks, as the end of a sentence.
+func (e *NotKeptError) where() string {
+	pruned := fmt.Sprintf("before block %d, the earliest that this node retains", e.From)
+	if e.Predecessor == nil {
+		return pruned
+	}
+	earlier := fmt.Sprintf("on the predecessor network %q", e.Predecessor.NetworkID)
+	if e.onlyPredecessor() {
+		return earlier
+	}
+	return pruned + ", or " + earlier
+}
+
+// onlyPredecessor reports whether the node has every block of its own network.
+func (e *NotKeptError) onlyPredecessor() bool { return e.Predecessor != nil && e.From <= 1 }
 
 // Unwrap returns the errors that the client and the feed receive.
 func (e *NotKeptError) Unwrap() []error {
-	return []error{jsonrpc.KindNotKept.With("%s", e.Error()), feed.ErrNotKept}
+	public := jsonrpc.KindNotKept.With("%s", e.Error())
+	if e.onlyPredecessor() {
+		public.Data.Hint = jsonrpc.KindPredecessor.Hint
+	}
+	return []error{public, feed.ErrNotKept}
 }
 
 // ErrUnknownHeight means that the height has not been reached yet, or has been pruned.

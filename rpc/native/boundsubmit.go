@@ -104,6 +104,11 @@ func (a *API) offerCoSigned(ctx context.Context, b *apikey.Binding, tx *ledger.T
 	}
 	v, err := a.node.Submit(ctx, tx.Raw)
 	ownSender := b.Allows(tx.Sender)
+	if ownSender || v.Code != ledger.CodeNonceTooLow { // that code is withheld from co-signers
+		if unknown := a.mayBePaidEarlier(tx.Raw, v, err); unknown != nil {
+			return Verdict{}, unknown
+		}
+	}
 	switch {
 	case !ownSender && (errors.Is(err, ErrAccountQuota) || errors.Is(err, ErrMemberQuota)):
 		return Verdict{}, ErrPoolFull

@@ -114,15 +114,15 @@ func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash 
 	return a.receiptProof(hash)
 }
 
-func (a *API) boundOutcome(ctx context.Context, req *jsonrpc.Request, body ledger.Body) (*wire.Outcome, error) {
+func (a *API) boundOutcome(ctx context.Context, req *jsonrpc.Request, body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
 	b := req.Binding()
 	if b.Allows(body.Sender) || ledger.CheckBody(a.node.Network(), &body) != ledger.Applied {
-		return a.getOutcome(body)
+		return a.getOutcome(body, signedHash)
 	}
 	if !visible.Party(b, &body, nil) {
 		return nil, jsonrpc.KindBound.Plain()
 	}
-	return a.coSignedOutcome(ctx, b, &body)
+	return a.qualifiedOutcome(body, signedHash, func(body ledger.Body) (*wire.Outcome, error) { return a.coSignedOutcome(ctx, b, &body) })
 }
 
 // coSignedOutcome returns the outcome of a body that another customer sends and the key's account must authorise.
@@ -137,10 +137,11 @@ func (a *API) coSignedOutcome(ctx context.Context, b *apikey.Binding, body *ledg
 	}
 	bodyHash := a.node.Network().BodyHash(body)
 	spender, err := a.node.ReceiptByNonce(body.Sender, body.Nonce)
-	_, pruned := errors.AsType[*NotKeptError](err)
+	missing, pruned := errors.AsType[*NotKeptError](err)
 	if err != nil && !pruned {
 		return nil, err
 	}
+	pruned = pruned && !missing.onlyPredecessor() // which would reveal the sender's nonce on the predecessor
 	o := &wire.Outcome{Outcome: wire.OutcomeUnknown, BodyHash: bodyHash, Height: status.Height}
 	switch {
 	case spender != nil && spender.BodyHash == bodyHash:

@@ -100,13 +100,19 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 	top := a.node.Height()
 	q.From, q.To, q.Descending, q.Limit = ledger.FirstPlace(0), ledger.LastPlace(top), true, limit+1
 	page, skip := newHistoryPage(limit), 0
+	// A complete search by reference would suggest that a payment on the predecessor was never made. The histories of
+	// accounts and assets end with their opening state instead.
+	var earlier error
+	if p := a.node.Predecessor(); p != nil && q.Reference != "" {
+		earlier = &NotKeptError{From: 1, Predecessor: p}
+	}
 	if from != nil {
 		if from.place.Height > top { // a cursor from a node that is ahead; continuing would leave a gap
 			return nil, unknownHeight(from.place.Height, top)
 		}
 		last, ok := from.rest()
 		if !ok {
-			return page.json(), nil
+			return page.json(), earlier
 		}
 		q.To, skip = last, from.events
 	}
@@ -117,6 +123,9 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 		if places, err = a.node.Places(q); err == nil && len(places) == 0 {
 			err = gone
 		}
+	}
+	if err == nil && len(places) == 0 {
+		err = earlier
 	}
 	if err != nil {
 		return nil, err
@@ -138,7 +147,7 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 		}
 		skip = 0
 	}
-	page.more = page.more || partly
+	page.more = page.more || partly || earlier != nil
 	return page.json(), nil
 }
 

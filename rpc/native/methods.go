@@ -90,18 +90,21 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:       jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundReceipt)),
 		}, {
 			Name: "ledger_getReceiptByNonce", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeNonce, a.node.ReceiptByNonce), Summary: "Get the receipt of the transaction that spent a nonce.",
-			Description: "Sender and nonce together are an idempotency key: once this method returns a receipt, the result never changes.",
+			Description: "Sender and nonce together are an idempotency key: once this method returns a receipt, the result never changes. The error notKept means that the nonce may have been spent in a pruned block, or on the network's predecessor.",
 			Params: []jsonrpc.Param{
 				jsonrpc.Required("sender", formAddress, "The transaction's sender."), jsonrpc.Required("nonce", formNonce, "The transaction's nonce."),
 			},
 			Result: jsonrpc.ReturnsOrNull("receipt", "the sender has not spent this nonce", jsonrpc.SchemaOf[wire.Receipt]()),
 			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeNonce, a.node.ReceiptByNonce)),
 		}, {
-			Name: "ledger_getOutcome", Handle: jsonrpc.Answer1(takeBody, a.getOutcome), Summary: "Find out whether a transaction was paid, can never be paid, or is undecided.",
+			Name: "ledger_getOutcome", Handle: jsonrpc.Answer2(takeBody, (*jsonrpc.Request).Hash, a.getOutcome), Summary: "Find out whether a transaction was paid, can never be paid, or is undecided.",
 			Description: "Call this after any error from a submission. The outcomes `paid` and `failed` are final, even from a pruned or lagging node. Sign the payment under a new nonce only if the outcome is `failed`. The transaction is identified by its body, regardless of who signed it.",
-			Params:      []jsonrpc.Param{jsonrpc.Required("tx", formBody, "The transaction exactly as it was signed, without its signatures.")},
-			Result:      jsonrpc.Returns("outcome", jsonrpc.SchemaOf[wire.Outcome]()), Errors: []int{wire.CodeRejected, wire.CodeNotFound},
-			Bound: jsonrpc.Filter(jsonrpc.With1(takeBody, a.boundOutcome)),
+			Params: []jsonrpc.Param{
+				jsonrpc.Required("tx", formBody, "The transaction exactly as it was signed, without its signatures."),
+				jsonrpc.Optional("bodyHash", FormHash, "The body hash that was stored when the transaction was signed, which identifies its network. If omitted, a successor network reports `failed` only for a transaction that one of its blocks refused."),
+			},
+			Result: jsonrpc.Returns("outcome", jsonrpc.SchemaOf[wire.Outcome]()), Errors: []int{wire.CodeRejected, wire.CodeNotFound},
+			Bound: jsonrpc.Filter(jsonrpc.With2(takeBody, (*jsonrpc.Request).Hash, a.boundOutcome)),
 		}, {
 			Name: "ledger_getTransaction", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.getTransaction), Summary: "Get a committed or pending transaction.",
 			Description: "`height`, `index` and `blockHash` are null while the transaction is pending. For an Ethereum transaction, `tx` is the native equivalent.",
@@ -226,7 +229,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 				"An account's history includes the transactions that it sent, even refused ones, and every event that names it. Holds and members also have histories. " +
 				"The history of an asset or reference is based on events, so it excludes refused transactions. " +
 				"Pages are limited in size, so a page can have fewer than `limit` items, and a block's events can span several items. The cursor in `next` stays valid as new blocks arrive. " +
-				"A pruned node returns the items that it retains, and then the error notKept for the following page.",
+				"A pruned node returns the items that it retains, and then the error notKept for the following page. On a successor network, every search by reference ends in the same way, because the predecessor's transactions are missing.",
 			Params: []jsonrpc.Param{
 				jsonrpc.Required("subject", formSubject, "The account, asset or reference."),
 				jsonrpc.Optional("page", formPage, "The page to return. Defaults to the newest 100 items."),

@@ -14,7 +14,12 @@ const expiredMessage = "the transaction expired before a block included it"
 // getOutcome reports whether a transaction body was paid, can never be paid, or is undecided on this node. It
 // is one call because a client that combined several calls could get each answer from a different node behind
 // a load balancer.
-func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
+func (a *API) getOutcome(body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
+	return a.qualifiedOutcome(body, signedHash, a.outcome)
+}
+
+// outcome returns the outcome of a body that was signed for this network.
+func (a *API) outcome(body ledger.Body) (*wire.Outcome, error) {
 	net := a.node.Network()
 	if code := ledger.CheckBody(net, &body); code != ledger.Applied {
 		return nil, Refusal(code)
@@ -45,7 +50,10 @@ func (a *API) getOutcome(body ledger.Body) (*wire.Outcome, error) {
 		o.Reason = wire.ReasonOpen
 		o.Message, err = a.openMessage(&body, height)
 	case pruned:
-		o.Reason, o.Message = wire.ReasonNotRetained, fmt.Sprintf("the transaction may have been paid before block %d, the earliest that this node retains", missing.From)
+		o.Reason, o.Message = wire.ReasonNotRetained, "the transaction may have been paid "+missing.where()
+		if missing.onlyPredecessor() {
+			o.Reason = wire.ReasonPredecessor
+		}
 	case nonce == ledger.CodeNonceTooLow:
 		o.Outcome = wire.OutcomeFailed
 		o.Reason, o.Message = wire.ReasonNonceSkipped, fmt.Sprintf("nonce %d was never spent and is now below the account's nonce window", body.Nonce)

@@ -55,7 +55,13 @@ func (a *API) sendTransaction(ctx context.Context, req *jsonrpc.Request) (any, e
 	if err != nil {
 		return nil, err
 	}
-	return a.submit(ctx, req, raw)
+	hash, err := a.submit(ctx, req, raw)
+	if e, is := errors.AsType[*jsonrpc.Error](err); is && e.Code == wire.CodeRejected {
+		if earlier := a.signedEarlier(req.Binding(), &body, signatures); earlier != nil {
+			return nil, outcomeUnknown(wire.SignedEarlier(earlier))
+		}
+	}
+	return hash, err
 }
 
 // encodeSigned encodes a signed transaction. It validates the body first,
@@ -114,6 +120,9 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 // offer offers a raw transaction to the mempool, and locates the cause of a rejection.
 func (a *API) offer(ctx context.Context, raw []byte) (Verdict, error) {
 	verdict, err := a.node.Submit(ctx, raw)
+	if unknown := a.mayBePaidEarlier(raw, verdict, err); unknown != nil {
+		return Verdict{}, unknown
+	}
 	if err == nil && verdict.Code != ledger.Applied {
 		verdict.Location, verdict.UpgradeHint = a.locate(ctx, raw, verdict), a.explainProtocol(raw, verdict)
 	}

@@ -23,6 +23,7 @@ const (
 	ReasonNonceSkipped = "nonceSkipped" // failed: the nonce was never spent, and is now below the account's nonce window
 	ReasonOpen         = "open"         // unknown: a later block can include it
 	ReasonNotRetained  = "notRetained"  // unknown: the node lacks blocks that may include it
+	ReasonPredecessor  = "predecessor"  // unknown: the network is a successor, and its predecessor may have paid it
 )
 
 // Outcome is the result of ledger_getOutcome. Only OutcomeFailed makes it safe to

@@ -160,11 +160,11 @@ func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict,
 func (b *Backend) Receipt(hash crypto.Hash) (*wire.Receipt, error) { return b.Index.Receipt(hash) }
 
 // ReceiptByNonce returns NotKeptError, instead of reporting that no receipt exists, if the nonce may have been
-// spent in a block that is not retained.
+// spent in a block that is not retained, or on the predecessor.
 func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error) {
 	r, err := b.Index.ReceiptByNonce(sender, nonce)
 	base := b.Index.Base()
-	if r != nil || err != nil || base == 0 {
+	if r != nil || err != nil || base == 0 && b.Predecessor() == nil {
 		return r, err
 	}
 	account, _, err := b.Index.AccountAt(sender, base)
@@ -172,7 +172,7 @@ func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wi
 		return b.ReceiptByNonce(sender, nonce)
 	}
 	if err == nil && nonce < account.NextNonce {
-		err = &native.NotKeptError{From: base + 1}
+		err = &native.NotKeptError{From: base + 1, Predecessor: b.Predecessor()}
 	}
 	return nil, err
 }

@@ -22,6 +22,9 @@ type History struct {
 	Links func(height int64) ([]*types.LightBlock, error)
 }
 
+// Predecessor implements rpc.Backend.
+func (b *Backend) Predecessor() *ledger.Predecessor { return b.History.Predecessor }
+
 // FullReceiptProof implements rpc.Backend.
 func (b *Backend) FullReceiptProof(hash crypto.Hash) (*wire.FullReceiptProof, error) {
 	receipt, err := b.ReceiptProof(hash)
