@@ -181,8 +181,12 @@ func (c *Client) sameNetwork(node string, s *wire.Status) error {
 	if own == nil || s.NetworkID == own.ID && s.ChainID == own.ChainID {
 		return nil
 	}
+	hint := oneNetworkHint
+	if s.Predecessor != nil && s.Predecessor.NetworkID == own.ID {
+		hint = "that network is the successor of this client's network: connect again to make new payments on it"
+	}
 	return &Error{Name: NameNetwork, Node: node, Message: fmt.Sprintf("node %s belongs to network %q (chain %d), not %q (chain %d)",
-		node, s.NetworkID, s.ChainID, own.ID, own.ChainID), Hint: oneNetworkHint}
+		node, s.NetworkID, s.ChainID, own.ID, own.ChainID), Hint: hint}
 }
 
 // read calls a read-only method on each node in turn until one gives a definite answer. If the call is rate

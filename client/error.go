@@ -82,7 +82,8 @@ type Error struct {
 	// the payment was not made and never will be; only then is it safe to sign the
 	// payment under a new nonce. Otherwise Outcome is wire.OutcomeUnknown.
 	Outcome string
-	// Pending reports that the outcome is unknown and that a node may hold the transaction. If Pending is false, the
+	// Pending reports that the outcome is unknown and that a node may hold the transaction, or
+	// that a predecessor network may have applied it. If Pending is false, the
 	// payment may still succeed, because an earlier call may have sent the same body: use Outcome to decide whether
 	// to sign again.
 	Pending bool
@@ -104,7 +105,7 @@ type Error struct {
 // Error returns the message, followed by the hint.
 func (e *Error) Error() string {
 	text := e.Message
-	if e.Submitted != nil && (e.Pending || e.Outcome == wire.OutcomeUnknown) {
+	if e.Submitted != nil && (e.Pending || e.Outcome == wire.OutcomeUnknown) && e.Name != NamePredecessor {
 		text += fmt.Sprintf("; outcome unknown: transaction %s may still be committed, if it is not already", e.Submitted)
 	}
 	if e.Hint != "" {
@@ -122,7 +123,9 @@ func (e *Error) Unwrap() error { return e.cause }
 
 // Temporary reports whether the same call may succeed later or on another node:
 // no node answered, or a node reported that it is temporarily unavailable.
-func (e *Error) Temporary() bool { return e.Code == wire.CodeUnavailable || e.Name == NameUnreachable }
+func (e *Error) Temporary() bool {
+	return e.Code == wire.CodeUnavailable && e.Name != NamePredecessor || e.Name == NameUnreachable
+}
 
 // The final method reports whether asking another node is pointless: a node understood the call and rejected it,
 // or the context ended.

@@ -13,17 +13,23 @@ import (
 // Outcome reports whether a transaction body was paid, can never be paid, or is undecided. It
 // ignores who signed the body, and submits nothing. It asks one node after another until one has a
 // final outcome, and returns an error only if no node answers.
+//
+// A body does not name its network. On a successor network, Outcome therefore reports a failure only if a block
+// refused the transaction; use OutcomeOn instead.
 func (c *Client) Outcome(ctx context.Context, body ledger.Body) (*wire.Outcome, error) {
 	if e := c.checkBody(&body); e != nil {
 		return nil, e
 	}
-	return c.outcome(ctx, &ledger.Tx{Body: body, BodyHash: c.network.BodyHash(&body)}, byBody)
+	return c.outcome(ctx, &ledger.Tx{Body: body, BodyHash: c.network.BodyHash(&body)}, byBodyOnAnyNetwork)
 }
 
 // PaymentOutcome is like Outcome, but takes the bytes that Pay passed to PayOptions.Record. An
 // identical body with other signatures counts as another sender's payment.
 func (c *Client) PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome, error) {
 	tx, code := ledger.Decode(c.network, raw)
+	if code == ledger.CodeWrongNetwork {
+		return c.otherNetworkOutcome(ctx, raw)
+	}
 	if code != ledger.Applied {
 		return nil, Rejected(code)
 	}
@@ -43,13 +49,15 @@ const (
 	// byEnvelope matches only the same Ethereum transaction. A transaction that differs only in its gas
 	// fields can be a wallet's replacement or a separate payment.
 	byEnvelope
+	// byBodyOnAnyNetwork is like byBody, for an unsigned body that may have been built for a predecessor network.
+	byBodyOnAnyNetwork
 )
 
 func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire.Outcome, error) {
 	var unknown *wire.Outcome
 	var failure error
 	for _, at := range c.order() {
-		o, err := c.At(at).nodeOutcome(ctx, tx)
+		o, err := c.At(at).nodeOutcome(ctx, tx, id)
 		twin := err == nil && tx.Raw != nil && o.Receipt != nil && o.Receipt.BodyHash == tx.BodyHash && o.Receipt.Hash != tx.Hash
 		if twin {
 			o, err = c.At(at).twinOutcome(ctx, tx, id, o)
@@ -71,8 +79,12 @@ func (c *Client) outcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire
 }
 
 // nodeOutcome asks c's only node, and checks that the reply is consistent and about tx.
-func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx) (*wire.Outcome, error) {
-	o, err := answer[wire.Outcome](ctx, c, "ledger_getOutcome", tx.Body)
+func (c *Client) nodeOutcome(ctx context.Context, tx *ledger.Tx, id identity) (*wire.Outcome, error) {
+	params := []any{tx.Body}
+	if id != byBodyOnAnyNetwork {
+		params = append(params, tx.BodyHash)
+	}
+	o, err := answer[wire.Outcome](ctx, c, "ledger_getOutcome", params...)
 	if e, is := errors.AsType[*Error](err); is && (e.Code == codeMethodNotFound || e.Code == wire.CodeRejected) {
 		o, err = c.outcomeByNonce(ctx, tx)
 	}

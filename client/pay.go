@@ -43,7 +43,8 @@ type PayOptions struct {
 //   - wire.OutcomeFailed: nothing was paid. Discard any recorded bytes; calling Pay
 //     again is safe. If a block refused the transaction, its receipt is returned too.
 //   - wire.OutcomeUnknown: do not call Pay again. Pass Error.Raw to ResumePayment
-//     until the outcome is known.
+//     until the outcome is known. If the error's name is NamePredecessor, only the
+//     records of the predecessor network can show the outcome.
 //
 // Pay tells identical payments apart by their randomised signatures. With an external signer that is
 // deterministic, identical payments from two Clients may result in a single payment; give each payment a
@@ -177,6 +178,9 @@ func (p *payCall) prepare(ctx context.Context) *Error {
 
 func (p *payCall) prepareOn(ctx context.Context, node *Client) error {
 	status, err := node.Status(ctx)
+	if err == nil { // a successor may have replaced the network since Dial
+		err = node.sameNetwork(node.nodes[0].url, status)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -58,7 +58,7 @@ func (s *submission) wait(ctx context.Context) (*wire.Receipt, *Error) {
 		if receipt == nil {
 			receipt, failure = s.resolve(ctx, failure)
 		}
-		if receipt != nil || failure.Outcome == wire.OutcomeFailed || s.ambiguous || !retry && ctx.Err() == nil {
+		if receipt != nil || failure.Outcome == wire.OutcomeFailed || s.ambiguous || failure.Name == NamePredecessor || !retry && ctx.Err() == nil {
 			return receipt, failure
 		}
 		if !pause.wait(ctx) {
@@ -156,6 +156,9 @@ func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Err
 	case err == nil && o.Reason == wire.ReasonNonceSpent:
 		s.ambiguous, s.inDoubt = true, true
 		e = failureOf(o, e.Node)
+	case err == nil && o.Reason == wire.ReasonPredecessor:
+		s.inDoubt = true
+		e = &Error{Code: wire.CodeUnavailable, Name: NamePredecessor, Message: "outcome unknown: " + o.Message, Node: e.Node}
 	case s.provesFailure(e):
 		return nil, s.report(e, wire.OutcomeFailed)
 	}
@@ -201,6 +204,9 @@ func (s *submission) report(e *Error, outcome string) *Error {
 	}
 	if out.Pending { // replaces the hints of older nodes, which advise signing again
 		out.Hint = resendHint
+	}
+	if out.Name == NamePredecessor {
+		out.Hint = predecessorHint
 	}
 	if s.ambiguous {
 		out.Hint = "before you pay again, check whether another sender claims that transaction as its own payment"

@@ -71,14 +71,16 @@ export async function settle({ nodes, timeoutMs }: Options, attempt: Signed): Pr
 
 // isRejection reports whether an immediate resend is pointless. Nonce conflicts are worth
 // waiting for, because the next block resolves them.
-const isRejection = (error: any) => error.code === -32003 && !["duplicateNonce", "nonceSpent"].includes(error.data?.name);
+const isRejection = (error: any) =>
+  error.data?.name === "predecessor" || error.code === -32003 && !["duplicateNonce", "nonceSpent"].includes(error.data?.name);
 
 interface Answer { outcome: string; reason: string; message: string; bodyHash: string; receipt: Receipt | null }
 
 // finalOutcome asks ledger_getOutcome. It returns undefined if the outcome is unknown, or if the
 // answer is inconsistent or about another transaction, as it can be behind a faulty gateway.
 async function finalOutcome(node: string, { raw, hash, tx, bodyHash }: Signed): Promise<Outcome | undefined> {
-  const { outcome, reason, message, receipt, ...answer } = await call<Answer>(node, "ledger_getOutcome", tx);
+  // The stored body hash tells the node which network the transaction was signed for.
+  const { outcome, reason, message, receipt, ...answer } = await call<Answer>(node, "ledger_getOutcome", tx, bodyHash);
   if (answer.bodyHash !== bodyHash) return undefined;
   if (!receipt) return outcome === "failed" && ["expired", "nonceSkipped"].includes(reason) ? { outcome, hash, reason, message } : undefined;
 
