@@ -24,12 +24,18 @@ type match struct {
 	hash       *crypto.Hash // nil for a draft
 	time       uint64       // the block time; 0 if the payment is pending
 	validUntil ledger.UnixTime
+	network    string // the ID of the earlier network on which the payment was signed; empty for the node's network
 }
 
 func (m match) pending() bool { return m.time == 0 }
 
 func (m match) String() string {
-	if !m.pending() {
+	switch {
+	case m.network != "" && m.pending():
+		return "an identical payment may have been made on the earlier network " + m.network
+	case m.network != "":
+		return "an identical payment was made on " + describe.UTC(m.time) + ", on the earlier network " + m.network
+	case !m.pending():
 		return "an identical payment was made on " + describe.UTC(m.time)
 	}
 	text := "an identical payment is pending"
@@ -89,6 +95,9 @@ func normal(leg ledger.Leg) ledger.Leg {
 // run reads the history last, so that a transaction that is committed during the search is not missed.
 func (s *search) run(ctx context.Context, status *wire.Status) error {
 	if err := s.readJournals(ctx, status); err != nil {
+		return err
+	}
+	if err := s.readEarlierJournals(status.Predecessor); err != nil {
 		return err
 	}
 	if err := s.readNode(ctx); err != nil {
@@ -165,12 +174,17 @@ func (s *search) add(m match, legs []ledger.Leg) {
 // readJournals adds the payments of the payer's other runs, whoever sent them. They cover blocks that the node has
 // pruned, and transactions that were signed but have not reached this node.
 func (s *search) readJournals(ctx context.Context, status *wire.Status) error {
-	files, err := os.ReadDir(s.dir)
+	return s.eachJournal(s.dir, func(path string, old bool) error { return s.readJournal(ctx, status, path, old) })
+}
+
+// eachJournal visits the other runs' journals in dir. old means that a journal was last written before the period.
+func (s *search) eachJournal(dir string, visit func(path string, old bool) error) error {
+	files, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, file := range files {
-		path := filepath.Join(s.dir, file.Name())
+		path := filepath.Join(dir, file.Name())
 		if !strings.HasSuffix(path, journalSuffix) || path == s.journal.path && s.Resumed {
 			continue
 		}
@@ -182,14 +196,14 @@ func (s *search) readJournals(ctx context.Context, status *wire.Status) error {
 		if old && isClosed(path) { // drafts and unfinished runs are read at any age, because they may still be paid
 			continue
 		}
-		if err := s.readJournal(ctx, status, path, old); err != nil {
+		if err := visit(path, old); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readJournal adds the payments of one journal. old means that the journal was last written before the period.
+// readJournal adds the payments of one journal.
 func (s *search) readJournal(ctx context.Context, status *wire.Status, path string, old bool) error {
 	s.options.Progress("Checking for duplicates in earlier runs.")
 	before := s.found
@@ -207,9 +221,7 @@ func (s *search) readJournal(ctx context.Context, status *wire.Status, path stri
 			return err
 		}
 	}
-	if s.found > before && !isClosed(path) && read.started.After(s.review.Unfinished) {
-		s.review.Unfinished = read.started
-	}
+	s.noteUnfinished(path, read, before)
 	if draft := read.draft; draft != nil && !s.replaces(draft) {
 		return s.addUnresolved(ctx, &ledger.Tx{Body: *draft}, old)
 	}
@@ -220,6 +232,14 @@ func (s *search) readJournal(ctx context.Context, status *wire.Status, path stri
 		return err
 	}
 	return nil // the API key cannot read another sender's transaction
+}
+
+// noteUnfinished records the start of an unfinished run if its journal has added matches. `before` is the earlier
+// value of s.found.
+func (s *search) noteUnfinished(path string, read *contents, before int) {
+	if s.found > before && !isClosed(path) && read.started.After(s.review.Unfinished) {
+		s.review.Unfinished = read.started
+	}
 }
 
 // replaces reports whether the run builds a draft again. Each sender has separate nonces.
@@ -237,7 +257,7 @@ func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (er
 	var o *wire.Outcome
 	pending := match{validUntil: tx.ValidUntil}
 	if tx.Raw == nil {
-		o, err = s.node.Outcome(ctx, tx.Body)
+		o, err = s.node.OutcomeOn(ctx, s.node.Network(), tx.Body)
 	} else {
 		pending.hash = &tx.Hash
 		o, err = s.node.PaymentOutcome(ctx, tx.Raw)
@@ -245,7 +265,7 @@ func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (er
 	switch {
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
-	case old && (pruned(err) || err == nil && o.Reason == wire.ReasonNotRetained):
+	case old && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		s.add(pending, legsOf(&tx.Body))
 		s.review.Unresolved++

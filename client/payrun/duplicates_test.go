@@ -182,7 +182,7 @@ func TestTransactionsFromBeforeThePeriodArePendingWhileTheyCanBePaid(t *testing.
 // prunedOutcomes is a node that no longer knows the outcomes of drafts.
 type prunedOutcomes struct{ *office }
 
-func (prunedOutcomes) Outcome(context.Context, ledger.Body) (*wire.Outcome, error) {
+func (prunedOutcomes) OutcomeOn(context.Context, *ledger.Network, ledger.Body) (*wire.Outcome, error) {
 	return &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonNotRetained}, nil
 }
 

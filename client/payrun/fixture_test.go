@@ -84,7 +84,9 @@ type office struct {
 	// prunedAt, if not 0, hides the history and is reported as the time of the earliest block.
 	prunedAt uint64
 	halted   string
-	pending  []*ledger.Tx
+	// predecessor, if set, is reported in the status.
+	predecessor *ledger.Predecessor
+	pending     []*ledger.Tx
 	// noOutcomes makes outcome queries fail.
 	noOutcomes bool
 	validFor   time.Duration
@@ -209,6 +211,7 @@ func (o *office) Status(ctx context.Context) (*wire.Status, error) {
 	status, err := o.Client.Status(ctx)
 	if err == nil {
 		status.EarliestBlockTime, status.Halted = cmp.Or(o.prunedAt, status.EarliestBlockTime), o.halted
+		status.Predecessor = o.predecessor
 	}
 	return status, err
 }

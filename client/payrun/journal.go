@@ -183,6 +183,9 @@ func (c *contents) readEntry(line []byte, network *ledger.Network, open map[cryp
 	case Unknown:
 		// With a corrupt signature, the transaction that was sent would look like another sender's.
 		tx, code := ledger.Decode(network, e.Raw)
+		if code == ledger.CodeWrongNetwork && tx.Hash == e.Hash {
+			return ErrOtherNetwork
+		}
 		if code != ledger.Applied || tx.Hash != e.Hash || len(legsOf(&tx.Body)) != len(e.Rows) {
 			return errors.New("the transaction is corrupt")
 		}

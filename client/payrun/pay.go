@@ -48,6 +48,9 @@ type PayOptions struct {
 // Pay stops signing at the first row that is not paid, or when ctx ends. It then waits for the transactions in
 // flight, and returns the cause. Results says what happened to each row.
 func (r *Run) Pay(ctx context.Context, o PayOptions) error {
+	if r.earlier != nil {
+		return errors.New("the run began on an earlier network")
+	}
 	if count := r.Count(); count[Duplicate]+count[Invalid] > 0 {
 		return errors.New("the run has duplicate or invalid rows")
 	}

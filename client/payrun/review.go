@@ -30,6 +30,10 @@ type ReviewOptions struct {
 	// Replaces is the nonce of the sender's draft that is being built again, or nil. The earlier draft is not a
 	// duplicate, because only one transaction with that nonce can be paid.
 	Replaces *ledger.Nonce
+	// Abandon reports whether an unfinished run of the same plan on an earlier network, which began at the given time,
+	// is a different set of payments. Its rows are then only candidates for the duplicate check. If Abandon is nil, no
+	// run is abandoned.
+	Abandon func(started time.Time) bool
 	// Progress receives status messages.
 	Progress func(string)
 }
@@ -37,12 +41,18 @@ type ReviewOptions struct {
 // Review is what the user must know before a run pays.
 type Review struct {
 	Check
+	// Earlier is the unfinished run of this plan on an earlier network, or nil. If it is set, Results are that run's,
+	// nothing was checked, and Pay fails.
+	Earlier *EarlierRun
 	// Since is the start of the period that the duplicate check had to cover.
 	Since time.Time
 	// Pruned reports that the node lacks part of that period. The check then covered only this machine's
 	// journals and the history from RetainedSince, which is zero if the node does not report it.
 	Pruned        bool
 	RetainedSince time.Time
+	// Predecessor is the ID of the predecessor network if the period begins before the node's network did. The check
+	// then covered only this machine's journals for the predecessor's part of the period.
+	Predecessor string
 	// Matches is the number of rows that match an earlier payment.
 	Matches int
 	// Similar lists the other rows that match an earlier payment, except that only one of the two has a reference.
@@ -69,13 +79,19 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := checkCurrent(status); err != nil {
 		return nil, err
 	}
+	// The earlier of the two clocks is used, so that a wrong local clock cannot shorten the period.
+	since := min(r.Started.Unix(), int64(status.BlockTime)) - int64(o.Period/time.Second)
+	review := &Review{Since: time.Unix(max(since, 0), 0)}
+	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
+		return nil, err
+	}
+	if review.Earlier = r.earlier; r.earlier != nil {
+		return review, nil
+	}
 	if err := r.checkHistory(ctx, status, r.journal.path, r.lastPaid); err != nil {
 		return nil, err
 	}
 	r.resolve(ctx)
-	// The earlier of the two clocks is used, so that a wrong local clock cannot shorten the period.
-	since := min(r.Started.Unix(), int64(status.BlockTime)) - int64(o.Period/time.Second)
-	review := &Review{Since: time.Unix(max(since, 0), 0)}
 	if err := r.markDuplicates(ctx, status, o, review); err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ type Node interface {
 	History(context.Context, wire.Subject, wire.Page) (*wire.HistoryPage, error)
 	Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error)
 	Transaction(context.Context, crypto.Hash) (*wire.Transaction, error)
-	Outcome(context.Context, ledger.Body) (*wire.Outcome, error)
+	OutcomeOn(context.Context, *ledger.Network, ledger.Body) (*wire.Outcome, error)
 	PaymentOutcome(ctx context.Context, raw []byte) (*wire.Outcome, error)
 	SignPayment(context.Context, ledger.Body, ...client.Signer) (*ledger.Tx, error)
 	ResumePayment(ctx context.Context, raw []byte) (*wire.Receipt, error)
@@ -152,12 +152,16 @@ type Run struct {
 	unresolved []*attempt
 	lastPaid   *ledger.Tx // the journal's most recent paid transaction; nil if there is none
 	superseded string     // after Restart, the new path of the unfinished run's journal
+
+	paidAt    map[int]uint64 // the block time of each row that the loaded journal records as paid
+	earlier   *EarlierRun    // if not nil, the run must not pay
+	abandoned []*Run         // unfinished runs on earlier networks, which this run replaces
 }
 
 // Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
 // call Close. If another process holds the lock, the error is ErrLocked.
 func Open(node Node, dir string, plan Plan) (*Run, error) {
-	dir = filepath.Join(dir, fmt.Sprintf("%x-%x", node.Network().Hash[:8], plan.Payer[:]))
+	dir = journalDir(dir, node.Network(), plan.Payer)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -168,11 +172,16 @@ func Open(node Node, dir string, plan Plan) (*Run, error) {
 		return nil, ErrLocked
 	}
 	r.reset()
-	if err := r.load(); err != nil {
+	if err := r.load(node.Network()); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
+}
+
+// journalDir returns the directory under root that contains a payer's journals on one network.
+func journalDir(root string, network *ledger.Network, payer crypto.Address) string {
+	return filepath.Join(root, fmt.Sprintf("%x-%x", network.Hash[:8], payer[:]))
 }
 
 // reset sets the state of a run that has not begun.
@@ -186,14 +195,18 @@ func (r *Run) reset() {
 }
 
 // load applies the run's journal to its results.
-func (r *Run) load() error {
-	read, err := readJournal(r.journal.path, r.node.Network(), func(e *entry, a *attempt) error {
+func (r *Run) load(network *ledger.Network) error {
+	r.paidAt = map[int]uint64{}
+	read, err := readJournal(r.journal.path, network, func(e *entry, a *attempt) error {
 		for i, row := range e.Rows {
 			if row < 0 || row >= len(r.Rows) || a != nil && legsOf(&a.tx.Body)[i] != r.leg(row) {
 				return errors.New("the entry does not match the file's rows")
 			}
 			if was := r.Results[row].Status; e.Status == Unknown && was != Unsent && was != Failed {
 				return errors.New("a row was signed twice")
+			}
+			if e.Status == Paid {
+				r.paidAt[row] = e.Time
 			}
 		}
 		r.apply(e)
@@ -278,6 +291,11 @@ func (r *Run) Restart() {
 
 // begin opens the journal for writing.
 func (r *Run) begin() error {
+	for _, old := range r.abandoned {
+		if err := old.Finish(); err != nil {
+			return err
+		}
+	}
 	if r.superseded != "" {
 		if err := atomicfile.Rename(r.journal.path, r.superseded); err != nil {
 			return err

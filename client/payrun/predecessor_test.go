@@ -1,0 +1,85 @@
+package payrun
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// interruptOnPredecessor makes the node report a predecessor, and writes the journal of an unfinished run on it. The
+// plan's first row is paid, its second was paid after the exported block, its third is signed, and the rest are unsent.
+func (o *office) interruptOnPredecessor(plan Plan) (path string) {
+	now := uint64(time.Now().Unix())
+	old := must(ledger.NewNetwork("old", 7001, o.Network().Settlement, o.Network().SettlementDecimals))
+	o.predecessor = &ledger.Predecessor{NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID}, BlockTime: ledger.UnixTime(now - 60), Outage: 30}
+	j := &journal{path: filepath.Join(journalDir(o.dir, old, plan.Payer), plan.id()+journalSuffix)}
+	if err := errors.Join(os.MkdirAll(filepath.Dir(j.path), 0o700), j.begin(header{Started: time.Now()})); err != nil {
+		o.t.Fatal(err)
+	}
+	for row, paidAt := range []uint64{now - 60, now - 59, 0} {
+		body := ledger.Body{Sender: plan.Payer, Nonce: ledger.Nonce(row), Op: plan.Transfer([]int{row})}
+		tx, _ := ledger.Sign(old, body, ledger.SchemeTypedData, must(crypto.GenerateKey()))
+		if j.add(&entry{Status: Unknown, Rows: []int{row}, Hash: tx.Hash, Raw: tx.Raw}); paidAt != 0 {
+			j.add(&entry{Status: Paid, Rows: []int{row}, Hash: tx.Hash, Time: paidAt})
+		}
+	}
+	if err := errors.Join(j.sync(), j.close()); err != nil {
+		o.t.Fatal(err)
+	}
+	return j.path
+}
+
+func statuses(r *Run) (list []Status) {
+	for _, result := range r.Results {
+		list = append(list, result.Status)
+	}
+	return list
+}
+
+func TestARunOfThePredecessorIsNeverResumed(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan(numbered(4)...)
+	path := o.interruptOnPredecessor(plan)
+	for _, on := range []OnDuplicate{Stop, Skip, Repeat} {
+		run, review := o.review(plan, on)
+		if review.Earlier == nil || review.Earlier.Journal != path || run.Pay(t.Context(), o.options()) == nil ||
+			!slices.Equal(statuses(run), []Status{Paid, Unknown, Unknown, Unsent}) {
+			t.Errorf("%+v, %+v", review.Earlier, run.Results)
+		}
+		run.Close()
+	}
+	moved := filepath.Join(journalDir(o.dir, o.Network(), plan.Payer), filepath.Base(path))
+	if err := os.Rename(path, moved); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(o, o.dir, plan); !errors.Is(err, ErrOtherNetwork) {
+		t.Errorf("a moved journal: %v", err)
+	}
+	o.spent(0)
+}
+
+func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan(numbered(4)...)
+	path := o.interruptOnPredecessor(plan)
+	edited, review := o.review(o.plan(numbered(5)...), Stop)
+	if edited.Close(); review.Matches != 3 || review.Predecessor != "old" || review.Unfinished.IsZero() {
+		t.Errorf("an edited file: %+v", review)
+	}
+	run := must(Open(o, o.dir, plan))
+	defer run.Close()
+	must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Abandon: func(time.Time) bool { return true }, Progress: func(string) {}}))
+	if err := run.Pay(t.Context(), o.options()); err != nil || !slices.Equal(statuses(run), []Status{Skipped, Unknown, Unknown, Paid}) {
+		t.Errorf("an abandoned run: %v, %+v", err, run.Results)
+	}
+	if closed := must(filepath.Glob(filepath.Join(filepath.Dir(path), "*"))); len(closed) != 1 || !isClosed(closed[0]) {
+		t.Errorf("the predecessor's journals are %v", closed)
+	}
+	o.spent(1)
+}
