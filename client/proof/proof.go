@@ -115,6 +115,9 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if p.Format != wire.ReceiptProofFormat {
 		return nil, fmt.Errorf("the format is %q, but this release supports %q", p.Format, wire.ReceiptProofFormat)
 	}
+	if err := trust.CheckLineage(p); err != nil {
+		return nil, err
+	}
 	out, result, err := outcome(p)
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	cometjson "github.com/cometbft/cometbft/libs/json"
@@ -14,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Trust is what the caller knows about a network from an independent source.
@@ -32,6 +34,9 @@ type Trust struct {
 	// GenesisHash is the SHA-256 of the document passed to Genesis, and otherwise
 	// zero.
 	GenesisHash [sha256.Size]byte
+	// Predecessor is the network that Network continues, or nil. It only improves
+	// errors: a successor's genesis never verifies a proof of its predecessor.
+	Predecessor *ledger.Predecessor
 }
 
 // Validator is a validator's public key and voting power.
@@ -60,6 +65,27 @@ type Trusted struct {
 // ErrNotTrusted means that nothing connects the proof's signers with the
 // validators that the caller trusts. The wrapping error gives details.
 var ErrNotTrusted = errors.New("not signed by trusted validators")
+
+// ErrPredecessor means that a proof belongs to a network before the trusted one, and
+// must be verified against that network's genesis. The wrapping error gives details.
+var ErrPredecessor = errors.New("the proof is for an earlier network")
+
+// CheckLineage returns ErrPredecessor if a proof names a network that the trusted
+// network continues. It does not verify the proof.
+func (t *Trust) CheckLineage(p *wire.ReceiptProof) error {
+	old, id := t.Predecessor, p.Header.ChainID
+	switch {
+	case old == nil || !slices.ContainsFunc(old.Lineage(), func(ids ledger.NetworkIDs) bool { return ids.NetworkID == id }):
+		return nil
+	case id != old.NetworkID:
+		return fmt.Errorf("%w, %q", ErrPredecessor, id)
+	}
+	err := fmt.Errorf("%w, %q, whose genesis hash is %x", ErrPredecessor, id, old.GenesisHash[:])
+	if p.Header.Height > old.Height {
+		err = fmt.Errorf("%w; the successor continues it from block %d, so its balances do not include the proof's block %d", err, old.Height, p.Header.Height)
+	}
+	return err
+}
 
 // checkSigners compares the signers with the validators that the caller trusts.
 func (t *Trust) checkSigners(out *Proven) error {
@@ -135,7 +161,7 @@ func Genesis(document []byte) (Trust, error) {
 	if fields.ChainID != net.ID {
 		return Trust{}, fmt.Errorf("genesis document: chain_id is %q, but app_state.networkId is %q", fields.ChainID, net.ID)
 	}
-	trust.Network = net
+	trust.Network, trust.Predecessor = net, state.Predecessor
 	for _, m := range state.Members {
 		if m.Power > 0 {
 			trust.Validators = append(trust.Validators, Validator{m.ConsensusKey, m.Power})

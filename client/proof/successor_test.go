@@ -1,0 +1,72 @@
+package proof_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+
+	"github.com/tallystick/tallystick/client/proof"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// successorOf returns a network that continues h from a height. Its genesis refers to a state file that does not exist.
+func successorOf(t *testing.T, h *history, height uint64) *history {
+	g := ledgertest.Genesis(ledger.PolicyOpen, "alice")
+	g.NetworkID, g.ChainID, g.Settlement = "proof-test-2", 888_888, "GOLD"
+	var keys []ed25519.PrivKey
+	for i := range 4 {
+		ledgertest.AddMember(g, fmt.Sprint("Bank ", i), ledger.MinFoundingPower, "validator")
+		keys = append(keys, keyOf(100+i))
+		g.Members[i].ConsensusKey = ledger.ConsensusKey(keys[i].PubKey().Bytes())
+	}
+	g.Assets, g.Accounts, g.Holders, g.Balances = nil, nil, nil, nil
+	g.Predecessor = &ledger.Predecessor{
+		Format: ledger.SuccessorFormat, NetworkIDs: ledger.NetworkIDs{NetworkID: h.network.ID, ChainID: h.network.ChainID}, GenesisHash: h.hash(),
+		Height: height, Settlement: h.network.Settlement, SettlementDecimals: h.network.SettlementDecimals,
+	}
+	network, _, err := g.Validate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := &history{chain: newChainOf(t, network, 3), genesis: string(mustJSON(t, map[string]any{"chain_id": g.NetworkID, "app_state": g}))}
+	next.power, next.keys = ledger.MinFoundingPower, keys
+	return next
+}
+
+func TestProofsVerifyOnlyAgainstTheirOwnNetworksGenesis(t *testing.T) {
+	old := newHistory(t, 4, 1)
+	next := successorOf(t, old, uint64(old.height))
+	for _, signer := range []*history{old, next} {
+		for _, trusted := range []*history{old, next} {
+			trust, err := proof.Genesis([]byte(trusted.genesis))
+			if err != nil {
+				t.Fatal(err)
+			}
+			full := signer.full(t, 0)
+			_, plainErr := proof.Verify(&full.Receipt, trust)
+			_, fullErr := proof.VerifyFull(full, trust.GenesisHash)
+			if own := signer == trusted; (plainErr == nil) != own || (fullErr == nil) != own ||
+				errors.Is(plainErr, proof.ErrPredecessor) != (signer == old && trusted == next) {
+				t.Errorf("a proof of %s with the genesis of %s: %v; %v", signer.network.ID, trusted.network.ID, plainErr, fullErr)
+			}
+		}
+	}
+}
+
+func TestRefusalNamesAProofFromAfterTheExportedBlock(t *testing.T) {
+	old := newHistory(t, 4, 0)
+	for exported, lost := range map[int64]bool{old.height: false, old.height - 1: true} {
+		trust, err := proof.Genesis([]byte(successorOf(t, old, uint64(exported)).genesis))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := fmt.Sprint(trust.CheckLineage(old.prove(t, 0)))
+		if !strings.Contains(text, fmt.Sprintf("%x", old.hash())) || strings.Contains(text, "do not include") != lost {
+			t.Errorf("exported at %d: %s", exported, text)
+		}
+	}
+}
