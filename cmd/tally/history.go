@@ -90,7 +90,9 @@ func historyCommand(c *cobra.Command, parse func(string) (wire.Subject, error)) 
 	}
 	return queryCommand(c, parseSubject, func(ctx context.Context, node *client.Client, subject wire.Subject) error {
 		page, err := node.History(ctx, subject, *p)
-		if err != nil {
+		if err != nil && subject.Reference != "" {
+			return unknownReference(ctx, node, err)
+		} else if err != nil {
 			return err
 		}
 		if asJSON(c) {
@@ -101,7 +103,11 @@ func historyCommand(c *cobra.Command, parse func(string) (wire.Subject, error)) 
 		for i := range page.Items {
 			t.WriteString(historyItemText(d, &page.Items[i]))
 		}
-		return show(c, page, cmp.Or(t.String(), "no results\n")+nextPageText(page.Next))
+		text := cmp.Or(t.String(), "no results\n") + nextPageText(page.Next)
+		if page.Next == nil {
+			text += earlierHistoryText(ctx, node)
+		}
+		return show(c, page, text)
 	})
 }
 

@@ -45,7 +45,7 @@ func (p paymentReport) summary() string {
 func (f *failure) advice() string {
 	p := f.payment
 	switch {
-	case p.Outcome != wire.OutcomeUnknown:
+	case p.Outcome != wire.OutcomeUnknown || f.name == client.NamePredecessor: // resending or waiting cannot help
 		return ""
 	case p.File != "":
 		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", shellWord(p.File))

@@ -152,6 +152,9 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if err != nil {
 		return runFailure(err)
 	}
+	if review.Earlier != nil {
+		return cmp.Or(p.printResults(review), p.earlierRunFailure(review.Earlier))
+	}
 	p.mayCreateAccounts = review.BoundKey && readAccountPolicy(ctx, p.node) != ledger.PolicyAdmitted
 	p.printSummary(review)
 	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
@@ -230,6 +233,7 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
+	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
 	if p.flags.skip {
 		o.OnDuplicate = payrun.Skip
 	} else if p.flags.repeat {

@@ -109,6 +109,10 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		}
 		notes = append(notes, "The node is pruned, so the duplicate check covered only "+covered+" and this machine's journals.")
 	}
+	if review.Predecessor != "" {
+		notes = append(notes, "The duplicate check could not see the payments on the predecessor network "+review.Predecessor+
+			", except those in this machine's journals. If this file may have been paid there, check that network's records first.")
+	}
 	if review.SpenderOnly {
 		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments and this machine's journals.")
 	}
@@ -159,7 +163,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		}
 		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
 			"duplicateCheck": map[string]any{
-				"since": review.Since.Unix(), "pruned": review.Pruned, "spenderOnly": review.SpenderOnly, "matches": review.Matches,
+				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
 			}}, "")
 	}
 	w := csv.NewWriter(p.c.OutOrStdout())
@@ -272,6 +276,9 @@ func runFailure(err error) error {
 		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
 	case errors.Is(err, payrun.ErrUndecided):
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
+	case errors.Is(err, payrun.ErrOtherNetwork):
+		return &failure{code: exitConfig, name: "predecessorJournal", err: err,
+			hint: "a run cannot be resumed on another network, and its rows may be paid: move the journal back to its own network's directory, and see " + earlierRunsPage}
 	case fromJournal:
 		return &failure{code: exitConfig, name: "journal", err: err, hint: "see \"Journals\" in the manual's page on bulk payments"}
 	}

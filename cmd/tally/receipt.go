@@ -196,6 +196,9 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 	if err != nil {
 		return exitError(exitConfig, fmt.Errorf("%s: %w", name, err), "")
 	}
+	if err := trust.CheckLineage(&p.Receipt); err != nil {
+		return showProven(c, name, nil, &trust, err)
+	}
 	proven, err := proof.VerifyFull(p, trust.GenesisHash)
 	if errors.Is(err, proof.ErrNotTrusted) {
 		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "do not rely on this proof; to rule out a wrong --genesis-hash, ask a member that you trust to run `tally genesis verify`")
@@ -205,6 +208,9 @@ func (f *verifyFlags) verifyFull(c *cobra.Command, name string, data []byte, tru
 
 // showProven prints the result of a verification, or returns its failure.
 func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proof.Trust, err error) error {
+	if errors.Is(err, proof.ErrPredecessor) {
+		return exitError(exitFailed, fmt.Errorf("%s was not verified: %w", name, err), "pass that network's genesis document with --genesis, instead of its successor's")
+	}
 	if errors.Is(err, proof.ErrNotTrusted) {
 		return exitError(exitFailed, fmt.Errorf("%s: %w", name, err), "the signatures are valid, but not from the validators that you trust: check the network, or if its genesis validators have changed, ask for a full proof (`tally receipt proof --full`)")
 	}

@@ -177,6 +177,9 @@ func newTxSend() *cobra.Command {
 }
 
 func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string) error {
+	if o := earlierOutcome(ctx, node, t); o != nil {
+		return mayBePaidEarlier(fmt.Errorf("%s: outcome unknown: %s", name, o.Message))
+	}
 	if err := checkNetwork(t, name, node); err != nil {
 		return err
 	}

@@ -92,6 +92,10 @@ func unknownTx(ctx context.Context, node *client.Client, hash crypto.Hash) error
 			message += fmt.Sprintf("; %s shows the API key only the transactions of its own accounts", url)
 		}
 	}
+	if p := predecessorOf(ctx, node); p != nil {
+		f.name = cmp.Or(f.name, client.NameNotFound)
+		message += fmt.Sprintf("; it may be on the predecessor network %s, whose blocks the nodes do not have", p.NetworkID)
+	}
 	f.err = errors.New(message)
 	return f
 }

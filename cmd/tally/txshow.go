@@ -76,12 +76,16 @@ type txStatus struct {
 }
 
 func readTxStatus(ctx context.Context, node *client.Client, t *txfile.File, name string) (*txStatus, error) {
-	if err := checkNetwork(t, name, node); err != nil {
+	earlier := earlierOutcome(ctx, node, t)
+	if err := checkNetwork(t, name, node); err != nil && earlier == nil {
 		return nil, err
 	}
 	progress, err := t.Progress(ctx, node.Authority)
 	if err != nil {
 		return nil, err
+	}
+	if earlier != nil {
+		return &txStatus{t.Signers(), progress, earlier, nil}, nil
 	}
 	outcome, err := readOutcome(ctx, node, t)
 	if err != nil {
@@ -92,7 +96,7 @@ func readTxStatus(ctx context.Context, node *client.Client, t *txfile.File, name
 
 func readOutcome(ctx context.Context, node *client.Client, t *txfile.File) (*wire.Outcome, error) {
 	if !t.IsRecord {
-		return node.Outcome(ctx, t.Body)
+		return node.OutcomeOn(ctx, t.Network, t.Body)
 	}
 	raw, err := t.Raw(node.Network())
 	if err != nil {
@@ -105,6 +109,8 @@ func readOutcome(ctx context.Context, node *client.Client, t *txfile.File) (*wir
 func (s *txStatus) text(file string) string {
 	text := signatureProgressText(s.progress, s.signers) + fmt.Sprintf("outcome     %s: %s\n", s.outcome.Outcome, s.outcome.Message)
 	switch {
+	case s.outcome.Reason == wire.ReasonPredecessor:
+		text += "next        " + predecessorHint + "\n"
 	case s.outcome.Outcome == wire.OutcomeUnknown && client.IsNotPermitted(s.rejection):
 		text += "not checked " + notSimulatedText + "\n" +
 			fmt.Sprintf("next        when every party has signed, a party can send it with `tally tx send %s`\n", shellWord(file))
