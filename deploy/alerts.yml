@@ -33,7 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has not committed a block for {{ $value | humanizeDuration }}"
-          description: "If all nodes are affected, the chain has halted: `tally status` lists the validators whose votes are missing, so contact their operators. If only this node is affected, check its connections."
+          description: "If all nodes are affected, the chain has halted: `tally status` lists the validators whose votes are missing, so contact their operators. If those validators are lost permanently, with their keys, see docs/SUCCESSOR.md. If only this node is affected, check its connections."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#halted-chain
 
       - alert: TallystickBehind

@@ -104,6 +104,7 @@ var checks = []struct {
 }{
 	{"configuration", configuration},
 	{"genesis", genesisDocument},
+	{"genesis", predecessorState},
 	{"keys", keys},
 	{"permissions", permissions},
 	{"disk", diskSpace},
@@ -114,6 +115,7 @@ var checks = []struct {
 	{"archive", configuredArchive},
 	{"answers", unresponsiveServers},
 	{"chain", halted},
+	{"chain", lastingHalt},
 	{"votes", rotatedKey},
 	{"votes", pausedVoting},
 	{"votes", unregisteredKey},

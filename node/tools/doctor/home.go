@@ -92,6 +92,19 @@ func genesisDocument(e *evidence) []Finding {
 	return nil
 }
 
+// predecessorState finds a successor network's state file that is missing or damaged.
+func predecessorState(e *evidence) []Finding {
+	document, err := genesis.Read(e.home.GenesisFile())
+	if err != nil { // reported by genesisDocument
+		return nil
+	}
+	if err := document.CheckStateFile(); err != nil {
+		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: "the node cannot read its opening balances, which it needs to start from block 1, rebuild its data or serve height 0",
+			Remedy: "copy " + genesis.StateFileName + " into " + string(e.home) + "; every member's copy is identical, and the genesis document has its hash"}}
+	}
+	return nil
+}
+
 // The `keys` check finds key files that are missing, damaged, or readable by other users.
 func keys(e *evidence) (out []Finding) {
 	if _, err := nodehome.ReadIdentity(e.home); err != nil {

@@ -137,7 +137,7 @@ func TestAnswers(t *testing.T) {
 			signed, others := uint64(8), uint64(8)
 			e := &evidence{home: home, now: time.Now(), version: "v1.0.0", running: true, settings: config.Default(), responses: responses{
 				ready:  &monitor.Health{OK: true},
-				status: &wire.Status{Height: 9, NodeID: self, Version: "v1.0.0", ValidatorAddress: wire.Bytes{1}, Protocols: []uint64{1}},
+				status: &wire.Status{BlockTime: uint64(time.Now().Add(-time.Minute).Unix()), Height: 9, NodeID: self, Version: "v1.0.0", ValidatorAddress: wire.Bytes{1}, Protocols: []uint64{1}},
 				members: []wire.Member{
 					{Member: admin, Name: "Bank A", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{1}},
 					{Member: crypto.Address{19: 2}, Name: "Bank B", Status: "active", Power: 10, ConsensusAddress: wire.Bytes{2}, NodeIDs: ledger.NodeIDs{otherID}},

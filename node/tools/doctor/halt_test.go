@@ -1,0 +1,39 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+func TestLastingHaltPointsToTheRunbook(t *testing.T) {
+	for name, c := range map[string]struct {
+		reported bool
+		cause    func(*evidence)
+	}{
+		"votes are missing":    {true, func(*evidence) {}},
+		"the halt is recent":   {false, func(e *evidence) { e.status.BlockTime++ }},
+		"heartbeats are rare":  {false, func(e *evidence) { e.settings.Consensus.HeartbeatInterval = longHalt }},
+		"restarted, and alone": {true, func(e *evidence) { e.status.CatchingUp, e.status.Reason = true, "no peer is connected yet" }},
+		"restarted a moment ago": {true, func(e *evidence) {
+			e.status.Reason, e.validators = "", &wire.Validators{TotalPower: 3, Items: []wire.Validator{{Power: 1, Member: &crypto.Address{1}, ConsensusAddress: wire.Bytes{1}}}}
+		}},
+		"only the clock is wrong": {false, func(e *evidence) { e.status.Reason = "" }},
+		"a peer is ahead":         {false, func(e *evidence) { e.peers = []wire.Peer{{Height: new(uint64(500))}} }},
+		"the peers are pruned":    {false, func(e *evidence) { e.status.Reason = (&retention.Gap{Needed: 10, Earliest: 500}).String() }},
+		"an upgrade is missing":   {false, func(e *evidence) { e.status.Halted = "protocol version 7 is not supported" }},
+		"the node is stopped":     {false, func(e *evidence) { e.status = nil }},
+	} {
+		e := &evidence{now: time.Unix(1_700_000_000, 0)}
+		e.status = &wire.Status{Height: 9, BlockTime: uint64(e.now.Add(-longHalt).Unix()), Reason: "votes are missing from Bank B"}
+		c.cause(e)
+		found := lastingHalt(e)
+		if (len(found) == 1) != c.reported || c.reported && (!strings.HasPrefix(found[0].Remedy, "bring the missing validators back") || !strings.Contains(found[0].Remedy, "docs/SUCCESSOR.md")) {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}
