@@ -158,7 +158,7 @@ func (s *submission) resolve(ctx context.Context, e *Error) (*wire.Receipt, *Err
 		e = failureOf(o, e.Node)
 	case err == nil && o.Reason == wire.ReasonPredecessor:
 		s.inDoubt = true
-		e = &Error{Code: wire.CodeUnavailable, Name: NamePredecessor, Message: "outcome unknown: " + o.Message, Node: e.Node}
+		e = &Error{Code: wire.CodeUnavailable, Name: NamePredecessor, Message: o.Message, Node: e.Node}
 	case s.provesFailure(e):
 		return nil, s.report(e, wire.OutcomeFailed)
 	}

@@ -69,7 +69,7 @@ func TestACorruptJournalIsRejectedOrHarmless(t *testing.T) {
 		must(file.WriteAt([]byte{data[at] ^ 1}, int64(at)))
 		r := &Run{Plan: plan, node: o, dir: run.dir}
 		r.reset()
-		err := r.load()
+		err := r.load(o.Network())
 		_, rejected := errors.AsType[*JournalError](err)
 		same := slices.EqualFunc(r.Results, run.Results, func(a, b Result) bool { return a.Status == b.Status && *a.Hash == *b.Hash })
 		if !rejected && !same {

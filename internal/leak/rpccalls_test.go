@@ -100,6 +100,7 @@ func (c *chain) valuesByName(s subject) map[string][]any {
 		"Height height":   {s.height},
 		"Height from":     {nil, 1},
 		"Bytes data":      {"0x00"},
+		"Hash bodyHash":   {nil, c.blockHash(0)}, // omitted, or not the body's hash
 	}
 }
 
