@@ -19,7 +19,7 @@ import (
 func newGenesisExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export CARD...",
-		Short: "Create the genesis of a successor to a network that cannot continue",
+		Short: "Create the genesis of a halted network's successor",
 		Long: "Create the genesis of a new network that continues the state of a permanently halted one. This is an agreement between the members outside consensus: read docs/SUCCESSOR.md first.\n\n" +
 			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, verifies its state by re-execution, and changes nothing in those directories. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
@@ -130,7 +130,7 @@ func writeMemberChanges(b *strings.Builder, r *successor.Report) {
 			fmt.Fprintf(b, "  %q has no card, and is removed\n", m.Name)
 		}
 		if m.Accounts > 0 {
-			fmt.Fprintf(b, "    %s cannot send or receive until adopted: %s\n", english.Plural(m.Accounts, "account", ""), m.AccountsFile)
+			fmt.Fprintf(b, "    %s cannot send or receive until adopted: %s\n", english.Plural(m.Accounts, "customer account", ""), m.AccountsFile)
 		}
 		if len(m.Assets) > 0 {
 			fmt.Fprintf(b, "    nobody can issue, redeem or unfreeze %s without the issuer's keys\n", strings.Join(m.Assets, ", "))

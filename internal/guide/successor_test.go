@@ -64,7 +64,7 @@ func TestSuccessor(t *testing.T) {
 	s.start = time.Now().Add(time.Second)
 	printed := a.run("export_state")
 	b.run("export_state; verify; cmp successor/genesis.json ../validator0/successor/genesis.json; cp -r successor ../new2; cp -r successor ../new3")
-	for _, want := range []string{`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "unfreeze BOND without", "(open): resolution", "pending recovery"} {
+	for _, want := range []string{`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts", "unfreeze BOND without", "(open): resolution", "pending recovery"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("the report lacks %q:\n%s", want, printed)
 		}
@@ -80,7 +80,12 @@ func TestSuccessor(t *testing.T) {
 	nodes := s.dial(a)
 	s.compareState(nodes, old.Home(1), a.report("successor").Predecessor)
 	s.checkNothingIsPaidTwice(nodes, past)
-	b.run("destroy; TX=" + past.payment.Hash.String() + " old_receipt")
+	b.run("destroy")
+	b.background("unset TALLY_RPC_LISTEN TALLY_METRICS_LISTEN TALLY_EXPLORER_LISTEN; start_history")
+	old.Until("an old receipt verifies", func() error {
+		out, err := b.command("TX=" + past.payment.Hash.String() + " old_receipt").CombinedOutput()
+		return unless(err == nil, string(out))
+	})
 
 	old.Start(2, "TALLY_P2P_PEERS="+strings.TrimSpace(a.run(`sed -n 's/.*"nodeId": "\(.*\)".*/\1/p' cards/validator0.json`))+"@"+a.p2p)
 	old.Until("the returning validator is turned away", func() error {
@@ -125,7 +130,7 @@ type bank struct {
 }
 
 func newSuccession(t *testing.T, old *network.Network) *succession {
-	names := []string{"stop_old", "new_node", "export_state", "verify", "start", "destroy", "adopt", "old_receipt"}
+	names := []string{"stop_old", "new_node", "export_state", "verify", "start", "destroy", "adopt", "start_history", "old_receipt"}
 	blocks := commands(t, "../../docs/SUCCESSOR.md")
 	if len(blocks) != len(names) {
 		t.Fatalf("the page has %d code blocks, and the test runs %d", len(blocks), len(names))
@@ -139,6 +144,7 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 	for i, block := range blocks {
 		s.functions += fmt.Sprintf("%s() {\n%s}\n", names[i], examples.Replace(block))
 	}
+	s.functions = freshPorts(t, s.functions)
 	root := t.TempDir()
 	for i, name := range []string{"validator0", "validator1", "new2", "new3"} {
 		b := &bank{s, filepath.Join(root, name), name, network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t)}

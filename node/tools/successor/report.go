@@ -47,10 +47,12 @@ type GoneMember struct {
 	Name           string         `json:"name"`
 	Admin          crypto.Address `json:"admin"`
 	RemovedEarlier bool           `json:"removedEarlier"`
-	Accounts       int            `json:"accounts"`     // excluding closed accounts
-	AccountsFile   string         `json:"accountsFile"` // lists those accounts, for `tally account admit --file`; empty if there are none
-	// Assets are the symbols of the assets whose issuer is one of those accounts. They stay transferable, but nobody
-	// can issue, redeem, freeze or unfreeze them without the issuer's keys.
+	// Accounts counts the member's customers. It excludes closed accounts, the admin account and issuers, because
+	// adopting one of the last two would restore the power of keys that may be in unknown hands.
+	Accounts     int    `json:"accounts"`
+	AccountsFile string `json:"accountsFile"` // lists those customers, for `tally account admit --file`; empty if there are none
+	// Assets are the symbols of the assets whose issuer the member sponsors. They stay transferable, but nobody can
+	// issue, redeem, freeze or unfreeze them unless the issuer is adopted and still has its keys.
 	Assets []string `json:"assets"`
 
 	list []byte // the content of AccountsFile
@@ -137,9 +139,13 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	issued := map[crypto.Address][]string{}
 	err := scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(_ []byte, a ledger.Asset) { issued[a.Issuer] = append(issued[a.Issuer], a.Symbol) })
 	return cmp.Or(err, scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
-		if m, address := gone[a.Member], crypto.Address(id); m != nil && a.Status != ledger.StatusClosed {
-			m.Accounts, m.AccountsFile = m.Accounts+1, fmt.Sprintf("accounts-of-%s.txt", m.Admin)
-			m.list, m.Assets = fmt.Appendln(m.list, address), append(m.Assets, issued[address]...)
+		m, address := gone[a.Member], crypto.Address(id)
+		if m == nil {
+			return
+		}
+		m.Assets = append(m.Assets, issued[address]...)
+		if a.Status != ledger.StatusClosed && gone[address] == nil && issued[address] == nil {
+			m.Accounts, m.AccountsFile, m.list = m.Accounts+1, fmt.Sprintf("accounts-of-%s.txt", m.Admin), fmt.Appendln(m.list, address)
 		}
 	}))
 }
