@@ -55,16 +55,17 @@ func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.Txs, out.Results, out.Events = make([]*ledger.Tx, len(c.Transactions)), make([]ledger.TxResult, len(c.Transactions)), events(c.Events)
+	out.Txs, out.Results, out.Events = make([]*ledger.Tx, len(c.Transactions)), make([]ledger.TxResult, len(c.Transactions)), FromEvents(c.Events)
 	for i, tx := range c.Transactions {
 		out.Txs[i], _ = ledger.Decode(net, tx.Raw) // a block can contain malformed transactions
-		out.Results[i] = ledger.TxResult{Code: ledger.Code(tx.Code), BodyHash: tx.BodyHash, Events: events(tx.Events)}
+		out.Results[i] = ledger.TxResult{Code: ledger.Code(tx.Code), BodyHash: tx.BodyHash, Events: FromEvents(tx.Events)}
 	}
 	recoverAll(out.Txs)
 	return out, nil
 }
 
-func events(list []wire.Event) []ledger.Event {
+// FromEvents converts JSON-RPC events.
+func FromEvents(list []wire.Event) []ledger.Event {
 	out := make([]ledger.Event, len(list))
 	for i := range list {
 		out[i] = list[i].Event

@@ -61,9 +61,23 @@ type Block struct {
 
 	// Params are the initial parameters. Only genesis has them.
 	Params *ledger.Params
+	// Predecessor is nil except in the genesis block of a successor network. That block can have millions of events,
+	// so its Events are empty, and OpeningEvents supplies them instead.
+	Predecessor *ledger.Predecessor
+	// OpeningEvents returns a few thousand events, starting at an index, and reports whether more events follow.
+	OpeningEvents func(ctx context.Context, from int) (events []ledger.Event, more bool, err error)
 	// LastCommit has each validator's vote on the previous block, in validator set order. It is empty
 	// for genesis and block 1.
 	LastCommit []Vote
+}
+
+// EventsPart returns up to limit events of a list, starting at an index, and reports whether more events follow.
+func EventsPart(list ledger.EventList, from, limit int) (events []ledger.Event, more bool) {
+	events = make([]ledger.Event, max(min(limit, list.Len()-from), 0))
+	for i := range events {
+		events[i] = list.At(from + i)
+	}
+	return events, from+limit < list.Len()
 }
 
 // Vote is one validator's entry in a commit.

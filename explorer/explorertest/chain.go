@@ -22,13 +22,13 @@ import (
 
 // Chain is a growing test chain. Its Source method exposes it to an explorer.
 type Chain struct {
-	t      testing.TB
-	net    *ledger.Network
-	params ledger.Params
-	random *rand.Rand
-	nonces map[crypto.Address]ledger.Nonce
-	keys   int // number of consensus keys generated
-	pause  ledger.UnixTime
+	t        testing.TB
+	net      *ledger.Network
+	protocol uint64 // the Protocol field of the genesis
+	random   *rand.Rand
+	nonces   map[crypto.Address]ledger.Nonce
+	keys     int // number of consensus keys generated
+	pause    ledger.UnixTime
 
 	mu     sync.Mutex
 	states []ledger.MapState // by height
@@ -75,11 +75,11 @@ func NewOf(t testing.TB, seed uint64, change func(*ledger.Genesis)) *Chain {
 		t.Fatal(err)
 	}
 	c := &Chain{
-		t: t, net: built.Network, params: built.Params, random: rand.New(rand.NewPCG(seed, 1)),
+		t: t, net: built.Network, protocol: g.Protocol, random: rand.New(rand.NewPCG(seed, 1)),
 		nonces: map[crypto.Address]ledger.Nonce{}, grown: make(chan struct{}),
 	}
 	c.states = []ledger.MapState{applied(nil, built.Changes)}
-	c.blocks = []*explorer.Block{{ExecutedBlock: ledger.ExecutedBlock{Time: 1_800_000_000, Events: built.Events}, Params: &c.params}}
+	c.blocks = []*explorer.Block{{ExecutedBlock: ledger.ExecutedBlock{Time: 1_800_000_000, Events: built.Events}, Params: &built.Params}}
 	return c
 }
 
@@ -255,6 +255,9 @@ func (s source) Block(ctx context.Context, h ledger.Height) (*explorer.Block, er
 	defer s.mu.Unlock()
 	if int(h) >= len(s.blocks) {
 		return nil, nil
+	}
+	if s.blocks[h].Predecessor != nil {
+		return inParts(*s.blocks[h]), nil
 	}
 	return s.blocks[h], nil
 }

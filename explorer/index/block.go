@@ -43,12 +43,12 @@ func (s *state) block(ctx context.Context, b *explorer.Block) error {
 	if err := h.blockEvents(b, true); err != nil { // power changes may concern a member admitted in this block
 		return err
 	}
-	h.subjects(crypto.Address{}, b.Events)
+	h.subjects(store.Subjects, crypto.Address{}, b.Events)
 	if err := h.votes(b); err != nil {
 		return err
 	}
-	h.header(b, refused)
-	return h.versions()
+	h.header(b, int64(len(b.Events)), refused)
+	return h.versions(store.Versions)
 }
 
 // genesis writes the initial data that has no events.
@@ -63,7 +63,7 @@ func (h *blockIndexer) genesis(b *explorer.Block) error {
 		h.counts[name] = 0 // creates the row
 	}
 	// If the network starts at a later protocol version, its first event is upgradeApplied.
-	return h.create(store.KindParameters, parametersKey, &store.ParametersRecord{Protocol: ledger.FirstProtocol, Params: *b.Params})
+	return h.create(store.KindParameters, store.SingleKey, &store.ParametersRecord{Protocol: ledger.FirstProtocol, Params: *b.Params})
 }
 
 // blockEvents applies the block-level events. Power changes are applied after the transactions, and
@@ -107,13 +107,13 @@ func (h *blockIndexer) transaction(i int, tx *ledger.Tx, result *ledger.TxResult
 	if words := store.MemoWords(memo); words != "" {
 		h.w.Add(store.Memos, int64(h.position), words)
 	}
-	h.subjects(tx.Sender, result.Events)
+	h.subjects(store.Subjects, tx.Sender, result.Events)
 	return nil
 }
 
 // blockIndexer.subjects indexes a transaction under its sender, and under each other account, member or hold in
 // its events.
-func (h *blockIndexer) subjects(sender crypto.Address, events []ledger.Event) {
+func (h *blockIndexer) subjects(table *store.Table, sender crypto.Address, events []ledger.Event) {
 	list := []crypto.Address{sender}
 	for i := range events {
 		parties := events[i].Parties()
@@ -122,13 +122,13 @@ func (h *blockIndexer) subjects(sender crypto.Address, events []ledger.Event) {
 	slices.SortFunc(list, func(a, b crypto.Address) int { return bytes.Compare(a[:], b[:]) })
 	for _, a := range slices.Compact(list) {
 		if !a.IsZero() {
-			h.w.Add(store.Subjects, a[:], int64(h.position))
+			h.w.Add(table, a[:], int64(h.position))
 		}
 	}
 }
 
 // header writes the block's row and adds it to the statistics.
-func (h *blockIndexer) header(b *explorer.Block, refused int64) {
+func (h *blockIndexer) header(b *explorer.Block, events, refused int64) {
 	time := int64(b.Time)*1000 + int64(b.Millis)
 	interval := int64(0)
 	if b.Height > 1 {
@@ -146,7 +146,7 @@ func (h *blockIndexer) header(b *explorer.Block, refused int64) {
 		proposer = []byte{}
 	}
 	h.w.Add(store.Blocks, int64(b.Height), b.Hash[:], b.ParentHash[:], b.AppHash[:], b.ResultsHash[:], time, interval, proposer,
-		int64(b.SizeBytes), int64(len(b.Txs)), refused, h.transfers, int64(len(b.Events)), setHeight, votes)
+		int64(b.SizeBytes), int64(len(b.Txs)), refused, h.transfers, events, setHeight, votes)
 	if b.Height > 0 { // statistics exclude the genesis
 		h.addStatistics(time/1000, int64(len(b.Txs)), refused, h.transfers, int64(b.SizeBytes), interval)
 	}
@@ -154,13 +154,13 @@ func (h *blockIndexer) header(b *explorer.Block, refused int64) {
 }
 
 // blockIndexer.versions writes a new version of each record that the block changed.
-func (h *blockIndexer) versions() error {
+func (h *blockIndexer) versions(table *store.Table) error {
 	for r := range h.changed {
 		text, err := json.Marshal(r.value)
 		if err != nil {
 			return fmt.Errorf("record of kind %d: %w", r.kind, err)
 		}
-		h.w.Add(store.Versions, int64(r.kind), []byte(r.key), int64(h.height), string(text))
+		h.w.Add(table, int64(r.kind), []byte(r.key), int64(h.height), string(text))
 		if err := h.w.FlushIfLarge(h.ctx); err != nil {
 			return err
 		}

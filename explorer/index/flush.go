@@ -15,6 +15,18 @@ import (
 
 // commit writes the accumulated changes and commits the open transaction.
 func (s *state) commit(ctx context.Context, height ledger.Height) error {
+	if err := s.writePending(ctx); err != nil {
+		return err
+	}
+	if err := s.w.Commit(ctx, height); err != nil {
+		return err
+	}
+	s.resetPending()
+	return nil
+}
+
+// writePending adds the accumulated changes to the open transaction. The caller must then call resetPending.
+func (s *state) writePending(ctx context.Context) error {
 	for r := range s.touched {
 		if err := cmp.Or(putRecord(s.w, r.kind, []byte(r.key), r.value, r.fresh), s.w.FlushIfLarge(ctx)); err != nil {
 			return err
@@ -37,10 +49,6 @@ func (s *state) commit(ctx context.Context, height ledger.Height) error {
 	for _, row := range s.periods.Rows() {
 		s.w.Add(store.ValidatorPeriods, row...)
 	}
-	if err := s.w.Commit(ctx, height); err != nil {
-		return err
-	}
-	s.resetPending()
 	return nil
 }
 
@@ -84,7 +92,7 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 		w.Add(store.Proposals, int64(binary.BigEndian.Uint64(key)), v.Proposer[:], int64(v.Status), record)
 	case *store.AllowanceRecord:
 		putAllowance(w, key, v, record)
-	case *store.ParametersRecord: // stored only in the versions table
+	case *store.ParametersRecord, *ledger.Predecessor: // stored only in the versions table
 	default:
 		return fmt.Errorf("no table stores records of kind %d", kind)
 	}

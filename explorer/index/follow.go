@@ -66,8 +66,8 @@ type Options struct {
 	Reconcile time.Duration
 	// Retry is the initial delay after an error; 0 means one second. The delay grows to at most 30 times Retry.
 	Retry time.Duration
-	// CheckSpace, if not nil, is called before each database transaction. If it returns an error, for example
-	// because the disk is nearly full, nothing is written.
+	// CheckSpace, if not nil, is called before each database transaction, and before each part of a successor's
+	// genesis block. If it returns an error, for example because the disk is nearly full, nothing is written.
 	CheckSpace func() error
 	// Fatal makes Run return on any error, not only on permanent ones.
 	Fatal bool
@@ -286,10 +286,8 @@ func checkNetwork(ctx context.Context, w *store.Writer, net *ledger.Network) err
 // fetched or, under heavy load, that arrive within maxCommitDelay.
 func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fetched) error {
 	started := time.Now()
-	if x.o.CheckSpace != nil {
-		if err := x.o.CheckSpace(); err != nil {
-			return &problem{"its disk is nearly full", err}
-		}
+	if err := x.checkSpace(); err != nil {
+		return err
 	}
 	if err := s.w.Begin(ctx); err != nil {
 		return err
@@ -327,19 +325,34 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	return nil
 }
 
+func (x *Index) checkSpace() error {
+	if x.o.CheckSpace == nil {
+		return nil
+	}
+	if err := x.o.CheckSpace(); err != nil {
+		return &problem{"its disk is nearly full", err}
+	}
+	return nil
+}
+
 // inBurst reports whether more transactions probably follow a block. An empty block ends a burst. A block whose time
 // is far from the present is not from a running chain.
 func inBurst(b *explorer.Block) bool {
 	return len(b.Txs) > 0 && time.Since(time.Unix(int64(b.Time), 0)).Abs() < time.Minute
 }
 
-func (x *Index) write(ctx context.Context, s *state, b *explorer.Block) error {
+func (x *Index) write(ctx context.Context, s *state, b *explorer.Block) (err error) {
 	if b.Height == 0 {
 		net := x.src.Network()
 		s.w.Add(store.Progress, int64(1), net.ID, net.Hash[:], int64(net.ChainID), net.Settlement[:], int64(0))
 	}
 	previousMs := s.prevTime
-	if err := s.block(ctx, b); err != nil {
+	if b.Predecessor != nil {
+		err = x.opening(ctx, s, b)
+	} else {
+		err = s.block(ctx, b)
+	}
+	if err != nil {
 		return fmt.Errorf("block %d: %w", b.Height, err)
 	}
 	s.trackPeriods(b, previousMs)

@@ -172,11 +172,8 @@ func proposalEnd(name string) (ledger.ProposalStatus, bool) {
 	return ends[i], true
 }
 
-// parametersKey is the key of the single parameters record.
-var parametersKey = []byte{0}
-
 func (h *blockIndexer) parameters(e *ledger.Event) error {
-	return change(h.ctx, h.state, store.KindParameters, parametersKey, e, func(r *store.ParametersRecord) bool {
+	return change(h.ctx, h.state, store.KindParameters, store.SingleKey, e, func(r *store.ParametersRecord) bool {
 		switch e.Type {
 		case ledger.EventParameterChanged:
 			return r.Params.Set(e.Name, e.Number)

@@ -68,10 +68,11 @@ func (h *blockIndexer) asset(e *ledger.Event) error {
 	})
 }
 
+func holderKey(e *ledger.Event) []byte { return slices.Concat(e.Asset[:], e.Account[:]) }
+
 // holder applies an issuer's control to a holder record.
 func (h *blockIndexer) holder(e *ledger.Event) error {
-	key := append(append(make([]byte, 0, 40), e.Asset[:]...), e.Account[:]...)
-	r, err := h.find(h.ctx, store.KindHolder, key)
+	r, err := h.find(h.ctx, store.KindHolder, holderKey(e))
 	if err != nil {
 		return err
 	}

@@ -241,7 +241,7 @@ func (s *state) prefetch(ctx context.Context, events [][]ledger.Event) error {
 	return nil
 }
 
-// resetPending clears the pending changes after a commit, and evicts any cache that is too large.
+// resetPending clears the pending changes after they are written, and evicts any cache that is too large.
 func (s *state) resetPending() {
 	for r := range s.touched {
 		r.fresh = false

@@ -12,7 +12,7 @@ import (
 // sortColumn lists the tables whose rows arrive in random key order, with the index of the column that scatters them.
 var sortColumn = map[*Table]int{
 	Subjects: 0, Entries: 0, Balances: 0, Versions: 1, Supplies: 0, Hashes: 1, NewAccounts: 0, Accounts: 0, Holders: 1,
-	NewHolds: 0, Holds: 0, Allowances: 0,
+	NewHolds: 0, Holds: 0, Allowances: 0, OpeningSubjects: 0, OpeningVersions: 1,
 }
 
 // sortRows groups rows that belong on the same index page, so that they are inserted faster. The order does not
@@ -64,8 +64,8 @@ func (w *Writer) merge(ctx context.Context, t *Table, rows [][]any) error {
 		if err := w.Exec(ctx, "CREATE TEMPORARY TABLE IF NOT EXISTS "+incoming+" (LIKE "+t.name+") ON COMMIT DELETE ROWS"); err != nil {
 			return err
 		}
-	case filled: // used earlier in this transaction
-		if err := w.Exec(ctx, "DELETE FROM pg_temp."+incoming); err != nil {
+	case filled: // used earlier in this transaction; after a DELETE, every later merge would still scan the old rows
+		if err := w.Exec(ctx, "TRUNCATE pg_temp."+incoming); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,12 @@ const (
 	KindProposal   RecordKind = 6 // key: the number, 8 bytes
 	KindParameters RecordKind = 7 // key: a zero byte
 	KindAllowance  RecordKind = 8 // key: see AllowanceKey
+	// KindPredecessor is a ledger.Predecessor. Only a successor has this record, at height 0.
+	KindPredecessor RecordKind = 9 // key: a zero byte
 )
+
+// SingleKey is the key of the kinds that have only one record. It must not be modified.
+var SingleKey = []byte{0}
 
 // AccountRecord is an account's state, except its balances and nonces.
 type AccountRecord struct {

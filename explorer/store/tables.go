@@ -35,6 +35,10 @@ var (
 	NewAccounts = &Table{Accounts.name, Accounts.columns, nil}
 	NewHolds    = &Table{Holds.name, Holds.columns, nil}
 
+	// A successor's genesis block is written in parts, so a later part can repeat a subject or replace a version.
+	OpeningSubjects = &Table{Subjects.name, Subjects.columns, Subjects.columns}
+	OpeningVersions = &Table{Versions.name, Versions.columns, Versions.columns[:3]}
+
 	Reconciliation = &Table{"reconciliation", []string{"id", "height", "time", "compared", "differences", "runs"}, []string{"id"}}
 	Differences    = &Table{"differences", []string{"id", "time", "height", "subject", "key", "indexed", "proven", "resolved"}, nil}
 )

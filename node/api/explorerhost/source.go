@@ -52,7 +52,10 @@ func (s *nodeSource) Block(_ context.Context, height ledger.Height) (*explorer.B
 		return nil, err
 	}
 	if height == 0 {
-		out.Events = s.genesis.Events
+		out.Events, out.Predecessor = s.genesis.Events, s.genesis.Ledger.Predecessor
+		if out.Predecessor != nil {
+			out.OpeningEvents = s.openingEvents
+		}
 		return out, nil
 	}
 	b, err := s.chain.Block(height)
@@ -64,6 +67,15 @@ func (s *nodeSource) Block(_ context.Context, height ledger.Height) (*explorer.B
 	}
 	out.Txs, out.Results, out.Events = b.Txs, b.Results, b.Events
 	return out, nil
+}
+
+func (s *nodeSource) openingEvents(ctx context.Context, from int) ([]ledger.Event, bool, error) {
+	list, err := s.genesis.OpeningEvents()
+	if err != nil {
+		return nil, false, err
+	}
+	events, more := explorer.EventsPart(list, from, native.ContentsEvents)
+	return events, more, ctx.Err()
 }
 
 func (s *nodeSource) Proof(_ context.Context, key []byte) (*explorer.Proof, error) {
