@@ -220,7 +220,8 @@ func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, 
 	case errors.As(err, &status):
 		return err // keeps its headers
 	case errors.Is(err, query.ErrNotFound):
-		return notFound(tip)
+		successor, _ := s.q.IsSuccessor(ctx) // the response is a 404 even if this query fails
+		return notFound(tip, successor)
 	case errors.Is(err, query.ErrForbidden), errors.Is(err, query.ErrPartial):
 		return huma.Error403Forbidden(err.Error())
 	case errors.As(err, &behind):

@@ -209,6 +209,8 @@ func (c *camt) entry(l *query.StatementLine) (e camtEntry, err error) {
 	}
 	if l.Hash != nil {
 		e.Details.Information = "Transaction " + l.Hash.String()
+	} else if l.Height == 0 {
+		e.Details.Information = "Opening balance"
 	}
 	if c.version == "02" {
 		e.Status = camtStatus{Text: "BOOK"}

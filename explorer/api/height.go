@@ -28,8 +28,11 @@ func (a *response[T]) stamp(at query.AsOf) {
 }
 
 // notFound returns a 404. It never claims that the object does not exist, because the index may be lagging.
-func notFound(tip query.AsOf) error {
+func notFound(tip query.AsOf, successor bool) error {
 	detail := "not found in the index: " + tip.Coverage() + ". It may be pending or in a later block; this does not prove that a payment failed"
+	if successor {
+		detail += ". This network continues a predecessor, and payments made on the predecessor are not listed here"
+	}
 	return huma.ErrorWithHeaders(huma.Error404NotFound(detail), problemHeaders(tip))
 }
 

@@ -25,6 +25,9 @@ type Status struct {
 	// Differences counts the unresolved differences from the node's proven state. If it is above 0,
 	// the index is unreliable.
 	Differences uint64 `json:"differences"`
+
+	Predecessor *ledger.Predecessor `json:"predecessor,omitempty" doc:"The network and the block whose state this network continues. The predecessor's transactions are not in this index. Omitted if there is none, and for a bound key"`
+	Successor   bool                `json:"-"` // the network has a predecessor; also set for a bound key
 }
 
 // Reconciliation is a comparison of the index with proofs of the node's state.
@@ -59,6 +62,8 @@ type Block struct {
 	Refused      uint64      `json:"refused"`   // number of refused transactions
 	Transfers    uint64      `json:"transfers"` // movements of an asset from one account to another
 	Events       uint64      `json:"events"`    // number of block-level events
+
+	Predecessor *ledger.Predecessor `json:"predecessor,omitempty" doc:"The network and the block whose state this network continues. Omitted except in block 0 of a successor network"`
 }
 
 const blockColumns = "height, hash, parent_hash, app_hash, results_hash, time_ms, interval_ms, proposer, size_bytes, transactions, refused, transfers, events"
@@ -84,6 +89,8 @@ func (r *Reader) Status(ctx context.Context) (*Status, error) {
 			s.Checked = checked
 		}
 		q.row("differences", "SELECT count(*) FROM differences WHERE resolved = 0", nil, &s.Differences)
+		s.Predecessor = q.origin().predecessor
+		s.Successor = s.Predecessor != nil
 		return s
 	})
 	if err != nil {
@@ -151,6 +158,10 @@ func (r *Reader) BlockByHash(ctx context.Context, hash crypto.Hash) (*Block, err
 
 func (r *Reader) oneBlock(ctx context.Context, where string, args ...any) (*Block, error) {
 	return peek(ctx, r, func(q *reading) *Block {
-		return one(q, "block", scanBlock, "SELECT "+blockColumns+" FROM blocks "+where, args...)
+		b := one(q, "block", scanBlock, "SELECT "+blockColumns+" FROM blocks "+where, args...)
+		if b.Height == 0 {
+			b.Predecessor = q.origin().predecessor
+		}
+		return b
 	})
 }

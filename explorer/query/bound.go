@@ -107,8 +107,9 @@ func (q *reading) hideActivity(a *Asset) {
 	}
 }
 
-// ForBoundKey returns a copy of the status without the reconciliation, which counts the ledger's records.
+// ForBoundKey returns a copy of the status without the predecessor and the reconciliation, which counts the
+// ledger's records.
 func (s Status) ForBoundKey() *Status {
-	s.Checked = nil
+	s.Checked, s.Predecessor = nil, nil
 	return &s
 }

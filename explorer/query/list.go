@@ -87,9 +87,36 @@ func (l *list) order(table string, p Page) string {
 
 // rows builds the query for the rows that a page scans.
 func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
+	beyond := l.beyond(after, p)
+	tail := l.order("", p) + " LIMIT ?"
+	parts := l.ranges()
+	for i := range parts {
+		parts[i] = parts[i].inside("", beyond.text+tail, append(beyond.args, scanLimit)...)
+	}
+	if len(parts) == 1 {
+		return parts[0].text, parts[0].args
+	}
+	union := "UNION ALL"
+	if len(l.accounts) > 1 { // a row can concern several of the accounts
+		union = "UNION"
+	}
+	// Each subquery stops after scanLimit rows, so only the first scanLimit rows of the union have no gaps.
+	query := joinSQL(parts, ") x "+union+" SELECT * FROM (").inside("SELECT * FROM (SELECT * FROM (", ") x) u"+tail, scanLimit)
+	return query.text, query.args
+}
+
+// list.beyond returns the conditions that select the rows in the span that follow the previous page.
+func (l *list) beyond(after []any, p Page) fragment {
 	keys, op, span := l.keys(""), "<", l.span
 	if p.Ascending {
 		op = ">"
+	}
+	// The genesis block can have millions of rows at position 0, so the database must seek to the second key too.
+	if len(after) == 2 && after[0] == any(int64(0)) && span.low == 0 && span.high >= 0 {
+		if p.Ascending {
+			return sqlOf(" AND ("+keys[0]+", "+keys[1]+") > (0, ?) AND "+keys[0]+" <= ?", after[1], span.high)
+		}
+		return sqlOf(" AND "+keys[0]+" = 0 AND "+keys[1]+" < ?", after[1])
 	}
 	beyond, args := "", []any{}
 	switch { // bound the first key, so that the database can seek in the index
@@ -106,22 +133,7 @@ func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
 	if after != nil {
 		beyond += " AND (" + strings.Join(keys, " "+op+" ? OR ") + " " + op + " ?)"
 	}
-	args = append(append(args, after...), scanLimit)
-	tail := l.order("", p) + " LIMIT ?"
-	parts := l.ranges()
-	for i := range parts {
-		parts[i] = parts[i].inside("", beyond+tail, args...)
-	}
-	if len(parts) == 1 {
-		return parts[0].text, parts[0].args
-	}
-	union := "UNION ALL"
-	if len(l.accounts) > 1 { // a row can concern several of the accounts
-		union = "UNION"
-	}
-	// Each subquery stops after scanLimit rows, so only the first scanLimit rows of the union have no gaps.
-	query := joinSQL(parts, ") x "+union+" SELECT * FROM (").inside("SELECT * FROM (SELECT * FROM (", ") x) u"+tail, scanLimit)
-	return query.text, query.args
+	return sqlOf(beyond, append(args, after...)...)
 }
 
 // ranges returns an unbounded query for each index range that the list reads.

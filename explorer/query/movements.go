@@ -135,10 +135,10 @@ const ofAccount = "(m.payer = ? OR m.payee = ? AND m.type NOT IN (22, 24))"
 
 // movementsAt returns the tables and the WHERE clause that select an account's movements at some positions. A bound
 // key finds them through the account's entries, because one position can have a movement for every customer, as
-// the genesis block does.
+// the genesis block does. Other requests do the same if the positions include that block.
 func (q *reading) movementsAt(account crypto.Address, positions []any) fragment {
 	at, twice := "position IN ("+store.Marks(len(positions))+")", []any{account[:], account[:]}
-	if q.binding() == nil {
+	if q.binding() == nil && !slices.Contains(positions, any(int64(0))) {
 		return sqlOf("movements m "+movementJoins+" WHERE m."+at+" AND "+ofAccount, slices.Concat(positions, twice)...)
 	}
 	return sqlOf("(SELECT DISTINCT position, n FROM entries WHERE account = ? AND asset IN (SELECT asset FROM balances WHERE account = ?) AND "+

@@ -99,7 +99,8 @@ func (r *Reader) Payments(ctx context.Context, f PaymentFilter, p Page) (*Paymen
 		p := q.pin(p)
 		l := &list{letter: 'y', numbers: []string{"position", "n", "counted"}}
 		limit, after := q.limit(p), q.after(l, p)
-		s, period := q.newPaymentScan(f, p), windowOf(f.Blocks.within(q.during(f.From, f.To)))
+		s, positions := q.newPaymentScan(f, p), f.Blocks.within(q.during(f.From, f.To))
+		period := windowOf(span{max(positions.low, q.firstPayment()), positions.high})
 		out := &PaymentList{Stamp: q.stamp(q.end())}
 
 		rows := 2*limit + 2 // fills the page even if every payment is found twice

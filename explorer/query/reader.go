@@ -22,6 +22,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -67,6 +68,8 @@ type Reader struct {
 	scanLimit   int // MaxPaymentScan, except in tests
 
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
+
+	cachedOrigin atomic.Pointer[origin] // nil until genesis is indexed
 
 	mu           sync.Mutex
 	validators   *Validators     // the cached result; guarded by mu

@@ -224,6 +224,7 @@ func (q *reading) before(m Moment) int64 {
 		q.indexedBlock(*m.Height)
 		return int64(store.OwnAt(*m.Height + 1))
 	case m.Time != nil:
+		q.rejectPredecessorTime("time", *m.Time)
 		q.requireThrough(*m.Time)
 		return q.firstAfter(*m.Time)
 	}

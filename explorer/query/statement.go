@@ -127,6 +127,12 @@ func (s *Statement) period(q *reading, f StatementFilter) span {
 	if f.From != nil && f.To != nil && *f.To < *f.From {
 		q.fail(&InvalidError{"to", "the period ends before it begins"})
 	}
+	if o := q.origin(); o.predecessor != nil { // the opening balance is the predecessor's closing balance
+		s.From, start = max(s.From, uint64(o.time)), max(start, q.firstPayment())
+	}
+	if f.To != nil {
+		q.rejectPredecessorTime("to", max(*f.To, 1)-1)
+	}
 	q.requireBefore(f.From)
 	q.requireBefore(f.To)
 	s.Opening, _ = q.entryBefore(f.Account, f.Asset, start)
