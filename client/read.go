@@ -282,8 +282,8 @@ func (c *Client) Peers(ctx context.Context) (*wire.Peers, error) {
 func (c *Client) Contents(ctx context.Context, height ledger.Height) (*wire.BlockContents, error) {
 	var whole *wire.BlockContents
 	for from := uint64(0); ; {
-		part := new(wire.BlockContents)
-		if err := c.read(ctx, part, "ledger_getBlockContents", uint64(height), from); err != nil {
+		part, err := c.ContentsPart(ctx, height, from)
+		if err != nil {
 			return nil, err
 		}
 		if whole == nil {
@@ -300,6 +300,13 @@ func (c *Client) Contents(ctx context.Context, height ledger.Height) (*wire.Bloc
 		}
 		from = *part.Next
 	}
+}
+
+// ContentsPart returns one part of Contents. The offset "from" is 0 for the first
+// part, and otherwise the previous part's Next. Use it for block 0 of a successor
+// network, which can have millions of events.
+func (c *Client) ContentsPart(ctx context.Context, height ledger.Height, from uint64) (*wire.BlockContents, error) {
+	return answer[wire.BlockContents](ctx, c, "ledger_getBlockContents", uint64(height), from)
 }
 
 // SignedBlock returns a block as the validators signed it, fetching as many

@@ -135,6 +135,11 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 	if 0 < head && head < height {
 		return nil, nil
 	}
+	if height == 0 {
+		if b, err := s.successorGenesis(ctx); b != nil || err != nil {
+			return b, err
+		}
+	}
 	contents, err := s.nodes.ContentsOfAny(ctx, height)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
@@ -152,6 +157,38 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 		awake.Sleep(ctx, pollInterval)
 	}
 	return nil, nil
+}
+
+// successorGenesis returns block 0 without its events, or nil if the network is not a successor.
+func (s *Source) successorGenesis(ctx context.Context) (*explorer.Block, error) {
+	status, err := s.nodes.Status(ctx)
+	if err != nil || status.Predecessor == nil {
+		return nil, err
+	}
+	first, err := s.nodes.ContentsPart(ctx, 0, 0)
+	if client.IsNotPermitted(err) {
+		return nil, fmt.Errorf("%w: %w", ErrBoundKey, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b, err := explorer.FromHeader(first)
+	if err != nil {
+		return nil, err
+	}
+	b.Predecessor, b.OpeningEvents = status.Predecessor, s.openingEvents
+	return b, nil
+}
+
+func (s *Source) openingEvents(ctx context.Context, from int) ([]ledger.Event, bool, error) {
+	part, err := s.nodes.ContentsPart(ctx, 0, uint64(from))
+	if err != nil {
+		return nil, false, err
+	}
+	if part.Next != nil && (len(part.Events) == 0 || *part.Next != uint64(from+len(part.Events))) {
+		return nil, false, fmt.Errorf("the node returned %d events, but its next part starts at %d", len(part.Events), *part.Next)
+	}
+	return explorer.FromEvents(part.Events), part.Next != nil, nil
 }
 
 // Proof implements explorer.Source.
