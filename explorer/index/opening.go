@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -72,13 +73,14 @@ func (h *blockIndexer) openingPart(events []ledger.Event) error {
 	return h.w.Flush(h.ctx)
 }
 
-// prefetchOpeningRecords loads the accounts, holders and allowances that the events will look up, in batches.
+// prefetchOpeningRecords loads the accounts and holders that the events will change. Opening events are sorted by
+// key within each type, so the parts read consecutive ranges of keys. With a list of keys instead of a range,
+// PostgreSQL, which has no statistics for the table yet, would read every record of the kind for each part.
 func (h *blockIndexer) prefetchOpeningRecords(events []ledger.Event) error {
-	wanted := map[store.RecordKind][]any{}
+	wanted := map[store.RecordKind][][]byte{}
 	want := func(kind store.RecordKind, key []byte) {
-		if id := (recordID{kind, string(key)}); h.records[id] == nil {
-			h.records[id], wanted[kind] = &record{recordID: id}, append(wanted[kind], key)
-		}
+		id := recordID{kind, string(key)}
+		h.records[id], wanted[kind] = &record{recordID: id}, append(wanted[kind], key)
 	}
 	for i := range events {
 		switch e := &events[i]; e.Type {
@@ -86,26 +88,28 @@ func (h *blockIndexer) prefetchOpeningRecords(events []ledger.Event) error {
 			want(store.KindAccount, e.Account[:])
 		case ledger.EventHolderApproved, ledger.EventHolderFrozen, ledger.EventBalanceFrozen:
 			want(store.KindHolder, holderKey(e))
-		case ledger.EventAllowanceGranted:
-			want(store.KindAllowance, store.AllowanceKey(e.AllowanceID()))
+		case ledger.EventAllowanceGranted: // each allowance has one event, so it has no record yet
+			id := recordID{store.KindAllowance, string(store.AllowanceKey(e.AllowanceID()))}
+			h.records[id] = &record{recordID: id}
 		}
 	}
 	for kind, keys := range wanted {
-		for part := range slices.Chunk(keys, fetchSize) {
-			args := slices.Concat([]any{int64(kind)}, part, slices.Repeat(part[:1], fetchSize-len(part))) // one query size
-			// Every record has at most one version, because only height 0 exists.
-			err := store.Each(h.ctx, h.w, func(scan store.Scanner) error {
-				var key []byte
-				value := emptyRecord(kind)
-				if err := scan(&key, store.Record(value)); err != nil {
-					return err
-				}
-				h.records[recordID{kind, string(key)}].value = value
-				return nil
-			}, "SELECT key, record FROM versions WHERE kind = ? AND key IN ("+store.Marks(fetchSize)+")", args...)
-			if err != nil {
-				return fmt.Errorf("read records of kind %d: %w", kind, err)
+		err := store.Each(h.ctx, h.w, func(scan store.Scanner) error {
+			var key []byte
+			var text string
+			if err := scan(&key, &text); err != nil {
+				return err
 			}
+			r := h.records[recordID{kind, string(key)}]
+			if r == nil {
+				return nil
+			}
+			r.value = emptyRecord(kind) // a record has one version, because only height 0 exists
+			return store.Record(r.value).Scan(text)
+		}, "SELECT key, record FROM versions WHERE kind = ? AND key BETWEEN ? AND ?",
+			int64(kind), slices.MinFunc(keys, bytes.Compare), slices.MaxFunc(keys, bytes.Compare))
+		if err != nil {
+			return fmt.Errorf("read records of kind %d: %w", kind, err)
 		}
 	}
 	return nil
