@@ -71,15 +71,6 @@ type Block struct {
 	LastCommit []Vote
 }
 
-// EventsPart returns up to limit events of a list, starting at an index, and reports whether more events follow.
-func EventsPart(list ledger.EventList, from, limit int) (events []ledger.Event, more bool) {
-	events = make([]ledger.Event, max(min(limit, list.Len()-from), 0))
-	for i := range events {
-		events[i] = list.At(from + i)
-	}
-	return events, from+limit < list.Len()
-}
-
 // Vote is one validator's entry in a commit.
 type Vote struct {
 	Validator ledger.ConsensusAddress

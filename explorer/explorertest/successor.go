@@ -58,11 +58,20 @@ func (c *Chain) Successor() *Chain {
 	}
 }
 
+// EventsPart returns up to limit events of a list, starting at an index, and reports whether more events follow.
+func EventsPart(list ledger.EventList, from, limit int) (events []ledger.Event, more bool) {
+	events = make([]ledger.Event, max(min(limit, list.Len()-from), 0))
+	for i := range events {
+		events[i] = list.At(from + i)
+	}
+	return events, from+limit < list.Len()
+}
+
 // inParts returns a successor's genesis block as a node supplies it.
 func inParts(b explorer.Block) *explorer.Block {
 	events := ledger.EventSlice(b.Events)
 	b.Events, b.OpeningEvents = nil, func(ctx context.Context, from int) ([]ledger.Event, bool, error) {
-		part, more := explorer.EventsPart(events, from, 7)
+		part, more := EventsPart(events, from, 7)
 		return part, more, ctx.Err()
 	}
 	return &b

@@ -55,7 +55,7 @@ func (c *crowded) Block(ctx context.Context, h ledger.Height) (*explorer.Block, 
 			heap := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}} // the size at which the next collection ends
 			metrics.Read(heap)
 			c.peakHeap = max(c.peakHeap, heap[0].Value.Uint64())
-			events, more := explorer.EventsPart(c, from, 2000)
+			events, more := explorertest.EventsPart(c, from, 2000)
 			return events, more, nil
 		}
 	}

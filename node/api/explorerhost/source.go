@@ -70,12 +70,10 @@ func (s *nodeSource) Block(_ context.Context, height ledger.Height) (*explorer.B
 }
 
 func (s *nodeSource) openingEvents(ctx context.Context, from int) ([]ledger.Event, bool, error) {
-	list, err := s.genesis.OpeningEvents()
-	if err != nil {
-		return nil, false, err
-	}
-	events, more := explorer.EventsPart(list, from, native.ContentsEvents)
-	return events, more, ctx.Err()
+	opening := s.Backend.Genesis.Opening // reads the receipt index, so the initial state need not be in memory
+	to := min(from+native.ContentsEvents, opening.Len())
+	events, err := opening.Read(feed.Numbers(from, to))
+	return events, to < opening.Len(), errors.Join(err, ctx.Err())
 }
 
 func (s *nodeSource) Proof(_ context.Context, key []byte) (*explorer.Proof, error) {
