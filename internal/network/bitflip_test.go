@@ -142,6 +142,10 @@ func (n *Network) goesOnOrSaysWhy(load *Load) (outcome string) {
 			outcome = n.reason()
 			return nil
 		}
+		if strings.Contains(n.Log(0), "the consensus WAL with those votes is lost or damaged") {
+			outcome = "pauses voting"
+			return nil
+		}
 		_, err := n.RPC(0).Call(context.Background(), payment)
 		if no, answered := isRPCError(err); answered && no.Code == wire.CodeRejected {
 			n.t.Fatalf("it has something against a payment: %v", err)

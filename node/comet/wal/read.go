@@ -53,10 +53,14 @@ func Files(head string) ([]string, error) {
 
 // EachIntact calls the `visit` function with the message of each intact record in a file. After a power loss,
 // intact records can follow a torn one, so EachIntact searches for the next record byte by byte.
-func EachIntact(data []byte, visit func(*cmtcons.WALMessage)) {
+func EachIntact(data []byte, visit func(*cmtcons.WALMessage)) { Each(data, visit, func() {}) }
+
+// Each is like EachIntact, but also calls the `damaged` function at each damaged byte.
+func Each(data []byte, visit func(*cmtcons.WALMessage), damaged func()) {
 	for len(data) > headerBytes {
 		end, intact := firstRecord(data)
 		if !intact {
+			damaged()
 			data = data[1:]
 			continue
 		}

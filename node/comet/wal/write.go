@@ -92,22 +92,19 @@ func withoutDamage(data []byte) []byte {
 }
 
 // damagedBytes returns the length of the damaged record at the start of data. A payload contains bytes that peers
-// chose, which can look like records. The payload of a partly written last record is therefore never searched. Its
-// checksum distinguishes it from a complete record whose length is wrong.
+// chose, which can look like records. The record therefore ends before its stated length only if its checksum matches
+// there, which shows that the length is the damaged part.
 func damagedBytes(data []byte) int {
-	if end, _ := firstRecord(data); end > 0 {
-		if _, intact := firstRecord(data[end:]); intact {
-			return end
-		}
-	}
 	if len(data) <= headerBytes {
 		return len(data)
 	}
-	length := int64(binary.BigEndian.Uint32(data[4:]))
-	torn := length <= maxPayloadBytes && headerBytes+length > int64(len(data))
+	stated := 0
+	if length := binary.BigEndian.Uint32(data[4:]); length <= maxPayloadBytes {
+		stated = headerBytes + int(length)
+	}
 	for end := headerBytes; end < len(data); end++ {
 		if _, intact := firstRecord(data[end:]); intact &&
-			(!torn || crc32.Checksum(data[headerBytes:end], castagnoli) == binary.BigEndian.Uint32(data)) {
+			(end >= stated || crc32.Checksum(data[headerBytes:end], castagnoli) == binary.BigEndian.Uint32(data)) {
 			return end
 		}
 	}

@@ -93,6 +93,9 @@ func TestTornRecordIsNotSearchedForRecords(t *testing.T) {
 	if got := withoutDamage(slices.Concat(whole, part, encode(t, 20))); !bytes.Equal(got, whole) {
 		t.Errorf("the markers %v remain, want only 19", intactMarkers(got))
 	}
+	if got := withoutDamage(slices.Concat(whole, part, encode(t, 20), make([]byte, 66_000))); !bytes.Equal(got, whole) {
+		t.Errorf("with a zeroed end, the markers %v remain, want only 19", intactMarkers(got))
+	}
 }
 
 func TestOnlyAppendRepeatsAMarker(t *testing.T) {

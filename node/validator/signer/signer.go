@@ -90,11 +90,13 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.walHead = head
-	logged, ended, err := newestInWAL(head, s.ChainID, s.file.Key.PubKey, height)
+	own, err := readOwnHistory(head, s.ChainID, s.file.Key.PubKey, height)
 	if err != nil {
 		return err
 	}
-	if last := s.file.LastSignState.Height; ended < last-1 && (logged == nil || logged.at.Height < last) {
+	logged := own.newest
+	s.unlogged = own.incomplete
+	if last := s.file.LastSignState.Height; own.ended < last-1 && (logged == nil || logged.at.Height < last) {
 		s.unlogged = last
 	}
 	if logged == nil {
@@ -129,7 +131,7 @@ func (s *Signer) Open(chain Chain) (err error) {
 	// A precommit locks the validator for the later rounds of its height, and only the WAL records the
 	// lock.
 	if s.unlogged > chain.Height() {
-		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost", s.unlogged))
+		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
 	}
 	s.seeChain()
 	return nil

@@ -15,27 +15,35 @@ import (
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
-// newestInWAL returns the latest message in the WAL that was signed with key, or nil if there is none. It
-// also returns the highest end-of-height marker. The search stops at a file that has a marker at or below
-// height, because committed heights are never signed again.
-func newestInWAL(head, chainID string, key crypto.PubKey, height int64) (newest *signedVote, ended int64, err error) {
+// ownHistory is what the WAL shows about a validator.
+type ownHistory struct {
+	newest *signedVote // the latest message that the validator signed, or nil
+	ended  int64       // the highest end-of-height marker
+	// incomplete is the highest height at which damage precedes one of the validator's precommits. Consensus may be
+	// unable to rebuild the validator's lock from the remaining records of that height.
+	incomplete int64
+}
+
+// readOwnHistory searches the WAL for the messages that were signed with key. The search stops at a file that has a
+// marker at or below height, because committed heights are never signed again.
+func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ownHistory, err error) {
 	files, err := wal.Files(head)
 	if err != nil {
-		return nil, 0, fmt.Errorf("read the consensus WAL: %w", err)
+		return h, fmt.Errorf("read the consensus WAL: %w", err)
 	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
-			return nil, 0, fmt.Errorf("read the consensus WAL: %w", err)
+			return h, fmt.Errorf("read the consensus WAL: %w", err)
 		}
 		found := ownRecords{chainID: chainID, key: key, address: key.Address()}
-		wal.EachIntact(data, found.visit)
-		ended = max(ended, found.ended)
-		if newest = found.newest(); newest != nil || found.ended > 0 && found.ended <= height {
+		wal.Each(data, found.visit, func() { found.damaged = true })
+		h = ownHistory{found.newest(), max(h.ended, found.ended), max(h.incomplete, found.incomplete)}
+		if h.newest != nil || found.ended > 0 && found.ended <= height {
 			break
 		}
 	}
-	return newest, ended, nil
+	return h, nil
 }
 
 // VotesInWAL returns the votes of all validators in the WAL whose current file is `head`.
@@ -61,13 +69,15 @@ type ownRecords struct {
 	key     crypto.PubKey
 	address types.Address
 
-	found []signedVote
-	ended int64 // the highest end-of-height marker
+	found      []signedVote
+	ended      int64 // the highest end-of-height marker
+	damaged    bool  // since the last marker
+	incomplete int64 // see ownHistory
 }
 
 func (o *ownRecords) visit(message *cmtcons.WALMessage) {
 	if end := message.GetEndHeight(); end != nil {
-		o.ended = max(o.ended, end.Height)
+		o.ended, o.damaged = max(o.ended, end.Height), false
 	}
 	info := message.GetMsgInfo()
 	if info == nil || info.PeerID != "" { // received from a peer
@@ -75,6 +85,9 @@ func (o *ownRecords) visit(message *cmtcons.WALMessage) {
 	}
 	if m := info.Msg.GetVote(); m != nil && m.Vote != nil && bytes.Equal(m.Vote.ValidatorAddress, o.address) {
 		o.found = append(o.found, signedVote{signed{VoteHRS(m.Vote), m.Vote.Signature}, types.VoteSignBytes(o.chainID, m.Vote)})
+		if vote := o.found[len(o.found)-1]; o.damaged && m.Vote.Type == cmtproto.PrecommitType && o.key.VerifySignature(vote.bytes, vote.signature) {
+			o.incomplete = max(o.incomplete, m.Vote.Height)
+		}
 	}
 	if m := info.Msg.GetProposal(); m != nil { // a proposal does not name its key, which may since have been rotated
 		o.found = append(o.found, signedVote{signed{ProposalHRS(&m.Proposal), m.Proposal.Signature}, types.ProposalSignBytes(o.chainID, &m.Proposal)})

@@ -164,6 +164,28 @@ func TestTornLog(t *testing.T) {
 	}
 }
 
+// The damaged record may be one from which consensus would rebuild the validator's lock.
+func TestDamageBeforeAPrecommitPausesVoting(t *testing.T) {
+	for damaged, paused := range map[int64]bool{18: false, 19: true} {
+		v := newValidator(t)
+		v.bare = true
+		for height := int64(18); height <= 19; height++ {
+			v.ends(height)
+			if data, err := os.ReadFile(v.path("cs.wal/wal")); height == damaged {
+				data[len(data)-1] ^= 1
+				if err := errors.Join(err, os.WriteFile(v.path("cs.wal/wal"), data, 0o600)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		v.writes(v.logged(v.must(precommit, 20, 0, 1), ""))
+		v.start()
+		if _, err := v.vote(prevote, 20, 1, 2); errors.Is(err, ErrPaused) != paused {
+			t.Errorf("with damage to the marker of height %d: %v", damaged, err)
+		}
+	}
+}
+
 // A peer's block part may hold what looks like a record of the log, and be torn: what a
 // peer has written there is not taken for our own.
 func TestForgedRecord(t *testing.T) {
