@@ -10,6 +10,7 @@ import (
 	"github.com/cometbft/cometbft/crypto/ed25519"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
 )
 
 // genesis is the initial state, which is kept in memory until block 1 is committed.
@@ -143,12 +144,7 @@ const omitValidatorsHint = "leave validators empty to use the members' validator
 // holdGenesis keeps the genesis state in memory, as the basis for reads and for block 1.
 func (a *Application) holdGenesis(state *ledger.GenesisState, at ledger.UnixTime) error {
 	a.drop()
-	staged, err := a.store.Stage(state.Changes)
-	if err != nil {
-		return fmt.Errorf("stage genesis: %w", err)
-	}
-	root := staged.Root()
-	staged.Discard()
+	root := store.RootOf(state.Changes)
 	c := &committed{time: at, root: root}
 	if err := c.read(state.Network, ledger.SortedState(state.Changes)); err != nil {
 		return err

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 const (
@@ -17,7 +19,9 @@ const (
 	heapHeadroom = 512 << 20
 	// maxHeapPercent caps the GOGC value, so that a very small heap does not accumulate much garbage.
 	maxHeapPercent = 800
-	heapInterval   = 10 * time.Second
+	// WholeStateHeapPercent is the GOGC value while a whole state passes through memory.
+	WholeStateHeapPercent = 25
+	heapInterval          = 10 * time.Second
 )
 
 // TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. A small heap
@@ -29,6 +33,16 @@ func TuneHeap(ctx context.Context, headroom uint64) {
 	for wait := time.Duration(0); awake.Sleep(ctx, wait); wait = heapInterval {
 		debug.SetGCPercent(heapPercent(liveHeap(), headroom))
 	}
+}
+
+// limitOpeningHeap makes garbage collection frequent if the node belongs to a successor network, and reports whether
+// it did. Such a node commits its whole opening state with block 1, and TuneHeap would more than double that peak.
+func limitOpeningHeap(home string) bool {
+	if _, err := os.Stat(filepath.Join(home, genesis.StateFileName)); err != nil || os.Getenv("GOGC") != "" {
+		return false
+	}
+	debug.SetGCPercent(WholeStateHeapPercent)
+	return true
 }
 
 // heapPercent returns the GOGC value for a live heap.

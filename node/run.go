@@ -14,10 +14,20 @@ var StopWithin = 5 * time.Second
 
 // Run runs a node until it fails or ctx ends, and then stops it. The end of ctx is not an error.
 func Run(ctx context.Context, c config.Config, home string, o Options) error {
-	go TuneHeap(ctx, heapHeadroom)
+	opening := limitOpeningHeap(home)
+	if !opening {
+		go TuneHeap(ctx, heapHeadroom)
+	}
 	n, err := newUnlessCancelled(ctx, c, home, o)
 	if n == nil {
 		return err
+	}
+	if opening {
+		go func() {
+			if n.backend.WaitHeight(ctx, 1) == nil {
+				TuneHeap(ctx, heapHeadroom)
+			}
+		}()
 	}
 	err = n.Start(ctx)
 	if err == nil {

@@ -72,6 +72,15 @@ func (s *Store) Stage(changes []ledger.Change) (*Staged, error) {
 	return st, nil
 }
 
+// RootOf returns the root of a complete state. It needs much less memory than staging the state on an empty store.
+func RootOf(state ledger.SortedState) [32]byte {
+	leaves := make([]smt.Leaf, len(state))
+	for i, record := range state {
+		leaves[i] = smt.LeafOf(record.Key, record.Value)
+	}
+	return smt.SubtreeOf(leaves, 0).Hash
+}
+
 // Root returns the root that the state will have once st is committed.
 func (st *Staged) Root() [32]byte { return st.root }
 

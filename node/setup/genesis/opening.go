@@ -53,6 +53,13 @@ func (g *Document) OpeningEvents() (ledger.EventList, error) {
 	return g.opening.events, nil
 }
 
+// ReleaseOpening frees the memory that InitialState and OpeningEvents have cached. A later call loads the state again.
+func (g *Document) ReleaseOpening() {
+	g.opening.mu.Lock()
+	defer g.opening.mu.Unlock()
+	g.opening.state, g.opening.events = nil, nil
+}
+
 // buildOrValidate checks app_state, and sets the fields of the document that are derived from it.
 func (g *Document) buildOrValidate() (err error) {
 	p := g.Ledger.Predecessor

@@ -13,8 +13,8 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/smt"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
 )
 
 // StateFileName is the name of the file that contains the last state of a successor's predecessor. It is always in
@@ -75,15 +75,6 @@ func cutRecord(data []byte) (record ledger.Change, rest []byte, ok bool) {
 	return record, data, true
 }
 
-// Root returns the root of a state.
-func Root(state ledger.SortedState) crypto.Hash {
-	leaves := make([]smt.Leaf, len(state))
-	for i, record := range state {
-		leaves[i] = smt.LeafOf(record.Key, record.Value)
-	}
-	return smt.SubtreeOf(leaves, 0).Hash
-}
-
 // readStateFile reads a successor's state file, and checks its hash and root.
 func (g *Document) readStateFile() (ledger.SortedState, error) {
 	if err := g.CheckStateFile(); err != nil { // before a wrong file of any size is read into memory
@@ -95,7 +86,7 @@ func (g *Document) readStateFile() (ledger.SortedState, error) {
 		return nil, err
 	}
 	state, err := decodeState(data)
-	if want := g.Ledger.Predecessor.StateRoot; err == nil && Root(state) != want {
+	if want := g.Ledger.Predecessor.StateRoot; err == nil && store.RootOf(state) != want {
 		err = fmt.Errorf("it does not have the state root %s, which the genesis document records", want)
 	}
 	if err != nil {

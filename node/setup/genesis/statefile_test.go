@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/fuzztest"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store"
 )
 
 func encodeState(t testing.TB, state ledger.SortedState) []byte {
@@ -38,7 +39,7 @@ func TestStateFileIsChecked(t *testing.T) {
 		{good, good, ""}, {nil, good, "is missing"}, {edited, good, "is damaged"}, {edited, edited, "does not have the state root"},
 		{good[:len(good)-1], good[:len(good)-1], "record 2 is incomplete"},
 	} {
-		p := &ledger.Predecessor{StateRoot: Root(sampleState), StateFile: sha256.Sum256(c.recorded)}
+		p := &ledger.Predecessor{StateRoot: store.RootOf(sampleState), StateFile: sha256.Sum256(c.recorded)}
 		g := &Document{Doc: &types.GenesisDoc{}, Ledger: &ledger.Genesis{Predecessor: p}, dir: t.TempDir()}
 		if c.file != nil {
 			if err := os.WriteFile(filepath.Join(g.dir, StateFileName), c.file, 0o600); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
@@ -93,7 +94,7 @@ func Follow(g *genesis.Document) (*Follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	root := genesis.Root(state.Changes)
+	root := store.RootOf(state.Changes)
 	return &Follower{network: g.Doc.ChainID, validators: founders.Hash(), last: &types.BlockID{}, root: root[:]}, nil
 }
 
