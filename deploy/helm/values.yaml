@@ -14,6 +14,10 @@ nodeKey: ""
 # for settings such as tls_cert and keys_file. After changing it, run kubectl rollout restart.
 secrets: ""
 
+# For a successor network: a volume that contains predecessor.state, such as
+# {persistentVolumeClaim: {claimName: opening-state}}.
+predecessorState: {}
+
 # The type of the Service that exposes port 26656 to peers.
 service: LoadBalancer
 

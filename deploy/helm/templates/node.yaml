@@ -86,12 +86,18 @@ spec:
             - {name: files, mountPath: /data/genesis.json, subPath: genesis.json, readOnly: true}
             - {name: files, mountPath: /data/keys/priv_validator_key.json, subPath: priv_validator_key.json, readOnly: true}
             - {name: files, mountPath: /data/keys/node_key.json, subPath: node_key.json, readOnly: true}
+            {{- if .Values.predecessorState }}
+            - {name: predecessor, mountPath: /data/predecessor.state, subPath: predecessor.state, readOnly: true}
+            {{- end }}
             {{- if .Values.secrets }}
             - {name: secrets, mountPath: /data/secrets, readOnly: true}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: files, secret: {secretName: {{ $name }}, defaultMode: 0440}}
+        {{- with .Values.predecessorState }}
+        - {{ merge (dict "name" "predecessor") . | toJson }}
+        {{- end }}
         {{- if .Values.secrets }}
         - {name: secrets, secret: {secretName: {{ .Values.secrets }}, defaultMode: 0440}}
         {{- end }}
