@@ -195,7 +195,7 @@ func newGenesisVerify() *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 	}
 	home := homeFlag(c)
-	from := c.Flags().StringArray("from", nil, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")
+	sources := sourceFlags(c, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		path := nodehome.Dir(*home).GenesisFile()
 		if len(arguments) > 0 {
@@ -214,8 +214,8 @@ func newGenesisVerify() *cobra.Command {
 				return exitError(exitConfig, fmt.Errorf("%s and %s: %w", path, arguments[i], err), "do not use this document until the difference is explained")
 			}
 		}
-		if len(*from) > 0 {
-			return verifySuccessor(c, path, *from)
+		if len(sources.Sources) > 0 {
+			return verifySuccessor(c, path, *sources)
 		}
 		return show(c, report, genesisText(report))
 	})

@@ -3,7 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/tools/successor"
 )
@@ -31,13 +34,13 @@ func newGenesisExport() *cobra.Command {
 	c.Flags().StringVar(&terms.NetworkID, "network-id", "", "the successor's `ID`, which no other network has used")
 	c.Flags().Uint64Var(&terms.ChainID, "chain-id", 0, "the successor's chain `ID` for Ethereum wallets; derived from the network ID if omitted")
 	at := c.Flags().String("time", "", "the `TIME` at which the successor starts, such as 2026-03-08T08:00:00Z; holds are extended up to this time; defaults to the time of the latest card")
-	from := c.Flags().StringArray("from", nil, "the home `DIR` of a stopped node, or an archive; repeat for every surviving copy")
+	sources := sourceFlags(c, "the home `DIR` of a stopped node, or an archive; repeat for every surviving copy")
 	output := c.Flags().String("output", "successor", "the `DIR` to create")
 	return withAction(c, func(c *cobra.Command, files []string) (err error) {
 		switch {
 		case terms.NetworkID == "":
 			return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-2")
-		case len(*from) == 0:
+		case len(sources.Sources) == 0:
 			return exitError(exitUsage, errors.New("--from is missing"), "give the home directory or archive of each survivor")
 		}
 		if terms.Time, err = parseGenesisTime(*at); err != nil {
@@ -46,7 +49,7 @@ func newGenesisExport() *cobra.Command {
 		if terms.Cards, err = readCards(files); err != nil {
 			return err
 		}
-		report, err := successor.Export(c.Context(), successorOptions(c, *from), terms, *output)
+		report, err := successor.Export(c.Context(), forExport(c, *sources), terms, *output)
 		if err != nil {
 			return exitError(exitFailed, err, "")
 		}
@@ -56,25 +59,38 @@ func newGenesisExport() *cobra.Command {
 	})
 }
 
-func successorOptions(c *cobra.Command, sources []string) successor.Options {
+// sourceFlags adds the flags that select the old network's data.
+func sourceFlags(c *cobra.Command, fromUsage string) *successor.Options {
+	var o successor.Options
+	c.Flags().StringArrayVar(&o.Sources, "from", nil, fromUsage)
+	c.Flags().StringArrayVar(&o.Snapshots, "snapshot", nil, "a snapshot `FILE` of the old network, if the --from archives do not start at block 1")
+	return &o
+}
+
+// forExport prepares the process for an export, and adds a progress report to the options.
+func forExport(c *cobra.Command, o successor.Options) successor.Options {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(node.WholeStateHeapPercent)
+	}
 	p := newProgress(c)
 	verified := counter[ledger.Height](p, "Verified block %d of %d")
-	return successor.Options{Sources: sources, Progress: func(now, last ledger.Height) {
+	o.Progress = func(now, last ledger.Height) {
 		if now < last {
 			verified(now, last)
 		} else if p.last != "" { // a quick export prints nothing
 			p.notify("All blocks are valid. Checking the remaining data and writing the state.")
 		}
-	}}
+	}
+	return o
 }
 
 // verifySuccessor compares a successor's genesis document with copies of its predecessor's chain.
-func verifySuccessor(c *cobra.Command, path string, sources []string) error {
+func verifySuccessor(c *cobra.Command, path string, sources successor.Options) error {
 	g, err := genesis.Read(path)
 	if err != nil {
 		return exitError(exitConfig, err, "")
 	}
-	report, err := successor.Verify(c.Context(), successorOptions(c, sources), g)
+	report, err := successor.Verify(c.Context(), forExport(c, sources), g)
 	if errors.Is(err, successor.ErrDiffers) {
 		return exitError(exitDiffers, err, "do not use this document until the difference is explained")
 	}
@@ -130,7 +146,7 @@ func writeMemberChanges(b *strings.Builder, r *successor.Report) {
 			fmt.Fprintf(b, "  %q has no card, and is removed\n", m.Name)
 		}
 		if m.Accounts > 0 {
-			fmt.Fprintf(b, "    %s cannot send or receive until adopted: %s\n", english.Plural(m.Accounts, "customer account", ""), m.AccountsFile)
+			fmt.Fprintf(b, "    %s cannot send until adopted: %s\n", english.Plural(m.Accounts, "customer account", ""), m.AccountsFile)
 		}
 		if len(m.Assets) > 0 {
 			fmt.Fprintf(b, "    nobody can issue, redeem or unfreeze %s without the issuer's keys\n", strings.Join(m.Assets, ", "))
@@ -148,10 +164,13 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 		if !s.HasVotes {
 			b.WriteString("; has no record of later votes")
 		}
+		if s.SignedAt > 0 {
+			fmt.Fprintf(b, "; its validator has voted at height %d", s.SignedAt)
+		}
 		b.WriteByte('\n')
 	}
 	if len(r.LaterBlocks) == 0 {
-		b.WriteString("These sources have no precommit for a later block. Each survivor must check its own node.\n")
+		b.WriteString(noLaterBlocks(r))
 	}
 	for _, later := range r.LaterBlocks {
 		content := "Its transactions are unknown."
@@ -160,9 +179,19 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 		}
 		verdict := "It may have been committed elsewhere."
 		if later.Decided {
-			verdict = "It is committed: restart the survivors' old nodes together, so that they can store it, and export again."
+			verdict = "It is committed: look for a node that has it."
 		}
 		fmt.Fprintf(b, "\nWarning: block %d (%s, round %d) is not included, but validators with %d of %d voting power precommitted it. %s %s\n",
 			later.Height, later.Hash, later.Round, later.Power, later.TotalPower, verdict, content)
 	}
+}
+
+// noLaterBlocks describes the votes after the exported block, if no consensus WAL has a precommit for a later block.
+func noLaterBlocks(r *successor.Report) string {
+	for _, s := range r.Sources {
+		if uint64(s.SignedAt) > r.Predecessor.Height+1 {
+			return fmt.Sprintf("\nWarning: a vote at height %d shows that the blocks up to %d were committed, but no source has them.\n", s.SignedAt, s.SignedAt-1)
+		}
+	}
+	return "These sources have no record of a precommit for a later block. Each survivor must check its own node.\n"
 }

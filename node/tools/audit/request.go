@@ -64,7 +64,7 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 	if err != nil {
 		return nil, err
 	}
-	o.Genesis, o.Snapshots = g, append(own, o.Snapshots...)
+	o.Genesis, o.Snapshots = g, append(slices.Clone(o.Snapshots), own...)
 	name, err := filepath.Abs(string(home))
 	if err != nil {
 		return nil, err

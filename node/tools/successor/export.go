@@ -9,6 +9,7 @@
 package successor
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -36,8 +37,9 @@ const (
 
 // Options select the predecessor's data.
 type Options struct {
-	Sources  []string                      // home directories of stopped nodes, and archives
-	Progress func(now, last ledger.Height) // called after each re-executed block
+	Sources   []string                      // home directories of stopped nodes, and archives
+	Snapshots []string                      // snapshot files or directories, for sources that lack the first blocks
+	Progress  func(now, last ledger.Height) // called after each re-executed block
 }
 
 // Export creates the directory `output` with the successor's genesis and a report. The directory must not exist. It
@@ -58,7 +60,7 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 			return err
 		}
 		staged := filepath.Join(work, stagedName)
-		if report, err = old.export(ctx, terms, work, o.Progress); err != nil {
+		if report, err = old.export(ctx, o, terms, work); err != nil {
 			return err
 		}
 		return atomicfile.Rename(staged, output)
@@ -94,7 +96,7 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 		return nil, err
 	}
 	terms := genesis.Succession{NetworkID: g.Network.ID, ChainID: g.Network.ChainID, Time: g.Doc.GenesisTime, Cards: g.Cards}
-	if report, err = old.export(ctx, terms, work, o.Progress); err != nil {
+	if report, err = old.export(ctx, o, terms, work); err != nil {
 		return nil, disk.Advise(err, work)
 	}
 	if want := report.Predecessor; report.Hash != fmt.Sprintf("%x", g.Hash) {
@@ -109,9 +111,10 @@ var ErrDiffers = errors.New("the genesis document does not match the old chain")
 
 // The entries of a working directory.
 const (
-	stagedName = "output"
-	auditName  = "audit"
-	lockName   = "lock"
+	stagedName    = "output"
+	auditName     = "audit"
+	snapshotsName = "snapshots"
+	lockName      = "lock"
 )
 
 // inWorkDir calls `use` with a locked directory, and then removes the directory. It first removes what an
@@ -126,7 +129,7 @@ func inWorkDir(dir string, use func(dir string) error) error {
 	}
 	defer lock.Close()
 	clean := func() error {
-		return errors.Join(os.RemoveAll(filepath.Join(dir, stagedName)), os.RemoveAll(filepath.Join(dir, auditName)))
+		return errors.Join(os.RemoveAll(filepath.Join(dir, stagedName)), os.RemoveAll(filepath.Join(dir, auditName)), os.RemoveAll(filepath.Join(dir, snapshotsName)))
 	}
 	err := clean()
 	if err == nil {
@@ -139,13 +142,17 @@ func inWorkDir(dir string, use func(dir string) error) error {
 }
 
 // export re-executes the predecessor's last blocks, and writes all output into a subdirectory of `work`.
-func (p *predecessor) export(ctx context.Context, terms genesis.Succession, work string, progress func(now, last ledger.Height)) (*Report, error) {
+func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succession, work string) (*Report, error) {
 	dir := filepath.Join(work, stagedName)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, err
 	}
 	var report *Report
-	err := p.audit(ctx, filepath.Join(work, auditName), progress, func(last sm.State, state ledger.Reader) error {
+	err := p.audit(ctx, o, work, func(last sm.State, state ledger.Reader) error {
+		later, err := laterBlocks(p.sources, last)
+		if err := cmp.Or(err, checkRecoverable(later)); err != nil {
+			return err
+		}
 		block := genesis.LastBlock{
 			Height: ledger.Height(last.LastBlockHeight), Hash: crypto.Hash(last.LastBlockID.Hash), Time: ledger.UnixTime(last.LastBlockTime.Unix()), Root: crypto.Hash(last.AppHash),
 		}
@@ -156,9 +163,8 @@ func (p *predecessor) export(ctx context.Context, terms genesis.Succession, work
 		if report, err = newReport(g, state); err != nil {
 			return err
 		}
-		report.Sources = p.sources
-		report.LaterBlocks, err = laterBlocks(p.sources, last)
-		return err
+		report.Sources, report.LaterBlocks = p.sources, later
+		return nil
 	})
 	if err != nil {
 		return nil, err

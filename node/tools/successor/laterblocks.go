@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/cometbft/cometbft/crypto/ed25519"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	sm "github.com/cometbft/cometbft/state"
@@ -17,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/wal"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // LaterBlock is a block after the exported one for which a source has precommits. Validators that are gone may have
@@ -55,14 +57,17 @@ func (m *consensusMessages) add(record *cmtcons.WALMessage) {
 	}
 }
 
-// laterBlocks reads the consensus WALs of the sources, and sets their HasVotes fields. The `state` argument is
-// CometBFT's state after the exported block.
+// laterBlocks reads the consensus WALs and last-sign states of the sources, and sets their HasVotes and SignedAt
+// fields. The `state` argument is CometBFT's state after the exported block.
 func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 	messages := consensusMessages{after: state.LastBlockHeight}
 	for _, s := range sources {
 		files, err := wal.Files(nodehome.Dir(s.Path).ConsensusLogFile())
 		if err != nil {
 			return nil, fmt.Errorf("read the consensus WAL: %w", err)
+		}
+		if s.SignedAt, err = signedLater(nodehome.Dir(s.Path), messages.after); err != nil {
+			return nil, err
 		}
 		for _, file := range files {
 			data, err := os.ReadFile(file)
@@ -82,6 +87,31 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 		return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Round, b.Round), bytes.Compare(a.Hash[:], b.Hash[:]))
 	})
 	return blocks, nil
+}
+
+// checkRecoverable returns an error if a later block is committed and the sources have its content. The successor
+// would otherwise drop payments that the survivors can keep.
+func checkRecoverable(blocks []*LaterBlock) error {
+	for _, b := range blocks {
+		if b.Decided && b.Transactions != nil {
+			return fmt.Errorf("the votes in the nodes' consensus WALs commit block %d (%s), but no source has stored it: "+
+				"run the survivors' old nodes together until they have that block, and then repeat all of step 1 of docs/SUCCESSOR.md", b.Height, b.Hash)
+		}
+	}
+	return nil
+}
+
+// signedLater returns the height in a node's last-sign state if it shows that a block after the exported one may have
+// been committed, and otherwise 0. A vote shows that the previous height was committed.
+func signedLater(home nodehome.Dir, exported int64) (ledger.Height, error) {
+	validator, _, err := nodehome.LoadLastSignState(home, make([]byte, ed25519.PubKeySize)) // a lost state is empty
+	if err != nil {
+		return 0, err
+	}
+	if last := signer.RecordHRS(&validator.LastSignState); last.Height > exported+1 || last.Height > exported && last.Step == signer.StepPrecommit {
+		return ledger.Height(last.Height), nil
+	}
+	return 0, nil
 }
 
 // tally groups the valid precommits by block and round. The validators are known for the next two heights, and are

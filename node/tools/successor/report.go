@@ -42,7 +42,7 @@ type MemberChange struct {
 }
 
 // GoneMember is a member without a card, which the successor removes, or a member that was removed earlier. Its
-// accounts keep their balances, but cannot send or receive until another member adopts them.
+// accounts keep their balances, but cannot send until another member adopts them.
 type GoneMember struct {
 	Name           string         `json:"name"`
 	Admin          crypto.Address `json:"admin"`

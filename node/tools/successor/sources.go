@@ -38,6 +38,9 @@ type Source struct {
 	Compared bool `json:"compared"`
 	// HasVotes reports whether the source has a consensus WAL, which shows the votes for later blocks.
 	HasVotes bool `json:"hasVotes"`
+	// SignedAt is the height of the validator's last signature, if it is a precommit for the block after the exported
+	// one, or any later signature. Otherwise it is 0.
+	SignedAt ledger.Height `json:"signedAt"`
 
 	archive *archive.Archive
 }
@@ -223,10 +226,10 @@ func checkSpace(dir string, space disk.Space, stateBytes uint64) error {
 }
 
 // audit re-executes the highest source from the newest snapshot, and passes the states after its last block to `use`.
-func (p *predecessor) audit(ctx context.Context, dir string, progress func(now, last ledger.Height), use func(sm.State, ledger.Reader) error) error {
+func (p *predecessor) audit(ctx context.Context, o Options, work string, use func(sm.State, ledger.Reader) error) error {
 	best := p.highest()
 	var failed error
-	request := audit.Request{Genesis: p.genesis, To: best.Height, Dir: dir, Progress: progress, Finished: func(last sm.State, state ledger.Reader) {
+	request := audit.Request{Genesis: p.genesis, To: best.Height, Dir: filepath.Join(work, auditName), Progress: o.Progress, Finished: func(last sm.State, state ledger.Reader) {
 		if failed = use(last, state); crypto.Hash(last.LastBlockID.Hash) != best.Hash {
 			failed = fmt.Errorf("the record of block %d in %s is damaged", best.Height, best.Path)
 		}
@@ -238,36 +241,48 @@ func (p *predecessor) audit(ctx context.Context, dir string, progress func(now, 
 			archives, first = append(archives, s.archive), min(first, s.First)
 		}
 	}
-	err := p.addSnapshots(&request, first)
-	switch {
-	case err != nil:
-	case best.Archive:
+	start, err := p.newestSnapshot(o.Snapshots, filepath.Join(work, snapshotsName), first)
+	if err != nil {
+		return err
+	}
+	if start != nil {
+		request.From, request.Snapshots = start.Height+1, []*snapshot.Snapshot{start}
+	}
+	if best.Archive {
 		_, err = audit.OfArchives(ctx, archives, request)
-	default:
+	} else {
 		_, err = audit.OfHome(ctx, nodehome.Dir(best.Path), request)
 	}
-	if err != nil && ctx.Err() == nil && disk.Advice(err, dir) == "" {
+	if err != nil && ctx.Err() == nil && disk.Advice(err, work) == "" {
 		return fmt.Errorf("the chain in %s could not be verified: %w; if that copy is damaged, use another copy that also has block %d", best.Path, err, best.Height)
 	}
 	return cmp.Or(err, failed)
 }
 
-// addSnapshots makes an audit start after the newest snapshot in any home, if the audited blocks continue it. The
-// audit verifies the snapshot against the validators' signatures.
-func (p *predecessor) addSnapshots(request *audit.Request, first ledger.Height) error {
-	for _, s := range p.sources {
-		if s.Archive {
-			continue
-		}
-		list, err := snapshot.List(nodehome.Dir(s.Path).SnapshotsDir())
+// newestSnapshot returns the newest intact snapshot that the blocks from height `first` continue, or nil. It considers
+// the given files, which it extracts into scratch, and the snapshots in every home. The audit verifies the snapshot
+// against the validators' signatures.
+func (p *predecessor) newestSnapshot(files []string, scratch string, first ledger.Height) (*snapshot.Snapshot, error) {
+	var all []*snapshot.Snapshot
+	for i, file := range files {
+		s, err := snapshot.OpenFile(file, filepath.Join(scratch, fmt.Sprint(i)))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for _, one := range list {
-			if next := one.Height + 1; next >= first && next <= request.To && next > request.From {
-				request.From, request.Snapshots = next, []*snapshot.Snapshot{one}
-			}
+		all = append(all, s)
+	}
+	for _, s := range p.sources {
+		own, err := snapshot.List(nodehome.Dir(s.Path).SnapshotsDir()) // empty for an archive
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, own...)
+	}
+	slices.SortStableFunc(all, func(a, b *snapshot.Snapshot) int { return cmp.Compare(b.Height, a.Height) })
+	for _, s := range all {
+		if s.Height+1 >= first && s.Height < p.highest().Height && s.Intact() {
+			return s, nil
 		}
 	}
-	return nil
+	return nil, nil
 }

@@ -2,6 +2,7 @@ package successor
 
 import (
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -74,6 +75,21 @@ func TestLaterBlocksAreReported(t *testing.T) {
 	want := []crypto.Hash{crypto.Keccak256(block.Txs[0]), crypto.Keccak256(block.Txs[1])}
 	if len(blocks) != 1 || blocks[0].Power != 30 || !blocks[0].Decided || !slices.Equal(blocks[0].Transactions, want) {
 		t.Errorf("from two WALs: %+v", blocks[0])
+	}
+	if checkRecoverable(blocks) == nil {
+		t.Error("the export would drop a committed block that the survivors have")
+	}
+}
+
+// After blocks were lost everywhere, only the last-sign state shows that they existed.
+func TestLastSignStateIsReported(t *testing.T) {
+	for state, want := range map[string]ledger.Height{`"8", "step": 2`: 0, `"8", "step": 3`: 8, `"900", "step": 1`: 900, `"7", "step": 3`: 0} {
+		s := homeWithWAL(t)
+		must(t, os.WriteFile(nodehome.Dir(s.Path).ValidatorStateFile(), []byte(`{"round": 0, "height": `+state+`}`), 0o600))
+		_, err := laterBlocks([]*Source{s}, sm.State{LastBlockHeight: 7})
+		if must(t, err); s.SignedAt != want {
+			t.Errorf("%s: got %d, want %d", state, s.SignedAt, want)
+		}
 	}
 }
 
