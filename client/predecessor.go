@@ -12,8 +12,6 @@ import (
 // predecessor. The outcome is unknown, and resending does not change that.
 const NamePredecessor = "predecessor"
 
-const predecessorHint = "do not pay again until you have checked the predecessor's records: see docs/PAYMENTS.md#successor-networks"
-
 // OutcomeOn is like Outcome, for a body that was built for the given network. Store the network's ID and chain ID with
 // the body: Client.Network changes if a successor replaces the network. If the client's network is a successor of the
 // given one, the outcome is unknown, with the reason wire.ReasonPredecessor.

@@ -206,7 +206,7 @@ func (s *submission) report(e *Error, outcome string) *Error {
 		out.Hint = resendHint
 	}
 	if out.Name == NamePredecessor {
-		out.Hint = predecessorHint
+		out.Hint = wire.PredecessorHint
 	}
 	if s.ambiguous {
 		out.Hint = "before you pay again, check whether another sender claims that transaction as its own payment"

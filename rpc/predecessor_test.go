@@ -208,6 +208,15 @@ func TestPaymentSignedAgainForTheSuccessorIsPaidOnlyIfItsNonceIsUnspent(t *testi
 	h.refused(t, wire.CodeRejected, "nonceSpent", "ledger_sendRawTransaction", hexOf(h.signed(t, h.payment(5001, 2)).Raw))
 }
 
+func TestPrunedSuccessorDoesNotAttributeItsOwnPaymentsToThePredecessor(t *testing.T) {
+	_, h, node := newSuccession(t)
+	h.spend(t, 5001)
+	pruned := newHarnessOver(t, jsonrpc.Options{}, node.memory, &successor{node.memory, node.predecessor, int(node.Height())})
+	for _, nonce := range []uint64{0, 5001} { // below and inside the nonce window
+		pruned.refused(t, wire.CodeUnavailable, "notRetained", "ledger_sendRawTransaction", hexOf(h.signed(t, h.payment(nonce, 1)).Raw))
+	}
+}
+
 func TestReferenceSearchOnASuccessorIsNeverComplete(t *testing.T) {
 	_, h, _ := newSuccession(t)
 	subject := wire.Subject{Reference: "inv-1"}

@@ -91,7 +91,7 @@ func historyCommand(c *cobra.Command, parse func(string) (wire.Subject, error)) 
 	return queryCommand(c, parseSubject, func(ctx context.Context, node *client.Client, subject wire.Subject) error {
 		page, err := node.History(ctx, subject, *p)
 		if err != nil && subject.Reference != "" {
-			return unknownReference(ctx, node, err)
+			return unknownReference(err)
 		} else if err != nil {
 			return err
 		}

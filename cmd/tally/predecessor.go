@@ -16,7 +16,7 @@ import (
 // This file has the messages about payments from the time of a successor network's predecessor.
 
 const (
-	predecessorHint = "do not pay again until you have checked the predecessor's records: see docs/PAYMENTS.md#successor-networks"
+	predecessorHint = wire.PredecessorHint
 	earlierRunsPage = "docs/BULK-PAYMENTS.md#successor-networks"
 )
 
@@ -43,10 +43,10 @@ func earlierOutcome(ctx context.Context, node *client.Client, t *txfile.File) *w
 	return o
 }
 
-// unknownReference returns the failure for a reference search that has reached the end of a successor's history.
-// It returns other errors unchanged.
-func unknownReference(ctx context.Context, node *client.Client, err error) error {
-	if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" && predecessorOf(ctx, node) != nil {
+// unknownReference returns the failure for a reference search that has covered all of a successor's blocks, which the
+// node indicates with its hint. It returns other errors unchanged, including that of a pruned node.
+func unknownReference(err error) error {
+	if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" && e.Hint == wire.PredecessorHint {
 		return mayBePaidEarlier(fmt.Errorf("the search is incomplete: %s", e.Message))
 	}
 	return err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -12,6 +13,8 @@ import (
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -45,6 +48,17 @@ func TestSendingThePredecessorsFileHasAnUnknownOutcome(t *testing.T) {
 		f := asFailure(sendFile(t.Context(), &cobra.Command{}, node, file, "tx.json"))
 		if f.code != want || (f.payment.Outcome == wire.OutcomeUnknown) != (want == exitPending) || f.advice() != "" {
 			t.Errorf("%s: exit code %d, %v, %+v", ids.NetworkID, f.code, f.err, f.payment)
+		}
+	}
+}
+
+func TestReferenceSearchNamesThePredecessorOnlyIfTheNodeHasAllBlocks(t *testing.T) {
+	for from, want := range map[ledger.Height]string{1: wire.PredecessorHint, 50: commandHints["notKept"]} {
+		sent, _ := errors.AsType[*jsonrpc.Error](&native.NotKeptError{From: from, Predecessor: &ledger.Predecessor{}})
+		data := sent.Data
+		f := asFailure(fromClient(unknownReference(&client.Error{Code: sent.Code, Name: data.Name, Hint: data.Hint})))
+		if f.hint != want || (f.name == client.NamePredecessor) != (from == 1) {
+			t.Errorf("blocks from %d: error %s, hint %q", from, f.name, f.hint)
 		}
 	}
 }

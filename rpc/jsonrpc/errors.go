@@ -109,7 +109,13 @@ var KindWithheld = ErrorKind{"reasonWithheld", wire.CodeRejected,
 // releases up to 0.2.0 report an unknown outcome, although retrying does not help.
 var KindPredecessor = ErrorKind{"predecessor", wire.CodeUnavailable,
 	"the network is a successor and cannot apply the transaction, which may have been paid on its predecessor; the outcome is unknown, and resending does not change that",
-	"do not pay again until you have checked the predecessor's records: see docs/PAYMENTS.md#successor-networks"}
+	wire.PredecessorHint}
+
+// KindNotRetained replaces KindPredecessor if the node also lacks some of the successor's own blocks. It has the same
+// code, for the same reason.
+var KindNotRetained = ErrorKind{"notRetained", wire.CodeUnavailable,
+	"the network is a successor, and the transaction may have been paid in a block that this node does not retain, or on the predecessor; the outcome is unknown",
+	"do not pay again: first ask a node that retains all of the successor's blocks; see docs/PAYMENTS.md#successor-networks"}
 
 // Error codes that Ethereum tools recognise.
 const (
@@ -136,7 +142,7 @@ var ErrorKinds = []ErrorKind{
 	KindBatchWaits, KindResponse, KindWebSocketOnly, KindNoKey, KindUnknownKey, KindScope, KindBound, KindUnknownHeight, KindNoSuchAsset, KindNotKept, KindBlockPruned,
 	KindSubscriptions, KindLagging, KindTimeout, KindBusy, KindRate, KindEthRate, KindPoolFull,
 	KindAccountQuota, KindMemberQuota, KindCatchingUp, KindHalted, KindNotProvable, KindBodyTimeout, KindShuttingDown, KindCancelled, KindInternal,
-	KindWithheld, KindPredecessor,
+	KindWithheld, KindPredecessor, KindNotRetained,
 }
 
 // With returns an error of this kind with a custom message.

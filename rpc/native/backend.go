@@ -224,7 +224,7 @@ func (e *NotKeptError) onlyPredecessor() bool { return e.Predecessor != nil && e
 func (e *NotKeptError) Unwrap() []error {
 	public := jsonrpc.KindNotKept.With("%s", e.Error())
 	if e.onlyPredecessor() {
-		public.Data.Hint = jsonrpc.KindPredecessor.Hint
+		public.Data.Hint = wire.PredecessorHint
 	}
 	return []error{public, feed.ErrNotKept}
 }

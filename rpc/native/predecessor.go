@@ -82,10 +82,16 @@ func (a *API) mayBePaidEarlier(raw []byte, v Verdict, failure error) *jsonrpc.Er
 		tx.RecoverSigners() // an Ethereum transaction's sender is its signer
 		_, failure = a.node.ReceiptByNonce(tx.Sender, tx.Nonce)
 	}
-	if missing, is := errors.AsType[*NotKeptError](failure); is {
-		return outcomeUnknown(fmt.Sprintf("the nonce can no longer be used, and the payment may have been made %s", missing.where()))
+	missing, is := errors.AsType[*NotKeptError](failure)
+	if !is {
+		return nil
 	}
-	return nil
+	cause := "the nonce can no longer be used, and the payment may have been made " + missing.where()
+	if missing.onlyPredecessor() {
+		return outcomeUnknown(cause)
+	}
+	// Clients replace the hint if the outcome is unknown, so the message also has the advice.
+	return jsonrpc.KindNotRetained.With("outcome unknown: %s; first ask a node that retains all of this network's blocks", cause)
 }
 
 func outcomeUnknown(cause string) *jsonrpc.Error {
