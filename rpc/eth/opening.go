@@ -100,8 +100,8 @@ func (x *openingLogs) matching(genesis *feed.BlockResults, b *apikey.Binding, f 
 	return logs, nil
 }
 
-// candidates narrows a list of logs to those that may match the filter. The result is exact, except that it does not
-// distinguish an allowance's owner from its spender.
+// candidates narrows a list of logs to those that may match the filter. The result may include logs that do not match,
+// but a result above MaxOpeningLogs is exact, except that it does not distinguish an allowance's owner from its spender.
 func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_ []uint32, err error) {
 	var topics [3][]common.Hash
 	copy(topics[:], f.Topics)
@@ -113,7 +113,14 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 			return nil, err
 		}
 	}
-	if len(f.Addresses) > 0 {
+	if !accepts(1, common.Hash{}) {
+		if numbers, err = involving(o, numbers, topicSubjects(topics[1])); err != nil {
+			return nil, err
+		}
+	}
+	// Reading the logs of a few holders is cheaper than listing every holder of an asset.
+	fewHolders := len(numbers) < len(x.all) && len(numbers) <= MaxOpeningLogs
+	if len(f.Addresses) > 0 && !fewHolders {
 		assets := make([]feed.Subject, len(f.Addresses))
 		for i := range assets {
 			assets[i].Asset = (*crypto.Address)(&f.Addresses[i])
@@ -136,10 +143,13 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 	return numbers, err
 }
 
+// topicSubjects returns the accounts that the topics name. A topic that is not a padded address matches no log.
 func topicSubjects(topics []common.Hash) []feed.Subject {
-	accounts := make([]crypto.Address, len(topics))
-	for i, topic := range topics {
-		accounts[i] = crypto.Address(common.BytesToAddress(topic[:]))
+	var accounts []crypto.Address
+	for _, topic := range topics {
+		if a := crypto.Address(common.BytesToAddress(topic[:])); topicOf(a) == topic {
+			accounts = append(accounts, a)
+		}
 	}
 	return feed.AccountSubjects(accounts)
 }

@@ -28,6 +28,22 @@ type Subject struct {
 	Reference      string
 }
 
+// subjectKey is a Subject that is compared by value.
+type subjectKey struct {
+	account, asset crypto.Address
+	reference      string
+}
+
+func (s Subject) key() subjectKey {
+	switch {
+	case s.Account != nil:
+		return subjectKey{account: *s.Account}
+	case s.Asset != nil:
+		return subjectKey{asset: *s.Asset}
+	}
+	return subjectKey{reference: s.Reference}
+}
+
 // Numbers returns the event numbers from `from` up to, but not including, `to`.
 func Numbers(from, to int) []uint32 {
 	numbers := make([]uint32, max(to-from, 0))
@@ -37,9 +53,15 @@ func Numbers(from, to int) []uint32 {
 	return numbers
 }
 
-// FindAny returns the numbers of all events that involve at least one of the subjects, in ascending order.
+// FindAny returns the numbers of all events that involve at least one of the subjects, in ascending order. It
+// skips repeated subjects. An event has only a few subjects, so the memory use is at most a small multiple of o.Len().
 func FindAny(o Opening, subjects []Subject) (numbers []uint32, err error) {
+	seen := make(map[subjectKey]bool, len(subjects))
 	for _, s := range subjects {
+		if seen[s.key()] {
+			continue
+		}
+		seen[s.key()] = true
 		found, err := o.Find(s, 0, math.MaxInt)
 		if err != nil {
 			return nil, err
@@ -88,9 +110,18 @@ func (f *Filter) findPart(o Opening, from int) (int, []uint32, error) {
 // boundParts returns the partFinder of a bound key. Its parts count only the events that the key sees, so that a
 // cursor does not reveal how many other accounts exist.
 func boundParts(binding *apikey.Binding) partFinder {
-	return func(o Opening, from int) (int, []uint32, error) {
-		own, err := FindAny(o, AccountSubjects(binding.Accounts()))
-		return from, own[min(from*PartEvents, len(own)):min((from+1)*PartEvents, len(own))], err
+	var own []uint32 // kept until the reader has passed the last part
+	return func(o Opening, from int) (_ int, numbers []uint32, err error) {
+		if own == nil {
+			if own, err = FindAny(o, AccountSubjects(binding.Accounts())); err != nil {
+				return 0, nil, err
+			}
+		}
+		if from*PartEvents >= len(own) {
+			own = nil
+			return from, nil, nil
+		}
+		return from, own[from*PartEvents : min((from+1)*PartEvents, len(own))], nil
 	}
 }
 

@@ -98,11 +98,11 @@ func (a *API) wasOwnHold(b *apikey.Binding, id crypto.Address) (bool, error) {
 		return e.Type.Movement().UsesHold() && e.Other == id && visible.Event(b, &e)
 	}
 	if len(results.Receipts) == 0 {
-		total, read, err := q.blockEvents(results)
+		read, err := q.blockEvents(nil, results) // no offset is returned to the key
 		if err != nil {
 			return false, err
 		}
-		events, err := read(0, min(total, HistoryEvents))
+		events, _, err := read(0)
 		return slices.ContainsFunc(events, own), err
 	}
 	return slices.ContainsFunc(results.Receipts[0].Events, func(e wire.Event) bool { return own(e.Event) }), nil

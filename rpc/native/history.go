@@ -48,7 +48,7 @@ func (a *API) getHistory(of subject, p page[*historyCursor]) (any, error) {
 
 // historyCursor marks the end of a history page. The place field is the last chain position on the page. The
 // events field is 0 if that position was returned in full. Otherwise the page ended partway through the
-// position's block-level events, and the field counts the events returned so far.
+// position's block-level events, and the field is the offset of the next event (see blockEvents).
 type historyCursor struct {
 	place  ledger.Place
 	events int
@@ -175,8 +175,8 @@ func (h *historyPage) json() jsonrpc.RawResult {
 	return append(h.out, `],"next":"`+h.last.String()+`"}`...)
 }
 
-// add appends the results at a position. For block-level events, skip is the number of matching events to
-// omit at the start.
+// add appends the results at a position. For block-level events, skip is the offset of the first
+// event. The page must not be full.
 func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
 	if len(done.Receipts) > 0 {
 		receipt := visible.Receipt(b, done.Receipts[0])
@@ -185,43 +185,57 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 			BlockHash: done.Hash, BlockTime: uint64(done.Time), Receipt: receipt, Events: []wire.Event{},
 		})
 	}
-	total, read, err := q.blockEvents(done)
+	read, err := q.blockEvents(b, done)
 	if err != nil {
 		return err
 	}
-	for skip < total {
-		if h.full() {
-			h.more = true
-			return nil
-		}
-		some, err := read(skip, min(skip+HistoryEvents, total))
-		if err != nil {
+	for !h.full() {
+		some, next, err := read(skip)
+		if err != nil || len(some) == 0 {
 			return err
 		}
-		skip += len(some)
 		item := &wire.HistoryItem{
 			Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time), Events: make([]wire.Event, len(some)),
 		}
 		for i := range some {
 			item.Events[i].Event = some[i]
 		}
-		last := historyCursor{place: at}
-		if skip < total {
-			last.events = skip
-		}
-		if err := h.write(last, item); err != nil {
+		if err := h.write(historyCursor{at, next}, item); err != nil || next == 0 {
 			return err
 		}
+		skip = next
 	}
+	h.more = true
 	return nil
 }
 
-// blockEvents returns the number of block-level events that concern the query, and a function that reads a range of
-// those events.
-func (q *PlaceQuery) blockEvents(done *feed.BlockResults) (total int, read func(from, to int) ([]ledger.Event, error), err error) {
-	if o := done.Opening; o != nil {
+// eventReader returns up to HistoryEvents events from an offset, and the offset of the next event, or 0 if none remain.
+type eventReader func(offset int) (events []ledger.Event, next int, err error)
+
+// blockEvents returns a reader of the block-level events that concern the query. An offset counts the matching events
+// before it. In a successor's block 0, an unbound key's offset is an event number instead, so that a page does not list
+// all matching events. Event numbers would reveal to a bound key how many other accounts exist.
+func (q *PlaceQuery) blockEvents(b *apikey.Binding, done *feed.BlockResults) (eventReader, error) {
+	switch o := done.Opening; {
+	case o != nil && b == nil:
+		return func(offset int) (events []ledger.Event, next int, err error) {
+			numbers, err := o.Find(q.subject(), uint32(offset), HistoryEvents+1)
+			if err != nil {
+				return nil, 0, err
+			}
+			if len(numbers) > HistoryEvents {
+				numbers, next = numbers[:HistoryEvents], int(numbers[HistoryEvents])
+			}
+			events, err = o.Read(numbers)
+			return events, next, err
+		}, nil
+	case o != nil:
 		numbers, err := o.Find(q.subject(), 0, math.MaxInt)
-		return len(numbers), func(from, to int) ([]ledger.Event, error) { return o.Read(numbers[from:to]) }, err
+		return func(offset int) ([]ledger.Event, int, error) {
+			some, next := itemAt(numbers, offset)
+			events, err := o.Read(some)
+			return events, next, err
+		}, err
 	}
 	var events []ledger.Event // block 0 has events for every account, so only the matches are copied
 	for i := range done.Events {
@@ -229,7 +243,18 @@ func (q *PlaceQuery) blockEvents(done *feed.BlockResults) (total int, read func(
 			events = append(events, done.Events[i])
 		}
 	}
-	return len(events), func(from, to int) ([]ledger.Event, error) { return events[from:to], nil }, nil
+	return func(offset int) ([]ledger.Event, int, error) {
+		some, next := itemAt(events, offset)
+		return some, next, nil
+	}, nil
+}
+
+// itemAt returns up to HistoryEvents elements from an offset, and the offset of the next element, or 0 if none remain.
+func itemAt[T any](list []T, offset int) (some []T, next int) {
+	if some = list[min(offset, len(list)):]; len(some) > HistoryEvents {
+		return some[:HistoryEvents], offset + HistoryEvents
+	}
+	return some, 0
 }
 
 func (h *historyPage) write(last historyCursor, item *wire.HistoryItem) (err error) {
