@@ -47,7 +47,7 @@ func (r *Run) findEarlierRun(p *ledger.Predecessor, o ReviewOptions) (*EarlierRu
 			case result.Status == Unknown:
 				r.Results[row].Reason = wire.SignedEarlier(network)
 			case result.Status == Paid && afterExport(p, network, old.paidAt[row]):
-				r.Results[row] = Result{Unknown, result.Hash, "the transaction was paid after the last block that this network continues, so the balances do not include it"}
+				r.Results[row] = Result{Unknown, result.Hash, "the transaction may have been paid after the last block that this network continues, so the balances may not include it"}
 			}
 		}
 		return &EarlierRun{network.ID, old.journal.path, old.Started}, nil
@@ -55,9 +55,19 @@ func (r *Run) findEarlierRun(p *ledger.Predecessor, o ReviewOptions) (*EarlierRu
 	return nil, nil
 }
 
-// afterExport reports whether a block with the given time is known to be later than the predecessor's exported block.
+// afterExport reports whether a block with the given time may be later than the predecessor's exported block.
+// Journals have no heights, and several blocks can have the same time in seconds.
 func afterExport(p *ledger.Predecessor, network *ledger.Network, blockTime uint64) bool {
-	return network.ID == p.NetworkID && blockTime > uint64(p.BlockTime)
+	return network.ID == p.NetworkID && blockTime >= uint64(p.BlockTime)
+}
+
+// excludeOutage moves the start of the duplicate period back by the outage if the period reaches the successor's
+// genesis time. Otherwise a long outage would use up the period. Times are in Unix seconds.
+func excludeOutage(p *ledger.Predecessor, since int64) int64 {
+	if p != nil && since <= int64(p.BlockTime)+int64(p.Outage) {
+		return since - int64(p.Outage)
+	}
+	return since
 }
 
 // earlierDir returns the directory of the payer's journals on an earlier network.

@@ -13,23 +13,30 @@ import (
 )
 
 // interruptOnPredecessor makes the node report a predecessor, and writes the journal of an unfinished run on it. The
-// plan's first row is paid, its second was paid after the exported block, its third is signed, and the rest are unsent.
+// plan's first row is paid, its second was paid in the exported block's second, its third is signed, and the rest are
+// unsent.
 func (o *office) interruptOnPredecessor(plan Plan) (path string) {
-	now := uint64(time.Now().Unix())
+	return o.interruptBeforeOutage(plan, 0)
+}
+
+// interruptBeforeOutage is like interruptOnPredecessor, with an outage that is longer by the given time.
+func (o *office) interruptBeforeOutage(plan Plan, longer time.Duration) (path string) {
+	stopped := time.Now().Add(-longer)
+	now := uint64(stopped.Unix())
 	old := must(ledger.NewNetwork("old", 7001, o.Network().Settlement, o.Network().SettlementDecimals))
-	o.predecessor = &ledger.Predecessor{NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID}, BlockTime: ledger.UnixTime(now - 60), Outage: 30}
+	o.predecessor = &ledger.Predecessor{NetworkIDs: ledger.NetworkIDs{NetworkID: old.ID, ChainID: old.ChainID}, BlockTime: ledger.UnixTime(now - 60), Outage: 30 + uint64(longer/time.Second)}
 	j := &journal{path: filepath.Join(journalDir(o.dir, old, plan.Payer), plan.id()+journalSuffix)}
-	if err := errors.Join(os.MkdirAll(filepath.Dir(j.path), 0o700), j.begin(header{Started: time.Now()})); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(j.path), 0o700), j.begin(header{Started: stopped})); err != nil {
 		o.t.Fatal(err)
 	}
-	for row, paidAt := range []uint64{now - 60, now - 59, 0} {
+	for row, paidAt := range []uint64{now - 61, now - 60, 0} {
 		body := ledger.Body{Sender: plan.Payer, Nonce: ledger.Nonce(row), Op: plan.Transfer([]int{row})}
 		tx, _ := ledger.Sign(old, body, ledger.SchemeTypedData, must(crypto.GenerateKey()))
 		if j.add(&entry{Status: Unknown, Rows: []int{row}, Hash: tx.Hash, Raw: tx.Raw}); paidAt != 0 {
 			j.add(&entry{Status: Paid, Rows: []int{row}, Hash: tx.Hash, Time: paidAt})
 		}
 	}
-	if err := errors.Join(j.sync(), j.close()); err != nil {
+	if err := errors.Join(j.sync(), j.close(), os.Chtimes(j.path, stopped, stopped)); err != nil {
 		o.t.Fatal(err)
 	}
 	return j.path
@@ -82,4 +89,18 @@ func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
 		t.Errorf("the predecessor's journals are %v", closed)
 	}
 	o.spent(1)
+}
+
+func TestAnOutageDoesNotUseUpTheDuplicatePeriod(t *testing.T) {
+	o := newOffice(t)
+	o.interruptBeforeOutage(o.plan(numbered(4)...), 20*24*time.Hour)
+	edited, review := o.review(o.plan(numbered(5)...), Stop)
+	if edited.Close(); review.Matches != 3 {
+		t.Errorf("a period that reaches the genesis time: %+v", review)
+	}
+	o.predecessor.Outage -= 2 * 3600
+	edited, review = o.review(o.plan(numbered(5)...), Stop)
+	if edited.Close(); review.Matches != 0 || review.Predecessor != "" {
+		t.Errorf("a period that begins after the genesis time: %+v", review)
+	}
 }

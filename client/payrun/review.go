@@ -24,7 +24,8 @@ const (
 
 // ReviewOptions configure Review.
 type ReviewOptions struct {
-	// Period is how far the duplicate check looks back from the start of the run.
+	// Period is how far the duplicate check looks back from the start of the run. The outage before a successor
+	// network began does not count.
 	Period      time.Duration
 	OnDuplicate OnDuplicate
 	// Replaces is the nonce of the sender's draft that is being built again, or nil. The earlier draft is not a
@@ -81,6 +82,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	}
 	// The earlier of the two clocks is used, so that a wrong local clock cannot shorten the period.
 	since := min(r.Started.Unix(), int64(status.BlockTime)) - int64(o.Period/time.Second)
+	since = excludeOutage(status.Predecessor, since)
 	review := &Review{Since: time.Unix(max(since, 0), 0)}
 	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
 		return nil, err
