@@ -19,6 +19,9 @@ import (
 	"github.com/tallystick/tallystick/node/tools/successor"
 )
 
+// maxStartDelay limits --time, so that a mistyped year is noticed.
+const maxStartDelay = 30 * 24 * time.Hour
+
 func newGenesisExport() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "export CARD...",
@@ -45,6 +48,9 @@ func newGenesisExport() *cobra.Command {
 		}
 		if terms.Time, err = parseGenesisTime(*at); err != nil {
 			return err
+		}
+		if time.Until(terms.Time) > maxStartDelay {
+			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at), "check the date: the successor commits nothing before that time")
 		}
 		if terms.Cards, err = readCards(files); err != nil {
 			return err

@@ -144,7 +144,7 @@ func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor,
 	}
 	for blocks := 1; blocks < roundBlocks && len(items) < roundItems && s.reader.Behind() > 0; blocks++ {
 		if end.Height == 0 && len(items) > 0 {
-			break // one notice of block 0 can fill a round, and a second would be read in vain
+			break // one notice of block 0 can fill a round, and a second one would be discarded
 		}
 		next, upTo, err := s.reader.Next(ctx)
 		if err != nil {
