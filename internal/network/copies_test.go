@@ -62,7 +62,7 @@ func TestCopiesKilled(t *testing.T) {
 		},
 	}
 	const few, kills = 5, 200
-	rounds := Rounds(t, few, few, kills)
+	rounds := Rounds(t, few, few, kills) / len(deeds) * len(deeds) // the last one must be a restore, which pauses voting
 	for round := range rounds {
 		deeds[round%len(deeds)]()
 		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond) // a random moment of whatever it does
