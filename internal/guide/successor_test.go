@@ -48,8 +48,8 @@ func TestSuccessor(t *testing.T) {
 		status, err := old.RPC(0).Status(t.Context())
 		return errors.Join(err, unless(status.EarliestHeight > 1, "it has every block"))
 	})
+	old.Stop(0) // while the network is idle, so that it has no votes for blocks that it has not stored
 	load := old.StartLoad(network.LoadOptions{Seed: 1})
-	old.Stop(0)
 	load.WaitReceipts(40)
 	old.Kill(2, 3)
 	old.Stop(1)
