@@ -1,10 +1,6 @@
 package ledger
 
-import (
-	"slices"
-
-	"github.com/tallystick/tallystick/crypto"
-)
+import "github.com/tallystick/tallystick/crypto"
 
 // Block contains the parts of a block that Apply needs.
 type Block struct {
@@ -30,10 +26,6 @@ type BlockResult struct {
 	Upgrade *Upgrade
 }
 
-// maxExpectedLegs limits the number of legs for which Apply preallocates memory before it knows whether a
-// block's transactions are valid.
-const maxExpectedLegs = 16_384
-
 // Apply executes a block against the committed state in r and returns the changes
 // without writing them. Scheduled items are processed first, and voting power is
 // adjusted last. Each transaction is validated against the state left by the earlier
@@ -44,12 +36,7 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	legs := 0
-	for _, tx := range b.Txs {
-		legs += tx.Legs()
-	}
 	s.height = b.Height
-	s.expect(min(legs, maxExpectedLegs))
 	events := s.begin(&b)
 	results := make([]TxResult, len(b.Txs))
 	next := newPrefetcher(r)
@@ -83,7 +70,7 @@ func (s *state) begin(b *Block) []Event {
 	s.punish(b.Evidence)
 	s.processDue()
 	s.keep()
-	return slices.Clone(s.takeEvents())
+	return s.takeEvents()
 }
 
 // Simulate returns the result that tx would have as the only transaction in the next block: not includable,

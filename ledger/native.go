@@ -86,11 +86,8 @@ func (tx *Tx) decodeNative() Code {
 	fields = fields[:len(fields)-len(outer.rest)]
 	signatures := decodeSignatures(&outer)
 	d.close(outer)
-	again := scratch.Get().(*encoder)
-	defer scratch.Put(again)
-	again.out = again.out[:0]
-	writeNative(again, chainID, &body, signatures)
-	if !d.done() || !bytes.Equal(again.out, tx.Raw) {
+	again := encode(len(tx.Raw), nil, func(w *encoder) { writeNative(w, chainID, &body, signatures) })
+	if !d.done() || !bytes.Equal(again, tx.Raw) {
 		return CodeMalformed
 	}
 	tx.Body, tx.Signatures = body, signatures

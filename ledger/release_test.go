@@ -10,7 +10,7 @@ import (
 // A released state must not carry records or changes into its next use, however many it held.
 func TestReleasedStateIsBlank(t *testing.T) {
 	r := MapState{KeyParams: encodeParams(DefaultParams())}
-	for _, count := range []int{1, cellBatchSize, cellBatchSize + 1, 3 * cellBatchSize, 2} {
+	for _, count := range []int{1, maxReusedCells, maxReusedCells + 1, 3 * maxReusedCells, 2} {
 		s, err := newState(nil, 1, r)
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"crypto/sha256"
-	"sync"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -117,15 +116,6 @@ func ParseOutcome(outcome []byte) (r TxResult, ok bool) {
 	return r, true
 }
 
-// scratch is a pool of encoders for temporary output.
-var scratch = sync.Pool{New: func() any { return new(encoder) }}
-
 // Digest returns the SHA-256 hash of Outcome. The hash is the Data field of the transaction's ABCI result,
 // which the next block's LastResultsHash commits to.
-func (r *TxResult) Digest() [32]byte {
-	w := scratch.Get().(*encoder)
-	defer scratch.Put(w)
-	w.out = w.out[:0]
-	r.write(w)
-	return sha256.Sum256(w.out)
-}
+func (r *TxResult) Digest() [32]byte { return sha256.Sum256(r.Outcome()) }

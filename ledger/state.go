@@ -36,14 +36,13 @@ type state struct {
 
 	*tables
 
-	height        Height
-	again         bool   // the voters or thresholds changed, so open proposals must be recounted
-	created       uint64 // accounts created so far in the block
-	keptCreated   uint64
-	keptParams    Params
-	events        []Event // events of the current transaction; later transactions use the spare capacity
-	eventCapacity int     // batch size for allocating events
-	failedStep    int     // index of the refused step in the list that steps returns; read only by Locate
+	height      Height
+	again       bool   // the voters or thresholds changed, so open proposals must be recounted
+	created     uint64 // accounts created so far in the block
+	keptCreated uint64
+	keptParams  Params
+	events      []Event // events of the current transaction
+	failedStep  int     // index of the refused step in the list that steps returns; read only by Locate
 }
 
 // tables contains one table per kind of record.
@@ -110,12 +109,11 @@ type records interface {
 	keep()
 	mark() int
 	undo(mark int)
-	touched() int
 	changes(out []Change) []Change
 	reset()
 }
 
-// The `all` method returns every table. The largest tables are listed in the order of their key prefixes.
+// The `all` method returns every table.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
 		&s.accountTable, &s.allowanceTable, &s.slotTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable,
@@ -179,12 +177,6 @@ func (s *state) read(key []byte) []byte {
 		s.fail(fmt.Errorf("read state key %q: %w", key, err))
 	}
 	return value
-}
-
-// expect sizes the tables for a block with the given number of legs.
-func (s *state) expect(legs int) {
-	s.accountTable.reserve(2 * legs)
-	s.balanceTable.reserve(2 * legs)
 }
 
 // writeAddress writes a record that is a raw 20-byte address: the asset for a symbol,
@@ -257,46 +249,26 @@ func (s *state) restore(p savepoint) {
 	s.created, s.events, s.params, s.again = p.created, s.events[:p.events], p.params, p.again
 }
 
-// changes returns the differences from committed state, sorted by key. The tables are
-// listed almost in key order, so sorting is cheap.
+// changes returns the differences from committed state, sorted by key.
 func (s *state) changes() []Change {
-	count := 0
-	for _, t := range s.all() {
-		count += t.touched()
-	}
-	out := make([]Change, 0, count)
-	for _, t := range s.all() {
+	out := []Change{}
+	for _, t := range s.used {
 		out = t.changes(out)
 	}
-	ascending := func(a, b Change) int { return bytes.Compare(a.Key, b.Key) }
-	if !slices.IsSortedFunc(out, ascending) {
-		slices.SortFunc(out, ascending)
-	}
+	slices.SortFunc(out, func(a, b Change) int { return bytes.Compare(a.Key, b.Key) })
 	return out
 }
 
-// maxEventCapacity is the maximum number of events for which memory is preallocated at once.
-const maxEventCapacity = 128
-
-// emit adds an event of the current transaction. The events of several
-// transactions share one array.
-func (s *state) emit(e Event) {
-	if len(s.events) == cap(s.events) {
-		s.eventCapacity = min(2*s.eventCapacity+1, maxEventCapacity)
-		events := make([]Event, 0, max(s.eventCapacity, 2*len(s.events)))
-		s.events = append(events, s.events...)
-	}
-	s.events = append(s.events, e)
-}
+// emit adds an event of the current transaction.
+func (s *state) emit(e Event) { s.events = append(s.events, e) }
 
 // takeEvents ends a transaction and returns its events, nil when there are none.
 func (s *state) takeEvents() []Event {
-	n := len(s.events)
-	if n == 0 {
+	if len(s.events) == 0 {
 		return nil
 	}
-	taken := s.events[:n:n]
-	s.events = s.events[n:]
+	taken := s.events
+	s.events = nil
 	return taken
 }
 

@@ -2,15 +2,12 @@ package ledger
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 )
 
 // Change is one difference between two committed states. A nil Value deletes the key;
-// values are never empty. The caller owns the slices, but several changes may share a
-// backing array.
+// values are never empty. The caller owns the slices.
 type Change struct {
 	Key   []byte
 	Value []byte
@@ -35,13 +32,11 @@ func newTable[K comparable, V any](prefix string, appendID func([]byte, K) []byt
 // table caches one kind of state record. Records are read on first use, kept decoded,
 // and written back once per block.
 type table[K comparable, V any] struct {
-	kind   *recordKind[K, V]
-	expect int // expected number of records; the initial capacity of cells
-	cells  map[K]*cell[K, V]
-	batch  []cell[K, V]  // the newest cells; its spare capacity is zeroed
-	dirty  []*cell[K, V] // modified cells, in order of first modification
-	saved  []savedCell[K, V]
-	key    []byte // scratch buffer for one key
+	kind  *recordKind[K, V]
+	cells map[K]*cell[K, V]
+	dirty []*cell[K, V] // modified cells, in order of first modification
+	saved []savedCell[K, V]
+	key   []byte // scratch buffer for one key
 }
 
 // cell is one cached record, with its current and committed values. Either may be
@@ -60,9 +55,6 @@ type savedCell[K comparable, V any] struct {
 	present bool
 }
 
-// cellBatchSize is the batch size for allocating cells. Validating a transaction needs two or three cells.
-const cellBatchSize = 16
-
 // get returns the record's cell. The caller may read the cell's `value` and `present` fields, but must change
 // them only through the table's `set`, `edit` and `remove` methods.
 func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
@@ -70,25 +62,16 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 		return c
 	}
 	t.key = t.kind.appendKey(t.key[:0], id)
-	raw := s.read(t.key)
-	var value V
-	if len(raw) > 0 {
+	c := &cell[K, V]{id: id}
+	if raw := s.read(t.key); len(raw) > 0 {
 		var err error
-		if value, err = t.kind.decode(raw); err != nil {
+		if c.value, err = t.kind.decode(raw); err != nil {
 			s.fail(fmt.Errorf("state key %q: %w", t.key, err))
 		}
-	}
-	if len(t.batch) == cap(t.batch) {
-		t.batch = make([]cell[K, V], 0, cellBatchSize)
-	}
-	t.batch = t.batch[:len(t.batch)+1]
-	c := &t.batch[len(t.batch)-1]
-	c.id, c.value = id, value
-	if len(raw) > 0 {
 		c.committed, c.present = raw, true
 	}
 	if t.cells == nil {
-		t.cells = make(map[K]*cell[K, V], t.expect)
+		t.cells = map[K]*cell[K, V]{}
 	}
 	if len(t.cells) == 0 {
 		s.used = append(s.used, t)
@@ -97,23 +80,17 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 	return c
 }
 
-// reserve prepares an unused table for n records. It discards the small map of a reused table.
-func (t *table[K, V]) reserve(n int) {
-	if n > cellBatchSize && len(t.cells) == 0 {
-		t.expect, t.cells = n, nil
-	}
-}
+// maxReusedCells is the size up to which a table's memory is reused. Validating a transaction needs two or three cells.
+const maxReusedCells = 16
 
 // reset empties the table. It keeps the table's memory for reuse, unless the table has grown large.
 func (t *table[K, V]) reset() {
-	if len(t.cells) > cellBatchSize || cap(t.saved) > cellBatchSize {
+	if len(t.cells) > maxReusedCells || cap(t.saved) > maxReusedCells {
 		*t = table[K, V]{kind: t.kind}
 		return
 	}
 	clear(t.cells)
-	clear(t.batch)
-	clear(t.saved[:cap(t.saved)])
-	t.batch, t.dirty, t.saved = t.batch[:0], t.dirty[:0], t.saved[:0]
+	t.dirty, t.saved = t.dirty[:0], t.saved[:0]
 }
 
 func (t *table[K, V]) set(c *cell[K, V], v V) {
@@ -155,71 +132,20 @@ func (t *table[K, V]) undo(mark int) {
 	t.saved = t.saved[:mark]
 }
 
-// touched returns the number of records that were modified, even if later rolled back.
-func (t *table[K, V]) touched() int { return len(t.dirty) }
-
-// changes appends the table's differences from committed state to `out`, sorted by key. Keys and values are
-// packed into shared pages.
+// changes appends the table's differences from committed state to `out`.
 func (t *table[K, V]) changes(out []Change) []Change {
-	page := min(changeBytes*len(t.dirty)+pageReserve, maxPageBytes)
 	var w encoder
-	for _, c := range t.ascending() {
-		if cap(w.out)-len(w.out) < pageReserve {
-			w.out = make([]byte, 0, page)
-		}
-		begin := len(w.out)
-		w.out = t.kind.appendKey(w.out, c.id)
-		split := len(w.out)
+	for _, c := range t.dirty {
+		var value []byte
 		if c.present {
+			w.out = w.out[:0]
 			t.kind.write(&w, &c.value)
+			value = bytes.Clone(w.out)
 		}
-		end := len(w.out)
-		if bytes.Equal(w.out[split:], c.committed) {
-			w.out = w.out[:begin]
-			continue
+		if !bytes.Equal(value, c.committed) {
+			t.key = t.kind.appendKey(t.key[:0], c.id)
+			out = append(out, Change{bytes.Clone(t.key), value})
 		}
-		change := Change{Key: w.out[begin:split:split]}
-		if c.present {
-			change.Value = w.out[split:end:end]
-		}
-		out = append(out, change)
 	}
 	return out
-}
-
-// Sizes of the pages that hold changes.
-const (
-	changeBytes  = 96      // estimated size of a change
-	pageReserve  = 512     // a page with less free space is full; few changes are longer
-	maxPageBytes = 8 << 10 // larger pages would let a few changes retain too much memory
-)
-
-// ascending returns the dirty cells in key order. Sorting is a large part of a block's
-// cost, so it compares the first eight bytes after the prefix as an integer, and the
-// full keys only on a tie.
-func (t *table[K, V]) ascending() []*cell[K, V] {
-	type ranked struct {
-		head uint64
-		cell *cell[K, V]
-	}
-	list := make([]ranked, len(t.dirty))
-	for i, c := range t.dirty {
-		var head [8]byte
-		t.key = t.kind.appendKey(t.key[:0], c.id)
-		copy(head[:], t.key[len(t.kind.prefix):])
-		list[i] = ranked{binary.BigEndian.Uint64(head[:]), c}
-	}
-	var other []byte
-	slices.SortFunc(list, func(a, b ranked) int {
-		if a.head != b.head {
-			return cmp.Compare(a.head, b.head)
-		}
-		t.key = t.kind.appendKey(t.key[:0], a.cell.id)
-		other = t.kind.appendKey(other[:0], b.cell.id)
-		return bytes.Compare(t.key, other)
-	})
-	for i, r := range list {
-		t.dirty[i] = r.cell
-	}
-	return t.dirty
 }

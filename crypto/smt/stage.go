@@ -2,13 +2,10 @@ package smt
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"runtime"
 	"slices"
-	"sync"
 )
 
 // parallelItems is the smallest batch size for which work is split over goroutines.
@@ -57,7 +54,7 @@ func (t *Tree) Stage(changes []Change) (*Staged, error) {
 }
 
 func (t *Tree) stage(changes []Change, workers int) (*Staged, error) {
-	items, err := sortChanges(changes, workers)
+	items, err := sortChanges(changes)
 	if err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
@@ -102,7 +99,7 @@ func (s *Staged) close(reason error) {
 }
 
 // sortChanges checks the changes and returns them in path order.
-func sortChanges(changes []Change, workers int) ([]item, error) {
+func sortChanges(changes []Change) ([]item, error) {
 	items := make([]item, len(changes))
 	for i, c := range changes {
 		if err := checkKey(c.Key); err != nil {
@@ -111,10 +108,15 @@ func sortChanges(changes []Change, workers int) ([]item, error) {
 		if c.Value != nil && len(c.Value) == 0 {
 			return nil, fmt.Errorf("key %x: %w", c.Key, ErrEmptyValue)
 		}
-		items[i].Change = c
+		items[i] = item{sha256.Sum256(c.Key), c}
 	}
-	hashPaths(items, workers)
-	return orderItems(items)
+	slices.SortFunc(items, func(a, b item) int { return bytes.Compare(a.path[:], b.path[:]) })
+	for i := 1; i < len(items); i++ {
+		if items[i].path == items[i-1].path {
+			return nil, fmt.Errorf("key %x: %w", items[i].Key, ErrDuplicateKey)
+		}
+	}
+	return items, nil
 }
 
 func checkKey(key []byte) error {
@@ -122,46 +124,4 @@ func checkKey(key []byte) error {
 		return fmt.Errorf("key of %d bytes: %w", len(key), ErrKeyLength)
 	}
 	return nil
-}
-
-// hashPaths fills in the items' paths.
-func hashPaths(items []item, workers int) {
-	if workers < 2 || len(items) < parallelItems {
-		for i := range items {
-			items[i].path = sha256.Sum256(items[i].Key)
-		}
-		return
-	}
-	half := len(items) / 2
-	var wg sync.WaitGroup
-	wg.Go(func() { hashPaths(items[half:], workers/2) })
-	hashPaths(items[:half], workers-workers/2)
-	wg.Wait()
-}
-
-// orderItems sorts items by path and rejects duplicate keys. It sorts small records by
-// the first 64 bits of the path and then moves each item once.
-func orderItems(items []item) ([]item, error) {
-	type place struct {
-		prefix uint64
-		index  uint32
-	}
-	places := make([]place, len(items))
-	for i := range items {
-		places[i] = place{binary.BigEndian.Uint64(items[i].path[:8]), uint32(i)}
-	}
-	slices.SortFunc(places, func(a, b place) int {
-		if c := cmp.Compare(a.prefix, b.prefix); c != 0 {
-			return c
-		}
-		return bytes.Compare(items[a.index].path[:], items[b.index].path[:])
-	})
-	sorted := make([]item, len(items))
-	for i, p := range places {
-		sorted[i] = items[p.index]
-		if i > 0 && sorted[i].path == sorted[i-1].path {
-			return nil, fmt.Errorf("key %x: %w", sorted[i].Key, ErrDuplicateKey)
-		}
-	}
-	return sorted, nil
 }
