@@ -1,21 +1,30 @@
 package app
 
-import "testing"
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
 
-func TestBlockFillsOnlyWhileTransactionsArriveQuickly(t *testing.T) {
+func TestBlockFillsWhileTransactionsArriveOrProcessorsAreBusy(t *testing.T) {
 	for name, c := range map[string]struct {
 		pending  int
 		arrivals []int // during each pause; the deadline follows the last
+		busy     int   // number of pauses after which the processors are busy
 		want     int   // pauses
 	}{
-		"a backlog":          {filledTxs, []int{100, 100}, 0},
-		"slow arrivals":      {100, []int{minArrivals - 1, 100}, 1},
-		"a burst that ends":  {0, []int{100, minArrivals, 0, 100}, 3},
-		"a block that fills": {filledTxs - 150, []int{100, 100, 100}, 2},
-		"the deadline":       {0, []int{10, 10, 10}, 3},
+		"a backlog":                           {filledTxs, []int{100, 100}, 0, 0},
+		"slow arrivals":                       {100, []int{minArrivals - 1, 100}, 0, 1},
+		"a burst that ends":                   {0, []int{100, minArrivals, 0, 100}, 0, 3},
+		"a block that fills":                  {filledTxs - 150, []int{100, 100, 100}, 0, 2},
+		"the deadline":                        {0, []int{10, 10, 10}, 0, 3},
+		"a gap while the processors are busy": {100, []int{0, 0, 100, 0, 100}, 2, 4},
+		"a block that fills while the processors are busy": {filledTxs - 50, []int{0, 100, 100}, 3, 2},
+		"the deadline while the processors are busy":       {100, []int{0, 0, 0}, 9, 3},
 	} {
 		pauses := 0
-		whileFilling(func() int { return c.pending }, func() bool {
+		whileFilling(func() int { return c.pending }, func() bool { return pauses <= c.busy }, func() bool {
 			if pauses == len(c.arrivals) {
 				return false
 			}
@@ -27,4 +36,25 @@ func TestBlockFillsOnlyWhileTransactionsArriveQuickly(t *testing.T) {
 			t.Errorf("%s: %d pauses, want %d", name, pauses, c.want)
 		}
 	}
+}
+
+// The runtime metric must exist, or blocks would silently stop filling under load.
+func TestProcessorsAreBusyIfGoroutinesOutnumberThem(t *testing.T) {
+	var stop atomic.Bool
+	var spinners sync.WaitGroup
+	defer spinners.Wait()
+	defer stop.Store(true)
+	for range runtime.GOMAXPROCS(0) + 4 {
+		spinners.Go(func() {
+			for !stop.Load() {
+				runtime.Gosched()
+			}
+		})
+	}
+	for range 100 {
+		if processorsBusy() {
+			return
+		}
+	}
+	t.Error("no goroutine is reported as runnable")
 }
