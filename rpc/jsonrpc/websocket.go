@@ -142,9 +142,7 @@ func (c *webSocket) take(raw []byte) {
 			return
 		}
 	}
-	c.running.Add(1)
-	s.workers.run(func() {
-		defer c.running.Done()
+	c.running.Go(func() {
 		defer c.unanswered.Release()
 		c.answer(m)
 	})
