@@ -1,17 +1,14 @@
 package bench
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -52,8 +49,6 @@ const (
 	firstRedial = 100 * time.Millisecond
 	lastRedial  = 2 * time.Second
 	maxAnswer   = 32 << 20
-	// batchBytes is the most that a link buffers before it writes.
-	batchBytes = 32 << 10
 )
 
 // link is the connection to one node: a queue, and one WebSocket with many
@@ -143,11 +138,12 @@ func (l *link) run(ctx context.Context) {
 	pause := firstRedial
 	for ctx.Err() == nil {
 		dialer := websocket.Dialer{HandshakeTimeout: handshake, ReadBufferSize: 64 << 10, WriteBufferSize: 16 << 10, TLSClientConfig: l.secure}
-		under := new(batchConn)
-		dialer.NetDialContext = under.dial
+		if transport, ok := http.DefaultTransport.(*http.Transport); ok {
+			dialer.NetDialContext = transport.DialContext // connect in the same way as the client does
+		}
 		if conn, _, err := dialer.DialContext(ctx, l.url, l.header); err == nil {
 			pause = firstRedial
-			l.serve(ctx, conn, under)
+			l.serve(ctx, conn)
 		}
 		awake.Sleep(ctx, pause)
 		pause = min(2*pause, lastRedial)
@@ -155,7 +151,7 @@ func (l *link) run(ctx context.Context) {
 }
 
 // serve uses one connection until it breaks or ctx ends.
-func (l *link) serve(ctx context.Context, conn *websocket.Conn, under *batchConn) {
+func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
 	l.connect(l, true)
 	end := func() {
 		l.connect(l, false)
@@ -169,7 +165,7 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn, under *batchConn
 		end()
 	})
 	others.Go(func() { keepAlive(conn, quit) })
-	l.write(conn, under)
+	l.write(conn)
 	end()
 	close(quit)
 	others.Wait()
@@ -177,53 +173,20 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn, under *batchConn
 	clear(l.waiting)
 }
 
-// write sends jobs until the link is disconnected. Jobs that are queued together share a system call.
-func (l *link) write(conn *websocket.Conn, under *batchConn) {
+// write sends jobs until the link is disconnected.
+func (l *link) write(conn *websocket.Conn) {
 	var buffer []byte
 	for jobs := l.next(l, nil); len(jobs) > 0; jobs = l.next(l, jobs[:0]) {
 		if conn.SetWriteDeadline(time.Now().Add(idleTimeout)) != nil {
 			return
 		}
-		for i, j := range jobs {
-			under.more.Store(i < len(jobs)-1)
+		for _, j := range jobs {
 			buffer = appendRequest(buffer[:0], j.index, j.raw, callWait.Milliseconds())
 			if conn.WriteMessage(websocket.TextMessage, buffer) != nil {
 				return
 			}
 		}
 	}
-}
-
-// batchConn is a connection that buffers a write if another one follows immediately.
-type batchConn struct {
-	net.Conn
-	more atomic.Bool // another write follows the next one
-
-	mu     sync.Mutex
-	unsent *bufio.Writer // guarded by mu
-}
-
-// dial connects in the same way as the client does.
-func (c *batchConn) dial(ctx context.Context, network, address string) (_ net.Conn, err error) {
-	dial := new(net.Dialer).DialContext
-	if transport, ok := http.DefaultTransport.(*http.Transport); ok && transport.DialContext != nil {
-		dial = transport.DialContext
-	}
-	if c.Conn, err = dial(ctx, network, address); err != nil {
-		return nil, err
-	}
-	c.unsent = bufio.NewWriterSize(c.Conn, batchBytes)
-	return c, nil
-}
-
-func (c *batchConn) Write(b []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	n, err := c.unsent.Write(b)
-	if err == nil && !c.more.Load() {
-		err = c.unsent.Flush()
-	}
-	return n, err
 }
 
 func (l *link) read(conn *websocket.Conn) {
