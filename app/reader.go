@@ -21,16 +21,6 @@ type paramsReader struct {
 // Params provides the parameters to ledger.ReadParams.
 func (r paramsReader) Params() ledger.Params { return *r.params }
 
-// Warm implements ledger.Warmer.
-func (r paramsReader) Warm(keys [][]byte) { warm(r.Reader, keys) }
-
-// warm forwards a prefetch hint if r supports it.
-func warm(r ledger.Reader, keys [][]byte) {
-	if w, ok := r.(ledger.Warmer); ok {
-		w.Warm(keys)
-	}
-}
-
 // stoppableReader fails once stop is set, which cancels an execution.
 type stoppableReader struct {
 	below ledger.Reader
@@ -53,6 +43,3 @@ func (r stoppableReader) Scan(prefix, after []byte, visit func(key, value []byte
 	}
 	return err
 }
-
-// Warm implements ledger.Warmer.
-func (r stoppableReader) Warm(keys [][]byte) { warm(r.below, keys) }

@@ -39,13 +39,9 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 	s.height = b.Height
 	events := s.begin(&b)
 	results := make([]TxResult, len(b.Txs))
-	next := newPrefetcher(r)
 	for i, tx := range b.Txs {
 		if s.err != nil {
 			return nil, s.err
-		}
-		if i%prefetchTxs == 0 {
-			next.read(b.Txs[i:])
 		}
 		results[i] = s.run(tx)
 	}

@@ -40,10 +40,9 @@ const (
 // value, so a stale fill is either overwritten or rejected. A reader that sees the new epoch also sees the new
 // batch on disk.
 type cache struct {
-	seed       maphash.Seed
-	epoch      atomic.Uint64
-	prefetched atomic.Uint64 // keeps the compiler from removing prefetch's reads
-	shards     [cacheShards]cacheShard
+	seed   maphash.Seed
+	epoch  atomic.Uint64
+	shards [cacheShards]cacheShard
 }
 
 // cacheShard holds the entries for a subset of the key hashes.
