@@ -17,10 +17,12 @@ const (
 	// fillFor is the longest time after a commit for which the next block fills.
 	fillFor = 100 * time.Millisecond
 	// A block fills for as long as each fillPause brings minArrivals transactions, which is about 2,700 per second.
-	// A client that waits for its receipts before it sends more is thus delayed by one pause, unless the
-	// processors are busy.
+	// A client that waits for its receipts before it sends more is thus delayed by one pause.
 	fillPause   = 3 * time.Millisecond
 	minArrivals = 8
+	// maxBusyPauses is how many consecutive pauses can bring too few transactions while the processors are busy.
+	// It limits the delay that unrelated work, such as serving queries, adds to a block.
+	maxBusyPauses = 5
 )
 
 // fill delays a proposal while its block fills. It does not delay a paced block, which must stay
@@ -50,12 +52,14 @@ func processorsBusy() bool {
 	return sample[0].Value.Kind() == runtimemetrics.KindUint64 && sample[0].Value.Uint64() > 0
 }
 
-// whileFilling pauses until the block is large enough, a pause returns false, or transactions arrive too slowly
-// although the processors are not busy.
+// whileFilling pauses until the block is large enough, transactions arrive too slowly, or a pause returns false.
 func whileFilling(pending func() int, busy, pause func() bool) {
+	slowPauses := 0
 	for before := pending(); before < filledTxs && pause(); {
 		after := pending()
-		if after-before < minArrivals && !busy() {
+		if after-before >= minArrivals {
+			slowPauses = 0
+		} else if slowPauses++; slowPauses == maxBusyPauses || !busy() {
 			return
 		}
 		before = after

@@ -21,6 +21,8 @@ func TestBlockFillsWhileTransactionsArriveOrProcessorsAreBusy(t *testing.T) {
 		"the deadline":                        {0, []int{10, 10, 10}, 0, 3},
 		"a gap while the processors are busy": {100, []int{0, 0, 100, 0, 100}, 2, 4},
 		"a block that fills while the processors are busy": {filledTxs - 50, []int{0, 100, 100}, 3, 2},
+		"unrelated work without arrivals":                  {100, make([]int, 30), 30, maxBusyPauses},
+		"gaps that are separated by arrivals":              {100, []int{0, 0, 0, 100, 0, 0, 0, 100}, 30, 8},
 		"the deadline while the processors are busy":       {100, []int{0, 0, 0}, 9, 3},
 	} {
 		pauses := 0
