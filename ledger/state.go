@@ -275,7 +275,7 @@ func (s *state) takeEvents() []Event {
 	if len(s.events) == 0 {
 		return nil
 	}
-	taken := s.events
+	taken := slices.Clip(s.events)
 	s.events = nil
 	return taken
 }

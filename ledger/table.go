@@ -90,6 +90,8 @@ func (t *table[K, V]) reset() {
 		return
 	}
 	clear(t.cells)
+	clear(t.dirty)
+	clear(t.saved[:cap(t.saved)])
 	t.dirty, t.saved = t.dirty[:0], t.saved[:0]
 }
 
