@@ -55,7 +55,7 @@ func (c *webSocket) review() {
 	}
 	switch key := c.grant.current(c.server.access.Load()); {
 	case key == nil:
-		go c.dismiss()
+		c.server.workers.run(c.dismiss)
 	case !key.Expires.IsZero():
 		c.nextReview.Reset(min(key.Expires.Sub(c.server.options.Now()), maxReviewDelay))
 	}

@@ -115,3 +115,37 @@ func (t *tracker) close() <-chan struct{} {
 	}
 	return t.idle
 }
+
+// workers is a pool of reusable goroutines for calls. A new goroutine per call
+// would have to grow its stack each time.
+type workers struct {
+	jobs chan func()
+}
+
+// workerIdleTimeout is how long an idle worker waits for a job before it exits.
+const workerIdleTimeout = 5 * time.Second
+
+func newWorkers() workers { return workers{make(chan func())} }
+
+// run runs job on another goroutine. It never blocks.
+func (w workers) run(job func()) {
+	select {
+	case w.jobs <- job:
+	default:
+		go w.work(job)
+	}
+}
+
+func (w workers) work(job func()) {
+	timer := time.NewTimer(workerIdleTimeout)
+	defer timer.Stop()
+	for {
+		job()
+		timer.Reset(workerIdleTimeout)
+		select {
+		case job = <-w.jobs:
+		case <-timer.C:
+			return
+		}
+	}
+}

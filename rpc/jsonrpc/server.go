@@ -127,6 +127,7 @@ type Server struct {
 
 	stopping context.Context // ends when Shutdown begins
 	stop     context.CancelFunc
+	workers  workers // run the calls of WebSockets
 	calls    tracker // calls that are running
 	opened   tracker // WebSockets that are open
 
@@ -143,7 +144,7 @@ func NewServer(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		options: o, conns: map[string]*webSocket{},
+		options: o, workers: newWorkers(), conns: map[string]*webSocket{},
 		upgrader:      websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}, // ServeHTTP has checked the origin
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),

@@ -142,7 +142,9 @@ func (c *webSocket) take(raw []byte) {
 			return
 		}
 	}
-	c.running.Go(func() {
+	c.running.Add(1)
+	s.workers.run(func() {
+		defer c.running.Done()
 		defer c.unanswered.Release()
 		c.answer(m)
 	})
