@@ -304,6 +304,19 @@ func (m *memory) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Recei
 	}
 }
 
+func (m *memory) WatchReceipt(hash crypto.Hash, found func(*wire.Receipt)) (func(), error) {
+	if _, err := m.Receipt(hash); err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	go func() {
+		if receipt, _ := m.WaitReceipt(ctx, hash); receipt != nil {
+			found(receipt)
+		}
+	}()
+	return stop, nil
+}
+
 func (m *memory) WaitHeight(ctx context.Context, height ledger.Height) error {
 	for {
 		m.mu.Lock()

@@ -14,7 +14,7 @@ import (
 )
 
 // answer runs the calls of a message in order and returns the response, which
-// is empty if all calls are notifications. Call release after sending it.
+// is empty if all calls are notifications or the call is suspended. Call release after sending it.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
 	if !m.batch {
@@ -42,54 +42,73 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 	return append(out, ']')
 }
 
-// appendAnswer runs a call and appends its response, unless it is a
-// notification.
+// appendAnswer runs a call and appends its response, unless it is a notification or is suspended.
 func (s *Server) appendAnswer(ctx context.Context, out []byte, m *message, c *call) []byte {
 	result, e := s.call(ctx, m, c)
-	if c.id == nil {
+	if c.id == nil || m.suspended != nil {
 		return out
 	}
+	return appendResponse(out, c.id, result, e)
+}
+
+// appendResponse appends a response that contains e or, if e is nil, the result.
+func appendResponse(out []byte, id, result json.RawMessage, e *Error) []byte {
 	member := `,"result":`
 	if e != nil {
 		member, result = `,"error":`, e.json()
 	}
-	out = slices.Grow(out, len(`{"jsonrpc":"2.0","id":}]`)+len(c.id)+len(member)+len(result))
-	out = append(append(out, `{"jsonrpc":"2.0","id":`...), c.id...)
+	out = slices.Grow(out, len(`{"jsonrpc":"2.0","id":}]`)+len(id)+len(member)+len(result))
+	out = append(append(out, `{"jsonrpc":"2.0","id":`...), id...)
 	return append(append(append(out, member...), result...), '}')
 }
 
-// call acquires a concurrency slot, runs the method's handler, and returns its
-// result or an *Error. Internal failures are logged here; the client learns
-// only that the call failed.
-func (s *Server) call(ctx context.Context, m *message, c *call) (result json.RawMessage, e *Error) {
+// call acquires a concurrency slot, runs the method's handler, and returns its result or an *Error. If the
+// handler suspends the call, Server.resume finishes it.
+func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage, *Error) {
 	if c.refused != nil {
 		s.metrics.observe("invalid", 0, c.refused)
 		return nil, c.refused
 	}
-	started, method := time.Now(), c.method
-	defer func() {
-		if e != nil {
-			own := *e // copy, because the backend shares error values between calls
-			own.bare, e = method.NoErrorData, &own
-		}
-		s.metrics.observe(method.Name, time.Since(started), e)
-	}()
+	started := time.Now()
 	if !s.calls.begin() {
-		return nil, KindShuttingDown.Plain()
+		return nil, s.observe(c.method, started, KindShuttingDown.Plain())
 	}
-	defer s.calls.end()
-	leave, e := s.acquire(ctx, m, method)
+	var result json.RawMessage
+	leave, e := s.acquire(ctx, m, c.method)
+	if e == nil {
+		result, e = s.produce(m, c.method, func() (any, error) { return s.handle(ctx, m, c) })
+		if m.suspended != nil {
+			return nil, nil
+		}
+		leave()
+	}
+	s.calls.end()
+	return result, s.observe(c.method, started, e)
+}
+
+// observe records a finished call in the metrics, and returns its error in the method's format.
+func (s *Server) observe(method *Method, started time.Time, e *Error) *Error {
 	if e != nil {
-		return nil, e
+		own := *e // copy, because the backend shares error values between calls
+		own.bare, e = method.NoErrorData, &own
 	}
-	defer leave()
+	s.metrics.observe(method.Name, time.Since(started), e)
+	return e
+}
+
+// produce encodes the result of run, or sets m.suspended. Internal failures are logged here; the client learns
+// only that the call failed.
+func (s *Server) produce(m *message, method *Method, run func() (any, error)) (result json.RawMessage, e *Error) {
 	defer func() {
 		if crash := recover(); crash != nil {
 			s.options.Logger.Error("rpc method crashed", "method", method.Name, "panic", crash, "stack", string(debug.Stack()))
 			result, e = nil, KindInternal.Plain()
 		}
 	}()
-	value, err := s.handle(ctx, m, c)
+	value, err := run()
+	if m.suspended, _ = value.(*suspendedCall); m.suspended != nil {
+		return nil, nil
+	}
 	if err == nil {
 		result, err = render(value)
 	}
@@ -115,7 +134,8 @@ func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 	value, err := c.method.handlerFor(key.Binding)(ctx, &Request{server: s, message: m, method: c.method, caller: key, args: c.args})
 	// The result of a plain submission is kept, because a wallet would report an error as a failed payment.
 	submitted := c.method.Scope == apikey.Submit && !c.method.Waits
-	if !submitted && s.ended(&m.grant) {
+	_, suspended := value.(*suspendedCall) // Server.resume checks its grant
+	if !submitted && !suspended && s.ended(&m.grant) {
 		return nil, grantEnded()
 	}
 	return value, err

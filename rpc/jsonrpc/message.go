@@ -26,7 +26,8 @@ type message struct {
 	unsent    int64      // bytes of unsent results, as counted in Server.unsent
 	admitting bool       // it holds an admission slot
 
-	subscribed, unsubscribed *Subscriber // set if the message's only call started or ended a subscription
+	suspended                *suspendedCall // set while the message's only call is suspended
+	subscribed, unsubscribed *Subscriber    // set if the message's only call started or ended a subscription
 }
 
 // call is one call of a message.

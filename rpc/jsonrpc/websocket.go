@@ -33,6 +33,7 @@ type webSocket struct {
 
 	unanswered Semaphore      // one slot per unanswered message
 	running    sync.WaitGroup // messages that are being answered, and subscriptions
+	suspended  suspendedCalls
 
 	readMu    sync.Mutex // guards finished and the read deadline
 	finished  bool
@@ -89,6 +90,7 @@ func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *w
 		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: make(chan struct{}, 1), subscribers: map[string]*Subscriber{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.suspended.parked = map[*suspendedCall]struct{}{}
 	c.nextReview = time.AfterFunc(math.MaxInt64, c.review) // review sets the actual time
 	// A moderately oversized message gets an error response; a much larger one
 	// closes the connection (status 1009).
@@ -104,6 +106,8 @@ func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *w
 // serve handles messages until the connection or the server ends, and then
 // waits for running calls and subscriptions.
 func (c *webSocket) serve() {
+	defer context.AfterFunc(c.ctx, c.cancelSuspended)()
+	defer context.AfterFunc(c.server.stopping, c.cancelSuspended)()
 	for {
 		raw, err := c.next()
 		if err != nil {
@@ -143,36 +147,42 @@ func (c *webSocket) take(raw []byte) {
 		}
 	}
 	c.running.Add(1)
-	s.workers.run(func() {
-		defer c.running.Done()
-		defer c.unanswered.Release()
-		c.answer(m)
-	})
+	s.workers.run(func() { c.answer(m) })
 }
 
-// answer runs a message and sends the response. A subscription's notifications
-// start after the response to its subscribe call, and stop before the response
-// to its unsubscribe call.
+// answer runs a message, and sends the response unless the call is suspended.
 func (c *webSocket) answer(m *message) {
 	if !m.admitting { // never wait while holding an admission slot
 		c.outbox.wait(c.ctx)
 	}
 	answer := c.server.answer(c.ctx, m)
-	defer c.server.release(m)
-	c.outbox.add(len(answer))
-	defer c.outbox.add(-len(answer))
 	if m.admitting { // the call was rejected before it reached admission
 		c.server.Admissions.Release()
 	}
+	if m.suspended != nil {
+		c.park(m.suspended)
+		return
+	}
+	c.outbox.add(len(answer))
+	c.respond(m, answer, false)
+}
+
+// respond sends a response that has been added to the outbox, and releases its message. A subscription's
+// notifications start after the response to its subscribe call, and stop before the response to its unsubscribe call.
+func (c *webSocket) respond(m *message, answer []byte, more bool) {
 	if m.unsubscribed != nil {
 		<-m.unsubscribed.ended // wait outside the call, so that its slot is free for others
 	}
 	if len(answer) > 0 {
-		_ = c.send(answer, false, c.server.options.Timeouts.Write) // send closes the connection on failure
+		_ = c.send(answer, more, c.server.options.Timeouts.Write) // send closes the connection on failure
 	}
 	if m.subscribed != nil {
 		close(m.subscribed.begin)
 	}
+	c.outbox.add(-len(answer))
+	c.server.release(m)
+	c.unanswered.Release()
+	c.running.Done()
 }
 
 // next reads a message. It returns nil for an oversized one.

@@ -88,7 +88,11 @@ func (a *API) boundWaitReceipt(ctx context.Context, req *jsonrpc.Request, hash c
 }
 
 func (a *API) boundSendSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (any, error) {
-	receipt, err := a.sendRawTransactionSync(ctx, req, raw, timeout)
+	hash, err := a.submit(ctx, req, raw)
+	if err != nil {
+		return nil, err
+	}
+	receipt, err := a.AwaitReceipt(ctx, hash, timeout)
 	if err != nil {
 		return nil, err
 	}

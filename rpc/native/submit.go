@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -127,44 +126,6 @@ func (a *API) offer(ctx context.Context, raw []byte) (Verdict, error) {
 		verdict.Location, verdict.UpgradeHint = a.locate(ctx, raw, verdict), a.explainProtocol(raw, verdict)
 	}
 	return verdict, err
-}
-
-func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes, timeout time.Duration) (*wire.Receipt, error) {
-	hash, err := a.submit(ctx, req, raw)
-	if err != nil {
-		return nil, err
-	}
-	return a.AwaitReceipt(ctx, hash, timeout)
-}
-
-func (a *API) waitReceipt(ctx context.Context, _ *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
-	return a.AwaitReceipt(ctx, hash, timeout)
-}
-
-// AwaitReceipt waits until the receipt arrives, the timeout expires, the caller
-// disconnects or the server stops. Every error except an internal failure includes the transaction's hash.
-func (a *API) AwaitReceipt(ctx context.Context, hash crypto.Hash, timeout time.Duration) (*wire.Receipt, error) {
-	return a.await(ctx, hash, timeout, a.node.WaitReceipt)
-}
-
-// await implements AwaitReceipt with the given function for waiting.
-func (a *API) await(ctx context.Context, hash crypto.Hash, timeout time.Duration,
-	wait func(context.Context, crypto.Hash) (*wire.Receipt, error)) (*wire.Receipt, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	defer context.AfterFunc(a.Stopping, cancel)()
-	receipt, err := wait(ctx, hash)
-	switch {
-	case err == nil && receipt != nil:
-		return receipt, nil
-	case a.Stopping.Err() != nil:
-		return nil, jsonrpc.KindShuttingDown.Plain().About(hash)
-	case err == nil || errors.Is(err, context.DeadlineExceeded):
-		return nil, jsonrpc.KindTimeout.With("no receipt within %d ms", timeout.Milliseconds()).About(hash)
-	case errors.Is(err, context.Canceled):
-		return nil, jsonrpc.KindCancelled.Plain().About(hash)
-	}
-	return nil, err
 }
 
 // Refusal returns the error for a transaction that the ledger rejected at or

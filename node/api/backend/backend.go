@@ -179,10 +179,19 @@ func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wi
 }
 
 func (b *Backend) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
-	return b.Index.WaitReceipt(ctx, hash, func() bool {
+	return b.Index.WaitReceipt(ctx, hash, b.isPending(hash))
+}
+
+func (b *Backend) WatchReceipt(hash crypto.Hash, found func(*wire.Receipt)) (stop func(), err error) {
+	return b.Index.WatchReceipt(hash, b.isPending(hash), found)
+}
+
+// isPending returns a function that reports whether a transaction is in the mempool.
+func (b *Backend) isPending(hash crypto.Hash) func() bool {
+	return func() bool {
 		_, pending := b.App.Pending(hash)
 		return pending
-	})
+	}
 }
 
 func (b *Backend) Transaction(hash crypto.Hash) (*native.Transaction, error) {

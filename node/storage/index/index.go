@@ -20,7 +20,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -28,7 +27,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // Source is the chain as the node has stored it.
@@ -76,8 +74,8 @@ type Index struct {
 	nudge   chan struct{} // capacity 1: there may be a new block
 
 	mu       sync.Mutex
-	waiting  map[crypto.Hash][]chan *wire.Receipt // owned by mu
-	advanced chan struct{}                        // closed at the next change; owned by mu
+	waiting  map[crypto.Hash][]*watcher // owned by mu
+	advanced chan struct{}              // closed at the next change; owned by mu
 
 	current *currentState // this and the following fields are owned by Run's goroutine
 	counts  keyCounts
@@ -92,7 +90,7 @@ func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
 		dir: dir, net: o.Network, log: o.Logger, failed: o.Failed, genesis: o.Genesis,
 		nudge:    make(chan struct{}, 1),
-		waiting:  map[crypto.Hash][]chan *wire.Receipt{},
+		waiting:  map[crypto.Hash][]*watcher{},
 		advanced: make(chan struct{}),
 	}
 	x.log = cmp.Or(x.log, slog.New(slog.DiscardHandler))
@@ -168,92 +166,6 @@ func (x *Index) catchUp(ctx context.Context, src Source) error {
 		}
 		if next%10_000 == 0 {
 			x.log.Info("indexing receipts", "height", next)
-		}
-	}
-	return nil
-}
-
-// WaitHeight blocks until height is indexed or ctx ends.
-func (x *Index) WaitHeight(ctx context.Context, height ledger.Height) error {
-	return x.wait(ctx, func() bool { return x.Height() >= height })
-}
-
-// wait blocks until `done` returns true or ctx ends. It calls `done` again after each added or pruned block.
-func (x *Index) wait(ctx context.Context, done func() bool) error {
-	for {
-		x.mu.Lock()
-		advanced := x.advanced
-		x.mu.Unlock()
-		if done() {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-advanced:
-		}
-	}
-}
-
-// WaitReceipt blocks until the receipt of hash exists or ctx ends. If the optional `pending` callback returns
-// true, WaitReceipt skips the database lookup and waits for a later block. The callback must therefore return
-// false for every transaction in a block that Source.Block has returned.
-func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func() bool) (*wire.Receipt, error) {
-	ready := make(chan *wire.Receipt, 1)
-	x.mu.Lock()
-	x.waiting[hash] = append(x.waiting[hash], ready)
-	x.mu.Unlock()
-	defer x.removeWaiter(hash, ready)
-	if pending == nil || !pending() {
-		if r, err := x.Receipt(hash); r != nil || err != nil {
-			return r, err
-		}
-	}
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case r := <-ready:
-		return r, nil
-	}
-}
-
-func (x *Index) removeWaiter(hash crypto.Hash, ready chan *wire.Receipt) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	left := slices.DeleteFunc(x.waiting[hash], func(c chan *wire.Receipt) bool { return c == ready })
-	if len(left) == 0 {
-		delete(x.waiting, hash)
-		return
-	}
-	x.waiting[hash] = left
-}
-
-// wake makes every goroutine that is blocked in Index.wait recheck its condition. The caller must hold mu.
-func (x *Index) wake() {
-	close(x.advanced)
-	x.advanced = make(chan struct{})
-}
-
-// publish makes block b visible to queries, and wakes the goroutines that are waiting for it.
-func (x *Index) publish(b *ledger.ExecutedBlock) error {
-	x.height.Store(uint64(b.Height))
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.wake()
-	for i, tx := range b.Txs {
-		waiters := x.waiting[tx.Hash]
-		if len(waiters) == 0 {
-			continue
-		}
-		r, err := newReceipt(recordOf(tx, &b.Results[i]), ledger.Place{Height: b.Height, Index: uint32(i)}, b.Hash, b.Time)
-		if err != nil {
-			return err
-		}
-		for _, c := range waiters {
-			select {
-			case c <- r:
-			default: // a duplicate transaction; the waiter keeps the first receipt
-			}
 		}
 	}
 	return nil

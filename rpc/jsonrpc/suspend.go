@@ -1,0 +1,141 @@
+package jsonrpc
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A busy WebSocket has thousands of calls that wait for receipts, and one block completes hundreds of them. Such
+// a call is suspended: it keeps its slots, but not its goroutine. One goroutine resumes all the calls that have
+// become ready, and writes their responses together.
+
+// Watch starts to wait for a result. It passes the result to deliver, which never blocks and can be called from
+// any goroutine, even before Watch returns. Only the first delivery counts. If Watch succeeds, the server calls
+// stop once, when the call has ended.
+type Watch func(deliver func(result any)) (stop func(), err error)
+
+// CanSuspend reports whether the handler may call Suspend. It is true for a waiting method that is called over a
+// WebSocket, with an id and outside a batch.
+func (req *Request) CanSuspend() bool {
+	m := req.message
+	return req.method.Waits && m.conn != nil && !m.batch && m.calls[0].id != nil
+}
+
+// Suspend ends the call with the result that watch delivers. The handler must immediately return what Suspend
+// returns. If no result arrives, explain converts the cause to the call's error. The cause is
+// context.DeadlineExceeded after the timeout, and context.Canceled if the client disconnects or the server stops.
+func (req *Request) Suspend(timeout time.Duration, watch Watch, explain func(cause error) error) (any, error) {
+	conn, call := req.message.conn, &suspendedCall{message: req.message, explain: explain}
+	stop, err := watch(func(result any) { conn.resolve(call, result, nil) })
+	if err != nil {
+		return nil, err
+	}
+	call.stop = stop
+	call.timer = time.AfterFunc(timeout, func() { conn.resolve(call, nil, context.DeadlineExceeded) })
+	return call, nil
+}
+
+// suspendedCall is the only call of a message, between the return of its handler and its response.
+type suspendedCall struct {
+	message *message
+	explain func(cause error) error
+	stop    func()
+	timer   *time.Timer
+
+	// These fields are set once, under suspendedCalls.mu.
+	resolved bool
+	result   any
+	cause    error // why there is no result
+}
+
+// suspendedCalls holds the suspended calls of a WebSocket. A call becomes ready when it has been both parked and
+// resolved, in either order.
+type suspendedCalls struct {
+	mu        sync.Mutex                  // guards the fields below
+	parked    map[*suspendedCall]struct{} // the calls that are not resolved yet
+	ready     []*suspendedCall            // if it is not empty, a worker is about to take it
+	cancelled bool                        // the connection or the server has ended
+}
+
+// park takes over a call from the goroutine that ran its handler.
+func (c *webSocket) park(call *suspendedCall) {
+	s := &c.suspended
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.parked[call] = struct{}{}
+	if call.resolved || s.cancelled {
+		c.resolveLocked(call, nil, context.Canceled)
+	}
+}
+
+// resolve records a call's result or the cause of its failure, unless the call is already resolved.
+func (c *webSocket) resolve(call *suspendedCall, result any, cause error) {
+	c.suspended.mu.Lock()
+	defer c.suspended.mu.Unlock()
+	c.resolveLocked(call, result, cause)
+}
+
+// cancelSuspended cancels the suspended calls, including any that are parked later.
+func (c *webSocket) cancelSuspended() {
+	s := &c.suspended
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cancelled = true
+	for call := range s.parked {
+		c.resolveLocked(call, nil, context.Canceled)
+	}
+}
+
+func (c *webSocket) resolveLocked(call *suspendedCall, result any, cause error) {
+	if !call.resolved {
+		call.resolved, call.result, call.cause = true, result, cause
+	}
+	s := &c.suspended
+	if _, parked := s.parked[call]; !parked {
+		return
+	}
+	delete(s.parked, call)
+	if s.ready = append(s.ready, call); len(s.ready) == 1 {
+		c.server.workers.run(c.resumeReady)
+	}
+}
+
+// resumeReady responds to the calls that are ready. It ends all of them before it writes, so that a client that
+// does not read its responses holds no slots of the server.
+func (c *webSocket) resumeReady() {
+	s := &c.suspended
+	s.mu.Lock()
+	calls := s.ready
+	s.ready = nil
+	s.mu.Unlock()
+	answers := make([][]byte, len(calls))
+	for i, call := range calls {
+		answers[i] = c.server.resume(call)
+		c.outbox.add(len(answers[i]))
+	}
+	for i, call := range calls {
+		c.respond(call.message, answers[i], i < len(calls)-1)
+		answers[i] = nil // it no longer counts as unsent
+	}
+}
+
+// resume ends a suspended call, and returns its response.
+func (s *Server) resume(call *suspendedCall) []byte {
+	call.timer.Stop()
+	call.stop()
+	m := call.message
+	c := &m.calls[0]
+	result, e := s.produce(m, c.method, func() (any, error) {
+		switch {
+		case s.ended(&m.grant):
+			return nil, grantEnded()
+		case call.cause != nil:
+			return nil, call.explain(call.cause)
+		}
+		return call.result, nil
+	})
+	s.WaitingCalls.Release()
+	s.calls.end()
+	return appendResponse(nil, c.id, result, s.observe(c.method, m.began, e))
+}

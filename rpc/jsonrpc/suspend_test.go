@@ -1,0 +1,214 @@
+package jsonrpc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// suspender is a server whose method "wait" suspends its calls, with one connected client.
+type suspender struct {
+	*Server
+	client   *websocket.Conn
+	watching atomic.Int64 // watches that have started and not stopped
+}
+
+func newSuspender(t *testing.T, timeout time.Duration, start func(deliver func(any)) error) *suspender {
+	t.Helper()
+	server, err := NewServer(Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &suspender{Server: server}
+	watch := func(deliver func(any)) (func(), error) {
+		if err := start(deliver); err != nil {
+			return nil, err
+		}
+		s.watching.Add(1)
+		return func() { s.watching.Add(-1) }, nil
+	}
+	s.Handle([]*Method{{Name: "wait", Waits: true, Handle: func(_ context.Context, req *Request) (any, error) {
+		if !req.CanSuspend() {
+			return "blocking", nil
+		}
+		return req.Suspend(timeout, watch, func(cause error) error { return KindTimeout.With("%v", cause) })
+	}}})
+	listener := httptest.NewServer(s)
+	t.Cleanup(listener.Close)
+	if s.client, _, err = websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(listener.URL, "http"), nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.client.Close() })
+	return s
+}
+
+func (s *suspender) write(t *testing.T, text string) {
+	t.Helper()
+	if err := s.client.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s *suspender) call(t *testing.T, count int) {
+	t.Helper()
+	for id := range count {
+		s.write(t, fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"wait"}`, id))
+	}
+}
+
+func (s *suspender) read(t *testing.T) []byte {
+	t.Helper()
+	_ = s.client.SetReadDeadline(time.Now().Add(time.Minute))
+	_, raw, err := s.client.ReadMessage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return raw
+}
+
+// expect reads one response to each of count calls. Each must contain one of the texts.
+func (s *suspender) expect(t *testing.T, count int, texts ...string) {
+	t.Helper()
+	seen := map[int]bool{}
+	for range count {
+		raw := s.read(t)
+		var response struct{ ID int }
+		matches := false
+		for _, text := range texts {
+			matches = matches || strings.Contains(string(raw), text)
+		}
+		if json.Unmarshal(raw, &response) != nil || seen[response.ID] || !matches {
+			t.Fatalf("got %.200s, want a first response with one of %q", raw, texts)
+		}
+		seen[response.ID] = true
+	}
+}
+
+func until(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+func (s *suspender) expectNothingHeld(t *testing.T) {
+	t.Helper()
+	until(t, "every slot and watch is released", func() bool {
+		unanswered, _ := s.Backlog()
+		return unanswered == 0 && s.WaitingCalls.InUse() == 0 && s.watching.Load() == 0 && s.unsent.Load() == 0
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := s.Shutdown(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestSuspendedCallsEndOnceAndReleaseEverything(t *testing.T) {
+	never := func(func(any)) error { return nil }
+	for name, c := range map[string]struct {
+		timeout time.Duration
+		start   func(deliver func(any)) error
+		want    []string
+	}{
+		"delivered twice before it is parked": {time.Hour, func(deliver func(any)) error { deliver("first"); deliver("second"); return nil }, []string{`"first"`}},
+		"delivered concurrently":              {time.Hour, func(deliver func(any)) error { go deliver("a"); go deliver("a"); return nil }, []string{`"a"`}},
+		"delivered as it times out":           {0, func(deliver func(any)) error { go deliver("a"); return nil }, []string{`"a"`, "deadline exceeded"}},
+		"timed out":                           {time.Millisecond, never, []string{"deadline exceeded"}},
+		"the watch fails":                     {time.Hour, func(func(any)) error { return errors.New("disk") }, []string{`"internal"`}},
+		"the watch panics":                    {time.Hour, func(func(any)) error { panic("bug") }, []string{`"internal"`}},
+		"the result cannot be encoded":        {time.Hour, func(deliver func(any)) error { deliver(func() {}); return nil }, []string{`"internal"`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSuspender(t, c.timeout, c.start)
+			s.call(t, 200)
+			s.expect(t, 200, c.want...)
+			s.expectNothingHeld(t)
+		})
+	}
+	t.Run("the client disconnects", func(t *testing.T) {
+		s := newSuspender(t, time.Hour, never)
+		s.call(t, 200)
+		until(t, "a call waits", func() bool { return s.watching.Load() > 0 })
+		s.client.Close()
+		until(t, "the connection is closed", func() bool { return s.WebSockets.InUse() == 0 })
+		s.expectNothingHeld(t)
+	})
+	t.Run("the server stops", func(t *testing.T) {
+		s := newSuspender(t, time.Hour, never)
+		s.call(t, 200)
+		until(t, "all calls wait", func() bool { return s.watching.Load() == 200 })
+		go s.Shutdown(t.Context())
+		s.expect(t, 200, "context canceled")
+		s.expectNothingHeld(t)
+	})
+}
+
+// deliveries collects the deliver functions of suspended calls.
+type deliveries struct {
+	mu  sync.Mutex
+	all []func(any)
+}
+
+func (d *deliveries) add(deliver func(any)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.all = append(d.all, deliver)
+	return nil
+}
+
+func TestSuspendedCallsNeedNoGoroutines(t *testing.T) {
+	var d deliveries
+	s := newSuspender(t, time.Hour, d.add)
+	before := runtime.NumGoroutine()
+	for calls := int64(1); calls <= 500; calls++ {
+		s.write(t, fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"wait"}`, calls))
+		for s.watching.Load() < calls {
+			time.Sleep(10 * time.Microsecond)
+		}
+	}
+	if added := runtime.NumGoroutine() - before; added > 100 {
+		t.Errorf("500 suspended calls added %d goroutines", added)
+	}
+	for _, deliver := range d.all {
+		deliver("done")
+	}
+	s.expect(t, 500, `"done"`)
+	s.expectNothingHeld(t)
+}
+
+func TestClientThatDoesNotReadHoldsNoWaitingSlots(t *testing.T) {
+	var d deliveries
+	s := newSuspender(t, time.Hour, d.add)
+	s.call(t, 40)
+	until(t, "all calls wait", func() bool { return s.watching.Load() == 40 })
+	large := RawResult(`"` + strings.Repeat("x", 1<<20) + `"`) // together far more than a socket buffers
+	for i, deliver := range d.all {
+		deliver(large)
+		until(t, "the call releases its slot", func() bool { return s.WaitingCalls.InUse() == 39-i })
+	}
+	s.expect(t, 40, `"xxx`)
+	s.expectNothingHeld(t)
+}
+
+func TestBatchesAndNotificationsAreNotSuspended(t *testing.T) {
+	s := newSuspender(t, time.Hour, func(func(any)) error { t.Error("a call was suspended"); return nil })
+	s.write(t, `{"jsonrpc":"2.0","method":"wait"}`)
+	s.write(t, `[{"jsonrpc":"2.0","id":1,"method":"wait"}]`)
+	if got, want := string(s.read(t)), `[{"jsonrpc":"2.0","id":1,"result":"blocking"}]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	s.expectNothingHeld(t)
+}
