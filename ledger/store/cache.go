@@ -20,6 +20,9 @@ const (
 	// entryHeader is key length (2 bytes) and value length (4 bytes).
 	entryHeader = 6
 	absent      = 1<<32 - 1 // the value length of a key known to be absent
+
+	// indexEntryBytes estimates the memory of an index entry, including the map's spare capacity.
+	indexEntryBytes = 16
 )
 
 // cache holds recently used values of the state table as of the last completed write. It also records which
@@ -49,7 +52,8 @@ type cache struct {
 type cacheShard struct {
 	mu sync.RWMutex // guards all that follows
 
-	index index    // hash of a key -> slab number << 16 | offset
+	// index maps a key's tag to slab number << 16 | offset. Keys with the same tag evict each other.
+	index map[uint32]uint32
 	slabs [][]byte // oldest first; the last one is being filled
 	first uint16   // the number of slabs[0]; numbers wrap
 
@@ -62,6 +66,7 @@ func newCache(limitBytes int64) *cache {
 	limit := int(limitBytes / cacheShards)
 	for i := range c.shards {
 		c.shards[i] = cacheShard{
+			index:      map[uint32]uint32{},
 			slabBytes:  min(max(limit/8, minSlabBytes), maxSlabBytes),
 			limitBytes: min(limit, maxShardSlabs*maxSlabBytes),
 		}
@@ -74,19 +79,22 @@ func (c *cache) hash(key []byte) uint64 { return maphash.Bytes(c.seed, key) }
 
 func (c *cache) shard(hash uint64) *cacheShard { return &c.shards[hash%cacheShards] }
 
+// tagOf returns the part of a key's hash that identifies the key within its shard.
+func tagOf(hash uint64) uint32 { return uint32(hash >> 32) }
+
 // get returns a key's cached value, and whether the cache has an entry for the key. The value is nil if the
 // entry records that the key is absent from the state.
 func (c *cache) get(hash uint64, key []byte) (value []byte, known bool) {
 	sh := c.shard(hash)
 	sh.mu.RLock()
 	defer sh.mu.RUnlock()
-	place, ok := sh.index.get(hash)
+	place, ok := sh.index[tagOf(hash)]
 	if !ok {
 		return nil, false
 	}
 	k, v := sh.entry(place)
 	if !bytes.Equal(k, key) {
-		return nil, false // another key with the same hash
+		return nil, false // another key with the same tag
 	}
 	return v, true
 }
@@ -136,7 +144,7 @@ func cutEntry(slab []byte) (key, value, rest []byte) {
 func (sh *cacheShard) put(c *cache, hash uint64, key, value []byte) {
 	size := entryHeader + len(key) + len(value)
 	if size > sh.slabBytes || len(key) >= 1<<16 {
-		sh.index.remove(hash)
+		delete(sh.index, tagOf(hash))
 		return
 	}
 	last := len(sh.slabs) - 1
@@ -145,7 +153,7 @@ func (sh *cacheShard) put(c *cache, hash uint64, key, value []byte) {
 		last++
 	}
 	slab := sh.slabs[last]
-	sh.index.set(hash, uint32(sh.first+uint16(last))<<16|uint32(len(slab)))
+	sh.index[tagOf(hash)] = uint32(sh.first+uint16(last))<<16 | uint32(len(slab))
 	valueLength := uint32(absent)
 	if value != nil {
 		valueLength = uint32(len(value))
@@ -159,7 +167,7 @@ func (sh *cacheShard) put(c *cache, hash uint64, key, value []byte) {
 }
 
 func (sh *cacheShard) sizeBytes() int {
-	return len(sh.slabs)*sh.slabBytes + sh.index.sizeBytes()
+	return len(sh.slabs)*sh.slabBytes + len(sh.index)*indexEntryBytes
 }
 
 // drop evicts the oldest slab.
@@ -169,9 +177,9 @@ func (sh *cacheShard) drop(c *cache) {
 		place := uint32(sh.first)<<16 | uint32(len(slab)-len(rest))
 		var key []byte
 		key, _, rest = cutEntry(rest)
-		hash := c.hash(key)
-		if at, known := sh.index.get(hash); known && at == place {
-			sh.index.remove(hash)
+		tag := tagOf(c.hash(key))
+		if at, known := sh.index[tag]; known && at == place {
+			delete(sh.index, tag)
 		}
 	}
 	sh.slabs[0] = nil

@@ -6,41 +6,8 @@ import (
 	"sync"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"github.com/tallystick/tallystick/ledger"
 )
-
-// The index does what a map does, for hashes that crowd into few homes.
-func TestIndexMatchesMap(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		var x index
-		model := map[uint64]uint32{}
-		for range rapid.IntRange(1, 200).Draw(rt, "steps") {
-			hash := uint64(rapid.IntRange(0, 40).Draw(rt, "hash"))<<33 | rapid.SampledFrom([]uint64{0, 1 << 63, 63 << 33}).Draw(rt, "high")
-			if rapid.IntRange(0, 2).Draw(rt, "remove") == 0 {
-				x.remove(hash)
-				delete(model, hash)
-			} else {
-				place := rapid.Uint32().Draw(rt, "place")
-				x.set(hash, place)
-				model[hash] = place
-			}
-		}
-		if x.used != len(model) {
-			rt.Fatalf("%d in use, want %d", x.used, len(model))
-		}
-		for n := range uint64(64) {
-			for _, hash := range []uint64{n << 33, n<<33 | 1<<63} {
-				got, found := x.get(hash)
-				want, expected := model[hash]
-				if got, want := fmt.Sprint(got, found), fmt.Sprint(want, expected); found != expected || found && got != want {
-					rt.Fatalf("hash %x: %s, want %s", hash, got, want)
-				}
-			}
-		}
-	})
-}
 
 // The cache keeps its bound whatever is put, forgets the oldest, never has
 // another key's value, and what it handed out stays as it was.
