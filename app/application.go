@@ -216,7 +216,7 @@ func (c *committed) read(net *ledger.Network, r ledger.Reader) error {
 	if err != nil {
 		return fmt.Errorf("read params: %w", err)
 	}
-	c.net, c.reader = net, paramsReader{r, &p}
+	c.net, c.reader = net, r
 	c.weights, c.maxBytes = weightsOf(&p), p.MaxBlockBytes
 	members, err := ledger.ReadMembers(r)
 	if err != nil {

@@ -12,15 +12,6 @@ var (
 	errCancelled = errors.New("execution is cancelled")
 )
 
-// paramsReader keeps the decoded parameters, because every validation reads them.
-type paramsReader struct {
-	ledger.Reader
-	params *ledger.Params
-}
-
-// Params provides the parameters to ledger.ReadParams.
-func (r paramsReader) Params() ledger.Params { return *r.params }
-
 // stoppableReader fails once stop is set, which cancels an execution.
 type stoppableReader struct {
 	below ledger.Reader

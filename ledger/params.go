@@ -169,12 +169,8 @@ func (s *state) setParams(p Params) {
 	s.paramsTable.set(c, p)
 }
 
-// ReadParams reads the parameters from committed state. Every validation needs them, so a Reader that has
-// already decoded them can provide them with the method Params() Params.
+// ReadParams reads the parameters from committed state.
 func ReadParams(r Reader) (Params, error) {
-	if decoded, ok := r.(interface{ Params() Params }); ok {
-		return decoded.Params(), nil
-	}
 	value, err := r.Get([]byte(KeyParams))
 	if err != nil {
 		return Params{}, fmt.Errorf("read params: %w", err)
