@@ -179,14 +179,10 @@ func (r *Reactor) greet(p *peer, now time.Time) {
 	}
 }
 
-// batcher builds the messages for one pass over the peers. It caches the last batch, because most peers
-// have the same cursor.
+// batcher builds and sends the messages for peers.
 type batcher struct {
 	pool       Pool
 	relayAfter time.Duration
-	from, next uint64
-	last       *Message // the clients' transactions after sequence number from; nil if there are none
-	cached     bool
 }
 
 // serve sends transactions and announcements until none are left or the connection is full.
@@ -267,9 +263,6 @@ func (b *batcher) forward(p *peer) progress {
 // batch returns a message with the clients' transactions that follow a sequence number, or nil if there are
 // none. It also returns the new cursor.
 func (b *batcher) batch(after uint64) (*Message, uint64) {
-	if b.cached && b.from == after {
-		return b.last, b.next
-	}
 	var txs [][]byte
 	size := 0
 	next := b.pool.WaitingAfter(after, func(w app.Waiting) bool {
@@ -282,11 +275,10 @@ func (b *batcher) batch(after uint64) (*Message, uint64) {
 		txs = append(txs, w.Tx.Raw)
 		return true
 	})
-	b.cached, b.from, b.next, b.last = true, after, next, nil
-	if len(txs) > 0 {
-		b.last = newTxs(txs)
+	if len(txs) == 0 {
+		return nil, next
 	}
-	return b.last, b.next
+	return newTxs(txs), next
 }
 
 // announce sends a peer the hashes of two kinds of transactions: those that came from other peers and have
