@@ -305,8 +305,11 @@ func (m *memory) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Recei
 }
 
 func (m *memory) WatchReceipt(hash crypto.Hash, found func(*wire.Receipt)) (func(), error) {
-	if _, err := m.Receipt(hash); err != nil {
+	if receipt, err := m.Receipt(hash); err != nil {
 		return nil, err
+	} else if receipt != nil {
+		found(receipt)
+		return func() {}, nil
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {

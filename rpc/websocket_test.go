@@ -145,6 +145,24 @@ func TestManyWaitOverOneWebSocket(t *testing.T) {
 	eventually(t, "all places are given back", func() bool { return h.WaitingCalls.InUse() == 0 })
 }
 
+func TestZeroTimeoutOverWebSocket(t *testing.T) {
+	h := newHarness(t, jsonrpc.Options{})
+	h.node.hold = true
+	c := dial(t, h)
+	tx, raw := h.rawTx(t, 0, 1)
+	say(t, c, request("ledger_sendRawTransactionSync", raw, 0))
+	if e := readAnswer(t, hear(t, c)).Error; e == nil || e.Data.Name != "timeout" || e.Data.Hash == nil || *e.Data.Hash != tx.Hash {
+		t.Fatalf("before the commit: %+v, want a timeout with the hash", e)
+	}
+	h.node.commit(t)
+	for range 200 {
+		say(t, c, request("ledger_waitReceipt", tx.Hash, 0))
+		if e := readAnswer(t, hear(t, c)).Error; e != nil {
+			t.Fatalf("after the commit: %+v", e)
+		}
+	}
+}
+
 // A peer that goes away gives its places back, waiting ones and its own.
 func TestWebSocketPeerGoesAway(t *testing.T) {
 	h := newHarness(t, jsonrpc.Options{})

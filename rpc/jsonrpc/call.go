@@ -14,7 +14,7 @@ import (
 )
 
 // answer runs the calls of a message in order and returns the response, which
-// is empty if all calls are notifications or the call is suspended. Call release after sending it.
+// is empty if all calls are notifications or the call is suspended. Call release after sending a response.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
 	if !m.batch {

@@ -8,7 +8,7 @@ import (
 
 // The functions in this file locate the parts of a JSON text without decoding
 // them. They require UTF-8 input that json.Valid accepts, and yield subslices
-// of it.
+// of it. Unlike encoding/json, they let the caller detect duplicate fields and match names exactly.
 
 // objectMember is one member of an object.
 type objectMember struct {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A busy WebSocket has thousands of calls that wait for receipts, and one block completes hundreds of them. Such
-// a call is suspended: it keeps its slots, but not its goroutine. One goroutine resumes all the calls that have
-// become ready, and writes their responses together.
+// A busy WebSocket has thousands of calls that wait for receipts, and one block completes hundreds of them. A
+// handler can suspend such a call, which then keeps its slots but not its goroutine. One goroutine resumes calls for
+// as long as some are ready, and then writes their responses together.
 
 // Watch starts to wait for a result. It passes the result to deliver, which never blocks and can be called from
 // any goroutine, even before Watch returns. Only the first delivery counts. If Watch succeeds, the server calls
@@ -24,12 +24,13 @@ func (req *Request) CanSuspend() bool {
 
 // Suspend ends the call with the result that watch delivers. The handler must immediately return what Suspend
 // returns. If no result arrives, explain converts the cause to the call's error. The cause is
-// context.DeadlineExceeded after the timeout, and context.Canceled if the client disconnects or the server stops.
+// the error of watch, context.DeadlineExceeded after the timeout, or context.Canceled if the client disconnects or
+// the server stops.
 func (req *Request) Suspend(timeout time.Duration, watch Watch, explain func(cause error) error) (any, error) {
 	conn, call := req.message.conn, &suspendedCall{message: req.message, explain: explain}
 	stop, err := watch(func(result any) { conn.resolve(call, result, nil) })
 	if err != nil {
-		return nil, err
+		return nil, explain(err)
 	}
 	call.stop = stop
 	call.timer = time.AfterFunc(timeout, func() { conn.resolve(call, nil, context.DeadlineExceeded) })
@@ -43,7 +44,7 @@ type suspendedCall struct {
 	stop    func()
 	timer   *time.Timer
 
-	// These fields are set once, under suspendedCalls.mu.
+	// These fields are set once, under suspendedCalls.mu. Server.resume then clears result.
 	resolved bool
 	result   any
 	cause    error // why there is no result
@@ -54,7 +55,8 @@ type suspendedCall struct {
 type suspendedCalls struct {
 	mu        sync.Mutex                  // guards the fields below
 	parked    map[*suspendedCall]struct{} // the calls that are not resolved yet
-	ready     []*suspendedCall            // if it is not empty, a worker is about to take it
+	ready     []*suspendedCall            // the calls to resume
+	resuming  bool                        // a worker will take the calls that are added to ready
 	cancelled bool                        // the connection or the server has ended
 }
 
@@ -96,26 +98,37 @@ func (c *webSocket) resolveLocked(call *suspendedCall, result any, cause error) 
 		return
 	}
 	delete(s.parked, call)
-	if s.ready = append(s.ready, call); len(s.ready) == 1 {
+	s.ready = append(s.ready, call)
+	if !s.resuming {
+		s.resuming = true
 		c.server.workers.run(c.resumeReady)
 	}
 }
 
-// resumeReady responds to the calls that are ready. It ends all of them before it writes, so that a client that
-// does not read its responses holds no slots of the server.
-func (c *webSocket) resumeReady() {
-	s := &c.suspended
+// takeReady removes and returns the calls that are ready. If there are none, the caller must stop resuming.
+func (s *suspendedCalls) takeReady() []*suspendedCall {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	calls := s.ready
-	s.ready = nil
-	s.mu.Unlock()
-	answers := make([][]byte, len(calls))
-	for i, call := range calls {
-		answers[i] = c.server.resume(call)
-		c.outbox.add(len(answers[i]))
+	s.ready, s.resuming = nil, len(calls) > 0
+	return calls
+}
+
+// resumeReady responds to the calls that are ready. It ends all of them before it writes, so that a client that
+// does not read its responses holds no slots of the server. The connection's limit on unanswered messages bounds
+// their number.
+func (c *webSocket) resumeReady() {
+	var messages []*message
+	var answers [][]byte
+	for calls := c.suspended.takeReady(); len(calls) > 0; calls = c.suspended.takeReady() {
+		for _, call := range calls {
+			answer := c.server.resume(call)
+			c.outbox.add(len(answer))
+			messages, answers = append(messages, call.message), append(answers, answer)
+		}
 	}
-	for i, call := range calls {
-		c.respond(call.message, answers[i], i < len(calls)-1)
+	for i, m := range messages {
+		c.respond(m, answers[i], i < len(messages)-1)
 		answers[i] = nil // it no longer counts as unsent
 	}
 }
@@ -135,6 +148,7 @@ func (s *Server) resume(call *suspendedCall) []byte {
 		}
 		return call.result, nil
 	})
+	call.result = nil // only the encoded result counts towards the limit on unsent responses
 	s.WaitingCalls.Release()
 	s.calls.end()
 	return appendResponse(nil, c.id, result, s.observe(c.method, m.began, e))

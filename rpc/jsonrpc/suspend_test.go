@@ -7,13 +7,18 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/gorilla/websocket"
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // suspender is a server whose method "wait" suspends its calls, with one connected client.
@@ -43,13 +48,18 @@ func newSuspender(t *testing.T, timeout time.Duration, start func(deliver func(a
 		}
 		return req.Suspend(timeout, watch, func(cause error) error { return KindTimeout.With("%v", cause) })
 	}}})
+	s.allow(apikey.Read)
 	listener := httptest.NewServer(s)
 	t.Cleanup(listener.Close)
-	if s.client, _, err = websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(listener.URL, "http"), nil); err != nil {
+	if s.client, _, err = websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(listener.URL, "http")+keyPath+secret, nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.client.Close() })
 	return s
+}
+
+func (s *suspender) allow(scopes apikey.Scopes) {
+	s.SetAccess(Access{KeysRequired: true, Keys: []apikey.Key{{Name: "client", Scopes: scopes, Hash: apikey.HashOf(secret)}}})
 }
 
 func (s *suspender) write(t *testing.T, text string) {
@@ -127,7 +137,7 @@ func TestSuspendedCallsEndOnceAndReleaseEverything(t *testing.T) {
 		"delivered concurrently":              {time.Hour, func(deliver func(any)) error { go deliver("a"); go deliver("a"); return nil }, []string{`"a"`}},
 		"delivered as it times out":           {0, func(deliver func(any)) error { go deliver("a"); return nil }, []string{`"a"`, "deadline exceeded"}},
 		"timed out":                           {time.Millisecond, never, []string{"deadline exceeded"}},
-		"the watch fails":                     {time.Hour, func(func(any)) error { return errors.New("disk") }, []string{`"internal"`}},
+		"the watch fails":                     {time.Hour, func(func(any)) error { return errors.New("disk") }, []string{"disk"}},
 		"the watch panics":                    {time.Hour, func(func(any)) error { panic("bug") }, []string{`"internal"`}},
 		"the result cannot be encoded":        {time.Hour, func(deliver func(any)) error { deliver(func() {}); return nil }, []string{`"internal"`}},
 	} {
@@ -175,9 +185,7 @@ func TestSuspendedCallsNeedNoGoroutines(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for calls := int64(1); calls <= 500; calls++ {
 		s.write(t, fmt.Sprintf(`{"jsonrpc":"2.0","id":%d,"method":"wait"}`, calls))
-		for s.watching.Load() < calls {
-			time.Sleep(10 * time.Microsecond)
-		}
+		until(t, "the call waits", func() bool { return s.watching.Load() == calls })
 	}
 	if added := runtime.NumGoroutine() - before; added > 100 {
 		t.Errorf("500 suspended calls added %d goroutines", added)
@@ -186,20 +194,63 @@ func TestSuspendedCallsNeedNoGoroutines(t *testing.T) {
 		deliver("done")
 	}
 	s.expect(t, 500, `"done"`)
+	if counted := testutil.ToFloat64(s.metrics.calls); counted != 500 {
+		t.Errorf("the metrics count %v calls, want 500", counted)
+	}
 	s.expectNothingHeld(t)
 }
 
-func TestClientThatDoesNotReadHoldsNoWaitingSlots(t *testing.T) {
+// parked waits until the connection has parked count calls, and returns it.
+func (s *suspender) parked(t *testing.T, count int) *webSocket {
+	t.Helper()
+	until(t, "all calls wait", func() bool { return s.watching.Load() == int64(count) })
+	c := s.connections()[0]
+	until(t, "all calls are parked", func() bool {
+		c.suspended.mu.Lock()
+		defer c.suspended.mu.Unlock()
+		return len(c.suspended.parked) == count
+	})
+	return c
+}
+
+func TestClientThatDoesNotReadHoldsNoSlotsOrDecodedResults(t *testing.T) {
+	s := newSuspender(t, time.Hour, func(func(any)) error { return nil })
+	s.call(t, 40)
+	c := s.parked(t, 40)
+	c.writeMu.Lock() // as a write to a full socket does
+	var results []weak.Pointer[string]
+	for _, count := range []int{20, 20} { // the second group becomes ready while the first is being written
+		left := s.WaitingCalls.InUse() - count
+		c.suspended.mu.Lock()
+		for call := range c.suspended.parked {
+			if count--; count >= 0 {
+				result := new("done")
+				results = append(results, weak.Make(result))
+				c.resolveLocked(call, result, nil)
+			}
+		}
+		c.suspended.mu.Unlock()
+		until(t, "the calls release their slots", func() bool { return s.WaitingCalls.InUse() == left })
+	}
+	runtime.GC()
+	if slices.ContainsFunc(results, func(p weak.Pointer[string]) bool { return p.Value() != nil }) {
+		t.Error("a result is retained after it was encoded")
+	}
+	c.writeMu.Unlock()
+	s.expect(t, 40, `"done"`)
+	s.expectNothingHeld(t)
+}
+
+// The connection remains valid, because it was opened before the key gained the scope that it then loses.
+func TestSuspendedCallLosesItsScope(t *testing.T) {
 	var d deliveries
 	s := newSuspender(t, time.Hour, d.add)
-	s.call(t, 40)
-	until(t, "all calls wait", func() bool { return s.watching.Load() == 40 })
-	large := RawResult(`"` + strings.Repeat("x", 1<<20) + `"`) // together far more than a socket buffers
-	for i, deliver := range d.all {
-		deliver(large)
-		until(t, "the call releases its slot", func() bool { return s.WaitingCalls.InUse() == 39-i })
-	}
-	s.expect(t, 40, `"xxx`)
+	s.allow(apikey.Read | apikey.Submit)
+	s.call(t, 1)
+	s.parked(t, 1)
+	s.allow(apikey.Read)
+	d.all[0](private)
+	s.expect(t, 1, "your permissions on this node changed")
 	s.expectNothingHeld(t)
 }
 

@@ -213,7 +213,7 @@ func (c *webSocket) ending() bool {
 }
 
 // Backlog returns, across all WebSockets, the number of unanswered messages and
-// the number of messages waiting to be written.
+// the number of goroutines waiting to write a message.
 func (s *Server) Backlog() (unanswered, unsent int) {
 	for _, c := range s.connections() {
 		unanswered += c.unanswered.InUse()

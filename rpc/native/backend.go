@@ -105,8 +105,9 @@ type Backend interface {
 	Submit(ctx context.Context, raw []byte) (Verdict, error)
 	// WaitReceipt waits for the receipt, or until ctx ends.
 	WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error)
-	// WatchReceipt calls found as soon as the receipt exists, which can be before it returns. found must not block
-	// or use the backend, and can be called more than once. Unless there is an error, call stop to end the watch.
+	// WatchReceipt calls found as soon as the receipt exists. If it already exists, WatchReceipt calls found before
+	// it returns. found must not block or use the backend, and can be called more than once. Unless there is an
+	// error, call stop to end the watch.
 	WatchReceipt(hash crypto.Hash, found func(*wire.Receipt)) (stop func(), err error)
 	// ReceiptByNonce returns nil if the sender has not spent the nonce. It returns a *NotKeptError if the nonce may
 	// have been spent in a pruned block or on the predecessor.

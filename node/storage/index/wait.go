@@ -58,8 +58,9 @@ func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func(
 // watcher identifies one call of WatchReceipt.
 type watcher struct{ found func(*wire.Receipt) }
 
-// WatchReceipt calls found as soon as the receipt of hash exists, which can be before it returns. found must not
-// block or use the index. It can be called more than once, but not after stop has returned.
+// WatchReceipt calls found as soon as the receipt of hash exists. If it already exists, WatchReceipt calls found
+// before it returns. found must not block or use the index. It can be called more than once, but not after stop
+// has returned.
 //
 // If the optional `pending` callback returns true, WatchReceipt skips the database lookup and waits for a later
 // block. The callback must therefore return false for every transaction in a block that Source.Block has returned.
