@@ -30,9 +30,7 @@ const (
 //
 // Entries are stored in append-only, pointer-free slabs, and the oldest slab is evicted when
 // the cache is full. A returned value therefore never changes, reads do not allocate, and the
-// garbage collector sees thousands of objects instead of millions. With go-ethereum's
-// common/lru, a transfer took 19 to 31 µs of CPU time instead of 14 to 18 (200,000 accounts;
-// go test ./ledger/store -run xxx -bench Block).
+// garbage collector sees thousands of objects instead of millions. Decision 0052 has the gain.
 //
 // # Staleness
 //
