@@ -4,10 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash"
-	"io"
 	"strings"
-	"sync"
 
 	"github.com/ethereum/go-ethereum/crypto/keccak"
 )
@@ -60,45 +57,14 @@ func ParseHash(s string) (Hash, error) {
 // original Keccak that Ethereum uses, whose padding differs from standard SHA-3. It
 // does not allocate, and costs one permutation per 136 bytes.
 func Keccak256(parts ...[]byte) Hash {
-	h := hashers.Get().(*hasher)
-	h.sponge.Reset()
-	// Copy each part through the hasher's buffer. Bytes passed to an interface method
-	// escape to the heap, and most callers hash small arrays on their stack.
-	filled := 0
+	h := keccak.NewLegacyKeccak256() // has assembly for amd64, unlike x/crypto's
 	for _, part := range parts {
-		for len(part) > 0 {
-			n := copy(h.buffer[filled:], part)
-			part, filled = part[n:], filled+n
-			if filled == len(h.buffer) {
-				h.sponge.Write(h.buffer[:])
-				filled = 0
-			}
-		}
+		h.Write(part)
 	}
-	h.sponge.Write(h.buffer[:filled])
-	h.sponge.Read(h.buffer[:HashSize])
-	sum := Hash(h.buffer[:HashSize])
-	hashers.Put(h)
+	var sum Hash
+	h.Sum(sum[:0])
 	return sum
 }
-
-// sponge is the part of go-ethereum's Keccak that this package uses. That implementation
-// has assembly for amd64, which x/crypto's lacks. Unlike Sum, Read extracts the hash
-// without copying the state.
-type sponge interface {
-	hash.Hash
-	io.Reader
-}
-
-// hasher is a pooled Keccak-256 state with an input buffer of four 136-byte blocks.
-type hasher struct {
-	sponge sponge
-	buffer [4 * 136]byte
-}
-
-var hashers = sync.Pool{New: func() any {
-	return &hasher{sponge: keccak.NewLegacyKeccak256().(sponge)}
-}}
 
 // decodeHex fills dst from 0x and exactly 2·len(dst) hexadecimal digits.
 func decodeHex(dst []byte, s string) error {
