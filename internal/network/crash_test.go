@@ -37,22 +37,24 @@ func TestCrashPoints(t *testing.T) {
 	n.forgotNothing()
 }
 
-// crashInConsensus: one validator of four is away, so that no block is made without the
-// one that crashes, and it meets every point while it agrees on a block, with its votes
-// in it: in the first block after a start, and in the second while it recovers from that.
+// crashInConsensus stops one of the four validators, so that every block needs the votes of the validator that
+// crashes. That validator crashes in the first block after a start, and again in the second block while it
+// recovers. A campaign tries every point in both blocks. Otherwise, each point is tried in one of them.
 func (n *Network) crashInConsensus(t *testing.T, load *Load) {
 	t.Helper()
 	const away, crashes = 3, 0
 	n.WaitHeight(crashes, 11)
 	n.Kill(away)
-	step := 1
+	step, shift := 2, 1
 	if testing.Short() {
 		step = 5
+	} else if InCampaign() {
+		step, shift = 1, 0
 	}
 	for point := 0; point < crashPoints; point += step {
 		n.Kill(crashes)
 		n.crashAt(crashes, point)
-		n.crashAt(crashes, crashPoints+point)
+		n.crashAt(crashes, crashPoints+(point+shift)%crashPoints)
 		n.Start(crashes)
 		n.WaitCaughtUp(crashes)
 		load.Verify(crashes)

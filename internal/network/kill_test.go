@@ -15,8 +15,8 @@ import (
 // for byte. All kinds of users are there meanwhile:
 //   - a load that sends each transfer until there is a receipt;
 //   - payers that use the client, and notice nothing;
-//   - a storm: a thousand transactions, each sent from sixteen connections to all
-//     validators, of which there are exactly a thousand outcomes;
+//   - a storm of transactions (a thousand in a campaign), each sent from sixteen connections
+//     to all validators, and each with exactly one outcome;
 //   - followers over two of the nodes, which die too, and a webhook of a third: each is
 //     told of every event exactly once by cursor, from the genesis on.
 func TestKilled(t *testing.T) {
@@ -36,9 +36,9 @@ func TestKilled(t *testing.T) {
 	defer told.stop()
 	pay := n.startPayers(t)
 
-	count := 1000
-	if testing.Short() {
-		count = 200
+	count := 300
+	if InCampaign() {
+		count = 1000
 	}
 	var nonces [accounts]ledger.Nonce
 	var storms []*storm

@@ -92,11 +92,16 @@ async function keep(page, name, fullPage = true) {
   await page.screenshot({ path: path.join(pictures, `${name}.png`), fullPage });
 }
 
-// everyWidth are the screens that no page may be wider than; on two of them axe looks at it,
-// at its colours in both themes.
+// No page may be wider than any of these screens. axe checks pages at two of the widths.
 const everyWidth = { large: 1920, wide: 1280, phone: 390, small: 320 };
 const everyRule = { resultTypes: ["violations"], preload: false }; // that is for rules about media, of which there are none
 const colours = { ...everyRule, runOnly: ["color-contrast", "link-in-text-block"] };
+
+// axe is slow, so each width normally gets one theme. A campaign, or a run that saves screenshots, checks both.
+const bothThemes = [["dark", colours], ["light", everyRule]];
+const themes = process.env.CAMPAIGN_PERCENT || pictures
+  ? { wide: bothThemes, phone: bothThemes }
+  : { wide: [["dark", everyRule]], phone: [["light", everyRule]] };
 
 async function looks(page, name) {
   const wrong = [];
@@ -104,8 +109,7 @@ async function looks(page, name) {
     await page.setViewportSize({ width, height: 900 });
     const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     if (over > 0) wrong.push(`${name}, ${device}: scrolls sideways by ${over}`);
-    if (device !== "wide" && device !== "phone") continue;
-    for (const [colorScheme, rules] of [["dark", colours], ["light", everyRule]]) {
+    for (const [colorScheme, rules] of themes[device] ?? []) {
       await page.emulateMedia({ colorScheme });
       await keep(page, `${device}-${colorScheme}-${name}`);
       const { violations } = await page.evaluate((rules) => globalThis.axe.run(rules), rules);

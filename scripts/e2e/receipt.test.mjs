@@ -16,10 +16,11 @@ for (const v of vectors) {
 }
 
 test("no changed byte verifies", () => {
+  const stride = process.env.CAMPAIGN_PERCENT ? 1 : 5; // a campaign changes every byte
   for (const [name, from, to] of [["one-link.json", '{"format"'], ["value.json", '"network"', '"code"']]) {
     const { genesisHash } = vectors.find((v) => v.file === name);
     const bytes = read(name);
-    for (let i = bytes.indexOf(from); i < (to ? bytes.indexOf(to) : bytes.length); i++) {
+    for (let i = bytes.indexOf(from); i < (to ? bytes.indexOf(to) : bytes.length); i += stride) {
       const was = bytes[i];
       bytes[i] ^= i % 2 ? 1 : 32; // another digit, and another case
       assert.throws(() => verifyReceipt(bytes, genesisHash), `byte ${i}`);
