@@ -181,7 +181,7 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	if err := s.checkKeys(options, f.urls); err != nil {
 		return err
 	}
-	db, err := store.Open(ctx, s.database)
+	db, err := store.OpenWithLog(ctx, s.database, s.index.Logger)
 	switch {
 	case errors.Is(err, store.ErrNewer):
 		return exitError(exitUsage, err, "use the release that created the database, or pass another --db")

@@ -2,6 +2,8 @@ package store_test
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
@@ -28,4 +30,31 @@ func TestTablesInUseStayAsTheyAre(t *testing.T) {
 		}
 		d.Open(t)
 	})
+}
+
+func TestOnlyAMigrationIsLogged(t *testing.T) {
+	d := explorertest.SQLite(t)
+	open := func() string {
+		var log strings.Builder
+		s, err := store.OpenWithLog(t.Context(), d.Where, slog.New(slog.NewTextHandler(&log, nil)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Close()
+		return log.String()
+	}
+	if log := open() + open(); log != "" {
+		t.Errorf("creating and reopening a database logged %s", log)
+	}
+	w, err := d.Open(t).Writer(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	explorertest.Downgrade(t, w, 6)
+	if err := w.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if log := open(); !strings.Contains(log, "from=6") || !strings.Contains(log, "migrated") {
+		t.Errorf("the migration logged %q", log)
+	}
 }

@@ -7,6 +7,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"embed"
@@ -14,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -55,6 +57,11 @@ type Store struct {
 // (postgres://…). Errors: ErrBusy if a migration is needed while another process writes, ErrNewer,
 // ErrSharedSession.
 func Open(ctx context.Context, where string) (*Store, error) {
+	return OpenWithLog(ctx, where, nil)
+}
+
+// OpenWithLog is like Open, and logs the start and end of a migration, which can take minutes. The logger may be nil.
+func OpenWithLog(ctx context.Context, where string, logger *slog.Logger) (*Store, error) {
 	s := &Store{advanced: make(chan struct{})}
 	var err error
 	if strings.HasPrefix(where, "postgres://") || strings.HasPrefix(where, "postgresql://") {
@@ -63,7 +70,7 @@ func Open(ctx context.Context, where string) (*Store, error) {
 		err = s.openSQLite(where)
 	}
 	if err == nil {
-		err = s.migrate(ctx)
+		err = s.migrate(ctx, cmp.Or(logger, slog.New(slog.DiscardHandler)))
 	}
 	if err == nil {
 		err = s.refresh(ctx)
@@ -158,7 +165,7 @@ func (d *dialect) migrations() ([]*goose.Migration, error) {
 }
 
 // migrate upgrades the schema. It returns ErrBusy if another process is writing.
-func (s *Store) migrate(ctx context.Context) (err error) {
+func (s *Store) migrate(ctx context.Context, logger *slog.Logger) (err error) {
 	s.steps.SetMaxOpenConns(1)
 	defer func() { err = errors.Join(err, s.steps.Close()) }()
 	steps, err := s.d.migrations()
@@ -191,9 +198,13 @@ func (s *Store) migrate(ctx context.Context) (err error) {
 			return busy
 		}
 		defer func() { err = errors.Join(err, w.Close()) }()
+		logger.Info("migrating the explorer's database; the explorer does not respond until this finishes", "from", version, "to", len(steps))
 	}
 	if _, err := provider.Up(ctx); err != nil {
 		return fmt.Errorf("migrate the schema from version %d to %d: %w", version, len(steps), err)
+	}
+	if version > 0 {
+		logger.Info("migrated the explorer's database")
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func (h *Host) Address() string { return h.listener.Addr().String() }
 func (h *Host) Run(ctx context.Context) {
 	defer h.listener.Close()
 	defer h.logPanic()
-	db, err := explorerstore.Open(ctx, h.database)
+	db, err := explorerstore.OpenWithLog(ctx, h.database, h.o.Log)
 	if err != nil {
 		if db = h.awaitDatabase(ctx, err); db == nil {
 			return
@@ -194,7 +194,7 @@ func (h *Host) awaitDatabase(ctx context.Context, err error) (db *explorerstore.
 		if !awake.Sleep(ctx, wait) {
 			return nil
 		}
-		if db, err = explorerstore.Open(ctx, h.database); errors.Is(err, context.Canceled) {
+		if db, err = explorerstore.OpenWithLog(ctx, h.database, h.o.Log); errors.Is(err, context.Canceled) {
 			return nil
 		}
 	}
