@@ -28,7 +28,7 @@ func TestFlags(t *testing.T) {
 		"--new a":                "saturated-4 saturated-1 saturated-7 light-4 down-4 light-16",
 		"--new a --only ten|-16": "light-16 ten-million",
 		"--new a --only nothing": "matches no workload",
-		"--new a --only (":       "missing closing )",
+		"--new a --only (":       "--only: error parsing regexp",
 		"--new a --scale NaN":    "must be above 0",
 		"--new a --pairs 0":      "must be above 0",
 		"--new a b":              "unexpected argument",

@@ -25,6 +25,8 @@ type options struct {
 	scale    float64
 	port     int
 	profiles string
+
+	checkOnly bool
 }
 
 func main() {
@@ -34,6 +36,9 @@ func main() {
 			fmt.Fprintln(os.Stderr, "compare:", err)
 		}
 		os.Exit(2)
+	}
+	if o.checkOnly {
+		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -54,6 +59,7 @@ func parseFlags(args []string) (o options, err error) {
 	flags.Float64Var(&o.scale, "scale", 1, "the `factor` by which to lengthen each run")
 	flags.IntVar(&o.port, "base-port", 18545, "the devnets' base `port`")
 	flags.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the new build to this `directory`")
+	flags.BoolVar(&o.checkOnly, "check-flags", false, "exit after validating the flags")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -67,10 +73,13 @@ func parseFlags(args []string) (o options, err error) {
 	case *only == "":
 		return o, nil
 	}
-	if o.only, err = regexp.Compile(*only); err == nil && !slices.ContainsFunc(workloads, o.selects) {
-		err = fmt.Errorf("--only %s matches no workload; see scripts/compare --help", *only)
+	if o.only, err = regexp.Compile(*only); err != nil {
+		return o, fmt.Errorf("--only: %w", err)
 	}
-	return o, err
+	if !slices.ContainsFunc(workloads, o.selects) {
+		return o, fmt.Errorf("--only %s matches no workload; see scripts/compare --help", *only)
+	}
+	return o, nil
 }
 
 func (o options) selects(w workload) bool {
@@ -108,7 +117,7 @@ func compare(ctx context.Context, o options) (rows []row, err error) {
 				*results = append(*results, figures)
 			}
 		}
-		rows = append(rows, summarise(w.title, old, new)...)
+		rows = append(rows, summarise(w.title+" ("+w.name+")", old, new)...)
 	}
 	return rows, nil
 }
