@@ -41,19 +41,32 @@ type allowance struct {
 	reason string // why it is allowed: the bug that it fixes, or the vote that activates it
 }
 
-// allowed lists the intended changes. An entry that matches no change fails the test.
-var allowed = append([]allowance{
+// allowed lists the intended changes, by the last release that has the old behaviour. An entry applies to that
+// release and to earlier ones. An entry that matches no change fails the test.
+var allowed = map[string][]allowance{"0.2.0": append([]allowance{
 	{JSONRPC, `ProofValidator.signature: pattern was "^0x[0-9a-fA-F]{130}$", and is "^0x([0-9a-fA-F]{128})?$"`,
 		"the description was wrong: every release returns 64 bytes, or none for a missing vote"},
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
 	{GoPackages, "ledger.Protocol: value changed from 1 to 3", "a network activates the new protocol version only by a vote"},
 	{GoPackages, "ledger.Protocol: value changed from 2 to 3", "a network activates the new protocol version only by a vote"},
-}, protocol3Changes()...)
+}, protocol3Changes()...)}
+
+// allowedSince returns the entries of a table that apply to a release.
+func allowedSince(table map[string][]allowance, r released.Release) (entries []allowance) {
+	for _, later := range released.All[slices.Index(released.All, r):] {
+		entries = append(entries, table[later.Name]...)
+	}
+	return entries
+}
 
 // Check fails for each change that is not allowed, and for each unused allowance in the area.
 func Check(t testing.TB, area Area, changes []string) {
 	t.Helper()
-	problems := disallowed(allowed, area, changes)
+	report(t, disallowed(allowedSince(allowed, released.All[0]), area, changes))
+}
+
+func report(t testing.TB, problems []string) {
+	t.Helper()
 	for _, problem := range problems {
 		t.Error(problem)
 	}
@@ -64,25 +77,44 @@ func Check(t testing.TB, area Area, changes []string) {
 	}
 }
 
-// checkReleases calls Check with the changes since every release. If several releases differ from the current
+// checkReleases is like Check for the changes since every release. If several releases differ from the current
 // code in the same way, one entry in the allowed table covers all those releases.
 func checkReleases(t testing.TB, area Area, changesSince func(released.Release) []string) {
 	t.Helper()
-	var all []string
+	changes := map[released.Release][]string{}
 	for _, r := range released.All {
-		for _, change := range changesSince(r) {
+		changes[r] = changesSince(r)
+		for _, change := range changes[r] {
 			t.Logf("since %s: %s", r.Name, change)
-			all = append(all, change)
+		}
+	}
+	report(t, disallowedByRelease(allowed, area, changes))
+}
+
+// disallowedByRelease is like disallowed, and also reports the changes that are allowed only for earlier releases.
+func disallowedByRelease(table map[string][]allowance, area Area, changes map[released.Release][]string) []string {
+	var all, problems []string
+	entries := allowedSince(table, released.All[0])
+	for _, r := range released.All {
+		all = append(all, changes[r]...)
+		for _, change := range changes[r] {
+			if permits(entries, area, change) && !permits(allowedSince(table, r), area, change) {
+				problems = append(problems, fmt.Sprintf("%s: %s: this is allowed only for releases before %s", area, change, r.Name))
+			}
 		}
 	}
 	slices.Sort(all)
-	Check(t, area, slices.Compact(all))
+	return append(problems, disallowed(entries, area, slices.Compact(all))...)
+}
+
+func permits(allowed []allowance, area Area, change string) bool {
+	return slices.ContainsFunc(allowed, func(a allowance) bool { return a.area == area && a.change == change })
 }
 
 func disallowed(allowed []allowance, area Area, changes []string) []string {
 	var problems []string
 	for _, change := range changes {
-		if !slices.ContainsFunc(allowed, func(a allowance) bool { return a.area == area && a.change == change }) {
+		if !permits(allowed, area, change) {
 			problems = append(problems, fmt.Sprintf("%s: %s", area, change))
 		}
 	}

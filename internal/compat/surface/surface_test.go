@@ -3,6 +3,8 @@ package surface
 import (
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
 func TestAllowances(t *testing.T) {
@@ -24,6 +26,17 @@ func TestAllowances(t *testing.T) {
 			if !strings.Contains(got[i], c.want[i]) {
 				t.Errorf("%s: %q, want it to have %q", c.changes, got[i], c.want[i])
 			}
+		}
+	}
+}
+
+func TestAllowancesDoNotApplyToLaterReleases(t *testing.T) {
+	const change = "a: it is gone"
+	table := map[string][]allowance{released.All[1].Name: {{REST, change, "it was wrong"}}}
+	for i, r := range released.All {
+		problems := disallowedByRelease(table, REST, map[released.Release][]string{r: {change}})
+		if want := i > 1; (len(problems) > 0) != want {
+			t.Errorf("a change since %s has the problems %q, want a problem: %v", r.Name, problems, want)
 		}
 	}
 }
