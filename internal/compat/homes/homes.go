@@ -32,6 +32,22 @@ const (
 	SignerNode = "signer-node" // its home after it used that signer
 )
 
+// The additional contents of fixtures since 0.3.0.
+const (
+	SuccessorGenesis = "successor/genesis.json" // exported from Stopped, with predecessor.state in the same directory
+	SuccessorNode    = "successor-node"         // the home of the successor's validator, after one payment
+
+	// The following files belong to Payer.
+	PayerKeys      = "payer/keys"
+	Journals       = "payer/journals"       // of the runs of FinishedFile and UnfinishedFile
+	FinishedFile   = "payer/finished.csv"   // every row is paid
+	UnfinishedFile = "payer/unfinished.csv" // the last row is signed, but never reached the node
+	PaymentRecord  = "payer/record.json"    // of a payment that was applied
+)
+
+// Payer is the ledgertest name of the account that pays with `tally pay` and `tally transfer --record`.
+const Payer = "hana"
+
 // recordingFile is the name of the Recording in the archive.
 const recordingFile = "recording.json"
 
@@ -49,7 +65,33 @@ type Recording struct {
 	Proposal uint64
 	// Questions are in the order in which they were asked.
 	Questions []Question
+
+	// The remaining fields are empty before 0.3.0.
+
+	// Generations are the node's status at the previous and the latest generation of Backup.
+	Generations []Status `json:",omitempty"`
+	// BoundKey and ExpiredKey are API keys that are bound to the account of ledgertest's "alice". BoundKey expires
+	// at BoundKeyExpiry, and ExpiredKey expired during the recording.
+	BoundKey, ExpiredKey string `json:",omitempty"`
+	// Finished and Unfinished are the rows that `tally pay` reported for FinishedFile and UnfinishedFile.
+	Finished, Unfinished []Row `json:",omitempty"`
+	// Receipt is the output of the command that wrote PaymentRecord.
+	Receipt json.RawMessage `json:",omitempty"`
+	// Successor has the responses of SuccessorNode.
+	Successor *Recording `json:",omitempty"`
 }
+
+// BoundKeyExpiry is the expiry of Recording.BoundKey, in RFC 3339 format.
+const BoundKeyExpiry = "2999-01-31T12:00:00Z"
+
+// Status is the part of a ledger_status response that identifies the latest block and state.
+type Status struct {
+	Height             uint64
+	BlockHash, AppHash string
+}
+
+// Row is a row in the output of `tally pay --json`.
+type Row struct{ Reference, Status, Hash string }
 
 // Question is a request and the release's response.
 type Question struct {

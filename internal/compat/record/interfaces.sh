@@ -47,6 +47,6 @@ cd "$source"
 variables=$(grep -oE '[[:alnum:]]+Variable' cmd/tally/surface_test.go | paste -sd, -)
 writer surface explorer/api 'write("samples.json", samples(t))
 	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >internal/compat/surface/write_test.go
-writer main internal/compat/surface 'write("transaction.json", sampleTx(t))
+writer main internal/compat/surface 'write("transaction.json", json.RawMessage(sampleTxJSON(t)))
 	write("commands.json", surface.DescribeCommands(t, newRoot, exitNames, '"$variables))" >cmd/tally/write_test.go
 go test -vet=off -count=1 -run '^TestWrite$' ./internal/compat/surface ./cmd/tally

@@ -5,8 +5,9 @@
 //
 // It builds the release from Git history and records its interfaces. It then runs a
 // network with that binary, using only commands and JSON-RPC, performs every kind of
-// operation, and saves the responses and the stored data. The network runs for about two
-// minutes, because a proposal has to expire.
+// operation, and saves the responses and the stored data. Finally, it does the same for a
+// successor of that network. The network runs for about two minutes, because a proposal
+// has to expire.
 package main
 
 import (
@@ -68,11 +69,14 @@ func (m *maker) recordData() (err error) {
 	m.found()
 	m.start()
 	m.exercise()
+	m.recordPayments()
+	m.waitIdle()
+	m.backUp()
 	m.exportSnapshot()
 	m.waitIdle()
 	m.writeFiles(m.release.Testdata("homes"))
-	recording := m.record()
-	m.tally("backup", "--home", m.home(), m.output(homes.Backup))
+	m.record()
+	m.backUp()
 	m.tally("archive", "create", "--home", m.home(), m.output(homes.Archive))
 	m.stop(os.Interrupt)
 	m.saveHome(homes.Stopped)
@@ -85,7 +89,9 @@ func (m *maker) recordData() (err error) {
 
 	m.useRemoteSigner()
 	m.saveHome(homes.SignerNode)
-	return homes.Pack(m.release.Testdata(homes.File), m.output(""), recording)
+
+	m.recordSuccessor()
+	return homes.Pack(m.release.Testdata(homes.File), m.output(""), m.recording)
 }
 
 func must(err error) {

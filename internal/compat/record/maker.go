@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
@@ -43,6 +44,8 @@ var banks = []string{"Bank A", "Bank B", "Bank C", "Bank D"}
 type maker struct {
 	release      released.Release
 	program, dir string
+	homeName     string           // of the node's directory in dir
+	recording    *homes.Recording // of the first network
 	nodeID       string
 	node         *exec.Cmd // nil if the node is stopped
 	apiKey       string
@@ -59,6 +62,7 @@ type maker struct {
 
 func newMaker(r released.Release, program, dir string) *maker {
 	m := &maker{release: r, program: program, dir: dir, keys: map[string]*crypto.PrivateKey{}, nonces: map[string]uint64{}, assets: map[string]string{}}
+	m.homeName, m.recording = homeOf(banks[0]), &homes.Recording{Passphrase: passphrase}
 	for _, name := range people {
 		m.keys[name] = ledgertest.Key(name)
 	}
@@ -68,7 +72,7 @@ func newMaker(r released.Release, program, dir string) *maker {
 func (m *maker) networkID() string { return "released-" + m.release.Commit[:7] }
 
 // home is the node's directory.
-func (m *maker) home() string { return filepath.Join(m.dir, "bank-a") }
+func (m *maker) home() string { return filepath.Join(m.dir, m.homeName) }
 
 func homeOf(bank string) string { return strings.ReplaceAll(strings.ToLower(bank), " ", "-") }
 
@@ -122,12 +126,25 @@ func (m *maker) found() {
 	m.write("start.json", `{"params": {"keyRotationCooldown": 60}}`)
 	m.tally(create...)
 	m.tally("genesis", "install", "--home", "bank-a", "genesis.json")
+	m.configureNode()
+	m.recording.APIKey = m.apiKey
+	m.recording.BoundKey = m.newAPIKey("alice", "read,submit", "--account", m.address("alice"), "--expires", homes.BoundKeyExpiry)
+	m.recording.ExpiredKey = m.newAPIKey("expired", "read,submit", "--account", m.address("alice"), "--expires", "30s")
+}
 
+// newAPIKey adds a key to the node's key file, and returns its secret.
+func (m *maker) newAPIKey(name, scopes string, flags ...string) string {
 	var key struct{ Secret string }
-	must(json.Unmarshal([]byte(m.tally("apikey", "new", "--name", "all", "--scope", "read,submit,admin", "--file", "bank-a/apikeys.toml", "--json")), &key))
-	m.apiKey = key.Secret
-	m.write("bank-a/erp.secret", "a secret that nobody needs to keep\n")
-	m.write("bank-a/webhooks.toml", fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n", local(webhookPort)))
+	arguments := []string{"apikey", "new", "--name", name, "--scope", scopes, "--file", m.homeName + "/apikeys.toml", "--json"}
+	must(json.Unmarshal([]byte(m.tally(append(arguments, flags...)...)), &key))
+	return key.Secret
+}
+
+// configureNode gives the node its ports, an API key, an explorer and a webhook.
+func (m *maker) configureNode() {
+	m.apiKey = m.newAPIKey("all", "read,submit,admin")
+	m.write(m.homeName+"/erp.secret", "a secret that nobody needs to keep\n")
+	m.write(m.homeName+"/webhooks.toml", fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n", local(webhookPort)))
 	m.configure(map[string]string{
 		"p2p.peers": `[]`, "p2p.listen": `"` + local(p2pPort) + `"`, "rpc.listen": `"` + local(rpcPort) + `"`, "rpc.keys_file": `"apikeys.toml"`,
 		"metrics.listen": `"` + local(metricsPort) + `"`, "explorer.listen": `"` + local(explorerPort) + `"`,

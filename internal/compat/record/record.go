@@ -127,12 +127,9 @@ func (r recorder) read(newest bool, format string, parts ...any) {
 const sampleEvery = 12
 
 // record queries all APIs. It omits responses that depend on the clock, such as ledger_status and /status.
-func (m *maker) record() *homes.Recording {
-	var newest struct{ Height uint64 }
-	m.call(&newest, "ledger_getBlock", "latest")
-	out := &homes.Recording{
-		APIKey: m.apiKey, Passphrase: passphrase, Height: newest.Height, Admins: map[string]string{}, Hold: m.hold, Proposal: m.proposal,
-	}
+func (m *maker) record() {
+	out := m.recording
+	out.Height, out.Admins, out.Hold, out.Proposal = m.height(), map[string]string{}, m.hold, m.proposal
 	for _, bank := range banks {
 		out.Admins[bank] = m.address(bank)
 	}
@@ -142,7 +139,13 @@ func (m *maker) record() *homes.Recording {
 	r.past()
 	r.state()
 	r.explorer()
-	return out
+}
+
+// height returns the height of the latest block.
+func (m *maker) height() uint64 {
+	var latest struct{ Height uint64 }
+	m.call(&latest, "ledger_getBlock", "latest")
+	return latest.Height
 }
 
 func (r recorder) blocks() {
@@ -202,6 +205,8 @@ func (r recorder) state() {
 		for _, method := range []string{"ledger_getAccount", "ledger_getAuthority", "ledger_getMember", "ledger_getHistory"} {
 			r.ask(true, method, address)
 		}
+		r.ask(true, "ledger_listAllowances", object{"owner": address})
+		r.ask(true, "ledger_listAllowances", object{"spender": address})
 		for _, asset := range r.assets {
 			r.ask(true, "ledger_getHolder", asset, address)
 		}
@@ -215,6 +220,8 @@ func (r recorder) state() {
 		r.ask(true, "ledger_getHold", hold)
 		r.ask(true, "ledger_getHistory", hold)
 	}
+	r.ask(true, "ledger_getAllowance", object{"owner": r.address("alice"), "spender": r.address("bob"), "purpose": "pay", "asset": r.assets["EUR"]})
+	r.ask(true, "ledger_getSponsored", r.address("Bank A"))
 	r.ask(true, "ledger_getHistory", map[string]string{"reference": "INV-2026-0042"})
 	for n := range r.proposal {
 		r.ask(true, "ledger_getProposal", n+1)
@@ -229,6 +236,7 @@ func (r recorder) explorer() {
 		"/blocks?limit=1000", "/transactions?limit=1000", "/movements?limit=1000", "/accounts?limit=1000", "/assets", "/holds?limit=1000",
 		"/members", "/validators", "/proposals?limit=1000", "/parameters", "/totals", "/differences", "/statistics?period=minute",
 		"/search?q=EUR", "/search?q=INV-2026-0042", "/search?q=nonce", "/search?q=everything", "/search?q=Bank",
+		"/allowances", "/allowances?owner=" + r.address("alice"), "/payments?limit=1000", "/payments?reference=MANDATE",
 	} {
 		r.read(true, "%s", path)
 	}

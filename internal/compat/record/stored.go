@@ -19,6 +19,15 @@ func (m *maker) output(name string) string { return filepath.Join(m.dir, "output
 func (m *maker) saveHome(name string) {
 	_ = os.Remove(control.SocketFile(nodehome.Dir(m.home()).DataDir())) // left by a killed node; os.CopyFS rejects it
 	must(os.CopyFS(m.output(name), os.DirFS(m.home())))
+	must(os.RemoveAll(filepath.Join(m.output(name), "archives.json"))) // it has only absolute paths on this machine
+}
+
+// backUp adds a generation to the backup. The chain must be idle.
+func (m *maker) backUp() {
+	var status homes.Status
+	m.call(&status, "ledger_status")
+	m.recording.Generations = append(m.recording.Generations, status)
+	m.tally("backup", "--home", m.home(), m.output(homes.Backup))
 }
 
 // exportSnapshot takes a snapshot and exports it. A snapshot is complete only once later blocks confirm its

@@ -12,13 +12,16 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
+
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
 // people lists the names of the customer accounts, which have well-known test keys.
-var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina"}
+var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina", homes.Payer}
 
 type object = map[string]any
 
@@ -125,6 +128,13 @@ func (m *maker) wait(hash string) receipt {
 // ethereum sends an Ethereum transaction: a value transfer for the settlement asset, and an ERC-20 call
 // for any other.
 func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amount uint64) {
+	m.sendEthereum(from, asset, func(network *ledger.Network, nonce ledger.Nonce, token crypto.Address) types.TxData {
+		return ledgertest.EthereumInner(network, envelope, nonce, m.keys[to].Address(), token, ledger.NewAmount(amount))
+	})
+}
+
+// sendEthereum signs and sends the transaction that build returns. It panics unless the transaction is applied.
+func (m *maker) sendEthereum(from, asset string, build func(network *ledger.Network, nonce ledger.Nonce, token crypto.Address) types.TxData) {
 	var status struct {
 		ChainID         uint64
 		SettlementAsset crypto.Address
@@ -134,7 +144,7 @@ func (m *maker) ethereum(envelope ledger.Envelope, from, to, asset string, amoun
 	must(err)
 	token, err := crypto.ParseAddress(m.assets[asset])
 	must(err)
-	inner := ledgertest.EthereumInner(network, envelope, ledger.Nonce(m.nonces[from]), m.keys[to].Address(), token, ledger.NewAmount(amount))
+	inner := build(network, ledger.Nonce(m.nonces[from]), token)
 	m.nonces[from]++
 	var hash string
 	m.call(&hash, "eth_sendRawTransaction", "0x"+hex.EncodeToString(ledgertest.EthereumRaw(network, m.keys[from], inner)))
@@ -176,7 +186,11 @@ func (m *maker) create(issuer, symbol, name string, flags int) {
 
 // propose submits a proposal and returns its number.
 func (m *maker) propose(bank string, votingPeriod, delay int, actions ...object) uint64 {
-	r := m.send(bank, "propose", object{"actions": actions, "votingPeriod": votingPeriod, "delay": delay})
+	return proposalOf(m.send(bank, "propose", object{"actions": actions, "votingPeriod": votingPeriod, "delay": delay}))
+}
+
+// proposalOf returns the number of the proposal that a transaction created.
+func proposalOf(r receipt) uint64 {
 	for _, event := range r.Events {
 		if event.Type == "proposalCreated" {
 			return event.Proposal
@@ -210,6 +224,8 @@ func (m *maker) exercise() {
 	m.payments()
 	m.upgrade()
 	m.holdsAndSettlements()
+	m.allowances()
+	m.recoveries()
 	m.governance(resolution)
 
 	for time.Now().Before(expired) {
