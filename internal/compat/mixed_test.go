@@ -20,12 +20,13 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestMixed runs the oldest release, the newest release and two current validators in one
-// network. A campaign also gives each release half of a network, so that no block can be
+// TestMixed runs 0.1.0, 0.2.0 and two current validators in one network, and the newest release and a current
+// validator in another. A campaign also gives each release half of a network of four, so that no block can be
 // committed without that release's vote.
 func TestMixed(t *testing.T) {
-	releases := []released.Release{released.All[0], released.Latest()}
-	pairs := [][]released.Release{releases}
+	first, second, latest := released.All[0], released.All[1], released.Latest()
+	releases := []released.Release{first, second, latest}
+	pairs := [][]released.Release{{first, second}}
 	if network.InCampaign() {
 		releases = released.All
 		for _, r := range releases {
@@ -33,13 +34,32 @@ func TestMixed(t *testing.T) {
 		}
 	}
 	binaries := buildReleases(t, releases...)
-	if binary, built := binaries[released.All[1]]; built { // once there is a later release, only in a campaign
-		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binary) })
-		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binary) })
-	}
+	t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binaries[second]) })
+	t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binaries[second]) })
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
 	}
+	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binaries[latest]) })
+}
+
+// buildReleases returns the path of each release's binary. It skips the test unless
+// TALLY_RELEASED is set, because building is slow and needs the Git history.
+func buildReleases(t *testing.T, releases ...released.Release) map[released.Release]string {
+	t.Helper()
+	if os.Getenv("TALLY_RELEASED") == "" {
+		t.Skip("this test builds earlier releases; run it with TALLY_RELEASED=1 go test ./internal/compat")
+	}
+	binaries := map[released.Release]string{}
+	for _, r := range releases {
+		source, err := r.CachedSource()
+		if err == nil {
+			binaries[r], err = r.Build(source, t.TempDir())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return binaries
 }
 
 // testMixed runs validators 0 and 1 on the old releases, and 2 and 3 on the current code.
@@ -143,12 +163,15 @@ func retain(settings, known map[string]any) {
 	}
 }
 
+// last is the validator with the highest index, which runs the current code.
+func (m *mixed) last() int { return len(m.All()) - 1 }
+
 // proposer is the validator that proposed a block.
 func (m *mixed) proposer(height uint64) int {
 	m.t.Helper()
-	m.WaitHeight(3, height)
+	m.WaitHeight(m.last(), height)
 	var block wire.Block
-	m.Read(3, &block, network.Ask("ledger_getBlock", height))
+	m.Read(m.last(), &block, network.Ask("ledger_getBlock", height))
 	for _, i := range m.All() {
 		address, err := hex.DecodeString(m.Identity(i).ValidatorAddress)
 		if err != nil {
@@ -167,7 +190,7 @@ func (m *mixed) allPropose() {
 	m.t.Helper()
 	seen, looked := map[int]bool{}, uint64(0)
 	m.Until("each validator has proposed a block", func() error {
-		for top := m.WaitHeight(3, 1).Height; looked < top; {
+		for top := m.WaitHeight(m.last(), 1).Height; looked < top; {
 			looked++
 			seen[m.proposer(looked)] = true
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/internal/network"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
@@ -62,6 +63,34 @@ func testUpgradeFrom020(t *testing.T, old string) {
 	if m.Read(0, &validators, network.Ask("ledger_listValidators")); validators.Items[0].Power != ledger.MinFoundingPower+2 {
 		t.Errorf("the odd power was not rounded up: %+v", validators.Items)
 	}
+}
+
+// testNewestProtocol runs a release and the current code as the only two validators, so every block needs the votes
+// of both. The network starts with the release's newest protocol version. Both validators must propose blocks,
+// exchange pending transactions and apply a direct debit, and the current code must resume in the release's home.
+func testNewestProtocol(t *testing.T, r released.Release, binary string) {
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 2, network.Options{
+		People:  []string{payer, debtor, creditor},
+		Genesis: func(g *ledger.Genesis) { g.Protocol = r.Protocol },
+	})}
+	m.useRelease(0, binary)
+	m.StartAll()
+	if version := m.WaitHeight(0, 1).Version; version != r.Name {
+		t.Fatalf("validator 0 runs version %q, want %s", version, r.Name)
+	}
+	load := m.StartLoad(network.LoadOptions{})
+	load.WaitReceipts(50)
+	m.allPropose()
+	m.gossip(0, 1)
+	m.gossip(1, 0)
+	m.collectDirectDebit()
+	load.Stop()
+
+	m.install(0)
+	m.mustSend(0, payer, m.payment())
+	load.Verify(m.All()...)
+	m.SameChain(m.All()...)
+	m.VotedOnce()
 }
 
 // install restarts a validator with the current release.

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"os"
 	"testing"
 
 	"github.com/tallystick/tallystick/internal/compat/released"
@@ -22,24 +21,4 @@ func forEach(t *testing.T, releases []released.Release, test func(*testing.T, re
 			test(t, r)
 		})
 	}
-}
-
-// buildReleases returns the path of each release's binary. It skips the test unless
-// TALLY_RELEASED is set, because building is slow and needs the Git history.
-func buildReleases(t *testing.T, releases ...released.Release) map[released.Release]string {
-	t.Helper()
-	if os.Getenv("TALLY_RELEASED") == "" {
-		t.Skip("this test builds earlier releases; run it with TALLY_RELEASED=1 go test ./internal/compat")
-	}
-	binaries := map[released.Release]string{}
-	for _, r := range releases {
-		source, err := r.CachedSource()
-		if err == nil {
-			binaries[r], err = r.Build(source, t.TempDir())
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return binaries
 }
