@@ -8,6 +8,9 @@
 // responses it gave (see package homes); homes/ contains files that commands read. The
 // current code must open all of it, give the same responses, and continue the chain.
 //
+// The fixtures age, so tests must not depend on the date: holds, allowances, transactions
+// and the duplicate period of payment runs all expire.
+//
 // Never edit or regenerate this data. A changed format must still be readable, or be
 // migrated automatically without help from the operator or the network. Data derived from
 // blocks may be rebuilt, except for the explorer's index, which can be large.

@@ -50,6 +50,8 @@ type opened struct {
 	rpc       string
 	explorer  string
 	told      chan wire.Notice // by the webhook
+
+	predecessor *homes.Recording // nil unless the home is the successor's
 }
 
 // unpack extracts a release's fixture and selects one of its homes. Only the addresses
@@ -62,6 +64,9 @@ func unpack(t *testing.T, r released.Release, which string) *opened {
 		t.Fatal(err)
 	}
 	n := &opened{t: t, release: r, dir: dir, home: filepath.Join(dir, which), was: was, told: make(chan wire.Notice, 1000)}
+	if which == homes.SuccessorNode {
+		n.was, n.predecessor = was.Successor, was
+	}
 	n.listenForWebhook()
 	settings, err := config.Load(nodehome.Dir(n.home).ConfigFile())
 	if err != nil {

@@ -22,6 +22,10 @@ import (
 // full receipt proofs.
 var sinceSecond = released.All[1:]
 
+// sinceThird omits the releases that had no protocol 3, successors, backup generations, payment
+// journals, payment records or bound API keys.
+var sinceThird = released.All[2:]
+
 // A release's backup verifies, restores to a node that gives the recorded responses, and
 // can be updated incrementally.
 func TestBackupRestores(t *testing.T) {
@@ -36,6 +40,33 @@ func TestBackupRestores(t *testing.T) {
 		n.tally("backup", "--home", homes.Killed, homes.Backup)
 		if height := n.number("height", "restore", "--check", homes.Backup); height <= verified {
 			t.Errorf("the updated backup is verified up to height %d, want more than %d", height, verified)
+		}
+	})
+}
+
+// Both generations of a release's backup verify, and each restores the block and state that the node had.
+func TestBackupGenerationsRestore(t *testing.T) {
+	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
+		var verified uint64
+		for i, flag := range []string{"--previous=true", "--previous=false"} {
+			n := unpack(t, r, homes.Stopped)
+			want := n.was.Generations[i]
+			if other := n.was.Generations[1-i]; want.AppHash == other.AppHash {
+				t.Fatalf("the generations have the same state: %+v and %+v", want, other)
+			}
+			older := verified
+			if verified = n.number("height", "restore", "--check", flag, homes.Backup); verified <= older || verified > want.Height {
+				t.Errorf("%s: the backup is verified up to height %d, want %d to %d", flag, verified, older+1, want.Height)
+			}
+			n.removeData()
+			n.tally("restore", flag, "--home", n.home, homes.Backup)
+			n.settings.Explorer.Listen = ""
+			n.start()
+			var got homes.Status
+			check(t, json.Unmarshal(n.answer(homes.Question{Method: "ledger_status", Params: []byte("[]")}), &got))
+			if got != want {
+				t.Errorf("%s: the restored node is at %+v, want %+v", flag, got, want)
+			}
 		}
 	})
 }
@@ -123,13 +154,22 @@ func (n *opened) removeData() {
 // output. The command must succeed.
 func (n *opened) tally(arguments ...string) string {
 	n.t.Helper()
+	return n.tallyExits(0, arguments...)
+}
+
+// tallyExits is like tally, but the command must exit with the given code.
+func (n *opened) tallyExits(code int, arguments ...string) string {
+	n.t.Helper()
 	cmd := exec.CommandContext(n.t.Context(), network.Build(n.t), arguments...)
 	cmd.Dir, cmd.Env = n.dir, []string{"HOME=" + n.dir, "TMPDIR=" + n.dir, "TALLY_PASSPHRASE=" + n.was.Passphrase}
+	if n.rpc != "" {
+		cmd.Env = append(cmd.Env, "TALLY_RPC="+n.rpc, "TALLY_API_KEY="+n.was.APIKey)
+	}
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil {
-		n.t.Fatalf("tally %s: %v\n%s%s", strings.Join(arguments, " "), err, out, &stderr)
+	if cmd.ProcessState.ExitCode() != code {
+		n.t.Fatalf("tally %s: got %v, want exit code %d\n%s%s", strings.Join(arguments, " "), err, code, out, &stderr)
 	}
 	return string(out)
 }

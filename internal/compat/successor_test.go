@@ -3,11 +3,13 @@ package compat
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,6 +27,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/tools/successor"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func check(t *testing.T, err error) {
@@ -78,7 +81,7 @@ func digests(t *testing.T, dir string) map[string][32]byte {
 	return all
 }
 
-// The fixtures use protocols 1 and 2. Their killed home is ahead of their stopped home.
+// Each fixture uses its release's newest protocol version. Its killed home is ahead of its stopped home.
 func TestSuccessorOfARelease(t *testing.T) {
 	forEach(t, released.All, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
@@ -111,6 +114,51 @@ func TestSuccessorOfARelease(t *testing.T) {
 		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
 		n.start()
 		n.pay()
+	})
+}
+
+// The home of a successor that a release founded gives the recorded responses, and continues its chain.
+func TestRecordedSuccessorResumes(t *testing.T) {
+	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.SuccessorNode)
+		n.start()
+		n.explorerAt(n.was.Height)
+		n.ask(func(homes.Question) bool { return true })
+		n.explorerAt(n.pay())
+	})
+}
+
+// A release's successor genesis matches the old chain. A node that has only that genesis and its
+// predecessor.state starts with the accounts and balances that the predecessor reported.
+func TestRecordedSuccessorGenesisHasTheBalances(t *testing.T) {
+	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		file := filepath.Join(n.dir, homes.SuccessorGenesis)
+		g, err := genesis.Read(file)
+		check(t, err)
+		_, err = successor.Verify(t.Context(), n.sources(homes.Stopped), g)
+		check(t, err)
+
+		n.home = filepath.Join(n.dir, "joined")
+		n.tally("init", "--home", n.home)
+		n.tally("genesis", "install", "--home", n.home, "--join", file)
+		n.settings, n.was.APIKey = config.Default(), ""
+		n.settings.P2P.Listen, n.settings.RPC.Listen, n.settings.Metrics.Listen = anyPort, anyPort, anyPort
+		n.start()
+		compared := 0
+		for _, q := range n.was.Questions {
+			if q.Method != "ledger_getAccount" || !q.Newest {
+				continue
+			}
+			var was, now struct{ Balances []wire.AssetBalance }
+			check(t, errors.Join(json.Unmarshal(q.Answer, &was), json.Unmarshal(n.answer(q), &now)))
+			if compared += len(was.Balances); !slices.Equal(now.Balances, was.Balances) {
+				t.Errorf("%s: the balances are %v, want %v", q.Name(), now.Balances, was.Balances)
+			}
+		}
+		if compared < 10 {
+			t.Errorf("only %d balances were compared", compared)
+		}
 	})
 }
 
