@@ -5,7 +5,6 @@ import (
 	"crypto/ed25519"
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"testing"
 
@@ -30,15 +29,8 @@ func TestStopLetsSignerGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	devnettest.Replace(t, home.ValidatorKeyFile(), nil)
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := testnet.o.Configuration(0, testnet.files.Identities)
-	c.Signer = config.Signer{Listen: free.Addr().String(), Key: fmt.Sprintf("0x%x", key.PubKey.Bytes())}
-	if err := free.Close(); err != nil {
-		t.Fatal(err)
-	}
+	c.Signer = config.Signer{Listen: devnettest.FreeAddress(t), Key: fmt.Sprintf("0x%x", key.PubKey.Bytes())}
 	keeper, err := remotesigner.NewKeeper(ed25519.PrivateKey(key.PrivKey.Bytes()), filepath.Join(t.TempDir(), "record"), privval.FilePVLastSignState{})
 	if err != nil {
 		t.Fatal(err)

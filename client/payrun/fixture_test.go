@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"sync"
 	"testing"
@@ -17,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -38,11 +37,16 @@ func must[T any](v T, err error) T {
 func TestMain(m *testing.M) {
 	dir := must(os.MkdirTemp("", "payrun-"))
 	defer os.RemoveAll(dir)
+	base, release, err := devnettest.ReservePorts(1)
+	if err != nil {
+		panic(err)
+	}
+	defer release()
 	ctx, stop := context.WithCancel(context.Background())
 	ready, done := make(chan devnet.Description, 1), make(chan error, 1)
 	go func() {
 		done <- devnet.Run(ctx, devnet.Options{
-			Network: layout.Network{Validators: 1, Dir: dir, BasePort: freeBase()}, Ready: func(d devnet.Description) { ready <- d },
+			Network: layout.Network{Validators: 1, Dir: dir, BasePort: base}, Ready: func(d devnet.Description) { ready <- d },
 		})
 	}()
 	select {
@@ -57,19 +61,6 @@ func TestMain(m *testing.M) {
 	m.Run()
 	stop()
 	<-done
-}
-
-func freeBase() int {
-	free := func(port int) bool {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		return err == nil && l.Close() == nil
-	}
-	for range 100 {
-		if base := 10_100 + rand.N(600); free(base) && free(base+100) && free(base+200) && free(base+300) { // docs/decisions/0005
-			return base
-		}
-	}
-	panic("no free ports")
 }
 
 // office is a payer with a journal directory. It is also the Node of its runs, so that tests can inject faults.

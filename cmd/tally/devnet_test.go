@@ -4,18 +4,16 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
-	"net"
 	"path/filepath"
 	"strconv"
-	"sync/atomic"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/explorer/remote"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // startDevnet runs a devnet of one validator in this process and in a directory, until
@@ -25,7 +23,7 @@ func startDevnet(t *testing.T, dir string, more ...string) string {
 	reader, writer := io.Pipe()
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan int, 1)
-	arguments := []string{"devnet", "--json", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(freeBase(t)), "--log-level", "error"}
+	arguments := []string{"devnet", "--json", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1)), "--log-level", "error"}
 	arguments = append(arguments, more...)
 	go func() {
 		done <- execute(ctx, arguments, writer, t.Output())
@@ -47,32 +45,6 @@ func startDevnet(t *testing.T, dir string, more ...string) string {
 		t.Fatalf("%s: %v", line, err)
 	}
 	return ready.RPC[0]
-}
-
-// basesTried counts the base ports that freeBase has tried, so that parallel tests get different ones.
-var basesTried atomic.Int32
-
-// freeBase finds a base port whose ports for RPC, peers and metrics are free. The caller can use ten ports
-// at each of the offsets 0, 100, 200 and 300.
-func freeBase(t *testing.T) int {
-	t.Helper()
-	for range 100 {
-		slot := int(basesTried.Add(1)) % 70
-		base := 27_000 + slot/10*400 + slot%10*10 // docs/decisions/0005
-		if free(base) && free(base+100) && free(base+200) && free(base+300) {
-			return base
-		}
-	}
-	t.Fatal("no free ports")
-	return 0
-}
-
-func free(port int) bool {
-	l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-	if err != nil {
-		return false
-	}
-	return l.Close() == nil
 }
 
 func sourceAt(t *testing.T, url string) *remote.Source {

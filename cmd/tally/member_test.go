@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -18,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -70,9 +70,8 @@ func startMembers(t *testing.T) string {
 func startMembersAt(t *testing.T, protocol uint64) string {
 	t.Helper()
 	home, settings := nodehome.Dir(t.TempDir()+"/node"), config.Default()
-	base := freeBase(t)
-	settings.RPC.Listen, settings.P2P.Listen = fmt.Sprintf("127.0.0.1:%d", base), fmt.Sprintf("127.0.0.1:%d", base+100)
-	settings.Metrics.Listen = fmt.Sprintf("127.0.0.1:%d", base+200)
+	settings.RPC.Listen, settings.P2P.Listen = devnettest.FreeAddress(t), devnettest.FreeAddress(t)
+	settings.Metrics.Listen = devnettest.FreeAddress(t)
 	settings.Log.Level = "error"
 	identity, err := nodehome.Init(home, settings)
 	if err != nil {

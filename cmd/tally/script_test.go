@@ -12,6 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // patience ends what hangs. It measures nothing: the machine may stand still for a while.
@@ -42,6 +43,7 @@ func TestScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("HOME", e.WorkDir)
 			e.Setenv("RELEASED", released)
+			e.Setenv("ADDRESS", devnettest.FreeAddress(t))
 			return nil
 		},
 	})

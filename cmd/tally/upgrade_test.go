@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -83,7 +84,7 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 		return
 	}
 	skip := fmt.Sprintf("--skip-upgrades %d", height)
-	if said := runs(t, exitFailed, "devnet", "--dir", dir, "--base-port", strconv.Itoa(freeBase(t))); !strings.Contains(said, "tally devnet "+skip) {
+	if said := runs(t, exitFailed, "devnet", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))); !strings.Contains(said, "tally devnet "+skip) {
 		t.Errorf("it does not say how to go on:\n%s", said)
 	}
 	t.Run("goes on", func(t *testing.T) {

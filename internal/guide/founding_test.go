@@ -17,12 +17,10 @@ import (
 
 	"github.com/tallystick/tallystick/internal/network"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-func TestMain(m *testing.M) {
-	network.UsePorts(31_600, 1_168) // docs/decisions/0005; otherBase uses the lower part of the range
-	network.Main(m)
-}
+func TestMain(m *testing.M) { network.Main(m) }
 
 // TestFounding runs every command of docs/FOUNDING.md, in its order, in one shell,
 // with the real program. Only the ports are others: those of the guide may be taken.
@@ -89,7 +87,7 @@ func freshPorts(t *testing.T, script string) string {
 	given := map[string]string{}
 	return regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(script, func(address string) string {
 		if given[address] == "" {
-			given[address] = network.FreeAddress(t)
+			given[address] = devnettest.FreeAddress(t)
 		}
 		return given[address]
 	})

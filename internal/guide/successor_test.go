@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -148,7 +149,7 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 	s.functions = freshPorts(t, s.functions)
 	root := t.TempDir()
 	for i, name := range []string{"validator0", "validator1", "new2", "new3"} {
-		b := &bank{s, filepath.Join(root, name), name, network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t)}
+		b := &bank{s, filepath.Join(root, name), name, devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)}
 		s.banks = append(s.banks, b)
 		must(0, os.Mkdir(b.dir, 0o700))(t)
 		b.run("mkdir -p srv mnt/offline ../cards; ln -s ../cards cards")
@@ -283,7 +284,7 @@ func (s *succession) checkReaders(nodes *client.Client, bond crypto.Address) {
 		return errors.Join(err, unless(strings.Contains(body, `"supply":"`+supply+`"`), body))
 	})
 
-	reader := &bank{s, a.dir, "reader", network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t), network.FreeAddress(t)}
+	reader := &bank{s, a.dir, "reader", devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)}
 	reader.run(`tally init --home srv/reader --address "$ADDRESS" >reader.out`)
 	a.run(`tally member nodes set --home srv/tally-2 --yes $(sed -n 's/.*"nodeId": "\(.*\)".*/\1/p' cards/validator0.json) $(awk '/^  node ID/ { print $3 }' reader.out)`)
 	reader.background("exec tally join --home srv/reader --genesis successor/genesis.json")

@@ -4,11 +4,12 @@ package guide
 
 import (
 	"fmt"
-	"net"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // TestWallets runs every command of docs/WALLETS.md, in its order, in one shell.
@@ -58,29 +59,8 @@ func TestWalletsNamesWhatStatusShows(t *testing.T) {
 	}
 }
 
-// otherBase puts a base port, above which a devnet has room, in the place of the
-// guide's.
+// otherBase replaces the guide's base port with that of unused ports for a devnet of four validators.
 func otherBase(t *testing.T, script, guides string) string {
 	t.Helper()
-	for base := 30_800; base < 31_200; base += 10 { // docs/decisions/0005
-		if roomAbove(base) {
-			return regexp.MustCompile(`\b`+guides+`\b`).ReplaceAllString(script, strconv.Itoa(base))
-		}
-	}
-	t.Fatal("no free ports")
-	return ""
-}
-
-// roomAbove reports whether the ports of a devnet of four are free.
-func roomAbove(base int) bool {
-	for _, above := range []int{0, 100, 200, 300} {
-		for i := range 4 {
-			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(base+above+i)))
-			if err != nil {
-				return false
-			}
-			l.Close()
-		}
-	}
-	return true
+	return regexp.MustCompile(`\b`+guides+`\b`).ReplaceAllString(script, strconv.Itoa(devnettest.FreePorts(t, 4)))
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // Explorer is a standalone `tally explorer` process.
@@ -45,7 +47,7 @@ func (n *Network) NewExplorer(db string) *Explorer {
 	if db == "" {
 		db = filepath.Join(dir, "explorer.db")
 	}
-	e := &Explorer{n: n, db: db, address: FreeAddress(n.t), log: filepath.Join(dir, "explorer.log")}
+	e := &Explorer{n: n, db: db, address: devnettest.FreeAddress(n.t), log: filepath.Join(dir, "explorer.log")}
 	n.t.Cleanup(func() {
 		e.Kill()
 		if n.t.Failed() {

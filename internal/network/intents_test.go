@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -169,7 +170,7 @@ func (n *Network) runIntents(intents []*intent) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
 	slots := make(chan struct{}, intentSenders)
-	isolated := []string{"TALLY_P2P_LISTEN=" + FreeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + FreeAddress(n.t)}
+	isolated := []string{"TALLY_P2P_LISTEN=" + devnettest.FreeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + devnettest.FreeAddress(n.t)}
 	for i, in := range intents {
 		switch i % 300 {
 		case 50:

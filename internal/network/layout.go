@@ -1,18 +1,16 @@
 package network
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -126,7 +124,7 @@ func New(t testing.TB, validators int, o Options) *Network {
 func (v *validator) shareHost(t testing.TB) {
 	t.Helper()
 	v.host = starts
-	v.rpc, v.metrics, v.listen = FreeAddress(t), FreeAddress(t), FreeAddress(t)
+	v.rpc, v.metrics, v.listen = devnettest.FreeAddress(t), devnettest.FreeAddress(t), devnettest.FreeAddress(t)
 	v.p2p = v.listen
 	v.client = newClient(v.rpc, nil)
 }
@@ -262,42 +260,3 @@ func (v *validator) config() config.Config {
 
 // slowBlocks is an Options.Config that slows down blocks, so that background load leaves CPU for the test.
 func slowBlocks(_ int, c *config.Config) { c.Consensus.TimeoutCommit = 50 * time.Millisecond }
-
-// ports allocates ports below the ephemeral range, so that a port stays free while its validator is down.
-// Other packages use other ranges (docs/decisions/0005), and concurrent test processes start at random
-// offsets.
-var ports = struct {
-	low, count, begin uint32
-	taken             atomic.Uint32
-}{low: 20_000, count: 7_000, begin: rand.Uint32N(7_000)}
-
-// UsePorts changes the port range, for a package whose tests run concurrently with the tests of package
-// network. Call it from TestMain.
-func UsePorts(low, count uint32) {
-	ports.low, ports.count, ports.begin = low, count, rand.Uint32N(count)
-}
-
-// nextPort returns the port to try next.
-func nextPort() uint32 {
-	return ports.low + (ports.begin+ports.taken.Add(1))%ports.count
-}
-
-// FreeAddress returns an unused loopback address. Parallel tests get different ports, even if they listen later.
-func FreeAddress(t testing.TB) string {
-	t.Helper()
-	var problems bytes.Buffer
-	for range 100 {
-		address := fmt.Sprintf("127.0.0.1:%d", nextPort())
-		listener, err := net.Listen("tcp", address)
-		if err != nil {
-			fmt.Fprintln(&problems, err)
-			continue
-		}
-		if err := listener.Close(); err != nil {
-			t.Fatal(err)
-		}
-		return address
-	}
-	t.Fatalf("found no free port:\n%s", &problems)
-	return ""
-}

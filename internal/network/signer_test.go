@@ -23,6 +23,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -61,7 +62,7 @@ func (n *Network) keyApart(i int, home string, made signerIdentity, program []st
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.Signer = config.Signer{Listen: FreeAddress(n.t), Key: made.ConsensusKey, ID: made.SignerID}
+	c.Signer = config.Signer{Listen: devnettest.FreeAddress(n.t), Key: made.ConsensusKey, ID: made.SignerID}
 	if err := config.Write(v.home.ConfigFile(), c); err != nil {
 		n.t.Fatal(err)
 	}
@@ -337,7 +338,7 @@ func (s *apart) listensToo(twin int) (undo func()) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.Signer.Listen = FreeAddress(n.t)
+	c.Signer.Listen = devnettest.FreeAddress(n.t)
 	if err := config.Write(n.Home(twin).ConfigFile(), c); err != nil {
 		n.t.Fatal(err)
 	}
@@ -356,7 +357,7 @@ func TestOtherSigners(t *testing.T) {
 	const raw, ours = 2, 3
 	n := New(t, 4, Options{Config: slowBlocks})
 	for _, who := range []int{raw, ours} {
-		home, address := n.Home(who), FreeAddress(t)
+		home, address := n.Home(who), devnettest.FreeAddress(t)
 		c, err := config.Load(home.ConfigFile())
 		if err != nil {
 			t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // BenchmarkViewers measures what a thousand browsers that watch the explorer of one of
@@ -27,7 +28,7 @@ import (
 //	go test ./internal/network -run '^$' -bench Viewers -benchtime 8x
 func BenchmarkViewers(b *testing.B) {
 	const viewers, phase = 1000, 8 * time.Second
-	listen := FreeAddress(b)
+	listen := devnettest.FreeAddress(b)
 	n := New(b, 4, Options{Config: func(i int, c *config.Config) {
 		if i == 0 {
 			c.Explorer.Listen, c.RPC.TrustedProxies = listen, []string{"127.0.0.1/32"}

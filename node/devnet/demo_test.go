@@ -27,7 +27,7 @@ func startDemo(t *testing.T, dir string) *demoTest {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	o := Options{Network: layout.Network{Dir: dir, Validators: 4, Configure: devnettest.Quick}, Demo: true, Log: devnettest.Log(), demoPause: 20 * time.Millisecond}
-	o.BasePort = devnettest.FreePorts(t, o.Network)
+	o.BasePort = devnettest.FreePorts(t, o.Validators)
 	ready, ended := make(chan Description, 1), make(chan error, 1)
 	o.Ready = func(d Description) { ready <- d }
 	go func() { ended <- Run(ctx, o) }()

@@ -34,7 +34,7 @@ func runDevnet(t *testing.T, o Options) (Description, error) {
 		cancel()
 	}
 	if o.BasePort == 0 {
-		o.BasePort = devnettest.FreePorts(t, layout.Network{Validators: max(o.Validators, 1)})
+		o.BasePort = devnettest.FreePorts(t, max(o.Validators, 1))
 	}
 	err := Run(ctx, o)
 	if err == nil && ready == nil {

@@ -1,17 +1,13 @@
-// Package devnettest helps tests that run validators in their own process.
+// Package devnettest helps tests that run validators, and reserves ports for them.
 package devnettest
 
 import (
-	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"net"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
 // Patience is the timeout for every wait in a test. It is generous because the machine may be slow or
@@ -31,28 +27,6 @@ func Log() *slog.Logger {
 		return slog.New(slog.DiscardHandler)
 	}
 	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
-}
-
-// FreePorts returns a base port for o. Until the test ends, no other test in any process gets the same ports.
-func FreePorts(t testing.TB, o layout.Network) int {
-	t.Helper()
-	var problems error
-	for range 100 {
-		// The range is below the ephemeral ports and separate from other packages' tests (docs/decisions/0005).
-		// Each network gets 400 ports, which are reserved by listening on the last of them.
-		o.BasePort = 12_000 + 400*rand.IntN(20)
-		taken, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", o.BasePort+399))
-		if err == nil {
-			if err = o.CheckPorts(); err == nil {
-				t.Cleanup(func() { taken.Close() })
-				return o.BasePort
-			}
-			taken.Close()
-		}
-		problems = err
-	}
-	t.Fatal("no free ports: ", problems)
-	return 0
 }
 
 // Replace overwrites a file with data, or removes it if data is nil, until the test ends.

@@ -39,7 +39,7 @@ type network struct {
 func newNetwork(t *testing.T, validators int) *network {
 	t.Helper()
 	o := layout.Network{Validators: validators, Dir: t.TempDir(), Configure: devnettest.Quick}
-	o.BasePort = devnettest.FreePorts(t, o)
+	o.BasePort = devnettest.FreePorts(t, validators)
 	files, err := layout.Open(&o)
 	if err != nil {
 		t.Fatal(err)
