@@ -72,7 +72,7 @@ func (s *state) allowancesOf(owner crypto.Address) (ids []AllowanceID) {
 // ReadAllowanceIDs lists the allowances that an owner has granted, sorted by spender, asset and purpose. The list
 // can include expired allowances that the ledger has not removed yet.
 func ReadAllowanceIDs(r Reader, owner crypto.Address) ([]AllowanceID, error) {
-	s := state{reader: r, tables: new(emptyTables)}
+	s := state{reader: r, tables: newTables()}
 	ids := s.allowancesOf(owner)
 	return ids, s.err
 }

@@ -169,7 +169,7 @@ func (g *Genesis) Build() (*GenesisState, error) {
 }
 
 func newGenesisBuilder(g *Genesis, before Reader) *genesisBuilder {
-	return &genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: before, tables: new(emptyTables)}}
+	return &genesisBuilder{g: g, symbols: map[string]crypto.Address{}, s: state{reader: before, tables: newTables()}}
 }
 
 // runSteps calls the steps of a genesisBuilder in order, until one fails.

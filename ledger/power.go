@@ -149,7 +149,7 @@ func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
 // key never belongs to two members.
 func (s *state) validatorUpdates() []ValidatorUpdate {
 	var updates []ValidatorUpdate
-	for _, c := range s.memberTable.dirty {
+	for _, c := range s.memberTable.modified() {
 		var before Member
 		if c.committed != nil {
 			var err error

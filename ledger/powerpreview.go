@@ -19,7 +19,7 @@ const maxPreviewBlocks = 1000
 // contains only the given members, and skips actions that cannot affect voting power. It returns nil if
 // no power would move, or if one of the remaining actions would fail.
 func PreviewPowers(members map[crypto.Address]Member, actions []Action) (sets [][]uint64) {
-	s := &state{reader: empty{}, tables: new(emptyTables)}
+	s := &state{reader: empty{}, tables: newTables()}
 	for address, m := range members {
 		s.memberTable.set(s.member(address), m)
 	}

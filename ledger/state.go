@@ -82,31 +82,33 @@ type tables struct {
 	used []records // the tables that have cells
 }
 
-// emptyTables is the initial value of a state's tables, before anything is read.
-var emptyTables = tables{
-	accountTable:      newTable(prefixAccount, appendAddress, DecodeAccount, writeAccount),
-	assetTable:        newTable(prefixAsset, appendAddress, DecodeAsset, writeRecord),
-	balanceTable:      newTable(prefixBalance, appendBalanceID, DecodeBalance, writeBalance),
-	dueTable:          newTable(prefixDue, appendDueID, decodeMark, writeMark),
-	holdTable:         newTable(prefixHold, appendAddress, DecodeHold, writeRecord),
-	memberTable:       newTable(prefixMember, appendAddress, DecodeMember, writeRecord),
-	memberListTable:   newTable(KeyMembers, appendNothing, decodeMemberList, writeRecord),
-	keyOwnerTable:     newTable(prefixKeyOwner, appendConsensusAddress, decodeAddress, writeAddress),
-	paramsTable:       newTable(KeyParams, appendNothing, DecodeParams, writeParams),
-	proposalTable:     newTable(prefixProposal, appendProposalID, DecodeProposal, writeRecord),
-	proposalListTable: newTable(KeyProposals, appendNothing, decodeProposalList, writeRecord),
-	protocolTable:     newTable(KeyProtocol, appendNothing, decodeProtocol, writeProtocol),
-	upgradeTable:      newTable(KeyUpgrade, appendNothing, decodeUpgrade, writeRecord),
-	symbolTable:       newTable(prefixSymbol, appendSymbol, decodeAddress, writeAddress),
-	dueFromTable:      newTable(KeyDueFrom, appendNothing, decodeDueFrom, writeDueFrom),
-	blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
-	holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
-	metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
+// newTables returns a state's tables before anything is read.
+func newTables() *tables {
+	return &tables{
+		accountTable:      newTable(prefixAccount, appendAddress, DecodeAccount, writeAccount),
+		assetTable:        newTable(prefixAsset, appendAddress, DecodeAsset, writeRecord),
+		balanceTable:      newTable(prefixBalance, appendBalanceID, DecodeBalance, writeBalance),
+		dueTable:          newTable(prefixDue, appendDueID, decodeMark, writeMark),
+		holdTable:         newTable(prefixHold, appendAddress, DecodeHold, writeRecord),
+		memberTable:       newTable(prefixMember, appendAddress, DecodeMember, writeRecord),
+		memberListTable:   newTable(KeyMembers, appendNothing, decodeMemberList, writeRecord),
+		keyOwnerTable:     newTable(prefixKeyOwner, appendConsensusAddress, decodeAddress, writeAddress),
+		paramsTable:       newTable(KeyParams, appendNothing, DecodeParams, writeParams),
+		proposalTable:     newTable(prefixProposal, appendProposalID, DecodeProposal, writeRecord),
+		proposalListTable: newTable(KeyProposals, appendNothing, decodeProposalList, writeRecord),
+		protocolTable:     newTable(KeyProtocol, appendNothing, decodeProtocol, writeProtocol),
+		upgradeTable:      newTable(KeyUpgrade, appendNothing, decodeUpgrade, writeRecord),
+		symbolTable:       newTable(prefixSymbol, appendSymbol, decodeAddress, writeAddress),
+		dueFromTable:      newTable(KeyDueFrom, appendNothing, decodeDueFrom, writeDueFrom),
+		blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
+		holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
+		metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
 
-	allowanceTable:   newTable(prefixAllowance, appendAllowanceID, decodeStoredAllowance, writeRecord),
-	slotTable:        newTable(prefixSlot, appendSlotID, decodeSlot, writeRecord),
-	recoveryTable:    newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
-	unconfirmedTable: newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
+		allowanceTable:   newTable(prefixAllowance, appendAllowanceID, decodeStoredAllowance, writeRecord),
+		slotTable:        newTable(prefixSlot, appendSlotID, decodeSlot, writeRecord),
+		recoveryTable:    newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
+		unconfirmedTable: newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
+	}
 }
 
 // single is the ID of a singleton record.
@@ -124,10 +126,10 @@ type records interface {
 // The `all` method returns every table.
 func (s *tables) all() [tableCount]records {
 	return [...]records{
-		&s.accountTable, &s.allowanceTable, &s.slotTable, &s.assetTable, &s.balanceTable, &s.dueTable, &s.dueFromTable,
-		&s.blockEventsTable, &s.holdTable, &s.holderTable, &s.memberTable, &s.memberListTable, &s.metadataTable, &s.paramsTable,
-		&s.proposalTable, &s.proposalListTable, &s.protocolTable, &s.recoveryTable, &s.symbolTable, &s.unconfirmedTable,
-		&s.upgradeTable, &s.keyOwnerTable,
+		s.accountTable, s.allowanceTable, s.slotTable, s.assetTable, s.balanceTable, s.dueTable, s.dueFromTable,
+		s.blockEventsTable, s.holdTable, s.holderTable, s.memberTable, s.memberListTable, s.metadataTable, s.paramsTable,
+		s.proposalTable, s.proposalListTable, s.protocolTable, s.recoveryTable, s.symbolTable, s.unconfirmedTable,
+		s.upgradeTable, s.keyOwnerTable,
 	}
 }
 
@@ -145,7 +147,7 @@ func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 
 // blankStates is a pool of states that contain no records. Allocating a state's tables costs more than
 // validating a transaction against them.
-var blankStates = sync.Pool{New: func() any { return &state{tables: new(emptyTables)} }}
+var blankStates = sync.Pool{New: func() any { return &state{tables: newTables()} }}
 
 // release erases s and lets newState reuse its memory. Calling it is optional. Afterwards, neither s nor its
 // cells may be used, but its events remain valid.

@@ -6,8 +6,8 @@ import (
 )
 
 func TestEveryTableIsCarriedOverOrDropped(t *testing.T) {
-	for _, table := range new(emptyTables).all() {
-		prefix := reflect.ValueOf(table).Elem().FieldByName("kind").Elem().FieldByName("prefix").String()
+	for _, table := range newTables().all() {
+		prefix := reflect.ValueOf(table).Elem().FieldByName("kind").FieldByName("prefix").String()
 		if _, listed := carriedOver[prefix]; !listed {
 			t.Errorf("carriedOver does not list %q", prefix)
 		}

@@ -13,6 +13,25 @@ type Change struct {
 	Value []byte
 }
 
+// table caches one kind of state record. Records are read on first use, kept decoded,
+// and written back once per block.
+//
+// It is an interface only to keep compilation fast. Exported types refer to the state, and the compiler generates
+// the methods of every generic struct that is reachable from them again in each package that imports them.
+type table[K comparable, V any] interface {
+	records
+	// get returns the record's cell. The caller may read the cell's `value` and `present` fields, but must change
+	// them only through the table's `set`, `edit` and `remove` methods.
+	get(s *state, id K) *cell[K, V]
+	set(c *cell[K, V], v V)
+	// edit is like set, but returns a pointer through which to modify the value in place.
+	edit(c *cell[K, V]) *V
+	// remove deletes the record. Later reads return the zero value.
+	remove(c *cell[K, V])
+	// modified returns the modified cells, in order of first modification.
+	modified() []*cell[K, V]
+}
+
 // recordKind defines the keys and encoding of a table's records.
 type recordKind[K comparable, V any] struct {
 	prefix   string                 // key prefix
@@ -26,13 +45,12 @@ func (k *recordKind[K, V]) appendKey(dst []byte, id K) []byte {
 }
 
 func newTable[K comparable, V any](prefix string, appendID func([]byte, K) []byte, decode func([]byte) (V, error), write func(*encoder, *V)) table[K, V] {
-	return table[K, V]{kind: &recordKind[K, V]{prefix, appendID, decode, write}}
+	return &cellTable[K, V]{kind: recordKind[K, V]{prefix, appendID, decode, write}}
 }
 
-// table caches one kind of state record. Records are read on first use, kept decoded,
-// and written back once per block.
-type table[K comparable, V any] struct {
-	kind  *recordKind[K, V]
+// cellTable is the only implementation of table.
+type cellTable[K comparable, V any] struct {
+	kind  recordKind[K, V]
 	cells map[K]*cell[K, V]
 	dirty []*cell[K, V] // modified cells, in order of first modification
 	saved []savedCell[K, V]
@@ -55,9 +73,7 @@ type savedCell[K comparable, V any] struct {
 	present bool
 }
 
-// get returns the record's cell. The caller may read the cell's `value` and `present` fields, but must change
-// them only through the table's `set`, `edit` and `remove` methods.
-func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
+func (t *cellTable[K, V]) get(s *state, id K) *cell[K, V] {
 	if c := t.cells[id]; c != nil {
 		return c
 	}
@@ -84,9 +100,9 @@ func (t *table[K, V]) get(s *state, id K) *cell[K, V] {
 const maxReusedCells = 16
 
 // reset empties the table. It keeps the table's memory for reuse, unless the table has grown large.
-func (t *table[K, V]) reset() {
+func (t *cellTable[K, V]) reset() {
 	if len(t.cells) > maxReusedCells || cap(t.saved) > maxReusedCells {
-		*t = table[K, V]{kind: t.kind}
+		*t = cellTable[K, V]{kind: t.kind}
 		return
 	}
 	clear(t.cells)
@@ -95,26 +111,26 @@ func (t *table[K, V]) reset() {
 	t.dirty, t.saved = t.dirty[:0], t.saved[:0]
 }
 
-func (t *table[K, V]) set(c *cell[K, V], v V) {
+func (t *cellTable[K, V]) set(c *cell[K, V], v V) {
 	t.save(c)
 	c.value, c.present = v, true
 }
 
-// edit is like table.set, but returns a pointer through which to modify the value in place.
-func (t *table[K, V]) edit(c *cell[K, V]) *V {
+func (t *cellTable[K, V]) edit(c *cell[K, V]) *V {
 	t.save(c)
 	c.present = true
 	return &c.value
 }
 
-// remove deletes the record. Later reads return the zero value.
-func (t *table[K, V]) remove(c *cell[K, V]) {
+func (t *cellTable[K, V]) remove(c *cell[K, V]) {
 	var zero V
 	t.save(c)
 	c.value, c.present = zero, false
 }
 
-func (t *table[K, V]) save(c *cell[K, V]) {
+func (t *cellTable[K, V]) modified() []*cell[K, V] { return t.dirty }
+
+func (t *cellTable[K, V]) save(c *cell[K, V]) {
 	t.saved = append(t.saved, savedCell[K, V]{c, c.value, c.present})
 	if !c.touched {
 		c.touched = true
@@ -122,12 +138,12 @@ func (t *table[K, V]) save(c *cell[K, V]) {
 	}
 }
 
-func (t *table[K, V]) keep() { t.saved = t.saved[:0] }
+func (t *cellTable[K, V]) keep() { t.saved = t.saved[:0] }
 
 // mark returns a point to which table.undo can roll back. It is valid until the next call to table.keep.
-func (t *table[K, V]) mark() int { return len(t.saved) }
+func (t *cellTable[K, V]) mark() int { return len(t.saved) }
 
-func (t *table[K, V]) undo(mark int) {
+func (t *cellTable[K, V]) undo(mark int) {
 	for _, s := range slices.Backward(t.saved[mark:]) {
 		s.at.value, s.at.present = s.value, s.present
 	}
@@ -135,7 +151,7 @@ func (t *table[K, V]) undo(mark int) {
 }
 
 // changes appends the table's differences from committed state to `out`.
-func (t *table[K, V]) changes(out []Change) []Change {
+func (t *cellTable[K, V]) changes(out []Change) []Change {
 	var w encoder
 	for _, c := range t.dirty {
 		var value []byte
