@@ -14,6 +14,14 @@ import (
 // benchAccounts is the size of the ledger that benchmarks work on.
 const benchAccounts = 100_000
 
+// scaled reduces a fixture's size under -short, which only checks that the benchmarks work.
+func scaled(n int) int {
+	if testing.Short() {
+		return n / 20
+	}
+	return n
+}
+
 // benchChain is a ledger of benchAccounts funded accounts, those of senders
 // first, with limits that hold the blocks of the benchmarks.
 func benchChain(b *testing.B, senders int, o Options) (*chain, []*crypto.PrivateKey) {
@@ -23,7 +31,7 @@ func benchChain(b *testing.B, senders int, o Options) (*chain, []*crypto.Private
 	keys := make([]*crypto.PrivateKey, senders)
 	c.initChain(genesisDoc(everybody, func(g *ledger.Genesis) {
 		g.Params.MaxBlockSignatures, g.Params.MaxBlockBytes = 1_000_000, 64<<20
-		for i := range benchAccounts {
+		for i := range scaled(benchAccounts) {
 			a := benchRecipient(i)
 			if i < senders {
 				keys[i] = key(fmt.Sprint("sender ", i))
@@ -45,8 +53,9 @@ func benchRecipient(i int) (a crypto.Address) {
 
 // benchTx is a transfer to one of the accounts. It is signed and not checked.
 func benchTx(c *chain, k *crypto.PrivateKey, nonce, to int, scheme ledger.Scheme) []byte {
+	accounts := scaled(benchAccounts)
 	body := ledger.Body{Sender: k.Address(), Nonce: ledger.Nonce(nonce), Op: &ledger.Transfer{Legs: []ledger.Leg{
-		{From: k.Address(), To: benchRecipient(benchAccounts - 1 - to%(benchAccounts/2)), Asset: c.Network().Settlement, Amount: ledger.NewAmount(1)},
+		{From: k.Address(), To: benchRecipient(accounts - 1 - to%(accounts/2)), Asset: c.Network().Settlement, Amount: ledger.NewAmount(1)},
 	}}}
 	signature := ledger.Signature{Scheme: scheme, Signature: k.Sign(c.Network().Digest(&body, scheme))}
 	return ledger.EncodeNative(c.Network(), &body, []ledger.Signature{signature})
@@ -77,7 +86,7 @@ func BenchmarkAdmit(b *testing.B) {
 // signers known: judged, executed and committed, one after another. The parts
 // are reported in milliseconds.
 func BenchmarkBlock10000(b *testing.B) {
-	const size = 10_000
+	size := scaled(10_000)
 	for _, early := range []bool{false, true} {
 		b.Run(map[bool]string{false: "finalize", true: "process"}[early], func(b *testing.B) {
 			r := prometheus.NewRegistry()
@@ -137,7 +146,7 @@ func stepSeconds(b *testing.B, r *prometheus.Registry) map[string]float64 {
 
 // BenchmarkPrepareProposal picks a block out of 5,000 waiting transfers.
 func BenchmarkPrepareProposal(b *testing.B) {
-	const size = 5000
+	size := scaled(5000)
 	c, keys := benchChain(b, 1000, Options{})
 	for i := range size {
 		wantCode(b, "new", c.check(benchTx(c, keys[i%1000], i/1000, i, ledger.SchemeBodyHash)), ledger.Applied)

@@ -199,7 +199,11 @@ func TestCandidatesAreAll(t *testing.T) {
 // BenchmarkChoose prepares a full block while one member floods and three others
 // have 50 transactions waiting each. The cost must not depend on the flood.
 func BenchmarkChoose(b *testing.B) {
-	for _, flood := range []int{40_000, 100_000} {
+	floods := []int{40_000, 100_000}
+	if testing.Short() {
+		floods = []int{10_000}
+	}
+	for _, flood := range floods {
 		b.Run(fmt.Sprint(flood), func(b *testing.B) {
 			const senders = 200
 			c := openChain(b, b.TempDir(), Options{PendingTxs: 300_000, PendingBytes: 1 << 30})

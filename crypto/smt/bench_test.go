@@ -22,6 +22,14 @@ func benchKey(i int) []byte {
 	return key
 }
 
+// scaled reduces a fixture's size under -short, which only checks that the benchmarks work.
+func scaled(n int) int {
+	if testing.Short() {
+		return n / 100
+	}
+	return n
+}
+
 func benchTree(b *testing.B, n int) *Tree {
 	b.Helper()
 	value := make([]byte, 32)
@@ -69,6 +77,7 @@ func liveHeap() uint64 {
 // runUpdates stages, commits and prunes one batch an iteration, and reports
 // updates a second and the live heap a key with all versions retained.
 func runUpdates(b *testing.B, n, size, workers int) {
+	n, size = scaled(n), scaled(size)
 	before := liveHeap()
 	tree := benchTree(b, n)
 	next := uint64(2)
@@ -124,15 +133,15 @@ func BenchmarkUpdateParallel(b *testing.B) {
 }
 
 func BenchmarkBuild(b *testing.B) {
-	const n = 1_000_000
+	n := scaled(1_000_000)
 	for b.Loop() {
 		benchTree(b, n)
 	}
-	b.ReportMetric(n*float64(b.N)/b.Elapsed().Seconds(), "keys/s")
+	b.ReportMetric(float64(n*b.N)/b.Elapsed().Seconds(), "keys/s")
 }
 
 func BenchmarkProve(b *testing.B) {
-	const n = 1_000_000
+	n := scaled(1_000_000)
 	tree := benchTree(b, n)
 	stored := make([]byte, 32)
 	value := func([]byte) ([]byte, error) { return stored, nil }

@@ -101,7 +101,11 @@ func BenchmarkIndex(b *testing.B) {
 				}
 			}
 			db := d.Open(b)
-			chain := newFinished(b, 100_000, b.N, 1000)
+			accounts := 100_000
+			if testing.Short() {
+				accounts = 1000
+			}
+			chain := newFinished(b, accounts, b.N, 1000)
 			run(b, db, until{chain, 0}, 0, Options{}) // genesis is not measured
 			b.ResetTimer()
 			run(b, db, until{chain, ledger.Height(chain.blocks)}, ledger.Height(chain.blocks), Options{})

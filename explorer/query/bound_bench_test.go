@@ -68,7 +68,11 @@ func pagesRead(b *testing.B, r *Reader, db *store.Store, read func() (any, error
 // PostgreSQL if it runs under scripts/postgres.
 func BenchmarkBoundLists(b *testing.B) {
 	names := hundredAccounts()
-	for _, strangers := range []int{10_000, 100_000} {
+	sizes := []int{10_000, 100_000}
+	if testing.Short() {
+		sizes = []int{1000}
+	}
+	for _, strangers := range sizes {
 		chain := customerAmong(b, names, strangers)
 		d, ok := explorertest.Postgres(b)
 		if !ok {

@@ -13,7 +13,11 @@ import (
 // BenchmarkLargeBooks reads an asset with a million holders, and an account with as many lines as a request adds up.
 // It uses PostgreSQL if it runs under scripts/postgres.
 func BenchmarkLargeBooks(b *testing.B) {
-	const blocks, holdersPerBlock = 100, 10_000
+	const blocks = 100
+	holdersPerBlock := 10_000
+	if testing.Short() {
+		holdersPerBlock = 100
+	}
 	chain, account := explorertest.New(b, 56), ledgertest.Address("issuer")
 	coin := chain.Network().Settlement
 	for h := range blocks {

@@ -24,12 +24,16 @@ type benchNetwork struct {
 }
 
 var benchOnce = sync.OnceValue(func() *benchNetwork {
-	keys := make([]*crypto.PrivateKey, benchAccounts)
+	accounts := benchAccounts
+	if testing.Short() {
+		accounts = benchBlockTxs
+	}
+	keys := make([]*crypto.PrivateKey, accounts)
 	g := &ledger.Genesis{
 		NetworkID: "bench", ChainID: 424242, Settlement: "CASH",
 		Params: ledger.NewGenesisParams(ledger.DefaultParams()),
 	}
-	forEach(benchAccounts, func(i int) {
+	forEach(accounts, func(i int) {
 		var secret [32]byte
 		binary.BigEndian.PutUint64(secret[24:], uint64(i)+1)
 		keys[i], _ = crypto.PrivateKeyFromBytes(secret[:])
@@ -43,11 +47,11 @@ var benchOnce = sync.OnceValue(func() *benchNetwork {
 	if err != nil {
 		panic(err)
 	}
-	b := &benchNetwork{genesis: state, txs: make([]*ledger.Tx, benchAccounts)}
-	forEach(benchAccounts, func(i int) {
-		to := keys[rand.IntN(benchAccounts)].Address()
+	b := &benchNetwork{genesis: state, txs: make([]*ledger.Tx, accounts)}
+	forEach(accounts, func(i int) {
+		to := keys[rand.IntN(accounts)].Address()
 		if to == keys[i].Address() {
-			to = keys[(i+1)%benchAccounts].Address()
+			to = keys[(i+1)%accounts].Address()
 		}
 		leg := ledger.Leg{From: keys[i].Address(), To: to, Asset: state.Network.Settlement, Amount: ledger.NewAmount(1)}
 		body := ledger.Body{Sender: leg.From, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
@@ -57,7 +61,7 @@ var benchOnce = sync.OnceValue(func() *benchNetwork {
 		}
 		b.txs[i] = tx
 	})
-	rand.Shuffle(benchAccounts, func(i, j int) { b.txs[i], b.txs[j] = b.txs[j], b.txs[i] })
+	rand.Shuffle(accounts, func(i, j int) { b.txs[i], b.txs[j] = b.txs[j], b.txs[i] })
 	return b
 })
 
@@ -82,8 +86,8 @@ func (b *benchNetwork) block(before int) []*ledger.Tx {
 	out := make([]*ledger.Tx, benchBlockTxs)
 	for i := range out {
 		n := before*benchBlockTxs + i
-		tx := *b.txs[n%benchAccounts]
-		tx.Nonce = ledger.Nonce(n / benchAccounts)
+		tx := *b.txs[n%len(b.txs)]
+		tx.Nonce = ledger.Nonce(n / len(b.txs))
 		out[i] = &tx
 	}
 	return out

@@ -79,6 +79,9 @@ func BenchmarkBoundLogs(b *testing.B) {
 		b.Fatal(err)
 	}
 	for _, size := range [][2]ledger.Height{{100, 10}, {1000, 100}, {10_000, 100}} {
+		if testing.Short() && size[0] > 100 {
+			continue
+		}
 		b.Run(fmt.Sprintf("payments=%d", size[0]*size[1]), func(b *testing.B) {
 			c := &crowdedChain{genesis.Network.Settlement, ledgertest.Address("payer"), ledgertest.Address("customer"), size[0], size[1]}
 			s := c.serve(b, genesis)

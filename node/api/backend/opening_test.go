@@ -289,7 +289,11 @@ func TestTooManyOpeningLogsAreRefused(t *testing.T) {
 
 // BenchmarkOpeningIndex measures the creation of a successor's index with 1,000,000 accounts.
 func BenchmarkOpeningIndex(b *testing.B) {
-	state := openingState(b, 1_000_000)
+	accounts := 1_000_000
+	if testing.Short() {
+		accounts = 1000
+	}
+	state := openingState(b, accounts)
 	for b.Loop() {
 		newSuccessor(b, state)
 	}

@@ -21,9 +21,6 @@ import (
 
 var accounts = flag.Int("accounts", 1_000_000, "how many accounts the benchmarks have")
 
-// senders is how many of the accounts have keys.
-const senders = 20_000
-
 // million is a store with a million accounts, each with a balance. Close it.
 type million struct {
 	*store.Store
@@ -36,8 +33,12 @@ func newMillion(b *testing.B) *million {
 	params := ledger.NewGenesisParams(ledger.DefaultParams())
 	params.AccountPolicy = "open"
 	g := ledger.Genesis{NetworkID: "million", ChainID: ledger.DeriveChainID("million"), Settlement: "EUR", Params: params}
+	count, senders := *accounts, 20_000 // only the senders have keys
+	if testing.Short() {
+		count, senders = 2000, 1000
+	}
 	keys := make([]*crypto.PrivateKey, senders)
-	for i := range *accounts {
+	for i := range count {
 		hash := crypto.Keccak256(binary.BigEndian.AppendUint64(nil, uint64(i)))
 		account := crypto.Address(hash[:len(crypto.Address{})])
 		if i < senders {
@@ -95,8 +96,8 @@ func (m *million) block(b *testing.B, number int) {
 	txs := make([]*ledger.Tx, size)
 	for i := range txs {
 		n := number*size + i
-		tx := *m.txs[n%senders]
-		tx.Nonce = ledger.Nonce(n / senders)
+		tx := *m.txs[n%len(m.txs)]
+		tx.Nonce = ledger.Nonce(n / len(m.txs))
 		txs[i] = &tx
 	}
 	result, err := ledger.Apply(m.network, ledger.Block{Height: m.Height() + 1, Time: 1_700_000_000, Txs: txs}, m.Latest())

@@ -189,7 +189,10 @@ func (m *maker) options(archives ...*archive.Archive) Options {
 
 func BenchmarkAudit(b *testing.B) {
 	m := newMaker(b)
-	const blocks, each = 40, 1000
+	blocks, each := 40, 1000
+	if testing.Short() {
+		blocks = 2
+	}
 	for range blocks + 1 {
 		m.block(m.transfers(each)...)
 	}
@@ -200,7 +203,7 @@ func BenchmarkAudit(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if report.Transactions != blocks*each {
+		if int(report.Transactions) != blocks*each {
 			b.Fatalf("%+v", report)
 		}
 	}
