@@ -43,3 +43,10 @@ func startDevnet() (urls []string, stop func()) {
 		panic(err)
 	}
 }
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}

@@ -1,3 +1,5 @@
+//go:build long
+
 package client_test
 
 import (
@@ -63,11 +65,4 @@ func TestIdenticalConcurrentPaymentsAreSeparate(t *testing.T) {
 		return c.Pay(ctx, leg.From, op, client.PayOptions{}, signer)
 	})
 	checkIdenticalDebits(ctx, t, c)
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -21,26 +22,6 @@ import (
 	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
-
-// archived writes the archive of a validator, which runs or not, and verifies it.
-func (n *testnet) archived(i int, dir string) *archive.Archive {
-	n.t.Helper()
-	if err := archiver.Create(n.t.Context(), n.files.Home(i), dir, archiver.Options{}); err != nil {
-		n.t.Fatalf("archive of validator %d: %v", i, err)
-	}
-	a, err := archive.Open(dir)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	g, err := genesis.Read(a.GenesisFile())
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	if err := a.Verify(g, func(archive.Range) error { return nil }); err != nil {
-		n.t.Errorf("archive of validator %d: %v", i, err)
-	}
-	return a
-}
 
 func (n *testnet) rebuild(i int, from ...*archive.Archive) (*recovery.Block, error) {
 	n.t.Helper()

@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -14,8 +16,6 @@ import (
 	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
-
-func quietly(string) {}
 
 // A backup of a validator that runs, and one of it stopped, bring it back after its home is lost.
 func TestBackup(t *testing.T) {

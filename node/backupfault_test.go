@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -27,20 +29,6 @@ type backupFixture struct {
 	backup  *backup.Backup
 	archive string
 	options recovery.RestoreOptions
-}
-
-func noErrors(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func errorContains(t *testing.T, err error, want string) {
-	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("got error %v, want %q", err, want)
-	}
 }
 
 func copyOfDir(t *testing.T, dir string) string {

@@ -12,6 +12,8 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/node/control"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
 	"github.com/tallystick/tallystick/node/tools/recovery"
@@ -78,4 +80,24 @@ func TestControlRequests(t *testing.T) {
 			return len(entries) == 1
 		})
 	})
+}
+
+// archived writes the archive of a validator, which runs or not, and verifies it.
+func (n *testnet) archived(i int, dir string) *archive.Archive {
+	n.t.Helper()
+	if err := archiver.Create(n.t.Context(), n.files.Home(i), dir, archiver.Options{}); err != nil {
+		n.t.Fatalf("archive of validator %d: %v", i, err)
+	}
+	a, err := archive.Open(dir)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	g, err := genesis.Read(a.GenesisFile())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	if err := a.Verify(g, func(archive.Range) error { return nil }); err != nil {
+		n.t.Errorf("archive of validator %d: %v", i, err)
+	}
+	return a
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -9,56 +11,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
-
-// admin is the admin key of the member whose validator is i.
-func (n *testnet) admin(i int) *crypto.PrivateKey {
-	n.t.Helper()
-	key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	return key
-}
-
-// act is an operation of a member, signed.
-func (n *testnet) act(member int, op ledger.Operation) *ledger.Tx {
-	n.t.Helper()
-	key, b := n.admin(member), n.nodes[0].Backend()
-	view, err := b.View(b.Height())
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	account, err := view.Account(key.Address())
-	if err != nil || account == nil {
-		n.t.Fatalf("account of member %d: %v, %v", member, account, err)
-	}
-	tx, code := ledger.Sign(b.Network(), ledger.Body{Sender: key.Address(), Nonce: ledger.Nonce(account.NextNonce), Op: op}, ledger.SchemeBodyHash, key)
-	if code != ledger.Applied {
-		n.t.Fatalf("sign %s: %s", op.Kind(), code)
-	}
-	return tx
-}
-
-// apply submits transactions together, and wants all of them applied.
-func (n *testnet) apply(txs ...*ledger.Tx) {
-	n.t.Helper()
-	for _, r := range n.settle(txs...) {
-		if r.Code != 0 {
-			n.t.Fatalf("%s of %s: %+v", r.Kind, r.Sender, r)
-		}
-	}
-}
 
 // pass has the members of the first validators vote actions into effect.
 func (n *testnet) pass(voters int, actions ...ledger.Action) {
@@ -84,16 +42,6 @@ func (n *testnet) pass(voters int, actions ...ledger.Action) {
 	}
 	if p, _, err := ledger.ReadProposal(r, id); err != nil || p.Status != ledger.ProposalExecuted {
 		n.t.Fatalf("proposal %d is %s (%s), %v", id, p.Status, p.Code, err)
-	}
-}
-
-// until waits for something that must become so.
-func (n *testnet) until(what string, so func() bool) {
-	n.t.Helper()
-	for deadline := time.Now().Add(devnettest.Patience); !so(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			n.t.Fatal("it never came about: ", what)
-		}
 	}
 }
 
@@ -287,11 +235,6 @@ func TestUpgrade(t *testing.T) {
 	top := n.commit(old, nonce)
 	n.agree(top)
 	n.sound(top)
-}
-
-// configuration is validator i's.
-func (n *testnet) configuration(i int) config.Config {
-	return n.o.Configuration(i, n.files.Identities)
 }
 
 // TestSixteenValidators: a network of as many members agrees, and votes.

@@ -1,15 +1,18 @@
 package node
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/tallystick/tallystick/config"
@@ -230,4 +233,31 @@ func TestPortTaken(t *testing.T) {
 		taken.Close()
 		testnet.startAll() // the home is free, and good, again
 	}
+}
+
+// exports waits until node i's metrics contain text.
+func (n *testnet) exports(i int, text string) {
+	n.t.Helper()
+	n.until("the metrics contain "+text, func() bool {
+		_, body := get(n.t, "http://"+n.nodes[i].MetricsAddress()+"/metrics")
+		return strings.Contains(body, text)
+	})
+}
+
+// messageSpy is a log handler that notes whether a message was logged.
+type messageSpy struct {
+	slog.Handler
+	message string
+	seen    *atomic.Bool
+}
+
+func (s messageSpy) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+
+func (s messageSpy) WithAttrs([]slog.Attr) slog.Handler { return s }
+
+func (s messageSpy) Handle(_ context.Context, r slog.Record) error {
+	if r.Message == s.message {
+		s.seen.Store(true)
+	}
+	return nil
 }

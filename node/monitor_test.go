@@ -1,3 +1,5 @@
+//go:build long
+
 package node
 
 import (
@@ -22,15 +24,6 @@ import (
 	"github.com/tallystick/tallystick/node/monitor"
 )
 
-// exports waits until node i's metrics contain text.
-func (n *testnet) exports(i int, text string) {
-	n.t.Helper()
-	n.until("the metrics contain "+text, func() bool {
-		_, body := get(n.t, "http://"+n.nodes[i].MetricsAddress()+"/metrics")
-		return strings.Contains(body, text)
-	})
-}
-
 // reports waits until node i's /readyz and status both contain all the words.
 func (n *testnet) reports(i int, words ...string) {
 	n.t.Helper()
@@ -41,24 +34,6 @@ func (n *testnet) reports(i int, words ...string) {
 			return !strings.Contains(ready, w) || !strings.Contains(status.Reason, w)
 		})
 	})
-}
-
-// messageSpy is a log handler that notes whether a message was logged.
-type messageSpy struct {
-	slog.Handler
-	message string
-	seen    *atomic.Bool
-}
-
-func (s messageSpy) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
-
-func (s messageSpy) WithAttrs([]slog.Attr) slog.Handler { return s }
-
-func (s messageSpy) Handle(_ context.Context, r slog.Record) error {
-	if r.Message == s.message {
-		s.seen.Store(true)
-	}
-	return nil
 }
 
 // cannotCatchUp starts node i, which has no blocks while all its peers are pruned, checks its

@@ -1,10 +1,10 @@
+//go:build long
+
 package node
 
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -166,21 +166,4 @@ func (n *testnet) next() ledger.Nonce {
 		n.t.Fatal(err)
 	}
 	return ledger.Nonce(account.NextNonce)
-}
-
-// forget empties a stopped validator's data, but for its record of what it signed.
-func (n *testnet) forget(i int) {
-	n.t.Helper()
-	home := n.files.Home(i)
-	entries, err := os.ReadDir(home.DataDir())
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	for _, e := range entries {
-		if path := filepath.Join(home.DataDir(), e.Name()); path != home.ValidatorStateFile() {
-			if err := os.RemoveAll(path); err != nil {
-				n.t.Fatal(err)
-			}
-		}
-	}
 }

@@ -2,17 +2,21 @@ package node
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -226,3 +230,90 @@ func (n *testnet) balance(i int) string {
 	}
 	return balance.Available.String()
 }
+
+func noErrors(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func errorContains(t *testing.T, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
+// admin is the admin key of the member whose validator is i.
+func (n *testnet) admin(i int) *crypto.PrivateKey {
+	n.t.Helper()
+	key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return key
+}
+
+// act is an operation of a member, signed.
+func (n *testnet) act(member int, op ledger.Operation) *ledger.Tx {
+	n.t.Helper()
+	key, b := n.admin(member), n.nodes[0].Backend()
+	view, err := b.View(b.Height())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	account, err := view.Account(key.Address())
+	if err != nil || account == nil {
+		n.t.Fatalf("account of member %d: %v, %v", member, account, err)
+	}
+	tx, code := ledger.Sign(b.Network(), ledger.Body{Sender: key.Address(), Nonce: ledger.Nonce(account.NextNonce), Op: op}, ledger.SchemeBodyHash, key)
+	if code != ledger.Applied {
+		n.t.Fatalf("sign %s: %s", op.Kind(), code)
+	}
+	return tx
+}
+
+// apply submits transactions together, and wants all of them applied.
+func (n *testnet) apply(txs ...*ledger.Tx) {
+	n.t.Helper()
+	for _, r := range n.settle(txs...) {
+		if r.Code != 0 {
+			n.t.Fatalf("%s of %s: %+v", r.Kind, r.Sender, r)
+		}
+	}
+}
+
+// until waits for something that must become so.
+func (n *testnet) until(what string, so func() bool) {
+	n.t.Helper()
+	for deadline := time.Now().Add(devnettest.Patience); !so(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			n.t.Fatal("it never came about: ", what)
+		}
+	}
+}
+
+// configuration is validator i's.
+func (n *testnet) configuration(i int) config.Config {
+	return n.o.Configuration(i, n.files.Identities)
+}
+
+// forget empties a stopped validator's data, but for its record of what it signed.
+func (n *testnet) forget(i int) {
+	n.t.Helper()
+	home := n.files.Home(i)
+	entries, err := os.ReadDir(home.DataDir())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	for _, e := range entries {
+		if path := filepath.Join(home.DataDir(), e.Name()); path != home.ValidatorStateFile() {
+			if err := os.RemoveAll(path); err != nil {
+				n.t.Fatal(err)
+			}
+		}
+	}
+}
+
+func quietly(string) {}

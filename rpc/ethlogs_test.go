@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -198,52 +197,4 @@ func (l *long) Places(q native.PlaceQuery) (out []ledger.Place, err error) {
 		}
 	}
 	return out, nil
-}
-
-// Too much for one answer is an error that names a range which is answered, and with
-// such ranges one after another nothing is missed.
-func TestEthLogsInParts(t *testing.T) {
-	for _, c := range []struct {
-		top    ledger.Height
-		logs   int
-		filter map[string]any
-	}{
-		{25_000, 0, map[string]any{}},
-		{120, 300, map[string]any{}},
-		{25_000, 1, map[string]any{"address": crypto.Address{7}}},
-		{25_000, 1, map[string]any{"topics": []any{nil, topic(alice)}}},
-		{3, 15_000, map[string]any{"address": crypto.Address{7}}},
-	} {
-		node := newMemory(t)
-		h := newHarnessOver(t, jsonrpc.Options{}, node, &long{node, c.top, c.logs})
-		total, next, parts := 0, ledger.Height(1), 0
-		for next <= c.top {
-			to := c.top
-			for tries := 0; ; tries++ {
-				c.filter["fromBlock"], c.filter["toBlock"] = hexutil.EncodeUint64(uint64(next)), hexutil.EncodeUint64(uint64(to))
-				a := readAnswer(t, h.post(request("eth_getLogs", c.filter)).Body.Bytes())
-				if a.Error == nil {
-					var logs []json.RawMessage
-					if err := json.Unmarshal(a.Result, &logs); err != nil {
-						t.Fatal(err)
-					}
-					total += len(logs)
-					break
-				}
-				if a.Error.Data.Name != jsonrpc.KindManyLogs.Name || tries > 0 {
-					t.Fatal(a.Error)
-				}
-				var low, high uint64
-				at := strings.LastIndexByte(a.Error.Message, '[')
-				if _, err := fmt.Sscanf(a.Error.Message[at:], "[0x%x, 0x%x].", &low, &high); err != nil || low != uint64(next) || high < low || high >= uint64(to) {
-					t.Fatal(a.Error.Message, err)
-				}
-				to = ledger.Height(high)
-			}
-			next, parts = to+1, parts+1
-		}
-		if total != int(c.top)*c.logs || parts < 2 {
-			t.Errorf("%+v: %d logs in %d parts", c, total, parts)
-		}
-	}
 }

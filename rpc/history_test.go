@@ -10,7 +10,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
-	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -204,76 +203,6 @@ func TestAHistoryIsReadWhileBlocksCome(t *testing.T) {
 	}
 	if !slices.Equal(got, before) {
 		t.Errorf("%v, want %v", got, before)
-	}
-}
-
-// A block's own events come in items of bounded length, in their order and each
-// once, whatever the size of the pages.
-func TestManyOwnEventsAreServedInParts(t *testing.T) {
-	h := newHistory(t)
-	const count = 2*native.HistoryEvents + 3
-	settlement := h.node.net.Settlement
-	var events []ledger.Event
-	for i := range count {
-		events = append(events, ledger.Event{Type: ledger.EventIssue, Asset: settlement, To: strangerAddress, Amount: ledger.NewAmount(uint64(i))},
-			ledger.Event{Type: ledger.EventIssue, Asset: bob, To: bob, Amount: ledger.NewAmount(1)})
-	}
-	for _, height := range []int{0, 3} {
-		h.node.done[height].Events = events
-	}
-	for _, limit := range []int{1, 2, 3, 4, 5, 100} {
-		var sizes []string
-		next := map[uint64]int{}
-		for cursor := (*string)(nil); ; {
-			var page historyPageJSON
-			h.result(t, &page, "ledger_getHistory", map[string]any{"asset": settlement}, pageOf(limit, cursor))
-			for _, item := range page.Items {
-				sizes = append(sizes, fmt.Sprintf("%d:%d", item.Height, len(item.Events)))
-				for _, e := range item.Events {
-					if want := fmt.Sprintf(`"amount":"%d"`, next[item.Height]); !strings.Contains(string(e), want) {
-						t.Fatalf("by %d: %s is not the one with %s", limit, e, want)
-					}
-					next[item.Height]++
-				}
-			}
-			if cursor = page.Next; cursor == nil {
-				break
-			}
-		}
-		if want := []string{"4:0", "3:1000", "3:1000", "3:3", "1:0", "1:0", "0:1000", "0:1000", "0:3"}; !slices.Equal(sizes, want) {
-			t.Errorf("by %d: %v, want %v", limit, sizes, want)
-		}
-	}
-}
-
-// However long receipts are, an answer is not much longer than its bound, and
-// nothing is left out.
-func TestAHistoryOfLongReceiptsIsServedInShortAnswers(t *testing.T) {
-	h := newHistory(t)
-	event := wire.Event{Event: ledger.Event{Type: ledger.EventTransfer, From: alice, To: bob, Asset: h.node.net.Settlement, Reference: strings.Repeat("x", ledger.MaxReferenceBytes)}}
-	block := h.node.done[3]
-	for i := range 9 {
-		receipt := *h.node.done[1].Receipts[0]
-		receipt.Height, receipt.Index, receipt.Events = 3, uint32(i), slices.Repeat([]wire.Event{event}, ledger.MaxLegs)
-		block.Receipts = append(block.Receipts, &receipt)
-	}
-	pages, items := 0, 0
-	for cursor := (*string)(nil); ; pages++ {
-		a := h.call(t, "ledger_getHistory", bob, pageOf(1000, cursor))
-		var page historyPageJSON
-		if err := json.Unmarshal(a.Result, &page); err != nil {
-			t.Fatal(err)
-		}
-		if len(a.Result) > native.HistoryBytes+(2<<20) {
-			t.Errorf("an answer has %d bytes", len(a.Result))
-		}
-		items += len(page.Items)
-		if cursor = page.Next; cursor == nil {
-			break
-		}
-	}
-	if pages++; items != 9+5 || pages < 2 {
-		t.Errorf("%d items in %d pages", items, pages)
 	}
 }
 

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net"
 	"runtime"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -94,38 +92,6 @@ func manyLegs(h *harness, nonce ledger.Nonce) ledger.Body {
 		op.Legs = append(op.Legs, ledger.Leg{From: alice, To: bob, Asset: h.node.net.Settlement, Amount: ledger.NewAmount(1), Reference: "leg"})
 	}
 	return ledger.Body{Sender: alice, Nonce: nonce, Op: op}
-}
-
-// A thousand subscribers get everything, each what it asked for.
-func TestThousandSubscribers(t *testing.T) {
-	count, blocks := 1000, 20
-	if testing.Short() {
-		count, blocks = 200, 10
-	}
-	h := newHarness(t, jsonrpc.Options{})
-	url := "ws" + strings.TrimPrefix(listening(t, h).URL, "http")
-	var wait sync.WaitGroup
-	failures := make(chan error, count)
-	for i := range count {
-		c, _, err := websocket.DefaultDialer.Dial(url, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { c.Close() })
-		kind := []string{"newBlocks", "receipts"}[i%2]
-		say(t, c, request("ledger_subscribe", kind))
-		hear(t, c)
-		wait.Go(func() { failures <- hearBlocks(c, kind, blocks) })
-	}
-	for i := range blocks {
-		h.block(t, h.payment(uint64(2*i), 1), h.payment(uint64(2*i+1), 1))
-	}
-	wait.Wait()
-	for range count {
-		if err := <-failures; err != nil {
-			t.Error(err)
-		}
-	}
 }
 
 // hearBlocks reads until a height, and finds that everything came in order.

@@ -1,36 +1,12 @@
 package main
 
 import (
-	"fmt"
-	"os"
 	"strings"
 	"testing"
-
-	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/admission"
 )
-
-// The script has a separate network, because it changes a member's keys and removes the other member.
-func TestAdmitFile(t *testing.T) {
-	url := startMembers(t)
-	var customers strings.Builder
-	for i := range 200 {
-		fmt.Fprintf(&customers, "0x%040d\n", 5000+i)
-	}
-	testscript.Run(t, testscript.Params{
-		Files:               []string{"testdata/admit.txtar"},
-		RequireExplicitExec: true,
-		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
-		Setup: func(e *testscript.Env) error {
-			e.Setenv("HOME", e.WorkDir)
-			e.Setenv("TALLY_RPC", url)
-			e.Setenv("TALLY_PASSPHRASE", "x")
-			return os.WriteFile(e.WorkDir+"/customers.txt", []byte(customers.String()), 0o600)
-		},
-	})
-}
 
 func TestAdmitRejectsFlagsThatDoNotApply(t *testing.T) {
 	t.Setenv(apiKeyVariable, "invalid key") // a line that passes by mistake fails before it connects

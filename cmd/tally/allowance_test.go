@@ -8,10 +8,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestAllowances(t *testing.T) {
-	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
-}
-
 func TestAllowanceFlagsNeverWidenARight(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv(apiKeyVariable, "invalid key") // a line that passes by mistake fails before it connects

@@ -1,12 +1,16 @@
+//go:build long
+
 package main
 
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -159,4 +163,28 @@ func withoutMethod(t *testing.T, url, method string) string {
 	}))
 	t.Cleanup(proxy.Close)
 	return proxy.URL
+}
+
+func TestAllowances(t *testing.T) {
+	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
+}
+
+// The script has a separate network, because it changes a member's keys and removes the other member.
+func TestAdmitFile(t *testing.T) {
+	url := startMembers(t)
+	var customers strings.Builder
+	for i := range 200 {
+		fmt.Fprintf(&customers, "0x%040d\n", 5000+i)
+	}
+	testscript.Run(t, testscript.Params{
+		Files:               []string{"testdata/admit.txtar"},
+		RequireExplicitExec: true,
+		Cmds:                map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
+		Setup: func(e *testscript.Env) error {
+			e.Setenv("HOME", e.WorkDir)
+			e.Setenv("TALLY_RPC", url)
+			e.Setenv("TALLY_PASSPHRASE", "x")
+			return os.WriteFile(e.WorkDir+"/customers.txt", []byte(customers.String()), 0o600)
+		},
+	})
 }

@@ -18,7 +18,7 @@
 // # Mixed networks
 //
 // TestMixed runs released and current validators in one network. It builds the releases
-// from Git history, so it runs only on request:
+// from Git history, so it has the long build tag:
 //
-//	TALLY_RELEASED=1 go test ./internal/compat -run TestMixed
+//	go test -tags long ./internal/compat -run TestMixed
 package compat

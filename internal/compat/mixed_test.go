@@ -1,3 +1,5 @@
+//go:build long
+
 package compat
 
 import (
@@ -42,13 +44,9 @@ func TestMixed(t *testing.T) {
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binaries[latest]) })
 }
 
-// buildReleases returns the path of each release's binary. It skips the test unless
-// TALLY_RELEASED is set, because building is slow and needs the Git history.
+// buildReleases returns the path of each release's binary. It needs the Git history.
 func buildReleases(t *testing.T, releases ...released.Release) map[released.Release]string {
 	t.Helper()
-	if os.Getenv("TALLY_RELEASED") == "" {
-		t.Skip("this test builds earlier releases; run it with TALLY_RELEASED=1 go test ./internal/compat")
-	}
 	binaries := map[released.Release]string{}
 	for _, r := range releases {
 		source, err := r.CachedSource()

@@ -7,10 +7,7 @@ import (
 	"github.com/tallystick/tallystick/internal/network"
 )
 
-func TestMain(m *testing.M) {
-	network.UsePorts(11_200, 800) // docs/decisions/0005
-	network.Main(m)
-}
+func TestMain(m *testing.M) { network.Main(m) }
 
 // forEach runs a test once for each release, in parallel.
 func forEach(t *testing.T, releases []released.Release, test func(*testing.T, released.Release)) {

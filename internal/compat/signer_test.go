@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/internal/compat/released"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
@@ -52,12 +52,7 @@ func (n *opened) serveSigner(signer *remotesigner.Opened, chainID string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	probe, err := net.Listen("tcp", anyPort)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	address := probe.Addr().String()
-	probe.Close()
+	address := devnettest.FreeAddress(n.t)
 	n.settings.Signer.Listen = address
 
 	server := &remotesigner.Server{Keeper: signer.Keeper, Key: signer.Key.PrivKey, ChainID: chainID, Log: slog.New(slog.DiscardHandler)}

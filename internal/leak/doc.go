@@ -9,5 +9,5 @@
 // A new method or route is covered automatically. If the test cannot derive a value for one of its parameters,
 // the test fails and names the function to extend.
 //
-// scripts/check-leaks disables each filter in turn, and requires the test to fail.
+// The test needs the long build tag. scripts/check-leaks disables each filter in turn, and requires the test to fail.
 package leak

@@ -13,8 +13,8 @@
 //	load.Verify(0, 1, 2, 3)    // every recorded response must be repeated exactly
 //	n.SameChain(0, 1, 2, 3)
 //
-// A failed check ends the test and prints the end of each log. Tests never sleep; they wait for
-// conditions with Until.
+// Nearly all of the package's tests need the long build tag. A failed check ends the test and prints the
+// end of each log. Tests never sleep; they wait for conditions with Until.
 //
 // # Network faults
 //
@@ -30,6 +30,6 @@
 //
 // # Campaigns
 //
-// The tests are short by default. scripts/campaign runs them for longer: CAMPAIGN_PERCENT scales Rounds,
+// The tests run few rounds by default. scripts/campaign runs more: CAMPAIGN_PERCENT scales Rounds,
 // and CAMPAIGN_SEED seeds Random. Only campaigns include wrong clocks and slow or full disks.
 package network

@@ -1,3 +1,5 @@
+//go:build long
+
 package network
 
 import (
@@ -15,7 +17,7 @@ import (
 // second, without followers and with them by turns. The followers' own work, to take
 // what comes off the wire, is done on the same machine.
 //
-//	go test ./internal/network -run '^$' -bench Followers -benchtime 8x
+//	go test -tags long ./internal/network -run '^$' -bench Followers -benchtime 8x
 func BenchmarkFollowers(b *testing.B) {
 	const followers, phase = 1000, 8 * time.Second
 	n := New(b, 4, Options{})

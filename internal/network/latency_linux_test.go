@@ -1,3 +1,5 @@
+//go:build long
+
 package network
 
 import (
@@ -21,7 +23,7 @@ import (
 // takes. An iteration takes two seconds. What takes long without any latency is for want of
 // processors.
 //
-//	go test ./internal/network -run '^$' -bench Latency -benchtime 50x
+//	go test -tags long ./internal/network -run '^$' -bench Latency -benchtime 50x
 func BenchmarkLatency(b *testing.B) {
 	latencies := []Latency{{}}
 	for _, roundTrip := range []time.Duration{80 * time.Millisecond, 150 * time.Millisecond, 300 * time.Millisecond} {

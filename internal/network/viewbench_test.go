@@ -1,3 +1,5 @@
+//go:build long
+
 package network
 
 import (
@@ -25,7 +27,7 @@ import (
 // work, to take what comes off the wire, is done on the same machine. They come through
 // one proxy, which names each by an address of its own.
 //
-//	go test ./internal/network -run '^$' -bench Viewers -benchtime 8x
+//	go test -tags long ./internal/network -run '^$' -bench Viewers -benchtime 8x
 func BenchmarkViewers(b *testing.B) {
 	const viewers, phase = 1000, 8 * time.Second
 	listen := devnettest.FreeAddress(b)

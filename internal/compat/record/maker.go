@@ -20,7 +20,6 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-// The default is in the range that docs/decisions/0005 reserves for this command.
 var basePort = flag.Int("base-port", 11101, "the first of six consecutive `port`s to listen on")
 
 // Offsets from basePort.

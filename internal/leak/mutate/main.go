@@ -52,7 +52,7 @@ func run(work, pattern string) error {
 		return err
 	}
 	if failure, err := test(binary, 0); failure != "" || err != nil {
-		return fmt.Errorf("the test fails without a mutation (%s, %v): run go test ./internal/leak", failure, err)
+		return fmt.Errorf("the test fails without a mutation (%s, %v): run go test -tags long ./internal/leak", failure, err)
 	}
 	if mutations = slices.DeleteFunc(mutations, func(m mutation) bool { return !selected.MatchString(m.String()) }); len(mutations) == 0 {
 		return fmt.Errorf("no mutation in %s matches %q", table, pattern)
@@ -107,7 +107,7 @@ func build(work string, mutations []mutation) (string, error) {
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
 		return "", err
 	}
-	compile := exec.Command("go", "test", "-vet=off", "-c", "-overlay", overlay, "-o", binary, "./internal/leak")
+	compile := exec.Command("go", "test", "-tags=long", "-vet=off", "-c", "-overlay", overlay, "-o", binary, "./internal/leak")
 	if output, err := compile.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the mutated test: %w\n%s", err, output)
 	}
