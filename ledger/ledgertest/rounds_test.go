@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -14,12 +15,38 @@ import (
 // times in five, all of them miss once in a hundred million runs.
 const maxRounds = 20
 
-// checkUntilSeen is rapid.Check for a play that counts in seen what it came to,
-// and that proves little where it never came to some of wanted. What a round of
-// draws comes to is chance, so it plays further rounds until nothing is missing; under
-// -short it plays one, and wants nothing.
+// games lists the tests that call checkUntilSeen, by name. TestFullGames runs their long variants.
+func games() map[string]func(*testing.T) {
+	return map[string]func(*testing.T){
+		"TestBelowTheThresholdNothingMoves":     TestBelowTheThresholdNothingMoves,
+		"TestAtTheThresholdThingsMove":          TestAtTheThresholdThingsMove,
+		"TestEthereumLegIsWhatDecodeFinds":      TestEthereumLegIsWhatDecodeFinds,
+		"TestLogsAddUp":                         TestLogsAddUp,
+		"TestLogsOfRegulatedAssetsAddUp":        TestLogsOfRegulatedAssetsAddUp,
+		"TestLogsOfHoldsAddUp":                  TestLogsOfHoldsAddUp,
+		"TestPowersStayEvenAndSettle":           TestPowersStayEvenAndSettle,
+		"TestGovernModelAgrees":                 TestGovernModelAgrees,
+		"TestGovernModelAgreesOnRecoveries":     TestGovernModelAgreesOnRecoveries,
+		"TestModelAgrees":                       TestModelAgrees,
+		"TestModelAgreesOnAccounts":             TestModelAgreesOnAccounts,
+		"TestModelAgreesOnAllowances":           TestModelAgreesOnAllowances,
+		"TestModelAgreesOnRegulatedAssets":      TestModelAgreesOnRegulatedAssets,
+		"TestModelAgreesOnHolds":                TestModelAgreesOnHolds,
+		"TestRecoveryNeedsSevenUncontestedDays": TestRecoveryNeedsSevenUncontestedDays,
+		"TestSimulateBodyAgrees":                TestSimulateBodyAgrees,
+		"TestSpenderCannotExceedItsTerms":       TestSpenderCannotExceedItsTerms,
+	}
+}
+
+// checkUntilSeen is rapid.Check for a game that counts its outcomes in seen. Normally it plays a fifth of
+// rapid's cases. Under TestFullGames it plays all of them, and then further rounds until every wanted outcome
+// has occurred, because a game that misses one of them proves little.
 func checkUntilSeen[K comparable](t *testing.T, seen map[K]int, wanted []K, play func(*rapid.T)) {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestFullGames/") {
+		checkBriefly(t, play)
+		return
+	}
 	var missing []K
 	seed := flag.Lookup("rapid.seed").Value
 	given := seed.String()
@@ -39,4 +66,16 @@ func checkUntilSeen[K comparable](t *testing.T, seen map[K]int, wanted []K, play
 		t.Logf("another round: the play has not come to %v yet", missing)
 	}
 	t.Errorf("the play never came to %v: %v", missing, seen)
+}
+
+func checkBriefly(t *testing.T, play func(*rapid.T)) {
+	t.Helper()
+	if games()[t.Name()] == nil {
+		t.Fatalf("add %s to games, so that its long variant runs", t.Name())
+	}
+	checks := flag.Lookup("rapid.checks").Value
+	all := checks.(flag.Getter).Get().(int)
+	checks.Set(strconv.Itoa(max(1, all/5)))
+	defer checks.Set(strconv.Itoa(all))
+	rapid.Check(t, play)
 }
