@@ -63,7 +63,7 @@ func newTestnet(t testing.TB, validators int) *testnet {
 func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 	t.Helper()
 	o := layout.Network{Validators: validators, Protocol: protocol, Dir: t.TempDir(), Configure: devnettest.Quick}
-	o.BasePort = devnettest.FreePorts(t, validators)
+	o.BasePort = devnettest.FreePorts(t, validators+1) // some tests add a node
 	net := &testnet{t: t, o: o, log: devnettest.Log(), nodes: make([]*Node, validators)}
 	var err error
 	if net.files, err = layout.Open(&net.o); err != nil {

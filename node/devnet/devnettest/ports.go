@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"slices"
 	"strconv"
 	"testing"
@@ -11,17 +12,19 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// Tests use the ports from firstPort to lastPort. IANA assigns none of them to a service, and by default Linux gives
-// none of them to an outgoing connection, so a validator's ports stay free while it is down.
-const (
-	firstPort = 61_000
-	lastPort  = 65_535
-)
+// portRange returns the lowest and highest port for tests. The system does not give these ports to outgoing
+// connections, so a validator's ports stay free while it is down.
+func portRange() (low, high int) {
+	if runtime.GOOS == "linux" {
+		return 61_000, 65_535 // IANA assigns none of these to a service
+	}
+	return 44_900, 49_151 // macOS and Windows use all higher ports for outgoing connections
+}
 
 // FreeAddress returns an unused loopback address, which is reserved until the test ends.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
-	port, release, err := reserve(firstPort, lastPort, []int{0})
+	port, release, err := reserve([]int{0})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,17 +49,18 @@ func ReservePorts(validators int) (base int, release func(), err error) {
 	for i := range validators {
 		offsets = append(offsets, i, layout.PeerPorts+i, layout.MetricsPorts+i)
 	}
-	return reserve(firstPort, layout.MaxBasePort, offsets)
+	return reserve(offsets)
 }
 
-// reserve finds a base from low to high for which the ports at all offsets are unused, and reserves them.
-func reserve(low, high int, offsets []int) (base int, release func(), err error) {
-	for _, i := range rand.Perm(high - low + 1) {
+// reserve finds a base for which the ports at all offsets are unused, and reserves them.
+func reserve(offsets []int) (base int, release func(), err error) {
+	low, high := portRange()
+	for _, i := range rand.Perm(min(high-slices.Max(offsets), layout.MaxBasePort) - low + 1) {
 		if release, err = reserveAt(low+i, offsets); err == nil {
 			return low + i, release, nil
 		}
 	}
-	return 0, nil, fmt.Errorf("no free ports from %d to %d: %w", low, high+slices.Max(offsets), err)
+	return 0, nil, fmt.Errorf("no free ports from %d to %d: %w", low, high, err)
 }
 
 // reserveAt reserves each TCP port by binding the UDP port with the same number. That excludes tests in all processes

@@ -26,7 +26,7 @@ func TestPortOfAnotherProgramIsNotReserved(t *testing.T) {
 	}
 	defer listener.Close()
 	port := listener.Addr().(*net.TCPAddr).Port
-	if _, _, err := reserve(port, port, []int{0}); err == nil {
+	if _, err := reserveAt(port, []int{0}); err == nil {
 		t.Errorf("port %d was reserved while it was in use", port)
 	}
 }
