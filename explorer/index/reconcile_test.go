@@ -15,7 +15,7 @@ import (
 )
 
 // From any height on, and from the beginning, the index is made again as it was.
-func TestRollBack(t *testing.T) {
+func TestRollBackRebuildsTheIndex(t *testing.T) {
 	chain := explorertest.New(t, 5)
 	chain.Grow(70)
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {

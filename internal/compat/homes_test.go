@@ -84,9 +84,9 @@ func testVote(t *testing.T, r released.Release) {
 	}
 }
 
-// TestKilled shows that today's program opens what the released one had written when it
-// was killed, with the same past, and goes on.
-func TestKilled(t *testing.T) { forEach(t, released.All, testKilled) }
+// TestKilledHome shows that the current code opens the data of a release that was killed, gives the same
+// responses, and continues the chain.
+func TestKilledHome(t *testing.T) { forEach(t, released.All, testKilled) }
 
 func testKilled(t *testing.T, r released.Release) {
 	n := unpack(t, r, homes.Killed)
