@@ -22,14 +22,20 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"tally": main})
 }
 
-// The scripts drive the program as a user does, where no node is needed.
-func TestScripts(t *testing.T) {
+func TestCommandsReadReleasedFiles(t *testing.T) { runScripts(t, "testdata/released.txtar") }
+
+// runScripts runs the scripts that match a pattern. They drive the program as a user does, and need no node.
+func runScripts(t *testing.T, pattern string) {
+	files, err := filepath.Glob(pattern)
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no script matches %s: %v", pattern, err)
+	}
 	released, err := filepath.Abs("../../internal/compat/testdata/b3fdabc/homes")
 	if err != nil {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Files:               files,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

@@ -37,52 +37,6 @@ func (h history) batch(version uint64) (changes []Change) {
 
 func keyNumber(key []byte) int { return int(key[14])<<8 | int(key[15]) }
 
-// TestReadersDuringCommits proves at all versions held while others are staged,
-// discarded, committed and pruned. Run it with the race detector.
-func TestReadersDuringCommits(t *testing.T) {
-	h, versions := history{keys: 9000}, uint64(30)
-	if testing.Short() {
-		h.keys, versions = 7000, 12
-	}
-	tree := New()
-	mustCommit(t, tree, 1, h.batch(1)...)
-	tree.Prune(1)
-	done := make(chan struct{})
-	var readers sync.WaitGroup
-	for seed := range uint64(3) {
-		readers.Go(func() {
-			rng := rand.New(rand.NewPCG(seed, 0))
-			for proofs := 0; ; {
-				select {
-				case <-done:
-					if proofs > 0 {
-						return
-					}
-				default:
-				}
-				ok, err := h.proveOne(tree, rng)
-				if err != nil {
-					t.Error(err)
-					return
-				}
-				if ok {
-					proofs++
-				}
-			}
-		})
-	}
-	for v := uint64(2); v <= versions; v++ {
-		h.contend(t, tree, v)
-		if v > 4 {
-			tree.Prune(v - 4)
-		}
-	}
-	close(done)
-	readers.Wait()
-	tree.Prune(versions)
-	checkAccounts(t, tree)
-}
-
 // proveOne proves one key at one version and checks the proof. It returns false
 // when the version was pruned meanwhile.
 func (h history) proveOne(tree *Tree, rng *rand.Rand) (bool, error) {

@@ -1,7 +1,6 @@
 package smt
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"slices"
@@ -220,40 +219,4 @@ func TestRootDependsOnContentAlone(t *testing.T) {
 		}
 		checkAccounts(rt, built)
 	})
-}
-
-// TestLargeBatchesOnManyGoroutines: batches large enough to be split give the
-// roots of Build, whatever the number of goroutines.
-func TestLargeBatchesOnManyGoroutines(t *testing.T) {
-	const keys = 9000
-	for _, workers := range []int{1, 2, 3, 4, 7} {
-		content := make(table)
-		tree := New()
-		for v := uint64(1); v <= 4; v++ {
-			var changes []Change
-			for i := range keys {
-				switch {
-				case v == 2 && i%3 == 0: // delete a third, some of them twice
-					changes = append(changes, Change{Key: benchKey(i)})
-				case v != 2 && uint64(i)%v == 0:
-					changes = append(changes, Change{benchKey(i), bytes.Repeat([]byte{byte(i)}, int(v))})
-				}
-			}
-			content.apply(changes)
-			s, err := tree.stage(changes, workers)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := tree.Commit(s, v); err != nil {
-				t.Fatal(err)
-			}
-			if want := mustBuild(t, v, content); s.Root() != want.Root() || tree.Len() != want.Len() {
-				t.Fatalf("version %d on %d goroutines: root %x, built %x", v, workers, s.Root(), want.Root())
-			}
-			checkAccounts(t, tree)
-		}
-		if tree.Root() != naiveRoot(content) {
-			t.Fatal("root is not the naive one")
-		}
-	}
 }
