@@ -247,6 +247,9 @@ func (a *Application) Network() *ledger.Network {
 	return nil
 }
 
+// MaxBlockBytes returns the limit on the transaction bytes of the next block, or 0 before genesis.
+func (a *Application) MaxBlockBytes() uint64 { return a.latest.Load().maxBytes }
+
 // Decode decodes a transaction, valid or not, and recovers its signers. Calling RecoverSigners on the result
 // reports any decoding or signature error, without repeating the work. The result may come from the cache of
 // includable transactions. Decode must not be called before genesis. The result retains raw, may be shared and

@@ -1,5 +1,5 @@
 // Package comet embeds CometBFT v0.40 and holds every workaround for it: configuration, storage
-// on pebble, logging, metrics, the write-ahead log (WAL), and the mempool signal.
+// on pebble, logging, metrics, the write-ahead log (WAL), the mempool signal, and the checks of peers' messages.
 //
 // Code that depends on CometBFT's internal database keys, WAL format, concrete types or error strings belongs
 // here. Each such dependency has a test that fails if an upgrade changes it. reliances_test.go lists them
@@ -30,6 +30,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/node/comet/presence"
 	"github.com/tallystick/tallystick/node/comet/relay"
+	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
@@ -61,6 +62,7 @@ type Engine struct {
 	app      *app.Application
 	signal   *mempoolSignal
 	presence *presence.Reactor
+	screen   *screen.Screen
 	timeouts timeouts
 	counters byteCounters
 	panicked atomic.Pointer[string] // the panic that ended consensus
@@ -81,8 +83,15 @@ func New(o Options) (_ *Engine, err error) {
 		o.Config.PrivValidatorListenAddr, o.Registry = "", prometheus.NewRegistry()
 	}
 	genesis := func() (*types.GenesisDoc, error) { return o.Genesis, nil }
-	provide := func(c *cometconfig.DBContext) (cometdb.DB, error) { return o.Databases.Open(c.ID) }
-	if e.node, err = cometnode.NewNode(o.Config, o.Signer, o.NodeKey, o.Client, genesis, provide, e.metricsIn(o.Registry), e.Log); err != nil {
+	e.screen = newScreen(o)
+	provide := func(c *cometconfig.DBContext) (cometdb.DB, error) {
+		db, err := o.Databases.Open(c.ID)
+		if err == nil && c.ID == EvidenceDB {
+			return e.screen.EvidenceDB(db)
+		}
+		return db, err
+	}
+	if e.node, err = cometnode.NewNode(o.Config, o.Signer, o.NodeKey, e.screen.Client(o.Client), genesis, provide, e.metricsIn(o.Registry), e.Log); err != nil {
 		return nil, classifyHandshakeError(err)
 	}
 	env, err := e.node.ConfigureRPC() // the only accessor for the state store and consensus state
@@ -91,7 +100,8 @@ func New(o Options) (_ *Engine, err error) {
 	}
 	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
-	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed)
+	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
+	e.installScreen()
 	e.SetReactor("PRESENCE", e.presence)
 	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
 	e.timeouts.install(e.Consensus, o.Registry)

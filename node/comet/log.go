@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	cometlog "github.com/cometbft/cometbft/libs/log"
+
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // Logger adapts slog for CometBFT, at levels that suit an operator. CometBFT's info messages,
@@ -53,7 +55,7 @@ func (l Logger) Error(message string, keyvals ...any) {
 }
 
 func (l Logger) isReported(message string, cause any) bool {
-	if err, ok := cause.(error); ok && errors.Is(err, l.Reported) {
+	if err, ok := cause.(error); ok && (errors.Is(err, l.Reported) || errors.Is(err, screen.ErrEnoughEvidence)) {
 		return true
 	}
 	return message == textConsensusPanic && l.panicked != nil && l.panicked(cause)

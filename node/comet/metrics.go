@@ -33,6 +33,7 @@ func (e *Engine) metricsIn(r *prometheus.Registry) cometnode.MetricsProvider {
 		defer func() { prometheus.DefaultRegisterer, prometheus.DefaultGatherer = registerer, gatherer }()
 		cs, peers, pool, st, app, blocks, snapshots := provide(chainID)
 		e.counters = newByteCounters(peers)
+		e.screen.WatchParts(cs)
 		return cs, peers, pool, st, app, blocks, snapshots
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // reliances is the index of our code's dependencies on CometBFT's internals. Each row quotes the source
@@ -92,13 +94,29 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},
 	{"fork.connection.notePrecommit", "consensus/reactor.go", `prs.Height <= rs.Height-2 … conS.blockStore.LoadBlockCommit(prs.Height)`},
 	{"fork.connection.announce", "consensus/reactor.go", `if !conR.WaitSync() { conR.sendNewRoundStepMessage(peer) }`},
-	{"fork.connection.expectsBlock", "blocksync/reactor.go", `var stub bcproto.SigCountMessage … "unsolicited BlockResponse from peer … types.MaxVotesCount`},
+	{"fork.connection.expectsBlock", "blocksync/reactor.go", `"unsolicited BlockResponse from peer`},
 	{"the messages of gossip, signer and fork", "p2p/peer.go", `msg := proto.Clone(mt) err := proto.Unmarshal(msgBytes, msg)`},
 	{"retention.Record", "blocksync/reactor.go", `AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
 	{"retention.Refresh", "blocksync/reactor.go", `case *bcproto.StatusRequest: … &bcproto.StatusResponse{`},
 	{"keepalive.maxIdleChecksLegacy", "p2p/conn/connection.go", `defaultPingInterval = 60 * time.Second`},
 	{"statesync.maxOfferBytes", "statesync/messages.go", `snapshotMsgSize = int(4e6)`},
 	{"statesync.maxChunkBytes", "statesync/messages.go", `chunkMsgSize = int(16e6)`},
+
+	// The checks of peers' messages.
+	{"screen.Screen.Admits", "consensus/state.go", `case mi = <-cs.peerMsgQueue: … cs.wal.Write(mi) … cs.handleMsg(mi)`},
+	{"screen.Screen.WatchParts", "consensus/state.go", `added, err = cs.ProposalBlockParts.AddPart(part) … return added, err }
+		cs.metrics.BlockGossipPartsReceived.With("matches_current", "true").Add(1) … if added && cs.ProposalBlockParts.IsComplete() { bz, err := io.ReadAll(`},
+	{"screen.Screen.Client", "consensus/state.go", `cs.blockExec.ValidateBlock(cs.state, cs.ProposalBlock) … cs.blockExec.ProcessProposal(cs.ProposalBlock, cs.state)`},
+	{"screen.Screen.checkLastCommit", "state/execution.go", `if !lastValidated.HashesTo(block.Hash()) || block.Height != expectedHeight {`},
+	{"screen.voteLogger", "consensus/state.go", `cs.Votes.AddVote(vote, peerID, extEnabled) … cs.Logger.Debug("` + screen.TextPrevoteAdded + `", "vote", vote,
+		… if blockID, ok := prevotes.TwoThirdsMajority(); ok { … cs.Logger.Debug("` + screen.TextPrecommitAdded + `", "height", vote.Height, "round", vote.Round,
+		… blockID, ok := precommits.TwoThirdsMajority()`},
+	{"screen.Screen.prevoteAdded", "consensus/state.go", `(cs.LockedRound < vote.Round) && (vote.Round <= cs.Round) && !cs.LockedBlock.HashesTo(blockID.Hash) {`},
+	{"screen.Screen.EvidenceDB", "evidence/pool.go", `baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
+		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
+	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
+	{"screen.Screen.BlockSync", "blocksync/reactor.go", `go r.handlePeerResponse(msg, e.Src)`},
+	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
 	// The application.
 	{"app.client.CheckTxAsync", "abci/client/local_client.go", `app.Callback(req, res) rr := newLocalReqRes(req, res) rr.callbackInvoked = true`},

@@ -34,17 +34,6 @@ func Configured(c config.P2P, self p2p.ID) []string {
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == string(self) })
 }
 
-// MemberName returns the name of the member that lists a node, or the node's ID if none does.
-func MemberName(a *app.Application, id string) string {
-	voters, _ := a.Voters() // if the members cannot be read, fall back to the ID
-	for _, m := range voters {
-		if slices.ContainsFunc(m.Nodes, func(node ledger.NodeID) bool { return node.String() == id }) {
-			return m.Name
-		}
-	}
-	return id
-}
-
 // InstallReactors adds transaction gossip, keepalives, header exchange and the tracking of pruned
 // peers to an engine that has not started. The `height` function returns the committed height.
 func InstallReactors(e *comet.Engine, a *app.Application, height func() ledger.Height, r *prometheus.Registry) {

@@ -29,6 +29,7 @@ type Reactor struct {
 	consensus *consensus.State
 	address   types.Address // this node's consensus address
 	meshed    func(p2p.ID) bool
+	admits    func(p2p.Envelope) bool
 	// startGossip starts CometBFT's gossip routines, which run until the peer's IsRunning returns false.
 	startGossip func(p2p.Peer)
 
@@ -52,9 +53,10 @@ type link struct {
 }
 
 // New wraps the consensus reactor of the node with the given consensus address. The `meshed` function reports
-// whether a peer and this node both receive every vote from its author. It must not block.
-func New(r *consensus.Reactor, state *consensus.State, address types.Address, meshed func(p2p.ID) bool) *Reactor {
-	return &Reactor{Reactor: r, consensus: state, address: address, meshed: meshed, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
+// whether a peer and this node both receive every vote from its author. It must not block. The `admits`
+// function reports whether a peer's message may reach consensus.
+func New(r *consensus.Reactor, state *consensus.State, address types.Address, meshed func(p2p.ID) bool, admits func(p2p.Envelope) bool) *Reactor {
+	return &Reactor{Reactor: r, consensus: state, address: address, meshed: meshed, admits: admits, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
 }
 
 // Run pushes this validator's messages, and starts and stops gossip, until ctx ends.
@@ -116,8 +118,10 @@ func (r *Reactor) RemovePeer(p p2p.Peer, reason any) {
 
 // Receive implements p2p.Reactor.
 func (r *Reactor) Receive(e p2p.Envelope) {
-	r.Reactor.Receive(e)
-	r.received(e)
+	if r.admits(e) {
+		r.Reactor.Receive(e)
+		r.received(e)
+	}
 }
 
 // received sends a peer that enters a round the messages that it was not ready for. It starts gossip if a large

@@ -1,0 +1,50 @@
+package comet
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/p2p"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/screen"
+)
+
+// newScreen returns the checks of peers' messages. They first read the state database when CometBFT opens its
+// evidence database, which it opens last.
+func newScreen(o Options) *screen.Screen {
+	return screen.New(screen.Options{
+		Genesis: o.Genesis, MaxBlockBytes: o.App.MaxBlockBytes, Log: o.Log.Log, Registry: o.Registry,
+		Validators: func(height int64) (*types.ValidatorSet, error) {
+			return LoadValidatorsFast(sm.NewStore(o.Databases.open[StateDB], sm.StoreOptions{}), height)
+		},
+		Member: func(validator types.Address, node p2p.ID) string { return MemberName(o.App, validator, node) },
+	})
+}
+
+// installScreen connects the checks to consensus, and wraps the reactors for block sync and evidence.
+func (e *Engine) installScreen() {
+	e.screen.Attach(e.Consensus)
+	blockSync, _ := e.Switch().Reactor(BlockSyncReactor)
+	e.SetReactor(BlockSyncReactor, e.screen.BlockSync(blockSync, e.Syncing))
+	evidence, _ := e.Switch().Reactor(EvidenceReactor)
+	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
+}
+
+// MemberName returns the name of the member that has a consensus address or lists a node. Either argument may be empty.
+// If no member with voting power matches, MemberName returns the node ID or the address.
+func MemberName(a *app.Application, validator types.Address, node p2p.ID) string {
+	voters, _ := a.Voters() // if the members cannot be read, use the fallback
+	for _, m := range voters {
+		if bytes.Equal(ed25519.PubKey(m.Key[:]).Address(), validator) ||
+			slices.ContainsFunc(m.Nodes, func(id ledger.NodeID) bool { return id.String() == string(node) }) {
+			return m.Name
+		}
+	}
+	return cmp.Or(string(node), validator.String())
+}

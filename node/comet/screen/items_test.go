@@ -1,0 +1,102 @@
+package screen
+
+import (
+	"bytes"
+	"runtime"
+	"testing"
+
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/tallystick/tallystick/internal/fuzztest"
+)
+
+// nested wraps content in length-delimited fields, outermost first.
+func nested(content []byte, path ...protowire.Number) []byte {
+	for i := len(path) - 1; i >= 0; i-- {
+		content = protowire.AppendBytes(protowire.AppendTag(nil, path[i], protowire.BytesType), content)
+	}
+	return content
+}
+
+// allocated returns the bytes that decoding a block sync message allocates.
+func allocated(message []byte) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_ = new(bcproto.Message).Unmarshal(message) // the allocations count even if it fails
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+// This test finds CometBFT's lists by trying every field path, so it fails if an upgrade adds one that the schemas lack.
+func TestEveryListIsCounted(t *testing.T) {
+	const repeats = 2 * spareItems
+	lists := 0
+	var explore func(path ...protowire.Number)
+	explore = func(path ...protowire.Number) {
+		for field := range protowire.Number(8) {
+			field++
+			// A field is a message if it rejects malformed content, and a list if repeating it changes the result.
+			decoded := func(content []byte, times int) (int, error) {
+				var m bcproto.Message
+				err := m.Unmarshal(nested(bytes.Repeat(nested(content, field), times), path...))
+				return m.Size(), err
+			}
+			once, err := decoded(nil, 1)
+			if err != nil {
+				continue
+			}
+			if twice, _ := decoded(nil, 2); twice > once {
+				lists++
+				if CheckSyncMessage(nested(bytes.Repeat(nested(nil, field), repeats), path...)) == nil {
+					t.Errorf("field %d in %v is a list that is not counted", field, path)
+				}
+			}
+			if _, err := decoded([]byte{0xff}, 1); err != nil {
+				explore(append(path[:len(path):len(path)], field)...)
+			}
+		}
+	}
+	explore()
+	if lists != 7 {
+		t.Errorf("found %d lists, want 7", lists)
+	}
+}
+
+func TestDenseValidBlocksPass(t *testing.T) {
+	absent := types.NewCommitSigAbsent()
+	block := &cmtproto.Block{LastCommit: &cmtproto.Commit{}}
+	for range types.MaxVotesCount {
+		block.LastCommit.Signatures = append(block.LastCommit.Signatures, *absent.ToProto())
+	}
+	for range 200_000 {
+		block.Data.Txs = append(block.Data.Txs, make([]byte, bytesPerItem-2))
+	}
+	encoded, err := block.Marshal()
+	if err == nil {
+		err = blockSchema.check(encoded)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// FuzzSyncMessage checks that repeating any fields cannot make an accepted message expensive to decode.
+func FuzzSyncMessage(tf *testing.F) {
+	f := fuzztest.New(tf)
+	f.Add(nested(nil, 2, 1))
+	f.Add(nested(nil, 4, 4))
+	f.Add(nested(nil, 3, 1, 1, 1))
+	f.Add(append(nested(nil, 3, 1, 2, 3), nested(make([]byte, 90), 15)...))
+	f.Fuzz(func(t *testing.T, fields []byte) {
+		message := nested(bytes.Repeat(fields, (128<<10)/(len(fields)+1)), 3, 1)
+		if CheckSyncMessage(message) != nil {
+			return
+		}
+		if got, limit := allocated(message), uint64(32*len(message)+16<<20); got > limit {
+			t.Errorf("decoding %d bytes allocated %d", len(message), got)
+		}
+	})
+}

@@ -1,0 +1,89 @@
+// Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of two kinds:
+//
+//   - Input is bounded before it is logged or decoded (items.go, blocksync.go, messages.go and parts.go).
+//   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
+//
+// The checks decide what a node pools, proposes and prevotes. They never refuse a block for which more than two
+// thirds of the voting power have voted, because validators of earlier releases may already have committed that block.
+//
+// Those validators also relay a faulty member's proposals and evidence, so such messages are ignored and their sender
+// stays connected.
+package screen
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/types"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// Metric counts the rejected messages of each member.
+const Metric = "tallystick_node_peer_faults_total"
+
+// logInterval is the shortest time between two log messages about one member, so that a member cannot fill the log.
+const logInterval = time.Minute
+
+// Options are the inputs of a Screen. The functions must be safe for concurrent use.
+type Options struct {
+	Genesis *types.GenesisDoc
+	// MaxBlockBytes returns the ledger's limit on the transaction bytes of the next block.
+	MaxBlockBytes func() uint64
+	// Validators returns the validator set of a height. It may omit the proposer priorities.
+	Validators func(height int64) (*types.ValidatorSet, error)
+	// Member returns the name of the member that has a consensus address or, if that is nil, a node ID.
+	Member   func(validator types.Address, node p2p.ID) string
+	Log      *slog.Logger
+	Registry prometheus.Registerer
+}
+
+// Screen holds the checks of one node.
+type Screen struct {
+	o      Options
+	faults *prometheus.CounterVec
+
+	// Attach sets these two fields.
+	round    *cstypes.RoundState        // the live state, which only the consensus goroutine may use
+	snapshot func() *cstypes.RoundState // returns a copy of that state, after waiting for the consensus lock
+
+	// checked is the latest complete block that partAdded has seen, so that repeated parts cost nothing. The consensus
+	// goroutine owns it.
+	checked *types.PartSet
+
+	mu     sync.Mutex
+	logged map[string]time.Time // when each member's fault was last logged; guarded by mu
+}
+
+// New returns a Screen. The caller passes CometBFT's components through the methods Client, EvidenceDB and
+// WatchParts while it constructs them, and then calls Attach.
+func New(o Options) *Screen {
+	return &Screen{o: o, logged: map[string]time.Time{}, faults: promauto.With(o.Registry).NewCounterVec(prometheus.CounterOpts{
+		Name: Metric,
+		Help: "Consensus, evidence and block sync messages that this node rejected, by the member that signed or sent them.",
+	}, []string{"member"})}
+}
+
+// blameProposer reports a fault of the round's proposer. A block's header cannot identify its author, because it may
+// name any validator.
+func (s *Screen) blameProposer(rs *cstypes.RoundState, fault error) {
+	s.report(s.o.Member(rs.Validators.GetProposer().Address, ""), fault, "height", rs.Height, "round", rs.Round)
+}
+
+// blameSender reports a fault of the peer that sent a message.
+func (s *Screen) blameSender(p p2p.Peer, fault error) {
+	s.report(s.o.Member(nil, p.ID()), fault, "peer", string(p.ID()))
+}
+
+func (s *Screen) report(member string, fault error, details ...any) {
+	s.faults.WithLabelValues(member).Inc()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.logged[member]) >= logInterval {
+		s.logged[member] = time.Now()
+		s.o.Log.Warn("rejected a faulty message; see docs/SECURITY.md", append([]any{"member", member, "reason", fault.Error()}, details...)...)
+	}
+}

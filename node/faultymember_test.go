@@ -1,0 +1,368 @@
+//go:build long
+
+package node
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	cometcrypto "github.com/cometbft/cometbft/crypto"
+	"github.com/cometbft/cometbft/evidence"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/tallystick/tallystick/node/comet/wal"
+)
+
+// unknownField returns a protobuf field that a block does not have.
+func unknownField(size int) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(nil, 15, protowire.BytesType), make([]byte, size))
+}
+
+// blockOf returns a block that is valid except for its transactions.
+func (f *faultyPeer) blockOf(txs types.Txs) *types.Block {
+	block := f.validBlock()
+	block.Data = types.Data{Txs: txs}
+	block.DataHash = block.Data.Hash()
+	return block
+}
+
+// withLastCommitRound encodes a block with another round in its last commit. The header's hash does not change.
+func (f *faultyPeer) withLastCommitRound(block *types.Block) encodedBlock {
+	block.LastCommit.Round++
+	defer func() { block.LastCommit.Round-- }()
+	return f.encode(block)
+}
+
+// doubleSigning returns evidence that a validator signed two precommits in a round of height 1.
+func (f *faultyPeer) doubleSigning(key cometcrypto.PrivKey, round int32) *types.DuplicateVoteEvidence {
+	first := f.nodes[0].engine.Chain.LoadBlockMeta(1)
+	e, err := types.NewDuplicateVoteEvidence(f.signedVote(key, cmtproto.PrecommitType, 1, round, first.BlockID),
+		f.signedVote(key, cmtproto.PrecommitType, 1, round, types.BlockID{}), first.Header.Time, f.round().Validators)
+	f.must(err)
+	return e
+}
+
+// validators returns the peer's keys in the order of the validator set.
+func (f *faultyPeer) validators() (keys []cometcrypto.PrivKey) {
+	for _, v := range f.round().Validators.Validators {
+		if key := f.keys[string(v.Address)]; key != nil {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// evidenceAlterations change the fields of evidence that no signature covers. VoteB is the vote for a block.
+var evidenceAlterations = map[string]func(*types.DuplicateVoteEvidence){
+	"an extension": func(e *types.DuplicateVoteEvidence) {
+		e.VoteB.Extension, e.VoteB.ExtensionSignature = make([]byte, 100<<10), []byte{1}
+	},
+	"an extension signature": func(e *types.DuplicateVoteEvidence) { e.VoteB.ExtensionSignature = []byte{1} },
+	"a wrong first index":    func(e *types.DuplicateVoteEvidence) { e.VoteA.ValidatorIndex++ },
+	"a wrong second index":   func(e *types.DuplicateVoteEvidence) { e.VoteB.ValidatorIndex += 1000 },
+}
+
+// proposedEvidence fails rounds until the node proposes, and returns the evidence in its block.
+func (f *faultyPeer) proposedEvidence() types.EvidenceList {
+	f.t.Helper()
+	for f.failRound(); f.proposer(0) != nil; {
+		f.failRound()
+	}
+	if id := f.prevote(); id.IsZero() {
+		f.t.Fatal("the node rejected its own block")
+	}
+	return f.round().ProposalBlock.Evidence.Evidence
+}
+
+func (f *faultyPeer) sendEvidence(e types.Evidence) {
+	f.t.Helper()
+	message, err := types.EvidenceToProto(e)
+	f.must(err)
+	f.send(evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: []cmtproto.Evidence{*message}})
+}
+
+// wantRejected proposes a block, and checks that the node prevotes nil and blames the proposer.
+func (f *faultyPeer) wantRejected(what string, b encodedBlock) {
+	f.t.Helper()
+	member := f.proposingMember()
+	before := f.faults()[member]
+	f.propose(b)
+	if id := f.prevote(); !id.IsZero() {
+		f.t.Fatalf("the node prevoted for a block with %s", what)
+	}
+	if counts := f.faults(); counts[member] != before+1 {
+		f.t.Fatalf("after a block of %s with %s, the node counted the faults %v", member, what, counts)
+	}
+}
+
+func TestBlocksWithUnsignedBytesAreRejected(t *testing.T) {
+	f := newFaultyPeer(t)
+	reject := func(what string, block func() encodedBlock) {
+		t.Helper()
+		f.takeTurn()
+		f.wantRejected(what, block())
+		f.failRound()
+	}
+	reject("an unknown field", func() encodedBlock { return f.encode(f.validBlock(), unknownField(1)...) })
+	reject("a repeated field", func() encodedBlock { return f.encode(f.validBlock(), 0x12, 0) }) // empty data
+	reject("a last commit at height 1", func() encodedBlock { return f.withLastCommitRound(f.validBlock()) })
+	f.commitValidBlock()
+
+	for name, alter := range evidenceAlterations {
+		e := f.doubleSigning(f.validators()[0], 0)
+		alter(e)
+		reject("evidence with "+name, func() encodedBlock { return f.encode(f.validBlock(e)) })
+	}
+	if pooled := f.proposedEvidence(); len(pooled) > 0 {
+		t.Errorf("the node proposes %d pieces of evidence from rejected blocks", len(pooled))
+	}
+	f.commitValidBlock()
+}
+
+func TestRepeatedBlockWithInvalidLastCommitIsRejected(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	for f.proposer(0) == nil || f.proposer(1) == nil {
+		f.failRound()
+	}
+	block := f.validBlock()
+	f.propose(f.encode(block))
+	if id := f.prevote(); !block.HashesTo(id.Hash) {
+		t.Fatal("the node rejected the valid block")
+	}
+	f.failRound()
+	f.wantRejected("another round in its last commit", f.withLastCommitRound(block))
+	f.failRound()
+	f.commitValidBlock()
+}
+
+// Validators of earlier releases vote for these blocks. If the node refused them, it would halt.
+func TestFaultyBlocksAreAcceptedOnceTwoThirdsVoteForThem(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.takeTurn()
+	padded := f.encode(f.validBlock(), unknownField(1)...)
+	f.wantRejected("an unknown field", padded)
+	f.vote(cmtproto.PrevoteType, padded.id)
+	f.await("the node locks", func(rs *cstypes.RoundState) bool { return rs.LockedBlock != nil })
+	f.decide(padded)
+
+	f.takeTurn()
+	large := f.encode(f.validBlock(), unknownField(8<<20)...)
+	f.vote(cmtproto.PrevoteType, large.id)
+	f.await("the node expects the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlockParts != nil })
+	f.sendParts(large)
+	f.await("the node has the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil })
+	f.decide(large)
+
+	f.takeTurn()
+	e := f.doubleSigning(f.validators()[0], 0)
+	e.VoteA.ValidatorIndex++
+	altered := f.encode(f.validBlock(e))
+	f.vote(cmtproto.PrevoteType, altered.id)
+	f.await("the node expects the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlockParts != nil })
+	f.propose(altered)
+	if id := f.prevote(); !id.Equals(altered.id) {
+		t.Fatal("the node prevoted against a block that has a majority")
+	}
+	f.decide(altered)
+}
+
+// The proposer gives the node a block with the same header as the block that the others commit, but other parts.
+func TestVariantOfTheCommittedBlockIsReplaced(t *testing.T) {
+	locks := func(f *faultyPeer, b encodedBlock) {
+		f.propose(b)
+		f.vote(cmtproto.PrevoteType, b.id)
+		f.await("the node locks", func(rs *cstypes.RoundState) bool { return rs.LockedBlock != nil })
+		f.failRound()
+	}
+	for name, prepare := range map[string]func(f *faultyPeer, given, chosen encodedBlock){
+		"before the precommits": func(f *faultyPeer, given, _ encodedBlock) {
+			f.propose(given)
+			f.prevote()
+		},
+		"before the prevotes": func(f *faultyPeer, given, chosen encodedBlock) {
+			f.propose(given)
+			f.prevote()
+			f.vote(cmtproto.PrevoteType, chosen.id)
+			f.await("the node precommits", func(rs *cstypes.RoundState) bool { return rs.ProposalBlockParts.HasHeader(chosen.id.PartSetHeader) })
+			if rs := f.round(); rs.LockedBlock != nil || rs.ValidBlock != nil {
+				f.t.Fatal("the node keeps its variant as the locked or valid block")
+			}
+		},
+		"after prevotes from a later round": func(f *faultyPeer, given, chosen encodedBlock) {
+			round := f.round().Round + 1
+			f.voteIn(round, cmtproto.PrevoteType, chosen.id)
+			f.await("the node skips a round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+			f.propose(given)
+			f.drain()
+			f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrecommitType, f.round().Height, round+1, types.BlockID{}).ToProto()})
+			f.await("the node has processed the parts", func(rs *cstypes.RoundState) bool { return !rs.Votes.Precommits(round + 1).BitArray().IsEmpty() })
+			if f.round().LockedBlock != nil {
+				f.t.Fatal("the node has locked its variant")
+			}
+		},
+		"locked in an earlier round": func(f *faultyPeer, given, _ encodedBlock) { locks(f, given) },
+		"locked, before the prevotes": func(f *faultyPeer, given, chosen encodedBlock) {
+			locks(f, given)
+			f.vote(cmtproto.PrevoteType, chosen.id)
+			f.await("the node expects the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlockParts.HasHeader(chosen.id.PartSetHeader) })
+			if f.round().LockedBlock != nil {
+				f.t.Fatal("the node is still locked on its variant")
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFaultyPeer(t)
+			f.commitValidBlock()
+			for f.proposer(0) == nil || f.proposer(1) == nil {
+				f.failRound()
+			}
+			block := f.validBlock()
+			given, chosen := f.encode(block), f.encode(block, unknownField(1)...)
+			prepare(f, given, chosen)
+			f.decide(chosen)
+			f.commitValidBlock()
+		})
+	}
+}
+
+func (f *faultyPeer) walBytes() (total int64) {
+	files, err := wal.Files(f.files.Home(0).ConsensusLogFile())
+	f.must(err)
+	for _, file := range files {
+		info, err := os.Stat(file)
+		f.must(err)
+		total += info.Size()
+	}
+	return total
+}
+
+func TestOversizedMessagesDoNotReachTheWAL(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.takeTurn()
+	member, valid := f.proposingMember(), f.encode(f.validBlock())
+	f.propose(f.encode(f.validBlock(), unknownField(8<<20)...))
+	f.await("the node handles the proposal", func(rs *cstypes.RoundState) bool { return rs.Proposal != nil || len(f.faults()) > 0 })
+	f.wantBlamed(member)
+
+	vote := f.signedVote(f.validators()[0], cmtproto.PrecommitType, 1, f.round().Round, valid.id)
+	vote.Extension, vote.ExtensionSignature = make([]byte, 900<<10), []byte{1}
+	f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: vote.ToProto()})
+	f.drain()
+	f.commitValidBlock()
+	if size := f.walBytes(); size > 100<<10 {
+		t.Errorf("the WAL has %d bytes", size)
+	}
+}
+
+func TestProposalOfEmptyTransactionsIsNotDecoded(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.takeTurn()
+	f.propose(f.encode(f.blockOf(make(types.Txs, 100_000))))
+	f.await("the node handles the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil || len(f.faults()) > 0 })
+	if f.round().ProposalBlock != nil {
+		t.Fatal("the node decoded the block")
+	}
+	f.wantBlamed(f.proposingMember())
+	f.failRound()
+	f.commitValidBlock()
+}
+
+func TestNodeStartsWithOversizedProposalInItsWAL(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	member, rs := f.proposingMember(), f.round()
+	b := f.encode(f.validBlock(), unknownField(8<<20)...)
+	messages := []consensus.Message{&consensus.ProposalMessage{Proposal: f.proposal(b)}}
+	for i := range int(b.parts.Total()) {
+		messages = append(messages, &consensus.BlockPartMessage{Height: rs.Height, Round: rs.Round, Part: b.parts.GetPart(i)})
+	}
+	f.stop(0)
+	log, err := consensus.NewWAL(f.files.Home(0).ConsensusLogFile())
+	f.must(err)
+	f.must(log.Start())
+	for _, m := range messages {
+		encoded, err := consensus.MsgToProto(m)
+		f.must(err)
+		wrapped := encoded.(interface{ Wrap() proto.Message }).Wrap().(*cmtcons.Message)
+		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: *wrapped, PeerID: "peer"}}})
+		f.must(err)
+		f.must(log.Write(record))
+	}
+	f.must(log.Stop())
+	log.Wait()
+
+	f.connect()
+	f.await("the node replays the proposal", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil || len(f.faults()) > 0 })
+	f.failRound()
+	f.wantBlamed(member)
+	f.commitValidBlock()
+}
+
+func TestAlteredEvidenceFromAPeerIsIgnored(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	signer, other := f.validators()[0], f.validators()[1]
+	for _, alter := range evidenceAlterations {
+		e := f.doubleSigning(signer, 0)
+		alter(e)
+		f.sendEvidence(e)
+	}
+	var want types.EvidenceList
+	for round := range int32(6) {
+		e := f.doubleSigning(signer, round)
+		if f.sendEvidence(e); round < 4 { // the limit for one validator
+			want = append(want, e)
+		}
+	}
+	last := f.doubleSigning(other, 0)
+	f.sendEvidence(last)
+	want = append(want, last)
+
+	var proposed types.EvidenceList
+	for turn := 0; !proposed.Has(last); turn++ {
+		if proposed = f.proposedEvidence(); turn == 100 {
+			t.Fatal("the node does not propose the genuine evidence")
+		}
+	}
+	if len(proposed) != len(want) || slices.ContainsFunc(want, func(e types.Evidence) bool { return !proposed.Has(e) }) {
+		t.Errorf("the node proposes the evidence\n%v\nwant\n%v", proposed, want)
+	}
+	f.wantBlamed(peerMember)
+}
+
+func TestBlockResponsesAfterSyncAreBounded(t *testing.T) {
+	for name, txs := range map[string]types.Txs{
+		"empty transactions": make(types.Txs, 100_000),
+		"too large":          {make([]byte, 8<<20)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFaultyPeer(t)
+			respond := func(txs types.Txs) {
+				block, err := f.blockOf(txs).ToProto()
+				f.must(err)
+				f.send(blocksync.BlocksyncChannel, &bcproto.BlockResponse{Block: block})
+			}
+			respond(nil) // an honest peer's late answer
+			f.drain()
+			f.commitValidBlock()
+			if counts := f.faults(); len(counts) > 0 {
+				t.Fatalf("after a late answer, the node counted the faults %v", counts)
+			}
+
+			respond(txs)
+			f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
+			f.wantBlamed(peerMember)
+		})
+	}
+}

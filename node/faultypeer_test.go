@@ -1,0 +1,323 @@
+//go:build long
+
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/blocksync"
+	cometconfig "github.com/cometbft/cometbft/config"
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	cometcrypto "github.com/cometbft/cometbft/crypto"
+	"github.com/cometbft/cometbft/evidence"
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/p2p/conn"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/cometbft/cometbft/version"
+	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+)
+
+// faultyPeer plays validators 1 to 3 against the real validator 0, over the peer protocol and as the node of member 1.
+// It can therefore act as a faulty proposer, and as the earlier releases that vote for its blocks. The node's timeouts
+// never decide a step, so every test follows one order of events.
+type faultyPeer struct {
+	*testnet
+	keys map[string]cometcrypto.PrivKey // by consensus address
+	peer p2p.Peer
+}
+
+func newFaultyPeer(t *testing.T) *faultyPeer {
+	t.Parallel()
+	f := &faultyPeer{testnet: newTestnetAt(t, 4, ledger.Protocol), keys: map[string]cometcrypto.PrivKey{}}
+	f.o.Configure = func(i int, c *config.Config) {
+		devnettest.Quick(i, c)
+		c.Explorer.Listen, c.P2P.Peers = "", nil
+		c.Consensus.TimeoutPropose, c.Consensus.TimeoutPrevote, c.Consensus.TimeoutPrecommit = time.Minute, time.Minute, 10*time.Millisecond
+		c.Consensus.TimeoutPrecommitDelta = time.Millisecond
+	}
+	for i := 1; i < 4; i++ {
+		key, err := nodehome.ReadValidatorKey(f.files.Home(i))
+		f.must(err)
+		f.keys[string(key.Address)] = key.PrivKey
+	}
+	f.connect()
+	return f
+}
+
+func (f *faultyPeer) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// deafReactor has CometBFT's channels, and ignores what it receives.
+type deafReactor struct{ p2p.BaseReactor }
+
+func (*deafReactor) GetChannels() (channels []*p2p.ChannelDescriptor) {
+	for id, message := range map[byte]proto.Message{
+		consensus.StateChannel: &cmtcons.Message{}, consensus.DataChannel: &cmtcons.Message{}, consensus.VoteChannel: &cmtcons.Message{},
+		evidence.EvidenceChannel: &cmtproto.EvidenceList{}, blocksync.BlocksyncChannel: &bcproto.Message{},
+	} {
+		channels = append(channels, &p2p.ChannelDescriptor{ID: id, Priority: 1, SendQueueCapacity: 1000, MessageType: message})
+	}
+	return channels
+}
+
+// connect starts the node, connects to it, and waits until it has left block sync.
+func (f *faultyPeer) connect() {
+	f.t.Helper()
+	node := f.start(0)
+	key, err := nodehome.ReadNodeKey(f.files.Home(1))
+	f.must(err)
+	info := p2p.DefaultNodeInfo{
+		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.Protocol),
+		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(1).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
+	}
+	reactor := &deafReactor{}
+	reactor.BaseReactor = *p2p.NewBaseReactor("Deaf", reactor)
+	for _, channel := range reactor.GetChannels() {
+		info.Channels = append(info.Channels, channel.ID)
+	}
+	settings := cometconfig.DefaultP2PConfig()
+	settings.MaxPacketMsgPayloadSize, settings.SendRate, settings.FlushThrottleTimeout = 64<<10, 1<<30, time.Millisecond
+	sw := p2p.NewSwitch(settings, p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings)))
+	sw.SetNodeInfo(info)
+	sw.SetNodeKey(key)
+	sw.AddReactor("DEAF", reactor)
+	f.must(sw.Start())
+	f.t.Cleanup(func() { f.must(sw.Stop()) })
+	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(0).P2P.Listen)
+	f.must(err)
+	f.until("the peer connects", func() bool { return sw.DialPeerWithAddress(address) == nil })
+	f.peer = sw.Peers().Get(address.ID)
+	f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{})
+	f.until("consensus starts", func() bool { return !node.engine.Syncing() && f.round().Step > cstypes.RoundStepNewHeight })
+}
+
+func (f *faultyPeer) send(channel byte, message proto.Message) {
+	f.t.Helper()
+	if !f.peer.Send(p2p.Envelope{ChannelID: channel, Message: message}) {
+		f.t.Fatalf("cannot send %T: the node has disconnected", message)
+	}
+}
+
+// drain waits until the queued messages are sent, so that later messages on other channels cannot overtake them.
+func (f *faultyPeer) drain() {
+	f.until("the messages are sent", func() bool {
+		return !slices.ContainsFunc(f.peer.Status().Channels, func(c conn.ChannelStatus) bool { return c.SendQueueSize > 0 })
+	})
+}
+
+func (f *faultyPeer) round() *cstypes.RoundState { return f.nodes[0].engine.Consensus.GetRoundState() }
+
+// await waits for a state of consensus, and fails at once if consensus panics.
+func (f *faultyPeer) await(what string, reached func(*cstypes.RoundState) bool) {
+	f.t.Helper()
+	f.until(what, func() bool {
+		if text := f.nodes[0].engine.Panic(); text != "" {
+			f.t.Fatalf("consensus panicked before %s: %s", what, text)
+		}
+		return reached(f.round())
+	})
+}
+
+// proposer returns the key of the proposer of a later round, or nil if that is the real validator.
+func (f *faultyPeer) proposer(roundsAhead int32) cometcrypto.PrivKey {
+	set := f.round().Validators
+	for range roundsAhead {
+		set = set.CopyIncrementProposerPriority(1)
+	}
+	return f.keys[string(set.GetProposer().Address)]
+}
+
+// takeTurn fails rounds until one of the peer's validators is the proposer.
+func (f *faultyPeer) takeTurn() {
+	f.t.Helper()
+	for f.proposer(0) == nil {
+		f.failRound()
+	}
+}
+
+// failRound ends the current round without a block.
+func (f *faultyPeer) failRound() {
+	f.t.Helper()
+	round := f.round().Round
+	f.vote(cmtproto.PrecommitType, types.BlockID{})
+	f.await("the next round starts", func(rs *cstypes.RoundState) bool { return rs.Round > round })
+}
+
+// signedVote returns a vote by one of the peer's validators.
+func (f *faultyPeer) signedVote(key cometcrypto.PrivKey, kind cmtproto.SignedMsgType, height int64, round int32, id types.BlockID) *types.Vote {
+	index, _ := f.round().Validators.GetByAddress(key.PubKey().Address())
+	vote := &types.Vote{Type: kind, Height: height, Round: round, BlockID: id, Timestamp: time.Now().UTC(), ValidatorAddress: key.PubKey().Address(), ValidatorIndex: index}
+	var err error
+	vote.Signature, err = key.Sign(types.VoteSignBytes(f.nodes[0].Network().ID, vote.ToProto()))
+	f.must(err)
+	return vote
+}
+
+// vote sends the three validators' votes in the current round.
+func (f *faultyPeer) vote(kind cmtproto.SignedMsgType, id types.BlockID) {
+	f.t.Helper()
+	f.voteIn(f.round().Round, kind, id)
+}
+
+func (f *faultyPeer) voteIn(round int32, kind cmtproto.SignedMsgType, id types.BlockID) {
+	f.t.Helper()
+	height := f.round().Height
+	for _, key := range f.keys {
+		f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(key, kind, height, round, id).ToProto()})
+	}
+}
+
+// encodedBlock is a block in one of its encodings.
+type encodedBlock struct {
+	id    types.BlockID
+	parts *types.PartSet
+}
+
+// validBlock returns a block for the current height, with no transactions.
+func (f *faultyPeer) validBlock(pieces ...types.Evidence) *types.Block {
+	rs, commit := f.round(), &types.Commit{}
+	if rs.Height > 1 {
+		commit = rs.LastCommit.MakeExtendedCommit(types.ABCIParams{}).ToCommit()
+	}
+	block, err := f.nodes[0].engine.Consensus.GetState().MakeBlock(rs.Height, nil, commit, pieces, rs.Validators.GetProposer().Address)
+	f.must(err)
+	return block
+}
+
+// encode returns the canonical encoding of a block, followed by the suffix.
+func (f *faultyPeer) encode(block *types.Block, suffix ...byte) encodedBlock {
+	hash := block.Hash()
+	message, err := block.ToProto()
+	f.must(err)
+	data, err := message.Marshal()
+	f.must(err)
+	parts := types.NewPartSetFromData(append(data, suffix...), types.BlockPartSizeBytes)
+	return encodedBlock{types.BlockID{Hash: hash, PartSetHeader: parts.Header()}, parts}
+}
+
+// proposal returns the current proposer's signed proposal of a block.
+func (f *faultyPeer) proposal(b encodedBlock) *types.Proposal {
+	rs := f.round()
+	proposal := types.NewProposal(rs.Height, rs.Round, -1, b.id)
+	var err error
+	proposal.Signature, err = f.proposer(0).Sign(types.ProposalSignBytes(f.nodes[0].Network().ID, proposal.ToProto()))
+	f.must(err)
+	return proposal
+}
+
+func (f *faultyPeer) propose(b encodedBlock) {
+	f.t.Helper()
+	f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(b).ToProto()})
+	f.sendParts(b)
+}
+
+func (f *faultyPeer) sendParts(b encodedBlock) {
+	f.t.Helper()
+	rs := f.round()
+	for i := range int(b.parts.Total()) {
+		part, err := b.parts.GetPart(i).ToProto()
+		f.must(err)
+		f.send(consensus.DataChannel, &cmtcons.BlockPart{Height: rs.Height, Round: rs.Round, Part: *part})
+	}
+}
+
+// prevote waits for the node's prevote in the current round.
+func (f *faultyPeer) prevote() types.BlockID {
+	f.t.Helper()
+	var vote *types.Vote
+	f.await("the node prevotes", func(rs *cstypes.RoundState) bool {
+		vote = rs.Votes.Prevotes(rs.Round).GetByAddress(f.nodes[0].engine.PubKey.Address())
+		return vote != nil
+	})
+	return vote.BlockID
+}
+
+// decide precommits a block, supplies it if the node lacks it, and checks that the node stores exactly that block.
+func (f *faultyPeer) decide(b encodedBlock) {
+	f.t.Helper()
+	height := f.round().Height
+	f.vote(cmtproto.PrecommitType, b.id)
+	f.await("the node decides", func(rs *cstypes.RoundState) bool { return rs.Height > height || rs.Step == cstypes.RoundStepCommit })
+	if f.round().Height == height {
+		f.sendParts(b)
+	}
+	f.await("the node commits", func(rs *cstypes.RoundState) bool { return rs.Height > height && rs.Step > cstypes.RoundStepNewHeight })
+	chain := f.nodes[0].engine.Chain
+	if stored := chain.LoadBlockMeta(height).BlockID; !stored.Equals(b.id) {
+		f.t.Fatalf("the node stored block %s, want %s", stored, b.id)
+	}
+	if height > 1 && !bytes.Equal(f.marshal(chain.LoadBlockCommit(height-1).ToProto()), f.marshal(chain.LoadBlock(height).LastCommit.ToProto())) {
+		f.t.Fatal("the node stored another last commit than the one in the block")
+	}
+}
+
+func (f *faultyPeer) marshal(m proto.Message) []byte {
+	data, err := proto.Marshal(m)
+	f.must(err)
+	return data
+}
+
+// commitValidBlock shows that the node still prevotes for a valid block and commits it.
+func (f *faultyPeer) commitValidBlock() {
+	f.t.Helper()
+	f.takeTurn()
+	b := f.encode(f.validBlock())
+	f.propose(b)
+	if got := f.prevote(); !got.Equals(b.id) {
+		f.t.Fatalf("the node prevoted %s for the valid block %s", got, b.id)
+	}
+	f.decide(b)
+}
+
+// faults returns the node's count of rejected messages, by member.
+func (f *faultyPeer) faults() map[string]float64 {
+	families, err := f.nodes[0].registry.Gather()
+	f.must(err)
+	counts := map[string]float64{}
+	for _, family := range families {
+		if family.GetName() == "tallystick_node_peer_faults_total" {
+			for _, m := range family.Metric {
+				counts[m.Label[0].GetValue()] = m.Counter.GetValue()
+			}
+		}
+	}
+	return counts
+}
+
+// peerMember is the member whose node key the peer uses.
+const peerMember = "Devnet 2"
+
+// proposingMember returns the name of the current proposer's member.
+func (f *faultyPeer) proposingMember() string {
+	for i, identity := range f.files.Identities {
+		if bytes.Equal(identity.ConsensusKey, f.proposer(0).PubKey().Bytes()) {
+			return fmt.Sprint("Devnet ", i+1)
+		}
+	}
+	panic("the proposer is not a member")
+}
+
+// wantBlamed checks that the node has counted faults of one member only.
+func (f *faultyPeer) wantBlamed(member string) {
+	f.t.Helper()
+	if counts := f.faults(); len(counts) != 1 || counts[member] == 0 {
+		f.t.Fatalf("the node counted the faults %v, want only faults of %s", counts, member)
+	}
+}
