@@ -121,6 +121,7 @@ var checks = []struct {
 	{"votes", unregisteredKey},
 	{"members", missingValidators},
 	{"members", missingPeers},
+	{"members", faultyMembers},
 	{"recovery", pendingRecoveries},
 	{"powers", exposedPowers},
 	{"clocks", clocks},

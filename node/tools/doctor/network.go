@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -263,6 +264,18 @@ func missingPeers(e *evidence) (out []Finding) {
 			f.Problem = fmt.Sprintf("the node of %s (%s) %s", m.Name, address, missing)
 		}
 		out = append(out, f)
+	}
+	return out
+}
+
+// faultyMembers finds the members whose messages the node has rejected since it started.
+func faultyMembers(e *evidence) (out []Finding) {
+	faults := byLastLabel(e.metrics, screen.Metric+"{member")
+	for _, member := range slices.Sorted(maps.Keys(faults)) {
+		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("this node has rejected faulty messages from %s (%.0f since it started)", member, faults[member]),
+			Cost: "that member's node may be compromised, and could harm nodes of release 0.3.0 or earlier",
+			Remedy: "find the reason in this node's log, under \"rejected a faulty message\", and contact the member; a node of release 0.3.0 or earlier can also relay another member's altered evidence. " +
+				"The members can vote to suspend a faulty member"})
 	}
 	return out
 }

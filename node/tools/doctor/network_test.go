@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/monitor/clock"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
@@ -50,6 +51,7 @@ func TestAnswers(t *testing.T) {
 		}},
 		"the archive has later blocks":    {"archive", "up to 20, but this node only up to 9", func(e *evidence) { e.archive.last = 20 }},
 		"the index is behind the archive": {"", "", func(e *evidence) { e.archive.last, e.metrics = 20, "tallystick_app_height 21\n" }},
+		"a member is faulty":              {"members", "from Bank B (3 since", func(e *evidence) { e.metrics = screen.Metric + `{member="Bank B"} 3` + "\n" }},
 		"the powers are exposed": {"powers", mediantime.Advisory, func(e *evidence) {
 			e.validators.Items = append(e.validators.Items, wire.Validator{Power: 11, LastSigned: e.validators.Items[0].LastSigned})
 		}},
