@@ -131,8 +131,8 @@ func TestBlocksWithUnsignedBytesAreRejected(t *testing.T) {
 func TestRepeatedBlockWithInvalidLastCommitIsRejected(t *testing.T) {
 	f := newFaultyPeer(t)
 	f.commitValidBlock()
-	for f.proposer(0) == nil || f.proposer(1) == nil {
-		f.failRound()
+	for f.proposer(0) == nil || f.proposer(1) == nil { // CometBFT caches only the first valid block of a height
+		f.commitValidBlock()
 	}
 	block := f.validBlock()
 	f.propose(f.encode(block))
