@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"sync"
 	"time"
 )
@@ -21,6 +22,8 @@ const lateBlockThreshold = 2 * time.Second
 // minPacedWeight never sets the limit: such a block is already small, so its extra rounds may have a cause other
 // than size, such as an offline validator. The limit affects only the blocks that this node proposes.
 type congestion struct {
+	threshold time.Duration // replaces lateBlockThreshold in tests
+
 	mu     sync.Mutex // guards the fields below
 	limit  uint64     // maximum block weight; 0 if only the consensus limits apply
 	weight uint64     // weight of the last block
@@ -53,7 +56,7 @@ func (c *congestion) weightLimit(now, pendingSince time.Time) uint64 {
 	if c.at.After(pendingSince) {
 		pendingSince = c.at
 	}
-	late := max(now.Sub(pendingSince), 0) / lateBlockThreshold
+	late := max(now.Sub(pendingSince), 0) / cmp.Or(c.threshold, lateBlockThreshold)
 	if late == 0 {
 		return c.limit
 	}

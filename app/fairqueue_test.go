@@ -3,7 +3,6 @@ package app
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -232,18 +231,14 @@ func BenchmarkChoose(b *testing.B) {
 				wait("carol 0", "carol", n)
 				wait("free 0", "", n)
 			}
-			prepare := func() [][]byte {
-				c.congestion.at = time.Now() // otherwise the block counts as late, and its size is limited
-				return c.prepare()
-			}
 			b.ReportAllocs()
 			for b.Loop() {
-				if got := prepare(); len(got) < 10_000 {
+				if got := c.prepare(); len(got) < 10_000 {
 					b.Fatalf("the block has only %d transactions", len(got))
 				}
 			}
 			b.StopTimer()
-			if got := c.sendersOf(prepare()); got[address("bob 0")] != 50 || got[address("free 0")] != 50 {
+			if got := c.sendersOf(c.prepare()); got[address("bob 0")] != 50 || got[address("free 0")] != 50 {
 				b.Error("the others' transactions are not all in the block")
 			}
 		})

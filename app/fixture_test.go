@@ -123,7 +123,7 @@ func openChain(t testing.TB, dir string, o Options) *chain {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.pacer.period = hang // or who stands still for a while paces no more
+	a.pacer.period, a.congestion.threshold = hang, hang // so that the size of blocks does not depend on the machine's speed
 	c := &chain{Application: a, t: t, store: s, dir: dir, time: max(int64(s.Time()), genesisTime)}
 	t.Cleanup(c.stop)
 	return c

@@ -6,8 +6,6 @@ import (
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
-
-	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // requestBlock requests a block from a peer that does not support Channel, once the peer has announced its
@@ -25,7 +23,8 @@ func (c *connection) requestBlock() {
 	c.peer.TrySend(p2p.Envelope{ChannelID: blocksync.BlocksyncChannel, Message: &bcproto.BlockRequest{Height: r.block}})
 }
 
-// expectsBlock reports whether an encoded message may be the requested block, and is safe to decode.
+// expectsBlock reports whether an encoded message may be the requested block. It applies
+// the block sync reactor's limit on signatures, which bounds the memory for decoding.
 func (c *connection) expectsBlock(channel byte, data []byte) bool {
 	if !c.legacy || channel != blocksync.BlocksyncChannel {
 		return false
@@ -33,7 +32,13 @@ func (c *connection) expectsBlock(channel byte, data []byte) bool {
 	c.mu.Lock()
 	requested := c.request != nil && c.request.block > 0
 	c.mu.Unlock()
-	return requested && screen.CheckSyncMessage(data) == nil
+	var counted bcproto.SigCountMessage
+	if !requested || counted.Unmarshal(data) != nil {
+		return false
+	}
+	r := counted.BlockResponse
+	return r != nil && r.ExtCommit == nil && r.Block != nil &&
+		(r.Block.LastCommit == nil || len(r.Block.LastCommit.Signatures) <= types.MaxVotesCount)
 }
 
 // receiveBlock consumes the response to requestBlock. It returns false for other messages.
