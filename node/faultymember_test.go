@@ -3,6 +3,7 @@
 package node
 
 import (
+	"bytes"
 	"os"
 	"slices"
 	"testing"
@@ -12,14 +13,15 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/evidence"
+	"github.com/cometbft/cometbft/p2p"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-	"github.com/cosmos/gogoproto/proto"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/tallystick/tallystick/node/comet/wal"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // unknownField returns a protobuf field that a block does not have.
@@ -176,6 +178,21 @@ func TestFaultyBlocksAreAcceptedOnceTwoThirdsVoteForThem(t *testing.T) {
 	f.decide(altered)
 }
 
+// proposeLate proposes a variant of the block that the round's prevotes have chosen, and checks that the node is not locked on it.
+func (f *faultyPeer) proposeLate(variant encodedBlock) {
+	f.t.Helper()
+	if f.proposer(0) != nil { // otherwise the node proposes
+		f.propose(variant)
+		f.drain()
+	}
+	rs := f.round()
+	f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrecommitType, rs.Height, rs.Round+1, types.BlockID{}).ToProto()})
+	f.await("the node has processed the parts", func(now *cstypes.RoundState) bool { return !now.Votes.Precommits(rs.Round + 1).BitArray().IsEmpty() })
+	if f.round().LockedBlock != nil {
+		f.t.Fatal("the node is locked on its variant")
+	}
+}
+
 // The proposer gives the node a block with the same header as the block that the others commit, but other parts.
 func TestVariantOfTheCommittedBlockIsReplaced(t *testing.T) {
 	locks := func(f *faultyPeer, b encodedBlock) {
@@ -202,13 +219,14 @@ func TestVariantOfTheCommittedBlockIsReplaced(t *testing.T) {
 			round := f.round().Round + 1
 			f.voteIn(round, cmtproto.PrevoteType, chosen.id)
 			f.await("the node skips a round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
-			f.propose(given)
-			f.drain()
-			f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrecommitType, f.round().Height, round+1, types.BlockID{}).ToProto()})
-			f.await("the node has processed the parts", func(rs *cstypes.RoundState) bool { return !rs.Votes.Precommits(round + 1).BitArray().IsEmpty() })
-			if f.round().LockedBlock != nil {
-				f.t.Fatal("the node has locked its variant")
-			}
+			f.proposeLate(given)
+		},
+		"locked, before prevotes from a later round": func(f *faultyPeer, given, chosen encodedBlock) {
+			locks(f, given)
+			round := f.round().Round + 1
+			f.voteIn(round, cmtproto.PrevoteType, chosen.id)
+			f.await("the node skips a round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+			f.proposeLate(given)
 		},
 		"locked in an earlier round": func(f *faultyPeer, given, _ encodedBlock) { locks(f, given) },
 		"locked, before the prevotes": func(f *faultyPeer, given, chosen encodedBlock) {
@@ -277,15 +295,15 @@ func TestProposalOfEmptyTransactionsIsNotDecoded(t *testing.T) {
 	f.commitValidBlock()
 }
 
-func TestNodeStartsWithOversizedProposalInItsWAL(t *testing.T) {
-	f := newFaultyPeer(t)
-	f.commitValidBlock()
-	f.takeTurn()
-	member, rs := f.proposingMember(), f.round()
-	b := f.encode(f.validBlock(), unknownField(8<<20)...)
-	messages := []consensus.Message{&consensus.ProposalMessage{Proposal: f.proposal(b)}}
+// restartWithProposal stops the node, adds a proposal and votes to its WAL as an earlier release would, and starts it again.
+func (f *faultyPeer) restartWithProposal(b encodedBlock, votes ...*types.Vote) {
+	rs, own := f.round(), f.nodes[0].engine.PubKey.Address()
+	messages := []consensus.Message{&consensus.ProposalMessage{Proposal: f.proposal(b, -1)}}
 	for i := range int(b.parts.Total()) {
 		messages = append(messages, &consensus.BlockPartMessage{Height: rs.Height, Round: rs.Round, Part: b.parts.GetPart(i)})
+	}
+	for _, vote := range votes {
+		messages = append(messages, &consensus.VoteMessage{Vote: vote})
 	}
 	f.stop(0)
 	log, err := consensus.NewWAL(f.files.Home(0).ConsensusLogFile())
@@ -294,19 +312,82 @@ func TestNodeStartsWithOversizedProposalInItsWAL(t *testing.T) {
 	for _, m := range messages {
 		encoded, err := consensus.MsgToProto(m)
 		f.must(err)
-		wrapped := encoded.(interface{ Wrap() proto.Message }).Wrap().(*cmtcons.Message)
-		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: *wrapped, PeerID: "peer"}}})
+		info := &cmtcons.MsgInfo{Msg: *encoded.(p2p.Wrapper).Wrap().(*cmtcons.Message), PeerID: "peer"}
+		if v, ok := m.(*consensus.VoteMessage); ok && bytes.Equal(v.Vote.ValidatorAddress, own) {
+			info.PeerID = ""
+		}
+		record, err := consensus.WALFromProto(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: info}})
 		f.must(err)
 		f.must(log.Write(record))
 	}
 	f.must(log.Stop())
 	log.Wait()
-
 	f.connect()
+}
+
+func TestNodeStartsWithOversizedProposalInItsWAL(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	member := f.proposingMember()
+	f.restartWithProposal(f.encode(f.validBlock(), unknownField(8<<20)...))
 	f.await("the node replays the proposal", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil || len(f.faults()) > 0 })
 	f.failRound()
 	f.wantBlamed(member)
 	f.commitValidBlock()
+}
+
+func TestUpgradedNodeKeepsItsLockOnAnOversizedBlock(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	own, err := nodehome.ReadValidatorKey(f.files.Home(0))
+	f.must(err)
+	rs, b := f.round(), f.encode(f.validBlock(), unknownField(8<<20)...)
+	var votes []*types.Vote
+	for _, key := range []cometcrypto.PrivKey{own.PrivKey, f.validators()[0], f.validators()[1]} {
+		votes = append(votes, f.signedVote(key, cmtproto.PrevoteType, rs.Height, rs.Round, b.id))
+	}
+	f.restartWithProposal(b, append(votes, f.signedVote(own.PrivKey, cmtproto.PrecommitType, rs.Height, rs.Round, b.id))...)
+	f.await("the node replays its precommit", func(now *cstypes.RoundState) bool {
+		return now.Round == rs.Round && now.Votes.Precommits(rs.Round).GetByAddress(own.Address) != nil
+	})
+	if !f.round().LockedBlock.HashesTo(b.id.Hash) {
+		t.Fatal("the node has lost its lock")
+	}
+}
+
+// Earlier releases are locked on an oversized block, and need the node's vote.
+func TestOversizedBlockIsAcceptedWhenProposedAgain(t *testing.T) {
+	f := newFaultyPeer(t)
+	for f.proposer(0) == nil || f.proposer(1) == nil || f.proposer(2) == nil {
+		f.failRound()
+	}
+	first, b := f.round().Round, f.encode(f.validBlock(), unknownField(8<<20)...)
+	proposeAgain := func() {
+		f.failRound()
+		f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(b, first).ToProto()})
+		f.sendParts(b)
+		f.drain()
+	}
+	proposeAgain() // before the node knows of the majority
+	f.voteIn(first, cmtproto.PrevoteType, b.id)
+	proposeAgain()
+	if id := f.prevote(); !id.Equals(b.id) {
+		t.Fatal("the node prevoted against a block that has a majority")
+	}
+	if counts := f.faults(); len(counts) > 0 {
+		t.Errorf("the node blames honest proposers: %v", counts)
+	}
+}
+
+func TestDiscardedBlockIsFetchedAgainOnceDecided(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.takeTurn()
+	b := f.encode(f.validBlock(), bytes.Repeat([]byte{0x12, 0}, 100_000)...) // repeats the empty data field
+	f.propose(b)
+	f.await("the node handles the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlock != nil || len(f.faults()) > 0 })
+	f.decide(b)
 }
 
 func TestAlteredEvidenceFromAPeerIsIgnored(t *testing.T) {
@@ -342,9 +423,14 @@ func TestAlteredEvidenceFromAPeerIsIgnored(t *testing.T) {
 }
 
 func TestBlockResponsesAfterSyncAreBounded(t *testing.T) {
-	for name, txs := range map[string]types.Txs{
-		"empty transactions": make(types.Txs, 100_000),
-		"too large":          {make([]byte, 8<<20)},
+	for name, c := range map[string]struct {
+		txs               types.Txs
+		requested, blamed bool
+	}{
+		"empty transactions":            {txs: make(types.Txs, 100_000), blamed: true},
+		"requested, empty transactions": {txs: make(types.Txs, 100_000), requested: true, blamed: true},
+		"too large":                     {txs: types.Txs{make([]byte, 17<<20)}},
+		"requested, too large":          {txs: types.Txs{make([]byte, 17<<20)}, requested: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFaultyPeer(t)
@@ -360,9 +446,18 @@ func TestBlockResponsesAfterSyncAreBounded(t *testing.T) {
 				t.Fatalf("after a late answer, the node counted the faults %v", counts)
 			}
 
-			respond(txs)
+			if c.requested { // the node requests a block, to compare its history with that of a peer that is far ahead
+				f.commitValidBlock()
+				f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{Base: 1, Height: 100})
+				f.drain()
+				f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrevoteType, 3, 0, types.BlockID{}).ToProto()})
+				f.until("the node requests a block", f.requested.Load)
+			}
+			respond(c.txs)
 			f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
-			f.wantBlamed(peerMember)
+			if c.blamed {
+				f.wantBlamed(peerMember)
+			}
 		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,6 +39,10 @@ type faultyPeer struct {
 	*testnet
 	keys map[string]cometcrypto.PrivKey // by consensus address
 	peer p2p.Peer
+	// sent has the hashes of the part sets that the node has received and has not requested again. Like a real node, the
+	// peer does not repeat them.
+	sent      sync.Map
+	requested atomic.Bool // the node has requested a block on the block sync channel
 }
 
 func newFaultyPeer(t *testing.T) *faultyPeer {
@@ -45,8 +51,8 @@ func newFaultyPeer(t *testing.T) *faultyPeer {
 	f.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
 		c.Explorer.Listen, c.P2P.Peers = "", nil
-		c.Consensus.TimeoutPropose, c.Consensus.TimeoutPrevote, c.Consensus.TimeoutPrecommit = time.Minute, time.Minute, 10*time.Millisecond
-		c.Consensus.TimeoutPrecommitDelta = time.Millisecond
+		c.Consensus.TimeoutPrecommit, c.Consensus.TimeoutPrecommitDelta = 10*time.Millisecond, time.Millisecond
+		c.Comet = map[string]any{"consensus": map[string]any{"timeout_propose": "1h", "timeout_prevote": "1h"}}
 	}
 	for i := 1; i < 4; i++ {
 		key, err := nodehome.ReadValidatorKey(f.files.Home(i))
@@ -64,10 +70,22 @@ func (f *faultyPeer) must(err error) {
 	}
 }
 
-// deafReactor has CometBFT's channels, and ignores what it receives.
-type deafReactor struct{ p2p.BaseReactor }
+// peerReactor has CometBFT's channels. It ignores all messages except requests for blocks.
+type peerReactor struct {
+	p2p.BaseReactor
+	f *faultyPeer
+}
 
-func (*deafReactor) GetChannels() (channels []*p2p.ChannelDescriptor) {
+func (r *peerReactor) Receive(e p2p.Envelope) {
+	switch m := e.Message.(type) {
+	case *cmtcons.NewValidBlock:
+		r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
+	case *bcproto.BlockRequest:
+		r.f.requested.Store(true)
+	}
+}
+
+func (*peerReactor) GetChannels() (channels []*p2p.ChannelDescriptor) {
 	for id, message := range map[byte]proto.Message{
 		consensus.StateChannel: &cmtcons.Message{}, consensus.DataChannel: &cmtcons.Message{}, consensus.VoteChannel: &cmtcons.Message{},
 		evidence.EvidenceChannel: &cmtproto.EvidenceList{}, blocksync.BlocksyncChannel: &bcproto.Message{},
@@ -87,8 +105,8 @@ func (f *faultyPeer) connect() {
 		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.Protocol),
 		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(1).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
 	}
-	reactor := &deafReactor{}
-	reactor.BaseReactor = *p2p.NewBaseReactor("Deaf", reactor)
+	reactor := &peerReactor{f: f}
+	reactor.BaseReactor = *p2p.NewBaseReactor("Faulty", reactor)
 	for _, channel := range reactor.GetChannels() {
 		info.Channels = append(info.Channels, channel.ID)
 	}
@@ -97,7 +115,7 @@ func (f *faultyPeer) connect() {
 	sw := p2p.NewSwitch(settings, p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings)))
 	sw.SetNodeInfo(info)
 	sw.SetNodeKey(key)
-	sw.AddReactor("DEAF", reactor)
+	sw.AddReactor("FAULTY", reactor)
 	f.must(sw.Start())
 	f.t.Cleanup(func() { f.must(sw.Stop()) })
 	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(0).P2P.Listen)
@@ -212,10 +230,10 @@ func (f *faultyPeer) encode(block *types.Block, suffix ...byte) encodedBlock {
 	return encodedBlock{types.BlockID{Hash: hash, PartSetHeader: parts.Header()}, parts}
 }
 
-// proposal returns the current proposer's signed proposal of a block.
-func (f *faultyPeer) proposal(b encodedBlock) *types.Proposal {
+// proposal returns the current proposer's signed proposal of a block, which had a majority in polRound unless that is -1.
+func (f *faultyPeer) proposal(b encodedBlock, polRound int32) *types.Proposal {
 	rs := f.round()
-	proposal := types.NewProposal(rs.Height, rs.Round, -1, b.id)
+	proposal := types.NewProposal(rs.Height, rs.Round, polRound, b.id)
 	var err error
 	proposal.Signature, err = f.proposer(0).Sign(types.ProposalSignBytes(f.nodes[0].Network().ID, proposal.ToProto()))
 	f.must(err)
@@ -224,13 +242,14 @@ func (f *faultyPeer) proposal(b encodedBlock) *types.Proposal {
 
 func (f *faultyPeer) propose(b encodedBlock) {
 	f.t.Helper()
-	f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(b).ToProto()})
+	f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(b, -1).ToProto()})
 	f.sendParts(b)
 }
 
 func (f *faultyPeer) sendParts(b encodedBlock) {
 	f.t.Helper()
 	rs := f.round()
+	f.sent.Store(string(b.parts.Hash()), true)
 	for i := range int(b.parts.Total()) {
 		part, err := b.parts.GetPart(i).ToProto()
 		f.must(err)
@@ -254,11 +273,12 @@ func (f *faultyPeer) decide(b encodedBlock) {
 	f.t.Helper()
 	height := f.round().Height
 	f.vote(cmtproto.PrecommitType, b.id)
-	f.await("the node decides", func(rs *cstypes.RoundState) bool { return rs.Height > height || rs.Step == cstypes.RoundStepCommit })
-	if f.round().Height == height {
-		f.sendParts(b)
-	}
-	f.await("the node commits", func(rs *cstypes.RoundState) bool { return rs.Height > height && rs.Step > cstypes.RoundStepNewHeight })
+	f.await("the node commits", func(rs *cstypes.RoundState) bool {
+		if _, sent := f.sent.Load(string(b.parts.Hash())); !sent && rs.Height == height && rs.Step == cstypes.RoundStepCommit {
+			f.sendParts(b)
+		}
+		return rs.Height > height && rs.Step > cstypes.RoundStepNewHeight
+	})
 	chain := f.nodes[0].engine.Chain
 	if stored := chain.LoadBlockMeta(height).BlockID; !stored.Equals(b.id) {
 		f.t.Fatalf("the node stored block %s, want %s", stored, b.id)

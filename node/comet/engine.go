@@ -131,6 +131,11 @@ func (e *Engine) Start() error {
 	if err := wal.EnsureEndHeight(e.Config.Consensus.WalFile(), e.Chain.Height()); err != nil {
 		return err
 	}
+	precommitted, err := wal.Precommitted(e.Config.Consensus.WalFile(), e.Chain.Height())
+	if err != nil {
+		return fmt.Errorf("read the consensus WAL: %w", err)
+	}
+	e.screen.KeepPrecommitted(precommitted)
 	listen := strings.TrimPrefix(e.Config.P2P.ListenAddress, "tcp://")
 	switch err := e.node.Start(); {
 	case errors.Is(err, syscall.EADDRINUSE):

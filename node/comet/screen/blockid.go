@@ -2,6 +2,7 @@ package screen
 
 import (
 	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cometlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/cometbft/cometbft/types"
 )
@@ -40,15 +41,15 @@ func (l voteLogger) Debug(message string, keyvals ...any) {
 	l.Logger.Debug(message, keyvals...)
 }
 
-// prevoteAdded treats a variant as a different block. It unlocks in the same rounds as CometBFT does for a block with
-// another hash.
+// prevoteAdded treats a variant as a different block. A majority in any round after the lock's shows that the locked
+// block was not committed in the lock's round.
 func (s *Screen) prevoteAdded(round int32) {
 	rs := s.round
 	chosen, _ := rs.Votes.Prevotes(round).TwoThirdsMajority()
 	if round == rs.Round && isVariant(rs.ProposalBlock, rs.ProposalBlockParts, chosen) {
 		rs.ProposalBlock = nil
 	}
-	if rs.LockedRound < round && round <= rs.Round && isVariant(rs.LockedBlock, rs.LockedBlockParts, chosen) {
+	if rs.LockedRound < round && isVariant(rs.LockedBlock, rs.LockedBlockParts, chosen) {
 		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
 	}
 }
@@ -62,6 +63,10 @@ func (s *Screen) precommitAdded(round int32) {
 	}
 	if isVariant(rs.LockedBlock, rs.LockedBlockParts, decided) {
 		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
+	}
+	// Peers send each part once, and consensus requests the decided block only if it does not already expect that block.
+	if !decided.IsZero() && rs.Step < cstypes.RoundStepCommit && rs.ProposalBlock == nil && rs.ProposalBlockParts == s.emptied {
+		rs.ProposalBlockParts = nil
 	}
 }
 

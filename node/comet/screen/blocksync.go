@@ -7,8 +7,9 @@ import (
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 )
 
-// CheckSyncMessage returns an error if decoding a block sync message would take far more memory than its size.
-func CheckSyncMessage(message []byte) error { return syncSchema.check(message) }
+// lateBlockBytes is the size that a block may always have after block sync. A late answer, or a block with which a peer's
+// history is compared, can come from a height with another maxBlockBytes.
+const lateBlockBytes = 16 << 20
 
 // BlockSync wraps CometBFT's block sync reactor. The `syncing` function reports whether block sync is still running.
 func (s *Screen) BlockSync(r p2p.Reactor, syncing func() bool) p2p.Reactor {
@@ -21,23 +22,25 @@ type syncReactor struct {
 	syncing func() bool
 }
 
-// FilterMsgBytes implements p2p.MsgBytesFilter. An error disconnects the peer, which is the message's author, because
-// honest nodes serve only committed blocks.
+// FilterMsgBytes implements p2p.MsgBytesFilter. An error disconnects the peer.
 func (r syncReactor) FilterMsgBytes(channel byte, from p2p.Peer, message []byte) error {
-	if err := r.check(message); err != nil {
-		r.screen.blameSender(from, err)
+	if err := r.CheckBounds(from, message); err != nil {
 		return err
 	}
 	return r.Reactor.(p2p.MsgBytesFilter).FilterMsgBytes(channel, from, message)
 }
 
-// The `check` method limits a message's size only after block sync. Until then, the members may have raised the limit in a block
-// that this node has not yet executed.
-func (r syncReactor) check(message []byte) error {
-	if limit := r.screen.maxBlockSize(); !r.syncing() && int64(len(message)) > limit {
-		return fmt.Errorf("a message of %d bytes arrived after block sync, and no block exceeds %d bytes", len(message), limit)
+// CheckBounds returns an error if a message is too expensive to decode. It limits the size only after block sync. Until
+// then, the members may have raised the limit in a block that this node has not yet executed.
+func (r syncReactor) CheckBounds(from p2p.Peer, message []byte) error {
+	if limit := max(r.screen.maxBlockSize(), lateBlockBytes); !r.syncing() && int64(len(message)) > limit {
+		return fmt.Errorf("a message of %d bytes arrived after block sync, and the limit is %d bytes", len(message), limit)
 	}
-	return CheckSyncMessage(message)
+	err := syncSchema.check(message)
+	if err != nil {
+		r.screen.blameSender(from, err) // honest nodes serve only committed blocks
+	}
+	return err
 }
 
 // Receive implements p2p.Reactor. It discards the blocks that arrive after block sync, which CometBFT would validate in

@@ -50,7 +50,7 @@ func TestEveryListIsCounted(t *testing.T) {
 			}
 			if twice, _ := decoded(nil, 2); twice > once {
 				lists++
-				if CheckSyncMessage(nested(bytes.Repeat(nested(nil, field), repeats), path...)) == nil {
+				if syncSchema.check(nested(bytes.Repeat(nested(nil, field), repeats), path...)) == nil {
 					t.Errorf("field %d in %v is a list that is not counted", field, path)
 				}
 			}
@@ -92,7 +92,7 @@ func FuzzSyncMessage(tf *testing.F) {
 	f.Add(append(nested(nil, 3, 1, 2, 3), nested(make([]byte, 90), 15)...))
 	f.Fuzz(func(t *testing.T, fields []byte) {
 		message := nested(bytes.Repeat(fields, (128<<10)/(len(fields)+1)), 3, 1)
-		if CheckSyncMessage(message) != nil {
+		if syncSchema.check(message) != nil {
 			return
 		}
 		if got, limit := allocated(message), uint64(32*len(message)+16<<20); got > limit {

@@ -3,6 +3,7 @@ package screen
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
@@ -21,13 +22,11 @@ func (s *Screen) Admits(e p2p.Envelope) bool {
 		}
 	case *cmtcons.Proposal:
 		if err := s.checkPartCount(int64(m.Proposal.BlockID.PartSetHeader.Total)); err != nil {
-			s.blameSigner(&m.Proposal, err)
-			return false
+			return s.admitsOversized(&m.Proposal, err)
 		}
 	case *cmtcons.BlockPart:
 		if total := m.Part.Proof.Total; s.checkPartCount(total) != nil {
-			// Without a proposal, consensus expects a block only if more than two thirds have voted for it.
-			return int64(s.snapshot().ProposalBlockParts.Total()) == total
+			return slices.ContainsFunc(majorities(s.snapshot().Votes), func(h types.PartSetHeader) bool { return int64(h.Total) == total })
 		}
 	}
 	return true
@@ -46,11 +45,19 @@ func (s *Screen) checkPartCount(total int64) error {
 	return nil
 }
 
-// blameSigner reports a faulty proposal if the current round's proposer signed it.
-func (s *Screen) blameSigner(p *cmtproto.Proposal, fault error) {
+// admitsOversized admits a proposal with too many parts if its block has a majority from an earlier round. Validators
+// that are locked on such a block need this node's vote.
+func (s *Screen) admitsOversized(message *cmtproto.Proposal, fault error) bool {
 	rs := s.snapshot()
-	if _, malformed := types.ProposalFromProto(p); malformed == nil && p.Height == rs.Height && p.Round == rs.Round &&
-		rs.Validators.GetProposer().PubKey.VerifySignature(types.ProposalSignBytes(s.o.Genesis.ChainID, p), p.Signature) {
+	p, err := types.ProposalFromProto(message)
+	switch {
+	case err != nil || p.Height != rs.Height || p.Round != rs.Round:
+		return false
+	case hasMajority(rs.Votes, p.BlockID.PartSetHeader):
+		return true
+	case rs.Validators.GetProposer().PubKey.VerifySignature(types.ProposalSignBytes(s.o.Genesis.ChainID, message), p.Signature):
+		rs.Proposal = p
 		s.blameProposer(rs, fault)
 	}
+	return false
 }

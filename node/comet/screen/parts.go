@@ -2,8 +2,10 @@ package screen
 
 import (
 	"io"
+	"slices"
 
 	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/go-kit/kit/metrics"
 )
@@ -13,6 +15,11 @@ import (
 func (s *Screen) WatchParts(m *consensus.Metrics) {
 	m.BlockGossipPartsReceived = partCounter{m.BlockGossipPartsReceived, s}
 }
+
+// KeepPrecommitted exempts the blocks that this node precommitted before it started, possibly as an earlier release. The
+// WAL has their parts before their majority, and discarding the parts would lose the node's lock. Consensus must not have
+// started.
+func (s *Screen) KeepPrecommitted(blocks []types.PartSetHeader) { s.precommitted = blocks }
 
 type partCounter struct {
 	metrics.Counter
@@ -29,34 +36,48 @@ func (c partCounter) With(labels ...string) metrics.Counter {
 
 // partAdded discards the parts of a block that must not be decoded. The node then prevotes nil after its timeout.
 func (s *Screen) partAdded() {
-	parts := s.round.ProposalBlockParts
-	if parts == s.checked || s.hasMajority(parts.Header()) {
-		return
+	rs := s.round
+	parts := rs.ProposalBlockParts
+	// If the round's prevotes have already chosen another block, this one may be its variant; see blockid.go.
+	chosen, _ := rs.Votes.Prevotes(rs.Round).TwoThirdsMajority()
+	discard := rs.Step < cstypes.RoundStepCommit && !chosen.IsZero() && !parts.HasHeader(chosen.PartSetHeader)
+	if err := s.checkParts(parts); err != nil {
+		s.blameProposer(rs, err)
+		discard = true
 	}
-	err := s.checkPartCount(int64(parts.Total())) // an earlier release may have written such a block to the WAL
-	if err == nil && parts.IsComplete() {
-		encoded, _ := io.ReadAll(parts.GetReader()) // reading from memory cannot fail
-		s.checked, err = parts, blockSchema.check(encoded)
-	}
-	if err != nil {
-		s.blameProposer(s.round, err)
-	}
-	// If the round's prevotes chose another block, this one may be its variant; see blockid.go.
-	chosen, _ := s.round.Votes.Prevotes(s.round.Round).TwoThirdsMajority()
-	if err != nil || !chosen.IsZero() {
-		s.round.ProposalBlockParts = types.NewPartSetFromHeader(parts.Header())
+	if discard {
+		s.emptied = types.NewPartSetFromHeader(parts.Header())
+		rs.ProposalBlockParts = s.emptied
 	}
 }
 
+// checkParts returns an error if a block is too expensive to decode, unless the node must accept it.
+func (s *Screen) checkParts(parts *types.PartSet) error {
+	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) || slices.ContainsFunc(s.precommitted, parts.HasHeader) {
+		return nil
+	}
+	// An earlier release may have written a block with too many parts to the WAL.
+	if err := s.checkPartCount(int64(parts.Total())); err != nil || !parts.IsComplete() {
+		return err
+	}
+	s.checked = parts
+	encoded, _ := io.ReadAll(parts.GetReader()) // reading from memory cannot fail
+	return blockSchema.check(encoded)
+}
+
 // hasMajority reports whether more than two thirds have voted for the block with the given parts, in any round.
-func (s *Screen) hasMajority(parts types.PartSetHeader) bool {
-	votes := s.round.Votes
+func hasMajority(votes *cstypes.HeightVoteSet, parts types.PartSetHeader) bool {
+	return slices.ContainsFunc(majorities(votes), parts.Equals)
+}
+
+// majorities returns the parts of each block for which more than two thirds have voted.
+func majorities(votes *cstypes.HeightVoteSet) (blocks []types.PartSetHeader) {
 	for round := range votes.Round() + 1 {
 		for _, set := range []*types.VoteSet{votes.Prevotes(round), votes.Precommits(round)} {
-			if id, ok := set.TwoThirdsMajority(); ok && id.PartSetHeader.Equals(parts) {
-				return true
+			if id, _ := set.TwoThirdsMajority(); !id.IsZero() {
+				blocks = append(blocks, id.PartSetHeader)
 			}
 		}
 	}
-	return false
+	return blocks
 }

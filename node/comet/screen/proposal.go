@@ -37,7 +37,7 @@ type client struct {
 // round's ProposalBlock.
 func (c client) ProcessProposal(ctx context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
 	s := c.screen
-	if block, parts := s.round.ProposalBlock, s.round.ProposalBlockParts.Header(); !s.hasMajority(parts) {
+	if block, parts := s.round.ProposalBlock, s.round.ProposalBlockParts.Header(); !hasMajority(s.round.Votes, parts) {
 		if err := errors.Join(checkEncoding(block, parts), s.checkLastCommit(block), s.checkBlockEvidence(block)); err != nil {
 			s.blameProposer(s.round, err)
 			return &abci.ResponseProcessProposal{Status: abci.ResponseProcessProposal_REJECT}, nil

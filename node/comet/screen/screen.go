@@ -50,9 +50,10 @@ type Screen struct {
 	round    *cstypes.RoundState        // the live state, which only the consensus goroutine may use
 	snapshot func() *cstypes.RoundState // returns a copy of that state, after waiting for the consensus lock
 
-	// checked is the latest complete block that partAdded has seen, so that repeated parts cost nothing. The consensus
-	// goroutine owns it.
-	checked *types.PartSet
+	// The consensus goroutine owns these fields.
+	checked      *types.PartSet        // the latest complete block that checkParts has seen, so that repeated parts cost nothing
+	emptied      *types.PartSet        // the set with which partAdded last replaced a block's parts
+	precommitted []types.PartSetHeader // the blocks that this node precommitted before it started
 
 	mu     sync.Mutex
 	logged map[string]time.Time // when each member's fault was last logged; guarded by mu
@@ -68,8 +69,12 @@ func New(o Options) *Screen {
 }
 
 // blameProposer reports a fault of the round's proposer. A block's header cannot identify its author, because it may
-// name any validator.
+// name any validator. A proposer that repeats the block of an earlier round is not reported, because it may know of a
+// majority that this node has not yet seen.
 func (s *Screen) blameProposer(rs *cstypes.RoundState, fault error) {
+	if rs.Proposal != nil && rs.Proposal.POLRound >= 0 {
+		return
+	}
 	s.report(s.o.Member(rs.Validators.GetProposer().Address, ""), fault, "height", rs.Height, "round", rs.Round)
 }
 

@@ -22,6 +22,8 @@ import (
 	"strings"
 
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
 )
 
 const (
@@ -69,6 +71,27 @@ func Each(data []byte, visit func(*cmtcons.WALMessage), damaged func()) {
 		}
 		data = data[end:]
 	}
+}
+
+// Precommitted returns the blocks for which this node logged its own precommit after the marker of a committed height.
+// The result may include earlier blocks.
+func Precommitted(head string, committed int64) (blocks []types.PartSetHeader, err error) {
+	files, err := Files(head)
+	for i, ended := 0, false; err == nil && !ended && i < len(files); i++ {
+		var data []byte
+		data, err = os.ReadFile(files[i])
+		EachIntact(data, func(m *cmtcons.WALMessage) {
+			end, info := m.GetEndHeight().GetHeight(), m.GetMsgInfo()
+			ended = ended || 0 < end && end <= committed // each new head may begin with height 0
+			if info == nil || info.PeerID != "" {
+				return
+			}
+			if vote := info.Msg.GetVote().GetVote(); vote.GetType() == cmtproto.PrecommitType {
+				blocks = append(blocks, types.PartSetHeader{Total: vote.BlockID.PartSetHeader.Total, Hash: vote.BlockID.PartSetHeader.Hash})
+			}
+		})
+	}
+	return blocks, err
 }
 
 // firstRecord returns the end offset of the first record in data, and whether the record's checksum matches.

@@ -90,6 +90,7 @@ type recorder struct{ p2p.Reactor }
 func (recorder) Receive(e p2p.Envelope) { l := e.Src.(*link); l.add(&l.delivered, e.Message) }
 
 func (recorder) FilterMsgBytes(byte, p2p.Peer, []byte) error { return errors.New("unsolicited") }
+func (recorder) CheckBounds(p2p.Peer, []byte) error          { return nil }
 
 func connect(t *testing.T, g *Guard, remote *chain, legacy bool) *link {
 	l := &link{t: t, guard: g, remote: remote, legacy: legacy}

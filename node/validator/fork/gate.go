@@ -25,13 +25,22 @@ type gate struct {
 func (g *gate) Receive(e p2p.Envelope) { connectionOf(e.Src).receive(delivery{g, e}) }
 
 // FilterMsgBytes implements p2p.MsgBytesFilter. It lets through a block that was requested to compare
-// histories. The block sync reactor would otherwise reject that block as unsolicited.
+// histories, if the block is within the reactor's bounds. The block sync reactor would otherwise reject it as unsolicited.
 func (g *gate) FilterMsgBytes(channel byte, src p2p.Peer, data []byte) error {
-	filter, filters := g.Reactor.(p2p.MsgBytesFilter)
-	if !filters || connectionOf(src).expectsBlock(channel, data) {
+	filter, filters := g.Reactor.(boundedFilter)
+	switch {
+	case !filters:
 		return nil
+	case connectionOf(src).expectsBlock(channel, data):
+		return filter.CheckBounds(src, data)
 	}
 	return filter.FilterMsgBytes(channel, src, data)
+}
+
+// boundedFilter is the block sync reactor. CheckBounds is the part of its filter that applies to every message.
+type boundedFilter interface {
+	p2p.MsgBytesFilter
+	CheckBounds(src p2p.Peer, data []byte) error
 }
 
 // SwitchToConsensus forwards the call that ends block sync to the consensus reactor.
