@@ -8,8 +8,18 @@ import (
 	"slices"
 
 	cometlog "github.com/cometbft/cometbft/libs/log"
+	"github.com/cosmos/gogoproto/proto"
+	"golang.org/x/time/rate"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
+)
+
+// CometBFT logs an error for each invalid message of a peer, often with the message's content. These limits keep a peer
+// from filling the log.
+const (
+	logRate       = 1 // warnings and errors per second, after logBurst of them; the others are logged at debug level
+	logBurst      = 300
+	maxValueBytes = 4 << 10
 )
 
 // Logger adapts slog for CometBFT, at levels that suit an operator. CometBFT's info messages,
@@ -24,8 +34,9 @@ type Logger struct {
 	Reported error
 
 	panicked func(reason any) (reported bool)
-	with     []any // not attached with slog.With, because most derived loggers never write
-	p2p      bool  // whether this is the logger of the peer-to-peer module
+	limit    *rate.Limiter // nil if there is no limit
+	with     []any         // not attached with slog.With, because most derived loggers never write
+	p2p      bool          // whether this is the logger of the peer-to-peer module
 }
 
 // Debug implements cometlog.Logger.
@@ -65,6 +76,9 @@ func (l Logger) write(level slog.Level, message string, keyvals []any) {
 	if l.Quiet != nil && l.Quiet() {
 		level = slog.LevelDebug
 	}
+	if level >= slog.LevelWarn && message != textConsensusPanic && l.limit != nil && !l.limit.Allow() {
+		level = slog.LevelDebug
+	}
 	if l.Log.Enabled(context.Background(), level) {
 		l.Log.Log(context.Background(), level, message, plainValues(slices.Concat(l.with, keyvals))...)
 	}
@@ -81,19 +95,29 @@ func (l Logger) With(keyvals ...any) cometlog.Logger {
 	return l
 }
 
-// plainValues converts errors and Stringers to strings, and renames keys that slog reserves.
+// plainValues converts errors and Stringers to short strings, and protobuf messages to their type,
+// and renames keys that slog reserves.
 func plainValues(keyvals []any) []any {
 	out := slices.Clone(keyvals)
 	for i := range out {
 		switch v := out[i].(type) {
 		case error:
-			out[i] = v.Error()
+			out[i] = shorten(v.Error())
+		case proto.Message:
+			out[i] = fmt.Sprintf("%T", v)
 		case fmt.Stringer:
-			out[i] = v.String()
+			out[i] = shorten(v.String())
 		}
 		if i%2 == 0 && (out[i] == slog.MessageKey || out[i] == slog.LevelKey || out[i] == slog.TimeKey) {
 			out[i] = fmt.Sprint("detail_", out[i])
 		}
 	}
 	return out
+}
+
+func shorten(text string) string {
+	if len(text) > maxValueBytes {
+		return text[:maxValueBytes] + "..."
+	}
+	return text
 }

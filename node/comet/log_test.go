@@ -6,6 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"golang.org/x/time/rate"
 )
 
 type printsItself struct{ secret int }
@@ -74,5 +78,20 @@ func TestConsensusFailureIsHeard(t *testing.T) {
 		if shown := strings.Contains(out.String(), textConsensusPanic); shown == told {
 			t.Errorf("told %v, and the log says %s", told, out.String())
 		}
+	}
+}
+
+func TestPeerCannotFillTheLog(t *testing.T) {
+	var out strings.Builder
+	l := Logger{Log: slog.New(slog.NewTextHandler(&out, nil)), limit: rate.NewLimiter(0, 3)}.With("module", "blocksync")
+	block := &bcproto.BlockResponse{Block: &cmtproto.Block{Data: cmtproto.Data{Txs: [][]byte{make([]byte, 1<<20)}}}}
+	for range 10 {
+		l.Error("Peer sent us invalid block", "msg", block, "err", errors.New(strings.Repeat("x", 1<<20)))
+	}
+	if lines := strings.Count(out.String(), "\n"); lines != 3 || out.Len() > 4*maxValueBytes {
+		t.Errorf("logged %d bytes in %d lines", out.Len(), lines)
+	}
+	if l.Error(textConsensusPanic, "err", "the reason"); !strings.Contains(out.String(), "the reason") {
+		t.Error("the limit hid a failure of consensus")
 	}
 }
