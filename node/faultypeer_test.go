@@ -46,6 +46,12 @@ type faultyPeer struct {
 }
 
 func newFaultyPeer(t *testing.T) *faultyPeer {
+	f := newStoppedFaultyPeer(t)
+	f.connect()
+	return f
+}
+
+func newStoppedFaultyPeer(t *testing.T) *faultyPeer {
 	t.Parallel()
 	f := &faultyPeer{testnet: newTestnetAt(t, 4, ledger.Protocol), keys: map[string]cometcrypto.PrivKey{}}
 	f.o.Configure = func(i int, c *config.Config) {
@@ -59,7 +65,6 @@ func newFaultyPeer(t *testing.T) *faultyPeer {
 		f.must(err)
 		f.keys[string(key.Address)] = key.PrivKey
 	}
-	f.connect()
 	return f
 }
 
@@ -99,11 +104,20 @@ func (*peerReactor) GetChannels() (channels []*p2p.ChannelDescriptor) {
 func (f *faultyPeer) connect() {
 	f.t.Helper()
 	node := f.start(0)
-	key, err := nodehome.ReadNodeKey(f.files.Home(1))
+	f.peer = f.dial(1)
+	f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{})
+	f.until("consensus starts", func() bool { return !node.engine.Syncing() && f.round().Step > cstypes.RoundStepNewHeight })
+}
+
+// dial connects to the node as the node of another member.
+func (f *faultyPeer) dial(member int) p2p.Peer {
+	f.t.Helper()
+	node := f.nodes[0]
+	key, err := nodehome.ReadNodeKey(f.files.Home(member))
 	f.must(err)
 	info := p2p.DefaultNodeInfo{
 		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.Protocol),
-		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(1).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
+		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(member).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
 	}
 	reactor := &peerReactor{f: f}
 	reactor.BaseReactor = *p2p.NewBaseReactor("Faulty", reactor)
@@ -121,9 +135,7 @@ func (f *faultyPeer) connect() {
 	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(0).P2P.Listen)
 	f.must(err)
 	f.until("the peer connects", func() bool { return sw.DialPeerWithAddress(address) == nil })
-	f.peer = sw.Peers().Get(address.ID)
-	f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{})
-	f.until("consensus starts", func() bool { return !node.engine.Syncing() && f.round().Step > cstypes.RoundStepNewHeight })
+	return sw.Peers().Get(address.ID)
 }
 
 func (f *faultyPeer) send(channel byte, message proto.Message) {

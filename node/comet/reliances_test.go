@@ -116,6 +116,11 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
 	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
 	{"screen.Screen.BlockSync", "blocksync/reactor.go", `go r.handlePeerResponse(msg, e.Src)`},
+	{"screen.maxQueuedBlocks", "blocksync/pool.go", `maxPendingRequestsPerPeer = 20 `},
+	{"screen.maxQueuedBlocks", "blocksync/reactor.go", `return []*p2p.ChannelDescriptor{ { ID: BlocksyncChannel, … src.TrySend(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.BlockResponse{`},
+	{"screen.firstRequestAfter, screen.isAhead", "blocksync/pool.go", `peerConnWait = 3 * time.Second … pool.height >= (pool.maxPeerHeight-1)`},
+	{"screen.syncReactor.withdrawMinority", "blocksync/reactor.go", `RemovePeer(peer p2p.Peer, _ any) { r.pool.RemovePeer(peer.ID()) }`},
+	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
 	// The application.

@@ -31,7 +31,7 @@ func newScreen(o Options) *screen.Screen {
 func (e *Engine) installScreen() {
 	e.screen.Attach(e.Consensus)
 	blockSync, _ := e.Switch().Reactor(BlockSyncReactor)
-	e.SetReactor(BlockSyncReactor, e.screen.BlockSync(blockSync, e.Syncing))
+	e.SetReactor(BlockSyncReactor, e.screen.BlockSync(blockSync, e.Syncing, e.Chain.Height))
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
 }

@@ -45,6 +45,7 @@ func (l voteLogger) Debug(message string, keyvals ...any) {
 // block was not committed in the lock's round.
 func (s *Screen) prevoteAdded(round int32) {
 	rs := s.round
+	s.allowances.renew(rs.Height, rs.Round)
 	chosen, _ := rs.Votes.Prevotes(round).TwoThirdsMajority()
 	if round == rs.Round && isVariant(rs.ProposalBlock, rs.ProposalBlockParts, chosen) {
 		rs.ProposalBlock = nil
@@ -57,6 +58,7 @@ func (s *Screen) prevoteAdded(round int32) {
 // precommitAdded removes the variants of a decided block. The lock no longer matters once a block is decided.
 func (s *Screen) precommitAdded(round int32) {
 	rs := s.round
+	s.allowances.renew(rs.Height, rs.Round)
 	decided, _ := rs.Votes.Precommits(round).TwoThirdsMajority()
 	if isVariant(rs.ProposalBlock, rs.ProposalBlockParts, decided) {
 		rs.ProposalBlock = nil

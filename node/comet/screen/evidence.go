@@ -54,6 +54,15 @@ type evidenceReactor struct {
 	screen *Screen
 }
 
+// FilterMsgBytes implements p2p.MsgBytesFilter. An error disconnects the peer, which has not relayed valid evidence.
+func (r evidenceReactor) FilterMsgBytes(_ byte, from p2p.Peer, message []byte) error {
+	err := evidenceListSchema.check(message)
+	if err != nil {
+		r.screen.blameSender(from, err)
+	}
+	return err
+}
+
 // Receive implements p2p.Reactor. It ignores the whole message, because honest nodes send one piece at a time.
 func (r evidenceReactor) Receive(e p2p.Envelope) {
 	list := e.Message.(*cmtproto.EvidenceList).Evidence

@@ -36,19 +36,29 @@ var (
 	lightAttackSchema   = schema{1: lightBlockSchema, 3: nil}       // conflicting_block, byzantine_validators
 	duplicateVoteSchema = schema{1: nil, 2: nil}                    // vote_a, vote_b
 	evidenceSchema      = schema{1: duplicateVoteSchema, 2: lightAttackSchema}
-	blockSchema         = schema{2: {1: nil}, 3: {1: evidenceSchema}, 4: commitSchema} // data.txs, evidence.evidence, last_commit
-	syncSchema          = schema{3: {1: blockSchema, 2: commitSchema}}                 // block_response.block and .ext_commit
+	evidenceListSchema  = schema{1: evidenceSchema}
+	signedHeaderSchema  = schema{1: nil, 2: commitSchema}                             // header, commit
+	blockSchema         = schema{2: {1: nil}, 3: evidenceListSchema, 4: commitSchema} // data.txs, evidence, last_commit
+	syncSchema          = schema{3: {1: blockSchema, 2: commitSchema}}                // block_response.block and .ext_commit
 )
+
+// CheckCommit returns an error if an encoded commit is malformed or too expensive to decode.
+func CheckCommit(encoded []byte) error { return commitSchema.check(encoded) }
+
+// CheckSignedHeaders is like CheckCommit, for a message in which the given field is a list of signed headers.
+func CheckSignedHeaders(message []byte, field protowire.Number) error {
+	return schema{field: signedHeaderSchema}.check(message)
+}
 
 // check returns an error if a message is malformed, or has too many items for its size. It allocates no memory for
 // the items.
 func (s schema) check(message []byte) error {
 	items, err := s.count(message)
 	if err != nil {
-		return fmt.Errorf("the block is malformed: %w", err)
+		return fmt.Errorf("the encoding is malformed: %w", err)
 	}
 	if items > spareItems+len(message)/bytesPerItem {
-		return fmt.Errorf("the block has %d items in only %d bytes", items, len(message))
+		return fmt.Errorf("the encoding has %d list items in only %d bytes", items, len(message))
 	}
 	return nil
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // Admits reports whether a peer's consensus message may be queued and written to the WAL, which CometBFT does before
-// it validates the message. Admits waits for the consensus lock only if the message belongs to an oversized block.
+// it validates the message. Admits waits if the peer has exceeded its allowance. It waits for the consensus lock only if
+// the message belongs to an oversized block.
 func (s *Screen) Admits(e p2p.Envelope) bool {
 	switch m := e.Message.(type) {
 	case *cmtcons.Vote:
@@ -20,14 +21,17 @@ func (s *Screen) Admits(e p2p.Envelope) bool {
 			s.blameSender(e.Src, errors.New("a vote has an extension"))
 			return false
 		}
+		return s.pace(e.Src, m.Size())
 	case *cmtcons.Proposal:
 		if err := s.checkPartCount(int64(m.Proposal.BlockID.PartSetHeader.Total)); err != nil {
-			return s.admitsOversized(&m.Proposal, err)
+			return s.pace(e.Src, m.Size()) && s.admitsOversized(&m.Proposal, err)
 		}
+		return s.pace(e.Src, m.Size())
 	case *cmtcons.BlockPart:
 		if total := m.Part.Proof.Total; s.checkPartCount(total) != nil {
 			return slices.ContainsFunc(majorities(s.snapshot().Votes), func(h types.PartSetHeader) bool { return int64(h.Total) == total })
 		}
+		return s.pace(e.Src, m.Size())
 	}
 	return true
 }

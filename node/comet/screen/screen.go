@@ -1,6 +1,6 @@
 // Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of two kinds:
 //
-//   - Input is bounded before it is logged or decoded (items.go, blocksync.go, messages.go and parts.go).
+//   - Input is bounded before it is logged or decoded (items.go, blocksync.go, claims.go, messages.go, pace.go and parts.go).
 //   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
 //
 // The checks decide what a node pools, proposes and prevotes. They never refuse a block for which more than two
@@ -20,12 +20,13 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	"golang.org/x/time/rate"
 )
 
 // Metric counts the rejected messages of each member.
 const Metric = "tallystick_node_peer_faults_total"
 
-// logInterval is the shortest time between two log messages about one member, so that a member cannot fill the log.
+// logInterval is the shortest time between two equal log messages about one member, so that a member cannot fill the log.
 const logInterval = time.Minute
 
 // Options are the inputs of a Screen. The functions must be safe for concurrent use.
@@ -55,17 +56,24 @@ type Screen struct {
 	emptied      *types.PartSet        // the set with which partAdded last replaced a block's parts
 	precommitted []types.PartSetHeader // the blocks that this node precommitted before it started
 
+	allowances allowances
+
 	mu     sync.Mutex
-	logged map[string]time.Time // when each member's fault was last logged; guarded by mu
+	logged map[warning]time.Time // when each warning was last logged; guarded by mu
 }
+
+// warning is a log message about a member.
+type warning struct{ text, member string }
 
 // New returns a Screen. The caller passes CometBFT's components through the methods Client, EvidenceDB and
 // WatchParts while it constructs them, and then calls Attach.
 func New(o Options) *Screen {
-	return &Screen{o: o, logged: map[string]time.Time{}, faults: promauto.With(o.Registry).NewCounterVec(prometheus.CounterOpts{
+	s := &Screen{o: o, logged: map[warning]time.Time{}, allowances: allowances{byNode: map[p2p.ID]*rate.Limiter{}}}
+	s.faults = promauto.With(o.Registry).NewCounterVec(prometheus.CounterOpts{
 		Name: Metric,
 		Help: "Consensus, evidence and block sync messages that this node rejected, by the member that signed or sent them.",
-	}, []string{"member"})}
+	}, []string{"member"})
+	return s
 }
 
 // blameProposer reports a fault of the round's proposer. A block's header cannot identify its author, because it may
@@ -85,10 +93,14 @@ func (s *Screen) blameSender(p p2p.Peer, fault error) {
 
 func (s *Screen) report(member string, fault error, details ...any) {
 	s.faults.WithLabelValues(member).Inc()
+	s.warn("rejected a faulty message; see docs/SECURITY.md", member, append([]any{"reason", fault.Error()}, details...)...)
+}
+
+func (s *Screen) warn(text, member string, details ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if time.Since(s.logged[member]) >= logInterval {
-		s.logged[member] = time.Now()
-		s.o.Log.Warn("rejected a faulty message; see docs/SECURITY.md", append([]any{"member", member, "reason", fault.Error()}, details...)...)
+	if w := (warning{text, member}); time.Since(s.logged[w]) >= logInterval {
+		s.logged[w] = time.Now()
+		s.o.Log.Warn(text, append([]any{"member", member}, details...)...)
 	}
 }

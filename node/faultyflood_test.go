@@ -1,0 +1,88 @@
+//go:build long
+
+package node
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/consensus"
+	"github.com/cometbft/cometbft/evidence"
+	"github.com/cometbft/cometbft/p2p"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// CometBFT alone leaves block sync only after it has disconnected the peer for a timeout.
+func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
+	f := newStoppedFaultyPeer(t)
+	node := f.start(0)
+	f.peer = f.dial(1)
+	f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{Base: 1, Height: 1e9})
+	f.until("the node requests a block", f.requested.Load)
+	for member := 2; member <= 3; member++ {
+		f.dial(member).Send(p2p.Envelope{ChannelID: blocksync.BlocksyncChannel, Message: &bcproto.StatusResponse{}})
+	}
+	f.until("consensus starts", func() bool { return !node.engine.Syncing() })
+	if !f.peer.IsRunning() {
+		t.Error("the node waited for the peer's timeout")
+	}
+}
+
+func TestFloodOfBlockPartsIsPaced(t *testing.T) {
+	f := newFaultyPeer(t)
+	part, err := types.NewPartSetFromData(bytes.Repeat([]byte{1}, 1<<20), types.BlockPartSizeBytes).GetPart(0).ToProto()
+	f.must(err)
+	const flood, allowance = 100 << 20, 32 << 20
+	began := time.Now()
+	for sent := 0; sent < flood && time.Since(began) < 5*time.Second; {
+		if f.peer.TrySend(p2p.Envelope{ChannelID: consensus.DataChannel, Message: &cmtcons.BlockPart{Height: 1, Part: *part}}) {
+			sent += len(part.Bytes)
+		} else {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	f.until("the node logs the parts", func() bool { return f.walBytes() > allowance/2 })
+	time.Sleep(time.Second) // a slower machine only logs less
+	if size, limit := f.walBytes(), allowance+int64(time.Since(began).Seconds()*70_000); size > limit {
+		t.Errorf("the WAL has %d bytes, want at most %d", size, limit)
+	}
+}
+
+// Together, the votes exceed the allowance of one round.
+func TestAllowanceIsRenewedAtEachHeight(t *testing.T) {
+	f := newFaultyPeer(t)
+	for range 3 {
+		f.takeTurn()
+		rs, b := f.round(), f.encode(f.validBlock())
+		vote := f.signedVote(f.validators()[0], cmtproto.PrevoteType, rs.Height, rs.Round, b.id).ToProto()
+		for range 3000 {
+			f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: vote})
+		}
+		f.decide(b)
+	}
+}
+
+func TestEvidenceOfEmptyItemsIsNotDecoded(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.send(evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: make([]cmtproto.Evidence, 400_000)})
+	f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
+	f.wantBlamed(peerMember)
+}
+
+func TestFewBlocksAreQueuedForAPeer(t *testing.T) {
+	f := newFaultyPeer(t)
+	for _, channel := range f.nodes[0].engine.Peers()[0].Status().Channels {
+		if channel.ID == blocksync.BlocksyncChannel {
+			if channel.SendQueueCapacity <= 20 || channel.SendQueueCapacity > 32 {
+				t.Errorf("the node queues %d blocks for a peer, which may request 20 at a time", channel.SendQueueCapacity)
+			}
+			return
+		}
+	}
+	t.Error("the connection has no block sync channel")
+}
