@@ -6,6 +6,9 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 )
 
+// headersField is the field number of Message.Headers.
+const headersField = 3
+
 // Message is a protobuf request for the headers below a height, or the response to one.
 type Message struct {
 	Below  int64 `protobuf:"varint,1,opt,name=below,proto3"`

@@ -17,6 +17,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // Channel carries header requests and responses.
@@ -62,6 +63,11 @@ func (*Reactor) GetChannels() []*p2p.ChannelDescriptor {
 	return []*p2p.ChannelDescriptor{{
 		ID: Channel, Priority: 1, SendQueueCapacity: 1, RecvMessageCapacity: maxMessageBytes, MessageType: &Message{},
 	}}
+}
+
+// FilterMsgBytes implements p2p.MsgBytesFilter. It disconnects a peer whose message is too expensive to decode.
+func (*Reactor) FilterMsgBytes(_ byte, _ p2p.Peer, message []byte) error {
+	return screen.CheckSignedHeaders(message, headersField)
 }
 
 func (r *Reactor) Receive(e p2p.Envelope) {

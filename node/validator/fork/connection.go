@@ -25,8 +25,9 @@ const (
 	// disconnectAfter gives a diverged peer time to finish comparing histories, so that both nodes log the
 	// conflict. The peer's messages are discarded meanwhile.
 	disconnectAfter = 500 * time.Millisecond
-	// maxQueuedBytes bounds one connection's queue. A message counts as at least minQueuedBytes.
-	maxQueuedBytes = 16 << 20
+	// maxQueuedBytes bounds one connection's queue, by the encoded size of its messages. Decoded, they can take twelve
+	// times as much. A message counts as at least minQueuedBytes.
+	maxQueuedBytes = 8 << 20
 	minQueuedBytes = 1 << 10
 )
 

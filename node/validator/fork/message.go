@@ -8,6 +8,8 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // Channel carries the messages that the package comment specifies.
@@ -59,14 +61,21 @@ func (m *message) Unmarshal(in []byte) (err error) {
 	if len(rest) == 0 {
 		return nil
 	}
-	var commit cmtproto.Commit
-	if err = commit.Unmarshal(rest); err == nil {
-		m.commit, err = types.CommitFromProto(&commit)
-	}
-	if err != nil {
+	if m.commit, err = decodeCommit(rest); err != nil {
 		return fmt.Errorf("commit in a history message: %w", err)
 	}
 	return nil
+}
+
+func decodeCommit(encoded []byte) (*types.Commit, error) {
+	if err := screen.CheckCommit(encoded); err != nil {
+		return nil, err
+	}
+	var commit cmtproto.Commit
+	if err := commit.Unmarshal(encoded); err != nil {
+		return nil, err
+	}
+	return types.CommitFromProto(&commit)
 }
 
 // Reset implements proto.Message.
