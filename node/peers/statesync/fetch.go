@@ -35,6 +35,9 @@ const (
 	discoveryTimeout = 15 * time.Second
 	// maxFaults is the number of invalid or missing responses after which a peer is ignored.
 	maxFaults = 3
+	// maxStalls is the number of times that a peer may abandon the chosen snapshot, by disconnecting or by
+	// answering Missing, before the peer is ignored. Honest peers do both occasionally.
+	maxStalls = 8
 	// maxOffers limits the offers stored per peer. An honest node has only a few snapshots.
 	maxOffers = 16
 	// maxInFlight limits the chunk requests per peer. One chunk downloads while another is verified.
@@ -59,7 +62,7 @@ type Options struct {
 	// because a snapshot's proof does not guarantee the size of its state.
 	CheckSpace func() error
 	// Disconnected, if set, is called while no peer is connected. Its argument is the time since any peer
-	// last sent a message. An error ends Fetch.
+	// last delivered a chunk. An error ends Fetch.
 	Disconnected func(silence time.Duration) error
 	Log          *slog.Logger
 
@@ -118,24 +121,27 @@ type fetcher struct {
 	offers   map[crypto.Hash]*offer
 	rejected map[crypto.Hash]bool
 	faults   map[p2p.ID]int // kept after a peer disconnects
+	stalls   map[p2p.ID]int // see stall; kept after a peer disconnects
 
 	// clock is the time spent waiting for peers. It barely advances while the process is suspended or
 	// verifying a proof, so that those delays do not cause timeouts.
-	clock       time.Duration
-	lastPoll    time.Time
-	lastMessage time.Duration // clock at the last message from any peer
+	clock     time.Duration
+	lastPoll  time.Time
+	lastChunk time.Duration // clock at the last valid chunk from any peer
 
-	chosen  *offer
-	since   time.Duration // clock when the current search for a snapshot began
-	asked   time.Duration // clock when offers were last requested
-	missing []int         // chunks of chosen that are not yet downloaded, ascending
-	proved  bool
+	chosen    *offer
+	since     time.Duration // clock when the current search for a snapshot began
+	asked     time.Duration // clock when offers were last requested
+	missing   []int         // chunks of chosen that are not yet downloaded, ascending
+	proved    bool
+	excusable map[p2p.ID]int // the stalls since the download of chosen began that no chunk has followed
 }
 
 func newFetcher(o Options) *fetcher {
 	return &fetcher{
 		Options: o, lastPoll: time.Now(),
 		peers: map[p2p.ID]*peer{}, offers: map[crypto.Hash]*offer{}, rejected: map[crypto.Hash]bool{}, faults: map[p2p.ID]int{},
+		stalls: map[p2p.ID]int{},
 	}
 }
 
@@ -144,9 +150,6 @@ func (f *fetcher) handle(e event) error {
 	known := f.peers[e.peer.ID()]
 	if e.message != nil && f.faults[e.peer.ID()] >= maxFaults {
 		return nil
-	}
-	if e.message != nil {
-		f.lastMessage = f.clock
 	}
 	switch message := e.message.(type) {
 	case nil:
@@ -169,6 +172,7 @@ func (f *fetcher) handle(e event) error {
 
 // forget removes a peer and its offers.
 func (f *fetcher) forget(id p2p.ID) {
+	f.stall(id)
 	delete(f.peers, id)
 	f.withdraw(id)
 }
@@ -197,6 +201,22 @@ func (f *fetcher) fault(id p2p.ID, cause error) {
 	if f.faults[id]++; f.faults[id] == maxFaults {
 		f.Log.Warn("ignoring peer after repeated snapshot failures", "peer", id)
 		f.withdraw(id)
+	}
+}
+
+// stall stops using a peer that has abandoned the chosen snapshot, until the peer offers the snapshot again. A later
+// chunk of the same download excuses the stall. A chunk of another download does not, because a peer could
+// switch between snapshots indefinitely.
+func (f *fetcher) stall(id p2p.ID) {
+	if f.chosen == nil || !f.chosen.peers[id] {
+		return
+	}
+	delete(f.chosen.peers, id)
+	clear(f.peers[id].asked)
+	f.excusable[id]++
+	if f.stalls[id]++; f.stalls[id] == maxStalls {
+		f.faults[id] = maxFaults - 1
+		f.fault(id, errors.New("the peer repeatedly offered a snapshot and did not deliver it"))
 	}
 }
 
@@ -229,7 +249,7 @@ func (f *fetcher) received(from *peer, m *ssproto.ChunkResponse) error {
 	}
 	delete(from.asked, i)
 	if m.Missing {
-		delete(f.chosen.peers, from.ID())
+		f.stall(from.ID())
 		return nil
 	}
 	at, wanted := slices.BinarySearch(f.missing, i)
@@ -240,6 +260,9 @@ func (f *fetcher) received(from *peer, m *ssproto.ChunkResponse) error {
 		return err
 	}
 	f.missing = slices.Delete(f.missing, at, at+1)
+	f.lastChunk = f.clock
+	f.stalls[from.ID()] -= f.excusable[from.ID()]
+	delete(f.excusable, from.ID())
 	f.Progress(f.chosen.Snapshot, f.chosen.Chunks()-len(f.missing))
 	return nil
 }
@@ -251,7 +274,7 @@ func (f *fetcher) proceed() (done bool, err error) {
 	if len(f.peers) == 0 {
 		f.since, f.asked = f.clock, f.clock
 		if f.Disconnected != nil {
-			err = f.Disconnected(f.clock - f.lastMessage)
+			err = f.Disconnected(f.clock - f.lastChunk)
 		}
 		return false, err
 	}
@@ -325,7 +348,7 @@ func (f *fetcher) begin(best *offer) error {
 	if _, err := snapshot.Begin(best.Dir, best.Text); err != nil {
 		return err
 	}
-	f.chosen, f.missing, f.proved = best, nil, false
+	f.chosen, f.missing, f.proved, f.excusable = best, nil, false, map[p2p.ID]int{}
 	for i := range best.Chunks() {
 		if !best.Has(i) {
 			f.missing = append(f.missing, i)
@@ -393,11 +416,10 @@ func (f *fetcher) ask() {
 		if p == nil {
 			return
 		}
-		if !p.TrySend(p2p.Envelope{ChannelID: cometsync.ChunkChannel, Message: &ssproto.ChunkRequest{
+		// A request that cannot be queued times out like any other, because the peer has stopped reading.
+		p.TrySend(p2p.Envelope{ChannelID: cometsync.ChunkChannel, Message: &ssproto.ChunkRequest{
 			Height: uint64(f.chosen.Height), Format: snapshot.Format, Index: uint32(i),
-		}}) {
-			return // the peer is busy or disconnecting
-		}
+		}})
 		p.asked[i] = f.clock
 	}
 }

@@ -1,0 +1,199 @@
+package statesync
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/p2p/mock"
+	ssproto "github.com/cometbft/cometbft/proto/tendermint/statesync"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// scripted is a peer of a simulated Fetch.
+type scripted struct {
+	p2p.Peer
+	t        *testing.T
+	f        *fetcher
+	has      *snapshot.Snapshot
+	act      func(p *scripted, second int) // runs once per simulated second
+	requests []*ssproto.ChunkRequest
+	offerDue bool
+	full     bool // its send queue accepts no chunk requests
+}
+
+func (p *scripted) TrySend(e p2p.Envelope) bool {
+	request, chunk := e.Message.(*ssproto.ChunkRequest)
+	switch {
+	case !chunk:
+		p.offerDue = true
+	case p.full:
+		return false
+	default:
+		p.requests = append(p.requests, request)
+	}
+	return true
+}
+
+func (p *scripted) send(message any) {
+	if err := p.f.handle(event{peer: p, message: message}); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *scripted) offer() {
+	p.offerDue = false
+	p.send(&ssproto.SnapshotsResponse{Format: snapshot.Format, Metadata: p.has.Text})
+}
+
+func (p *scripted) disconnect() {
+	p.requests = nil
+	if err := p.f.handle(event{peer: p, gone: true}); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *scripted) reconnect() {
+	p.disconnect()
+	p.send(nil)
+	p.offer()
+}
+
+// answer responds to the oldest request, as an honest peer does.
+func (p *scripted) answer() {
+	if len(p.requests) == 0 {
+		return
+	}
+	r := p.requests[0]
+	if r.Height != uint64(p.has.Height) {
+		p.refuse()
+		return
+	}
+	chunk, err := p.has.Chunk(int(r.Index))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.requests = p.requests[1:]
+	p.send(&ssproto.ChunkResponse{Height: r.Height, Index: r.Index, Chunk: chunk})
+}
+
+// refuse responds to all requests with Missing.
+func (p *scripted) refuse() {
+	for _, r := range p.requests {
+		p.send(&ssproto.ChunkResponse{Height: r.Height, Index: r.Index, Missing: true})
+	}
+	p.requests = nil
+}
+
+var errSilence = errors.New("no peer is reachable")
+
+// simulate runs a fetcher for up to an hour of its clock, and returns the restored height.
+func simulate(t *testing.T, peers ...*scripted) (restored ledger.Height, err error) {
+	t.Helper()
+	f := newFetcher(Options{
+		Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Progress: func(*snapshot.Snapshot, int) {}, CheckSpace: func() error { return nil },
+		Prove:   func(*snapshot.Snapshot) error { return nil },
+		Restore: func(s *snapshot.Snapshot) error { restored = s.Height; return nil },
+		Disconnected: func(silence time.Duration) error {
+			if silence > 10*time.Minute {
+				return errSilence
+			}
+			return nil
+		},
+	})
+	for _, p := range peers {
+		p.Peer, p.t, p.f = mock.NewPeer(nil), t, f
+		p.send(nil)
+	}
+	for second := range 3600 {
+		for _, p := range peers {
+			if p.offerDue {
+				p.offer()
+			}
+			p.act(p, second)
+		}
+		f.clock += time.Second
+		f.lastPoll = time.Now()
+		if done, err := f.proceed(); done || err != nil {
+			return restored, err
+		}
+	}
+	t.Fatal("the download has not ended after an hour")
+	return 0, nil
+}
+
+func TestOnePeerCannotStallFetch(t *testing.T) {
+	old, newer, newest := made(t, 5), made(t, 9), made(t, 12)
+	// alternate delivers one chunk of a snapshot, abandons the snapshot and offers the other one.
+	alternate := func(abandon func(*scripted)) func(*scripted, int) {
+		return func(p *scripted, _ int) {
+			if len(p.requests) > 0 {
+				p.answer()
+				p.has = map[*snapshot.Snapshot]*snapshot.Snapshot{newer: newest, newest: newer}[p.has]
+				abandon(p)
+			}
+		}
+	}
+	for name, act := range map[string]func(*scripted, int){
+		"answers Missing":               func(p *scripted, _ int) { p.refuse() },
+		"answers Missing and re-offers": func(p *scripted, _ int) { p.refuse(); p.offer() },
+		"is silent and re-offers":       func(p *scripted, _ int) { p.offer() },
+		"reads no requests":             func(p *scripted, _ int) { p.full = true },
+		"reconnects at once":            func(p *scripted, _ int) { p.reconnect() },
+		"reconnects before each timeout": func(p *scripted, second int) {
+			if second%100 == 99 {
+				p.reconnect()
+			}
+		},
+		"switches snapshots with Missing":    alternate((*scripted).refuse),
+		"switches snapshots by reconnecting": alternate((*scripted).reconnect),
+	} {
+		t.Run(name, func(t *testing.T) {
+			good := &scripted{has: old, act: func(p *scripted, _ int) { p.answer() }}
+			if height, err := simulate(t, &scripted{has: newer, act: act}, good); height != 5 || err != nil {
+				t.Errorf("with an honest peer: restored height %d, %v", height, err)
+			}
+			if _, err := simulate(t, &scripted{has: newer, act: act}); !errors.Is(err, ErrNoSnapshot) {
+				t.Errorf("alone: %v", err)
+			}
+		})
+	}
+}
+
+func TestOffersAloneDoNotKeepFetchWaiting(t *testing.T) {
+	brief := &scripted{has: made(t, 9), act: func(p *scripted, _ int) { p.reconnect(); p.disconnect() }}
+	if _, err := simulate(t, brief); !errors.Is(err, errSilence) {
+		t.Error(err)
+	}
+}
+
+func TestUnreliableHonestPeerIsUsed(t *testing.T) {
+	old, newer := made(t, 5), made(t, 9)
+	for name, c := range map[string]struct {
+		act  func(*scripted, int)
+		want ledger.Height
+	}{
+		"deletes the snapshot during the download": {func(p *scripted, second int) {
+			if second == 4 {
+				p.has = newer
+			}
+			p.answer()
+		}, 9},
+		"disconnects several times per chunk": {func(p *scripted, second int) {
+			if second%5 == 4 {
+				p.answer()
+			}
+			p.reconnect()
+		}, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if height, err := simulate(t, &scripted{has: old, act: c.act}); height != c.want || err != nil {
+				t.Errorf("restored height %d, %v", height, err)
+			}
+		})
+	}
+}
