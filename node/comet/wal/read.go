@@ -55,19 +55,26 @@ func Files(head string) ([]string, error) {
 
 // EachIntact calls the `visit` function with the message of each intact record in a file. After a power loss,
 // intact records can follow a torn one, so EachIntact searches for the next record byte by byte.
-func EachIntact(data []byte, visit func(*cmtcons.WALMessage)) { Each(data, visit, func() {}) }
+func EachIntact(data []byte, visit func(*cmtcons.WALMessage)) {
+	Each(data, func(m *cmtcons.WALMessage, _ bool) { visit(m) }, func() {})
+}
 
-// Each is like EachIntact, but also calls the `damaged` function at each damaged byte.
-func Each(data []byte, visit func(*cmtcons.WALMessage), damaged func()) {
+// Each is like EachIntact, but also calls the `damaged` function at each damaged byte. The `nested` argument
+// reports that a record lies inside a damaged record, so that its bytes may have been chosen by a peer.
+func Each(data []byte, visit func(m *cmtcons.WALMessage, nested bool), damaged func()) {
+	after := len(data) // the number of bytes that follow the latest damaged record
 	for len(data) > headerBytes {
 		end, intact := firstRecord(data)
 		if !intact {
+			if len(data) <= after {
+				after = len(data) - damagedBytes(data)
+			}
 			damaged()
 			data = data[1:]
 			continue
 		}
 		if message := decode(data[:end]); message != nil {
-			visit(message)
+			visit(message, len(data) > after)
 		}
 		data = data[end:]
 	}

@@ -18,6 +18,8 @@
 // more blocks are committed without this validator (votehold.go). The pause is stored in a file, and so
 // survives a restart. If paused validators halt the chain, their operators can agree to Resume.
 //
+// Voting is also paused if damage to the WAL may have removed a lock (waldamage.go). A torn tail does not pause it.
+//
 // # Duplicate keys
 //
 // A vote that was cast after this process started, but not by this process, comes from another machine

@@ -62,7 +62,7 @@ type Signer struct {
 	address  types.Address
 	public   crypto.PubKey
 	walHead  string // current file of the consensus WAL; set by ReadWAL
-	unlogged int64  // height of the last-sign state if the WAL lacks that height, or 0; set by ReadWAL
+	unlogged int64  // highest height at which the WAL may have lost a lock, or 0; set by ReadWAL
 	chain    Chain  // set by Open
 
 	cast ownSignatures
@@ -95,15 +95,19 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 		return err
 	}
 	logged := own.newest
-	s.unlogged = own.incomplete
-	if last := s.file.LastSignState.Height; own.ended < last-1 && (logged == nil || logged.at.Height < last) {
-		s.unlogged = last
+	last := RecordHRS(&s.file.LastSignState)
+	lostHeight := own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
+	// Without a gap, a precommit that the WAL lacks is what a power loss leaves, and was never sent.
+	lostPrecommit := own.damage.gap && last.Step == StepPrecommit && (logged == nil || logged.at.Compare(last) < 0)
+	s.unlogged = own.damage.incomplete
+	if lostHeight || lostPrecommit {
+		s.unlogged = max(s.unlogged, last.Height)
 	}
 	if logged == nil {
 		return nil
 	}
 	s.Lost = false
-	if logged.at.Compare(RecordHRS(&s.file.LastSignState)) <= 0 {
+	if logged.at.Compare(last) <= 0 {
 		return nil
 	}
 	s.Log.Info("the last-sign state was behind the consensus WAL; advancing it", "last", logged.at.String())

@@ -2,6 +2,7 @@ package signer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -19,9 +20,7 @@ import (
 type ownHistory struct {
 	newest *signedVote // the latest message that the validator signed, or nil
 	ended  int64       // the highest end-of-height marker
-	// incomplete is the highest height at which damage precedes one of the validator's precommits. Consensus may be
-	// unable to rebuild the validator's lock from the remaining records of that height.
-	incomplete int64
+	damage walDamage
 }
 
 // readOwnHistory searches the WAL for the messages that were signed with key. The search stops at a file that has a
@@ -31,19 +30,24 @@ func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ow
 	if err != nil {
 		return h, fmt.Errorf("read the consensus WAL: %w", err)
 	}
-	for _, file := range files {
+	own, damaged := ownRecords{chainID: chainID, key: key, address: key.Address()}, false
+	for i, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			return h, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		found := ownRecords{chainID: chainID, key: key, address: key.Address()}
-		wal.Each(data, found.visit, func() { found.damaged = true })
-		h = ownHistory{found.newest(), max(h.ended, found.ended), max(h.incomplete, found.incomplete)}
-		if h.newest != nil || found.ended > 0 && found.ended <= height {
+		found := own
+		wal.Each(data, func(m *cmtcons.WALMessage, _ bool) { found.visit(m) }, func() { damaged = true })
+		h.newest, h.ended = cmp.Or(h.newest, found.newest()), max(h.ended, found.ended)
+		if found.ended > 0 && (h.newest != nil || found.ended <= height) {
+			files = files[:i+1]
 			break
 		}
 	}
-	return h, nil
+	if damaged {
+		h.damage, err = readDamage(files, own)
+	}
+	return h, err
 }
 
 // VotesInWAL returns the votes of all validators in the WAL whose current file is `head`.
@@ -69,29 +73,30 @@ type ownRecords struct {
 	key     crypto.PubKey
 	address types.Address
 
-	found      []signedVote
-	ended      int64 // the highest end-of-height marker
-	damaged    bool  // since the last marker
-	incomplete int64 // see ownHistory
+	found []signedVote
+	ended int64 // the highest end-of-height marker
 }
 
 func (o *ownRecords) visit(message *cmtcons.WALMessage) {
-	if end := message.GetEndHeight(); end != nil {
-		o.ended, o.damaged = max(o.ended, end.Height), false
+	o.ended = max(o.ended, message.GetEndHeight().GetHeight())
+	if candidate := o.candidate(message); candidate != nil {
+		o.found = append(o.found, *candidate)
 	}
+}
+
+// candidate returns a record's vote or proposal if the key may have signed it, or nil. It does not verify the signature.
+func (o *ownRecords) candidate(message *cmtcons.WALMessage) *signedVote {
 	info := message.GetMsgInfo()
 	if info == nil || info.PeerID != "" { // received from a peer
-		return
+		return nil
 	}
-	if m := info.Msg.GetVote(); m != nil && m.Vote != nil && bytes.Equal(m.Vote.ValidatorAddress, o.address) {
-		o.found = append(o.found, signedVote{signed{VoteHRS(m.Vote), m.Vote.Signature}, types.VoteSignBytes(o.chainID, m.Vote)})
-		if vote := o.found[len(o.found)-1]; o.damaged && m.Vote.Type == cmtproto.PrecommitType && o.key.VerifySignature(vote.bytes, vote.signature) {
-			o.incomplete = max(o.incomplete, m.Vote.Height)
-		}
+	if v := info.Msg.GetVote().GetVote(); v != nil && bytes.Equal(v.ValidatorAddress, o.address) {
+		return &signedVote{signed{VoteHRS(v), v.Signature}, types.VoteSignBytes(o.chainID, v)}
 	}
 	if m := info.Msg.GetProposal(); m != nil { // a proposal does not name its key, which may since have been rotated
-		o.found = append(o.found, signedVote{signed{ProposalHRS(&m.Proposal), m.Proposal.Signature}, types.ProposalSignBytes(o.chainID, &m.Proposal)})
+		return &signedVote{signed{ProposalHRS(&m.Proposal), m.Proposal.Signature}, types.ProposalSignBytes(o.chainID, &m.Proposal)}
 	}
+	return nil
 }
 
 // newest returns the latest message with a valid signature by the key, or nil.
