@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -11,13 +12,21 @@ import (
 
 const (
 	// lateAfter is how long a height may take before all connections gossip. It exceeds the time for which a
-	// proposer waits for transactions, and is half the default timeout for a proposal.
+	// proposer waits for transactions, and is half the default timeout for a proposal. SetProposeTimeout can shorten it.
 	lateAfter = 500 * time.Millisecond
 	// gossipFor is how long gossip continues after it was last needed, so that it does not restart for each block.
 	gossipFor = 250 * time.Millisecond
 	// reviewInterval is how often the need for gossip is checked between this validator's votes.
 	reviewInterval = 100 * time.Millisecond
 )
+
+// SetProposeTimeout makes gossip resume after half of the given timeout_propose, if that is less than the default of
+// 500 ms. A proposal that was not pushed can then still arrive in time. The timeout must be positive.
+func (r *Reactor) SetProposeTimeout(timeout time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lateAfter = min(lateAfter, timeout/2)
+}
 
 // progress is this node's position in consensus.
 type progress struct {
@@ -36,14 +45,14 @@ func (p *progress) step(height int64, step cstypes.RoundStepType, now time.Time)
 }
 
 // needsGossip reports whether pushed messages are not enough for a meshed peer at the given height.
-func (p *progress) needsGossip(peerHeight int64, now time.Time) bool {
+func (p *progress) needsGossip(peerHeight int64, now time.Time, late time.Duration) bool {
 	switch {
 	case peerHeight < p.height-1 || peerHeight > p.height+1:
 		return true // one of the two nodes is catching up
 	case p.idle && peerHeight >= p.height:
 		return false
 	}
-	return p.unpushed || now.Sub(p.since) > lateAfter
+	return p.unpushed || now.Sub(p.since) > late
 }
 
 func (r *Reactor) setUnpushed(unpushed bool) {
@@ -66,7 +75,7 @@ func (r *Reactor) review(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, l := range r.links {
-		if !r.meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now) {
+		if !r.meshed(id) || r.progress.needsGossip(l.state.GetHeight(), now, cmp.Or(r.lateAfter, lateAfter)) {
 			l.needed = now
 		}
 		switch wanted := now.Sub(l.needed) < gossipFor; {

@@ -96,3 +96,20 @@ func TestAnnouncementsThatOnlyGossipUsesAreOmitted(t *testing.T) {
 	announce()
 	f.expect("HasVote", "NewRoundStep", "NewRoundStep", "NewValidBlock")
 }
+
+func TestGossipResumesBeforeTheProposalTimesOut(t *testing.T) {
+	for timeout, limit := range map[time.Duration]time.Duration{
+		300 * time.Millisecond: 150 * time.Millisecond,
+		time.Second:            lateAfter,
+		time.Minute:            lateAfter,
+	} {
+		f, now := quiet(t)
+		f.reactor.SetProposeTimeout(timeout)
+		for _, after := range []time.Duration{limit, limit + time.Millisecond} {
+			f.reactor.review(now.Add(after))
+			if got := f.reactor.links[f.ID()].gossip != nil; got != (after > limit) {
+				t.Errorf("timeout_propose %s: gossip runs after %s: %t", timeout, after, got)
+			}
+		}
+	}
+}

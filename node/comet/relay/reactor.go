@@ -41,6 +41,8 @@ type Reactor struct {
 		round  int32
 	} // the latest round in which this validator was the proposer
 	own []ownMessage // the latest messages, oldest first
+
+	lateAfter time.Duration // overrides the constant unless it is 0
 }
 
 // link is a connection to a peer.
