@@ -102,6 +102,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.Chain = Chain{env.BlockStore, env.StateStore, o.Databases.open[BlockDB], o.Databases.open[StateDB]}
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
+	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.installScreen()
 	e.SetReactor("PRESENCE", e.presence)
 	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
