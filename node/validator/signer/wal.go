@@ -90,13 +90,19 @@ func (o *ownRecords) candidate(message *cmtcons.WALMessage) *signedVote {
 	if info == nil || info.PeerID != "" { // received from a peer
 		return nil
 	}
-	if v := info.Msg.GetVote().GetVote(); v != nil && bytes.Equal(v.ValidatorAddress, o.address) {
+	if v := info.Msg.GetVote().GetVote(); v != nil && bytes.Equal(v.ValidatorAddress, o.address) && wellFormed(v.BlockID) {
 		return &signedVote{signed{VoteHRS(v), v.Signature}, types.VoteSignBytes(o.chainID, v)}
 	}
-	if m := info.Msg.GetProposal(); m != nil { // a proposal does not name its key, which may since have been rotated
+	if m := info.Msg.GetProposal(); m != nil && wellFormed(m.Proposal.BlockID) { // a proposal does not name its key, which may since have been rotated
 		return &signedVote{signed{ProposalHRS(&m.Proposal), m.Proposal.Signature}, types.ProposalSignBytes(o.chainID, &m.Proposal)}
 	}
 	return nil
+}
+
+// wellFormed reports whether CometBFT can compute the sign bytes of a message with the block ID, without a panic.
+func wellFormed(id cmtproto.BlockID) bool {
+	_, err := types.BlockIDFromProto(&id)
+	return err == nil
 }
 
 // newest returns the latest message with a valid signature by the key, or nil.

@@ -221,3 +221,19 @@ func TestForgedRecord(t *testing.T) {
 	v.start()
 	v.must(prevote, 11, 0, 1)
 }
+
+// Computing the sign bytes of such a record would panic at every startup.
+func TestForgedRecordWithMalformedBlockIDIsIgnored(t *testing.T) {
+	key := newValidator(t).key.PubKey()
+	own, id := ownRecords{chainID: chainID, key: key, address: key.Address()}, cmtproto.BlockID{Hash: []byte{1}}
+	for _, m := range []cmtcons.Message{
+		{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: &cmtproto.Vote{Type: precommit, BlockID: id, ValidatorAddress: key.Address()}}}},
+		{Sum: &cmtcons.Message_Vote{Vote: &cmtcons.Vote{Vote: &cmtproto.Vote{Type: 7, ValidatorAddress: key.Address()}}}},
+		{Sum: &cmtcons.Message_Proposal{Proposal: &cmtcons.Proposal{Proposal: cmtproto.Proposal{BlockID: id}}}},
+	} {
+		own.visit(&cmtcons.WALMessage{Sum: &cmtcons.WALMessage_MsgInfo{MsgInfo: &cmtcons.MsgInfo{Msg: m}}})
+	}
+	if newest := own.newest(); newest != nil {
+		t.Errorf("found %v", newest)
+	}
+}
