@@ -416,3 +416,23 @@ func TestUnknownRules(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+// All evidence in a block is verified in one pass over the earlier blocks.
+func TestEvidenceRereadsOncePerBlock(t *testing.T) {
+	t.Parallel()
+	m := newMaker(t)
+	for h := range 12 {
+		if h == 8 {
+			m.evidence = []types.Evidence{m.caught(5), m.caught(3), m.caught(8), m.caught(4)}
+		}
+		m.block()
+	}
+	a, reads := m.archive(), 0
+	o := m.options(a)
+	o.Source = rereads{Archives{a}, func(*archive.Block) error { reads++; return nil }, new(atomic.Int64)}
+	report, err := Run(t.Context(), o)
+	found(t, report, err, "", 0)
+	if reads != 6 || report.Evidence != 4 {
+		t.Errorf("reread %d blocks for %d pieces of evidence, want blocks 3 to 8 once for 4", reads, report.Evidence)
+	}
+}

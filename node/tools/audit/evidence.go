@@ -15,25 +15,25 @@ import (
 // checkEvidence validates a block's evidence, as a node's evidence pool does.
 func (a *auditor) checkEvidence(ctx context.Context, b *readBlock) error {
 	last := a.chain.state.LastBlockHeight
+	var heights []int64
+	for _, e := range b.Evidence.Evidence {
+		if e.Height() < 1 || e.Height() > last {
+			return differs(b.Height, Evidence, "the evidence refers to block %d, which did not exist yet", e.Height())
+		}
+		common, trusted := evidenceHeights(e, last)
+		heights = append(heights, common, trusted)
+	}
+	earlier, err := a.earlierBlocks(ctx, heights)
+	if err != nil {
+		return err
+	}
 	for _, e := range b.Evidence.Evidence {
 		hash := fmt.Sprintf("%x", e.Hash())
 		if before, again := a.punished[hash]; again {
 			return differs(b.Height, Evidence, "the evidence was already included in block %d", before)
 		}
-		if e.Height() < 1 || e.Height() > last {
-			return differs(b.Height, Evidence, "the evidence refers to block %d, which did not exist yet", e.Height())
-		}
-		common, err := a.earlierBlock(ctx, e.Height())
-		if err != nil {
-			return err
-		}
-		trusted := common
-		if attack, is := e.(*types.LightClientAttackEvidence); is {
-			if trusted, err = a.earlierBlock(ctx, min(attack.ConflictingBlock.Height, last)); err != nil {
-				return err
-			}
-		}
-		if err := a.verifyEvidence(e, common, trusted); err != nil {
+		common, trusted := evidenceHeights(e, last)
+		if err := a.verifyEvidence(e, earlier[common], earlier[trusted]); err != nil {
 			return differs(b.Height, Evidence, "%v", err)
 		}
 		a.punished[hash] = b.Height
@@ -59,33 +59,54 @@ func (a *auditor) verifyEvidence(e types.Evidence, common, trusted *types.LightB
 	return fmt.Errorf("unknown evidence type %T", e)
 }
 
-// earlierBlock returns an already audited block with its validators. The source could return a different block
-// this time, so earlierBlock verifies the hash chain from the returned block to the last audited block.
-func (a *auditor) earlierBlock(ctx context.Context, height int64) (found *types.LightBlock, err error) {
-	if a.Start != nil {
-		if found = a.Start.Header(height); found != nil {
-			return found, nil
+// evidenceHeights returns the heights of the two audited blocks against which evidence is verified.
+func evidenceHeights(e types.Evidence, last int64) (common, trusted int64) {
+	if attack, is := e.(*types.LightClientAttackEvidence); is {
+		return e.Height(), min(attack.ConflictingBlock.Height, last)
+	}
+	return e.Height(), e.Height()
+}
+
+// earlierBlocks returns already audited blocks with their validators, by height. It reads the source at most
+// once. The source could return different blocks this time, so earlierBlocks verifies the hash chain from the
+// lowest block that it reads to the last audited block.
+func (a *auditor) earlierBlocks(ctx context.Context, heights []int64) (map[int64]*types.LightBlock, error) {
+	found, wanted := map[int64]*types.LightBlock{}, map[int64]bool{}
+	last := &a.chain.state
+	from := last.LastBlockHeight
+	for _, height := range heights {
+		if a.Start != nil {
+			found[height] = a.Start.Header(height)
+		}
+		if found[height] == nil {
+			wanted[height], from = true, min(from, height)
 		}
 	}
+	if len(wanted) == 0 {
+		return found, nil
+	}
 	var hash []byte
-	last := &a.chain.state
-	err = a.Source.Blocks(ctx, ledger.Height(height), ledger.Height(last.LastBlockHeight), func(b *archive.Block) error {
-		switch {
-		case found == nil:
-			found = &types.LightBlock{SignedHeader: &types.SignedHeader{Header: &b.Header, Commit: b.Commit}, ValidatorSet: b.Validators}
-		case !bytes.Equal(b.LastBlockID.Hash, hash):
+	err := a.Source.Blocks(ctx, ledger.Height(from), ledger.Height(last.LastBlockHeight), func(b *archive.Block) error {
+		if hash != nil && !bytes.Equal(b.LastBlockID.Hash, hash) {
 			return differs(b.Height, Link, "on rereading, the block does not link to block %d", b.Height-1)
-		case b.Height == height+1:
-			found.Commit = b.LastCommit // the canonical commit
+		}
+		if parent := found[b.Height-1]; parent != nil && wanted[b.Height-1] {
+			parent.Commit = b.LastCommit // the canonical commit
+		}
+		if wanted[b.Height] {
+			header := b.Header // a copy, so that the block's transactions can be freed
+			found[b.Height] = &types.LightBlock{SignedHeader: &types.SignedHeader{Header: &header, Commit: b.Commit}, ValidatorSet: b.Validators}
 		}
 		hash = b.Hash()
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reread block %d to verify evidence: %w", height, err)
+		return nil, fmt.Errorf("reread block %d to verify evidence: %w", from, err)
 	}
-	if !bytes.Equal(hash, last.LastBlockID.Hash) || !bytes.Equal(found.ValidatorSet.Hash(), found.ValidatorsHash) {
-		return nil, differs(height, Link, "on rereading, the block or its validators changed")
+	for _, height := range heights {
+		if b := found[height]; wanted[height] && (b == nil || !bytes.Equal(hash, last.LastBlockID.Hash) || !bytes.Equal(b.ValidatorSet.Hash(), b.ValidatorsHash)) {
+			return nil, differs(height, Link, "on rereading, the block or its validators changed")
+		}
 	}
 	return found, nil
 }
