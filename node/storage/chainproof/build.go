@@ -48,6 +48,9 @@ func (l Links) Build(c Chain, height, headers int64) (*Proof, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, link := range signed {
+		correctLink(c, link)
+	}
 	next, err := signedBlock(c, height+1)
 	if err != nil {
 		return nil, err

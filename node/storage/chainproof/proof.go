@@ -24,7 +24,10 @@ import (
 
 // HeadersFor returns the number of headers in a proof, including the header of the block to prove. The headers
 // are needed to verify evidence of double signing, which is committed some blocks after the offence.
-func HeadersFor(p types.EvidenceParams) int64 { return min(1000, p.MaxAgeNumBlocks) }
+func HeadersFor(p types.EvidenceParams) int64 { return min(MaxHeaders, p.MaxAgeNumBlocks) }
+
+// MaxHeaders is the largest number of headers in a proof.
+const MaxHeaders = 1000
 
 // Proof connects the genesis document to the state after a block.
 type Proof struct {

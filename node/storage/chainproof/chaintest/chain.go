@@ -96,6 +96,40 @@ func New(t testing.TB, r *rand.Rand, height int64) *Chain {
 // validator's voting power changes, and the new power at each.
 func NewPlanned(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64) *Chain {
 	t.Helper()
+	return NewFaulty(t, r, height, plan, nil)
+}
+
+// Fault describes how a proposer damages a block. The zero value is an honest proposal.
+type Fault struct {
+	Round      int32               // in which the block is committed
+	Padded     bool                // the block's encoding has an unknown field
+	LastCommit func(*types.Commit) // if set, changes a copy of the last commit
+}
+
+// Apply damages a block, and returns the parts that its proposer sends.
+func (f Fault) Apply(t testing.TB, block *types.Block) *types.PartSet {
+	t.Helper()
+	if f.LastCommit != nil {
+		block.LastCommit = block.LastCommit.Clone()
+		f.LastCommit(block.LastCommit)
+	}
+	message, err := block.ToProto()
+	if err != nil {
+		t.Fatal(err)
+	}
+	data, err := message.Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f.Padded {
+		data = append(data, 0xa0, 0x06, 1) // field 100
+	}
+	return types.NewPartSetFromData(data, types.BlockPartSizeBytes)
+}
+
+// NewFaulty is like NewPlanned, but the validators also commit the given faults, by height.
+func NewFaulty(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64, faults map[int64]Fault) *Chain {
+	t.Helper()
 	c := &Chain{States: cometdb.NewMemDB(), keys: map[string]types.PrivValidator{}, After: map[int64]sm.State{}}
 	c.BlockStore, c.Store = cometstore.NewBlockStore(cometdb.NewMemDB()), sm.NewStore(c.States, sm.StoreOptions{})
 	app := &council{r: r, powers: map[string]int64{}, plan: plan}
@@ -137,14 +171,14 @@ func NewPlanned(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64) 
 		if err != nil {
 			t.Fatal(err)
 		}
-		parts, err := block.MakePartSet(types.BlockPartSizeBytes)
-		if err != nil {
+		if err := executor.ValidateBlock(state, block); err != nil {
 			t.Fatal(err)
 		}
+		parts := faults[h].Apply(t, block)
 		id := types.BlockID{Hash: block.Hash(), PartSetHeader: parts.Header()}
-		commit = c.sign(t, state.Validators, id, h, block.Time.Add(time.Second))
+		commit = c.sign(t, state.Validators, id, h, faults[h].Round, block.Time.Add(time.Second))
 		c.SaveBlock(block, parts, commit)
-		if state, err = executor.ApplyBlock(state, id, block); err != nil {
+		if state, err = executor.ApplyVerifiedBlock(state, id, block); err != nil {
 			t.Fatal(err)
 		}
 		c.After[h] = state
@@ -153,14 +187,14 @@ func NewPlanned(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64) 
 }
 
 // sign returns a commit for a block, signed by all validators.
-func (c *Chain) sign(t testing.TB, set *types.ValidatorSet, id types.BlockID, height int64, at time.Time) *types.Commit {
+func (c *Chain) sign(t testing.TB, set *types.ValidatorSet, id types.BlockID, height int64, round int32, at time.Time) *types.Commit {
 	t.Helper()
-	votes := types.NewVoteSet(ID, height, 0, 2, set)
+	votes := types.NewVoteSet(ID, height, round, 2, set)
 	signers := make([]types.PrivValidator, len(set.Validators))
 	for i, v := range set.Validators {
 		signers[i] = c.keys[string(v.Address)]
 	}
-	commit, err := types.MakeExtCommit(id, height, 0, votes, signers, at, false)
+	commit, err := types.MakeExtCommit(id, height, round, votes, signers, at, false)
 	if err != nil {
 		t.Fatal(err)
 	}
