@@ -146,6 +146,7 @@ func reportText(r *audit.Report) string {
 	}
 	fmt.Fprintf(&t, "  checked  %d transactions with %d signatures, %d validator votes, %d pieces of evidence, in %s\n",
 		r.Transactions, r.Signatures, r.Votes, r.Evidence, (time.Duration(r.Seconds * float64(time.Second))).Round(time.Second/10))
+	writeAuditFaultyBlocks(&t, r.FaultyBlocks)
 	if len(r.Assets) > 0 {
 		t.WriteString("\nTotal balances and supply of each asset:\n\n")
 	}
@@ -158,6 +159,20 @@ func reportText(r *audit.Report) string {
 	}
 	writeAuditRecoveries(&t, r.Recoveries)
 	return t.String()
+}
+
+// writeAuditFaultyBlocks lists the faulty blocks and their proposers, if there are any.
+func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
+	if len(blocks) > 0 {
+		t.WriteString("\nFaulty blocks, which do not affect the ledger but cannot be synced or restored from an archive:\n\n")
+	}
+	for _, b := range blocks {
+		fmt.Fprintf(t, "  %s\n    proposed in round %d by %s\n", b.Flaw.Describe(int64(b.Height)), b.Round, b.Proposer)
+		for _, p := range b.EarlierProposers {
+			fmt.Fprintf(t, "    the author may instead be %s, the proposer of an earlier round\n", p)
+		}
+		fmt.Fprintf(t, "    %s\n", b.Flaw.Advice(int64(b.Height)))
+	}
 }
 
 // writeAuditOpening writes what a successor network carried over. It writes nothing for other networks.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
@@ -26,6 +27,25 @@ func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {
 		"; under allowances: paid 12.50, issued 0.00\n",
 		"block 4, 1970-01-01 00:01:00 UTC, member " + member.String() + "\n    started: takes effect at 1970-01-08 00:01:00 UTC\n    new key " + key.String(),
 		"ended: cancelled\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the report lacks %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestAuditReportShowsFaultyBlocks(t *testing.T) {
+	member := crypto.Address{19: 2}
+	text := reportText(&audit.Report{FaultyBlocks: []audit.FaultyBlock{{
+		Height: 7, Flaw: archive.WrongLastCommit, Round: 2,
+		Proposer: audit.Proposer{ConsensusAddress: "0xaa", Member: member}, EarlierProposers: []audit.Proposer{{ConsensusAddress: "0xbb"}},
+	}}})
+	for _, want := range []string{
+		"The chain is valid.",
+		"block 7 contains a commit for block 6 with a wrong round",
+		"proposed in round 2 by validator 0xaa (member " + member.String() + ")\n",
+		"the author may instead be validator 0xbb, the proposer of an earlier round\n",
+		"snapshot of height 1006 or later",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report lacks %q:\n%s", want, text)

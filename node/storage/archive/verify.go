@@ -98,13 +98,10 @@ func Follow(g *genesis.Document) (*Follower, error) {
 	return &Follower{network: g.Doc.ChainID, validators: founders.Hash(), last: &types.BlockID{}, root: root[:]}, nil
 }
 
-// Take verifies the next block. The validators sign the block's hash, which covers the whole block.
+// Take verifies the next block. It rejects a block that shows a Flaw.
 func (f *Follower) Take(b *Block) error {
-	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
-	if err != nil {
-		return fmt.Errorf("block %d: %w", b.Height, err)
-	}
-	id := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
+	var signed Signed
+	var err error
 	switch {
 	case b.ChainID != f.network:
 		err = fmt.Errorf("it belongs to network %q", b.ChainID)
@@ -115,11 +112,14 @@ func (f *Follower) Take(b *Block) error {
 	case f.validators != nil && !bytes.Equal(b.ValidatorsHash, f.validators), !bytes.Equal(b.ValidatorsHash, b.Validators.Hash()):
 		err = errors.New("its validators do not match the previous block or the genesis document")
 	default:
-		err = b.Validators.VerifyCommit(f.network, id, b.Height, b.Commit)
+		signed, err = b.VerifyCommit(f.network, b.Validators)
 	}
 	if err != nil {
 		return fmt.Errorf("block %d is not part of the network's chain: %w", b.Height, err)
 	}
-	f.root, f.validators, f.last, f.seconds = nil, b.NextValidatorsHash, &id, b.Time.Unix()
+	if err := signed.Err(); err != nil {
+		return err
+	}
+	f.root, f.validators, f.last, f.seconds = nil, b.NextValidatorsHash, &signed.ID, b.Time.Unix()
 	return nil
 }

@@ -11,7 +11,8 @@
 //   - any other data that the source stores, such as a node's results, must match.
 //
 // Finally, each asset's balances must add up to its supply. A failed check is reported as a
-// Difference. Any other error means that the audit could not continue.
+// Difference. Any other error means that the audit could not continue. A block with an archive.Flaw is
+// reported as a FaultyBlock, and the audit continues.
 //
 // While earlier blocks execute, the audit reads later blocks and recovers their signers on all cores.
 package audit
@@ -193,12 +194,18 @@ func (a *auditor) verify(ctx context.Context, b *readBlock) error {
 	if err := a.chain.check(b); err != nil {
 		return err
 	}
+	if err := a.checkCorrected(ctx, b); err != nil {
+		return err
+	}
 	if err := a.checkEvidence(ctx, b); err != nil {
 		return err
 	}
 	response, err := a.app.ReplayBlock(b.Block.Block)
 	if err != nil {
 		return fmt.Errorf("replay block %d: %w", b.Height, withUpgradeAdvice(err))
+	}
+	if err := a.reportFlaw(b); err != nil {
+		return err
 	}
 	if err := a.chain.advance(b, response); err != nil {
 		return err

@@ -12,6 +12,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
 // chain is CometBFT's state after the last audited block.
@@ -46,8 +48,8 @@ func (c *chain) begin(g *genesis.Document, root []byte) error {
 	return nil
 }
 
-// check validates a block before it is executed. The commit signs the block's hash, which covers the whole
-// block.
+// check validates a block before it is executed. The block's hash covers everything except the block's encoding
+// and the round, height and block ID of its last commit. A flaw in one of those is recorded in b.flaw.
 func (c *chain) check(b *readBlock) error {
 	s, h := &c.state, b.Height
 	switch {
@@ -70,13 +72,20 @@ func (c *chain) check(b *readBlock) error {
 	}
 	if s.LastBlockHeight > 0 && (c.commit == nil || !same(b.LastCommit.ToProto(), c.commit.ToProto())) {
 		if err := s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, h-1, b.LastCommit); err != nil {
-			return differs(h, Votes, "the block contains an invalid commit for block %d: %v", h-1, err)
+			// Only the signed encoding proves that the source has not altered the last commit.
+			if b.signed.NonCanonical || chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, h-1, b.LastCommit) == nil {
+				return differs(h, Votes, "the block contains an invalid commit for block %d: %v", h-1, err)
+			}
+			b.flaw = archive.WrongLastCommit
 		}
+	}
+	if b.signed.NonCanonical {
+		b.flaw = archive.NonCanonical
 	}
 	if err := c.executor.ValidateBlockSkipLastCommit(*s, b.Block.Block); err != nil {
 		return differs(h, Header, "%v", err)
 	}
-	c.commit = b.Commit
+	c.commit = b.signed.Commit
 	return nil
 }
 
@@ -100,7 +109,7 @@ func (c *chain) advance(b *readBlock, response *abci.ResponseFinalizeBlock) erro
 		s.LastHeightConsensusParamsChanged = b.Height + 1
 	}
 	s.LastValidators, s.Validators, s.NextValidators = s.Validators, s.NextValidators, next
-	s.LastBlockHeight, s.LastBlockID, s.LastBlockTime = b.Height, b.id, b.Time
+	s.LastBlockHeight, s.LastBlockID, s.LastBlockTime = b.Height, b.signed.ID, b.Time
 	s.LastResultsHash, s.AppHash = sm.TxResultsHash(response.TxResults), response.AppHash
 	c.state = s
 	return nil

@@ -25,6 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
 // people have the accounts of a maker's chain.
@@ -48,8 +49,9 @@ type maker struct {
 	keys     map[string]types.PrivValidator
 	executor *sm.BlockExecutor
 	commit   *types.Commit
-	evidence []types.Evidence   // for the next block
-	lie      func(*types.Block) // about the next block
+	evidence []types.Evidence          // for the next block
+	lie      func(*types.Block)        // about the next block
+	faults   map[int64]chaintest.Fault // by height
 	nonces   map[string]ledger.Nonce
 }
 
@@ -59,7 +61,7 @@ func (m *maker) ValidatorsSince(height int64) (int64, error) {
 	return comet.ValidatorsSince(m.states, height)
 }
 
-func newMaker(t testing.TB) *maker {
+func newMaker(t testing.TB, changes ...func(*genesis.Spec)) *maker {
 	t.Helper()
 	m := &maker{t: t, states: cometdb.NewMemDB(), keys: map[string]types.PrivValidator{}, commit: &types.Commit{}, nonces: map[string]ledger.Nonce{}}
 	m.BlockStore, m.Store = cometstore.NewBlockStore(cometdb.NewMemDB()), sm.NewStore(m.states, sm.StoreOptions{})
@@ -68,6 +70,9 @@ func newMaker(t testing.TB) *maker {
 		key := ed25519.GenPrivKeyFromSecret(fmt.Appendf(nil, "validator %d", i))
 		m.keys[string(key.PubKey().Address())] = types.NewMockPVWithParams(key, false, false)
 		spec.Validators = append(spec.Validators, genesis.Validator{ConsensusKey: key.PubKey().Bytes(), Power: genesis.MinValidatorPower})
+	}
+	for _, change := range changes {
+		change(&spec)
 	}
 	var err error
 	if m.text, err = spec.Document(); err != nil {
@@ -121,17 +126,15 @@ func (m *maker) block(txs ...types.Tx) {
 		m.lie(block)
 		m.lie = nil
 	}
-	parts, err := block.MakePartSet(types.BlockPartSizeBytes)
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	fault := m.faults[height]
+	parts := fault.Apply(m.t, block)
 	id := types.BlockID{Hash: block.Hash(), PartSetHeader: parts.Header()}
 	signers := make([]types.PrivValidator, len(m.state.Validators.Validators))
 	for i, v := range m.state.Validators.Validators {
 		signers[i] = m.keys[string(v.Address)]
 	}
-	votes := types.NewVoteSet(m.state.ChainID, height, 0, 2, m.state.Validators)
-	commit, err := types.MakeExtCommit(id, height, 0, votes, signers, block.Time.Add(time.Second), false)
+	votes := types.NewVoteSet(m.state.ChainID, height, fault.Round, 2, m.state.Validators)
+	commit, err := types.MakeExtCommit(id, height, fault.Round, votes, signers, block.Time.Add(time.Second), false)
 	if err != nil {
 		m.t.Fatal(err)
 	}

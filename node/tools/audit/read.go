@@ -3,10 +3,7 @@ package audit
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -15,8 +12,9 @@ import (
 // readBlock is a block whose stateless checks have run.
 type readBlock struct {
 	*archive.Block
-	id       types.BlockID
-	badVotes error // the error from verifying the commit against the supplied validators
+	signed   archive.Signed
+	badVotes error        // the error from verifying the commit against the supplied validators
+	flaw     archive.Flaw // set by chain.check; empty if there is none
 }
 
 // readAhead is the number of blocks buffered between pipeline stages.
@@ -36,12 +34,8 @@ func (a *auditor) pipeline(ctx context.Context, use func(*readBlock) error) erro
 	go func() {
 		defer close(ready)
 		for b := range read { // drain the channel, so that reading has stopped when pipeline returns
-			if checkErr != nil {
-				continue
-			}
-			var checked *readBlock
-			if checked, checkErr = a.checkStateless(b); checkErr == nil {
-				checkErr = send(ctx, ready, checked)
+			if checkErr == nil {
+				checkErr = send(ctx, ready, a.checkStateless(b))
 			}
 		}
 		if checkErr == nil {
@@ -75,17 +69,9 @@ func send[T any](ctx context.Context, to chan<- T, value T) error {
 }
 
 // checkStateless performs the checks that do not depend on earlier blocks.
-func (a *auditor) checkStateless(b *archive.Block) (*readBlock, error) {
-	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
-	if err != nil {
-		return nil, fmt.Errorf("block %d: %w", b.Height, err)
-	}
-	out := &readBlock{Block: b, id: types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}}
-	if b.Commit == nil {
-		out.badVotes = errors.New("the block has no commit")
-	} else {
-		out.badVotes = b.Validators.VerifyCommit(a.Genesis.Doc.ChainID, out.id, b.Height, b.Commit)
-	}
+func (a *auditor) checkStateless(b *archive.Block) *readBlock {
+	out := &readBlock{Block: b}
+	out.signed, out.badVotes = b.VerifyCommit(a.Genesis.Doc.ChainID, b.Validators)
 	a.app.Prefetch(b.Txs.ToSliceOfBytes())
-	return out, nil
+	return out
 }

@@ -32,6 +32,8 @@ type Report struct {
 
 	Opening *Opening `json:"opening,omitempty"` // set if a successor network is audited from its genesis
 
+	FaultyBlocks []FaultyBlock `json:"faultyBlocks,omitempty"` // in chain order
+
 	Assets     []Asset        `json:"assets"`
 	Periods    []*Period      `json:"periods"`    // one per month, in ascending order
 	Recoveries []RecoveryStep `json:"recoveries"` // in chain order

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	sm "github.com/cometbft/cometbft/state"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
@@ -15,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
@@ -123,23 +123,32 @@ func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
 	if err := disk.CheckFree(r.dataDir); err != nil {
 		return err
 	}
-	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
+	signed, err := r.verify(b)
 	if err != nil {
-		return fmt.Errorf("block %d: %w", b.Height, err)
+		return err
 	}
-	id := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
-	if err = r.state.Validators.VerifyCommit(r.state.ChainID, id, b.Height, b.Commit); err == nil {
-		err = r.executor.ValidateBlock(r.state, b.Block)
-	}
-	if err != nil {
-		return fmt.Errorf("block %d does not continue the node's chain: %w", b.Height, err)
-	}
-	r.chain.SaveBlock(b.Block, parts, b.Commit)
-	state, err := r.executor.ApplyVerifiedBlock(r.state, id, b.Block)
+	r.chain.SaveBlock(b.Block, signed.Parts, b.Commit)
+	state, err := r.executor.ApplyVerifiedBlock(r.state, signed.ID, b.Block)
 	if err != nil {
 		return fmt.Errorf("execute block %d: %w", b.Height, err)
 	}
 	r.state = state
 	r.progress(ledger.Height(b.Height), r.last)
 	return nil
+}
+
+// verify checks that b is the node's next block, and that it shows no archive.Flaw.
+func (r *archiveRestore) verify(b *archive.Block) (archive.Signed, error) {
+	s := &r.state
+	signed, err := b.VerifyCommit(s.ChainID, s.Validators)
+	if err == nil {
+		if err = r.executor.ValidateBlock(*s, b.Block); err == nil {
+			return signed, signed.Err()
+		}
+		if b.Height > 1 && s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, b.Height-1, b.LastCommit) != nil &&
+			chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, b.Height-1, b.LastCommit) != nil {
+			return signed, archive.WrongLastCommit.At(b.Height)
+		}
+	}
+	return signed, fmt.Errorf("block %d does not continue the node's chain: %w", b.Height, err)
 }

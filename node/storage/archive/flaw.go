@@ -1,0 +1,105 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/storage/chainproof"
+)
+
+// Flaw is a defect in bytes that a block's hash does not cover. Validators on releases up to 0.3.0 can commit
+// such a block. A flaw does not affect the block's transactions or results.
+type Flaw string
+
+const (
+	// NonCanonical means that the validators signed a different encoding of the block than the canonical one.
+	NonCanonical Flaw = "encoding"
+	// WrongLastCommit means that the block contains valid votes for its parent, under a wrong round, height or
+	// block ID.
+	WrongLastCommit Flaw = "lastCommit"
+)
+
+// Describe returns a clause that says what is wrong with the block at height.
+func (f Flaw) Describe(height int64) string {
+	if f == NonCanonical {
+		return fmt.Sprintf("block %d was committed in a non-canonical encoding", height)
+	}
+	return fmt.Sprintf("block %d contains a commit for block %d with a wrong round, height or block ID", height, height-1)
+}
+
+// Advice says how to start a node whose chain has the flaw at height.
+func (f Flaw) Advice(height int64) string {
+	first := height + 1
+	if f == WrongLastCommit { // a snapshot's proof must not include the parent's commit
+		first = height - 1 + chainproof.MaxHeaders
+	}
+	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/RECOVERY.md)", first)
+}
+
+// At returns the error for a flaw at height. An altered copy of a sound chain can have the same symptoms, and
+// only an audit distinguishes the two.
+func (f Flaw) At(height int64) error {
+	return fmt.Errorf("%s, or this copy was altered: run `tally audit`, which distinguishes the two and names the proposer; if it reports a faulty block, %s",
+		f.Describe(height), f.Advice(height))
+}
+
+// Signed describes what the validators signed for a block.
+type Signed struct {
+	ID           types.BlockID
+	Commit       *types.Commit  // valid for ID
+	Parts        *types.PartSet // the canonical encoding
+	NonCanonical bool           // ID refers to a different encoding than Parts
+	Corrected    bool           // the supplied commit differs from Commit in its round, height or block ID
+}
+
+// Err returns an error if the block or its supplied commit shows a Flaw.
+func (s Signed) Err() error {
+	switch {
+	case s.NonCanonical:
+		return NonCanonical.At(s.Commit.Height)
+	case s.Corrected:
+		return WrongLastCommit.At(s.Commit.Height + 1)
+	}
+	return nil
+}
+
+// VerifyCommit checks that the validators in set signed the block's hash. It tolerates a Flaw, so the caller must
+// check Signed.Err or handle both flaws. It does not verify the block's LastCommit.
+func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, error) {
+	if b.Commit == nil {
+		return Signed{}, errors.New("the block has no commit")
+	}
+	parts, err := b.MakePartSet(types.BlockPartSizeBytes)
+	if err != nil {
+		return Signed{}, err
+	}
+	canonical := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
+	if err = set.VerifyCommit(chainID, canonical, b.Height, b.Commit); err == nil {
+		return Signed{ID: canonical, Commit: b.Commit, Parts: parts}, nil
+	}
+	ids := []types.BlockID{canonical}
+	if own := b.Commit.BlockID; !own.Equals(canonical) && bytes.Equal(own.Hash, canonical.Hash) && b.matchesHeader() {
+		ids = []types.BlockID{own, canonical}
+	}
+	for _, id := range ids {
+		if c := chainproof.CorrectCommit(chainID, set, id, b.Height, b.Commit); c != nil {
+			corrected := c.Round != b.Commit.Round || c.Height != b.Commit.Height || !id.Equals(b.Commit.BlockID)
+			return Signed{ID: id, Commit: c, Parts: parts, NonCanonical: !id.Equals(canonical), Corrected: corrected}, nil
+		}
+	}
+	return Signed{}, err
+}
+
+// matchesHeader reports whether the header determines the block's content, without relying on cached hashes.
+// Block 1 has no parent against which to verify its LastCommit, so that commit must be empty.
+func (b *Block) matchesHeader() bool {
+	message, err := b.ToProto()
+	if err == nil {
+		_, err = types.BlockFromProto(message)
+	}
+	c := b.LastCommit
+	return err == nil && (b.Height > 1 || c.Height == 0 && c.Round == 0 && c.BlockID.IsZero())
+}

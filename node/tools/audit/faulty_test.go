@@ -1,0 +1,176 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+)
+
+type faults = map[int64]chaintest.Fault
+
+func wrongRound(c *types.Commit) { c.Round += 7 }
+
+// faultyChain makes 14 blocks with validators that are members. Its archive has blocks 1 to 10 in one file, and 11 to 13 in another.
+func faultyChain(t *testing.T, f faults) *maker {
+	m := newMaker(t, func(spec *genesis.Spec) {
+		for i, v := range spec.Validators {
+			name := fmt.Sprint("member ", i)
+			admin := ledgertest.Address(name)
+			spec.Ledger.Accounts = append(spec.Ledger.Accounts, ledger.GenesisAccount{Address: admin, Member: admin})
+			spec.Ledger.Members = append(spec.Ledger.Members, ledger.GenesisMember{
+				Admin: admin, Name: name, Roles: []string{"validator"}, ConsensusKey: ledger.ConsensusKey(v.ConsensusKey),
+				Power: uint64(v.Power), NodeIDs: []ledger.NodeID{ledgertest.NodeID(name)},
+			})
+		}
+	})
+	m.faults = f
+	for range 14 {
+		m.block(m.transfers(1)...)
+	}
+	return m
+}
+
+// home returns the maker's stores as a source.
+func (m *maker) home() *Home {
+	dir := filepath.Join(m.t.TempDir(), "ledger")
+	if err := m.ledger.Checkpoint(dir); err != nil {
+		m.t.Fatal(err)
+	}
+	stored, err := store.OpenCopy(dir)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(func() { _ = stored.Close() })
+	return &Home{Chain: m.BlockStore, Validators: m.LoadValidators, StateDB: m.states, State: m.state, Ledger: stored}
+}
+
+// The audit names each faulty block and its proposer, and verifies the rest of the chain.
+func TestFaultyBlocksAreReported(t *testing.T) {
+	t.Parallel()
+	type want struct {
+		height  int64
+		flaw    archive.Flaw
+		earlier []int64 // rounds
+	}
+	const encoding, lastCommit = archive.NonCanonical, archive.WrongLastCommit
+	for name, c := range map[string]struct {
+		faults faults
+		want   []want
+	}{
+		"honest later round":   {faults{7: {Round: 2}}, nil},
+		"padded":               {faults{7: {Padded: true}}, []want{{7, encoding, nil}}},
+		"padded first, last":   {faults{1: {Padded: true}, 13: {Padded: true}}, []want{{1, encoding, nil}, {13, encoding, nil}}},
+		"padded in round 1":    {faults{7: {Round: 1, Padded: true}}, []want{{7, encoding, []int64{0}}}},
+		"round":                {faults{7: {Round: 1, LastCommit: wrongRound}}, []want{{7, lastCommit, nil}}},
+		"round, in round 2":    {faults{6: {Round: 3}, 7: {Round: 2, LastCommit: wrongRound}}, []want{{7, lastCommit, []int64{1}}}},
+		"round, between files": {faults{11: {Round: 1, LastCommit: wrongRound}}, []want{{11, lastCommit, nil}}},
+		"height":               {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }}}, []want{{7, lastCommit, nil}}},
+		"hash":                 {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }}}, []want{{7, lastCommit, nil}}},
+		"parts":                {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}}, []want{{7, lastCommit, nil}}},
+		"consecutive": {
+			faults{6: {Padded: true}, 7: {Round: 1, LastCommit: wrongRound}, 8: {Round: 1, LastCommit: wrongRound}},
+			[]want{{6, encoding, nil}, {7, lastCommit, nil}, {8, lastCommit, nil}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := faultyChain(t, c.faults)
+			// With equal powers, round r of a height has the same proposer as round 0 of the height r blocks later.
+			proposer := func(height int64) Proposer {
+				address := m.LoadBlockMeta(height).Header.ProposerAddress.Bytes()
+				member, err := m.ledger.Latest().Get(ledger.KeyKeyOwner(ledger.ConsensusAddress(address)))
+				if err != nil {
+					t.Fatal(err)
+				}
+				p := Proposer{ConsensusAddress: fmt.Sprintf("0x%x", address)}
+				if copy(p.Member[:], member) == 0 {
+					t.Fatalf("validator %x has no member", address)
+				}
+				return p
+			}
+			var blocks []FaultyBlock
+			for _, w := range c.want {
+				round := c.faults[w.height].Round
+				b := FaultyBlock{Height: ledger.Height(w.height), Flaw: w.flaw, Round: round, Proposer: proposer(w.height + int64(round))}
+				for _, r := range w.earlier {
+					b.EarlierProposers = append(b.EarlierProposers, proposer(w.height+r))
+				}
+				blocks = append(blocks, b)
+			}
+			archived := m.options(m.archive())
+			home := archived
+			home.Source, home.To = m.home(), 14
+			check := func(o Options) {
+				t.Helper()
+				report, err := Run(t.Context(), o)
+				found(t, report, err, "", 0)
+				if report.Last != o.To || !reflect.DeepEqual(report.FaultyBlocks, blocks) {
+					t.Errorf("up to block %d: %+v, want %+v", report.Last, report.FaultyBlocks, blocks)
+				}
+			}
+			check(home)
+			interruptAt(t, archived, 6)
+			interruptAt(t, archived, 8)
+			check(archived)
+		})
+	}
+}
+
+// A flaw that the source may have introduced is a Difference, and no proposer is blamed for it.
+func TestUnprovenFlawsDiffer(t *testing.T) {
+	t.Parallel()
+	commit := func(b *archive.Block) { b.Commit = b.Commit.Clone(); wrongRound(b.Commit) }
+	lastCommit := func(b *archive.Block) { b.LastCommit = b.LastCommit.Clone(); wrongRound(b.LastCommit) }
+	for name, c := range map[string]struct {
+		faults     faults
+		changes    map[int64]func(*archive.Block)
+		to, height ledger.Height
+	}{
+		"altered commit":         {nil, map[int64]func(*archive.Block){6: commit}, 13, 6},
+		"altered last commit":    {nil, map[int64]func(*archive.Block){7: lastCommit}, 13, 7},
+		"both altered":           {nil, map[int64]func(*archive.Block){6: commit, 7: lastCommit}, 13, 6},
+		"altered block 1":        {nil, map[int64]func(*archive.Block){1: lastCommit}, 13, 1},
+		"altered faulty commit":  {faults{7: {Round: 1, LastCommit: wrongRound}}, map[int64]func(*archive.Block){6: commit}, 13, 6},
+		"altered padded block":   {faults{7: {Padded: true}}, map[int64]func(*archive.Block){7: func(b *archive.Block) { b.Txs = nil }}, 13, 7},
+		"both flaws in a block":  {faults{7: {Round: 1, Padded: true, LastCommit: wrongRound}}, nil, 13, 6},
+		"ends before the faulty": {faults{7: {Round: 1, LastCommit: wrongRound}}, nil, 6, 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := faultyChain(t, c.faults)
+			o := m.options(m.archive())
+			o.Source, o.To = altered{o.Source, c.changes}, c.to
+			report, err := Run(t.Context(), o)
+			found(t, report, err, Votes, c.height)
+			if len(report.FaultyBlocks) > 0 {
+				t.Errorf("blamed %+v", report.FaultyBlocks)
+			}
+		})
+	}
+}
+
+// altered is a source that changes blocks, by height.
+type altered struct {
+	Source
+	changes map[int64]func(*archive.Block)
+}
+
+func (s altered) Blocks(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
+	return s.Source.Blocks(ctx, from, to, func(b *archive.Block) error {
+		if change := s.changes[b.Height]; change != nil {
+			change(b)
+		}
+		return use(b)
+	})
+}
