@@ -180,7 +180,7 @@ func (a *Application) checkDecidedBlock(txs [][]byte) error {
 
 // checkNextBlock checks that this release can execute the next block. If not, the outcome depends on the
 // node's mode. During consensus, checkNextBlock returns an error, which stops only consensus. During block
-// sync, an error would make CometBFT panic, so checkNextBlock instead waits until Release is called, and then
+// sync, an error would cause a panic, so checkNextBlock instead waits until Release is called, and then
 // terminates the calling goroutine, which holds no locks.
 func (a *Application) checkNextBlock() error {
 	err := a.Outdated()

@@ -67,6 +67,9 @@ func (p Params) Check() error {
 	return nil
 }
 
+// BlockBytesCeiling is the largest valid value of maxBlockBytes.
+const BlockBytesCeiling = 64 << 20
+
 // parameters lists the numeric parameters with their names and ranges. The first is the
 // account policy.
 var parameters = [...]struct {
@@ -79,7 +82,7 @@ var parameters = [...]struct {
 	{"maxMultiPartyLifetime", 60, 366 * 24 * 3600, func(p *Params) *uint64 { return &p.MaxMultiPartyLifetime }},
 	{"maxBlockSignatures", MaxSignatures, 1_000_000, func(p *Params) *uint64 { return &p.MaxBlockSignatures }},
 	{"maxBlockLegs", MaxLegs, 1_000_000, func(p *Params) *uint64 { return &p.MaxBlockLegs }},
-	{"maxBlockBytes", MaxTxBytes, 64 << 20, func(p *Params) *uint64 { return &p.MaxBlockBytes }},
+	{"maxBlockBytes", MaxTxBytes, BlockBytesCeiling, func(p *Params) *uint64 { return &p.MaxBlockBytes }},
 	{"minProposalDelay", 0, MaxProposalDelay, func(p *Params) *uint64 { return &p.MinProposalDelay }},
 	{"keyRotationCooldown", 60, 366 * 24 * 3600, func(p *Params) *uint64 { return &p.KeyRotationCooldown }},
 }

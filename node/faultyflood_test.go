@@ -7,31 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/evidence"
 	"github.com/cometbft/cometbft/p2p"
-	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 )
-
-// CometBFT alone leaves block sync only after it has disconnected the peer for a timeout.
-func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
-	f := newStoppedFaultyPeer(t)
-	node := f.start(0)
-	f.peer = f.dial(1)
-	f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{Base: 1, Height: 1e9})
-	f.until("the node requests a block", f.requested.Load)
-	for member := 2; member <= 3; member++ {
-		f.dial(member).Send(p2p.Envelope{ChannelID: blocksync.BlocksyncChannel, Message: &bcproto.StatusResponse{}})
-	}
-	f.until("consensus starts", func() bool { return !node.engine.Syncing() })
-	if !f.peer.IsRunning() {
-		t.Error("the node waited for the peer's timeout")
-	}
-}
 
 func TestFloodOfBlockPartsIsPaced(t *testing.T) {
 	f := newFaultyPeer(t)
@@ -72,17 +54,4 @@ func TestEvidenceOfEmptyItemsIsNotDecoded(t *testing.T) {
 	f.send(evidence.EvidenceChannel, &cmtproto.EvidenceList{Evidence: make([]cmtproto.Evidence, 400_000)})
 	f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
 	f.wantBlamed(peerMember)
-}
-
-func TestFewBlocksAreQueuedForAPeer(t *testing.T) {
-	f := newFaultyPeer(t)
-	for _, channel := range f.nodes[0].engine.Peers()[0].Status().Channels {
-		if channel.ID == blocksync.BlocksyncChannel {
-			if channel.SendQueueCapacity <= 20 || channel.SendQueueCapacity > 32 {
-				t.Errorf("the node queues %d blocks for a peer, which may request 20 at a time", channel.SendQueueCapacity)
-			}
-			return
-		}
-	}
-	t.Error("the connection has no block sync channel")
 }

@@ -8,13 +8,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/evidence"
 	"github.com/cometbft/cometbft/p2p"
-	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
@@ -420,44 +418,4 @@ func TestAlteredEvidenceFromAPeerIsIgnored(t *testing.T) {
 		t.Errorf("the node proposes the evidence\n%v\nwant\n%v", proposed, want)
 	}
 	f.wantBlamed(peerMember)
-}
-
-func TestBlockResponsesAfterSyncAreBounded(t *testing.T) {
-	for name, c := range map[string]struct {
-		txs               types.Txs
-		requested, blamed bool
-	}{
-		"empty transactions":            {txs: make(types.Txs, 100_000), blamed: true},
-		"requested, empty transactions": {txs: make(types.Txs, 100_000), requested: true, blamed: true},
-		"too large":                     {txs: types.Txs{make([]byte, 17<<20)}},
-		"requested, too large":          {txs: types.Txs{make([]byte, 17<<20)}, requested: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFaultyPeer(t)
-			respond := func(txs types.Txs) {
-				block, err := f.blockOf(txs).ToProto()
-				f.must(err)
-				f.send(blocksync.BlocksyncChannel, &bcproto.BlockResponse{Block: block})
-			}
-			respond(nil) // an honest peer's late answer
-			f.drain()
-			f.commitValidBlock()
-			if counts := f.faults(); len(counts) > 0 {
-				t.Fatalf("after a late answer, the node counted the faults %v", counts)
-			}
-
-			if c.requested { // the node requests a block, to compare its history with that of a peer that is far ahead
-				f.commitValidBlock()
-				f.send(blocksync.BlocksyncChannel, &bcproto.StatusResponse{Base: 1, Height: 100})
-				f.drain()
-				f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[0], cmtproto.PrevoteType, 3, 0, types.BlockID{}).ToProto()})
-				f.until("the node requests a block", f.requested.Load)
-			}
-			respond(c.txs)
-			f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
-			if c.blamed {
-				f.wantBlamed(peerMember)
-			}
-		})
-	}
 }

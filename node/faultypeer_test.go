@@ -43,6 +43,8 @@ type faultyPeer struct {
 	// peer does not repeat them.
 	sent      sync.Map
 	requested atomic.Bool // the node has requested a block on the block sync channel
+	// serve is optional. It answers a member's requests for blocks, and may return nil.
+	serve func(member int, height int64) proto.Message
 }
 
 func newFaultyPeer(t *testing.T) *faultyPeer {
@@ -78,7 +80,8 @@ func (f *faultyPeer) must(err error) {
 // peerReactor has CometBFT's channels. It ignores all messages except requests for blocks.
 type peerReactor struct {
 	p2p.BaseReactor
-	f *faultyPeer
+	f      *faultyPeer
+	member int
 }
 
 func (r *peerReactor) Receive(e p2p.Envelope) {
@@ -87,6 +90,11 @@ func (r *peerReactor) Receive(e p2p.Envelope) {
 		r.f.sent.Delete(string(m.BlockPartSetHeader.Hash))
 	case *bcproto.BlockRequest:
 		r.f.requested.Store(true)
+		if r.f.serve != nil {
+			if response := r.f.serve(r.member, m.Height); response != nil {
+				e.Src.Send(p2p.Envelope{ChannelID: e.ChannelID, Message: response})
+			}
+		}
 	}
 }
 
@@ -119,7 +127,7 @@ func (f *faultyPeer) dial(member int) p2p.Peer {
 		ProtocolVersion: p2p.NewProtocolVersion(version.P2PProtocol, version.BlockProtocol, ledger.Protocol),
 		DefaultNodeID:   key.ID(), ListenAddr: f.configuration(member).P2P.Listen, Network: node.Network().ID, Moniker: "faulty",
 	}
-	reactor := &peerReactor{f: f}
+	reactor := &peerReactor{f: f, member: member}
 	reactor.BaseReactor = *p2p.NewBaseReactor("Faulty", reactor)
 	for _, channel := range reactor.GetChannels() {
 		info.Channels = append(info.Channels, channel.ID)

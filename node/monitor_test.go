@@ -106,7 +106,7 @@ func TestCorruptDatabaseStopsTheNode(t *testing.T) {
 	}
 }
 
-// A failed write during block sync must not make CometBFT panic, which would bury the diagnosis.
+// A failed write during block sync must not cause a panic, which would bury the diagnosis.
 func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 4)

@@ -66,6 +66,7 @@ type Engine struct {
 	screen   *screen.Screen
 	timeouts timeouts
 	counters byteCounters
+	metrics  syncMetrics
 	panicked atomic.Pointer[string] // the panic that ended consensus
 }
 
@@ -104,6 +105,8 @@ func New(o Options) (_ *Engine, err error) {
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.installScreen()
+	e.installBlockSync(env.Mempool)
+	e.limitSnapshotChannels()
 	e.SetReactor("PRESENCE", e.presence)
 	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
 	e.timeouts.install(e.Consensus, o.Registry)

@@ -17,9 +17,6 @@ const (
 	textMissingHeader = "don't have header"
 	// textConsensusPanic is logged after CometBFT recovers from a panic that ended consensus.
 	textConsensusPanic = "CONSENSUS FAILURE!!!"
-	// textSyncTimeout is logged when a peer does not answer a block request. CometBFT then asks another peer.
-	// CometBFT also logs this message for its last request after block sync has finished.
-	textSyncTimeout = "SendTimeout"
 )
 
 // DamagedError means that CometBFT's stores are unreadable, or inconsistent with the ledger.

@@ -51,10 +51,7 @@ func (l Logger) Warn(message string, keyvals ...any) { l.write(slog.LevelWarn, m
 // Error implements cometlog.Logger.
 func (l Logger) Error(message string, keyvals ...any) {
 	level := slog.LevelError
-	switch {
-	case message == textSyncTimeout:
-		level = slog.LevelDebug
-	case l.p2p:
+	if l.p2p {
 		level = slog.LevelWarn
 	}
 	for i := 0; i+1 < len(keyvals); i += 2 {

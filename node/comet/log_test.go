@@ -53,16 +53,6 @@ func TestCometLogLevels(t *testing.T) {
 	}
 }
 
-// A peer that sends no blocks is no error of this node.
-func TestSilentPeerIsNoError(t *testing.T) {
-	var out strings.Builder
-	l := Logger{Log: slog.New(slog.NewTextHandler(&out, nil))}.With("module", "blocksync")
-	l.Error("SendTimeout", "reason", errors.New("peer did not send us anything"))
-	if out.Len() > 0 {
-		t.Error(out.String())
-	}
-}
-
 // TestConsensusFailureIsHeard: and shown, unless the operator knows better.
 func TestConsensusFailureIsHeard(t *testing.T) {
 	for _, told := range []bool{false, true} {

@@ -21,6 +21,7 @@ const (
 	ConsensusReactor = "CONSENSUS"
 	EvidenceReactor  = "EVIDENCE"
 	MempoolReactor   = "MEMPOOL"
+	SnapshotReactor  = "STATESYNC"
 )
 
 // SetReactor adds or replaces a reactor. The engine must not have started.

@@ -32,7 +32,6 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
 	{"comet.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
 	{"comet.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
-	{"comet.DB.write, app.Application.checkNextBlock", "blocksync/reactor.go", `panic(fmt.Sprintf("Failed to process committed block`},
 	{"comet.Engine.StoredGenesis", "node/setup.go", `genDoc, err := loadGenesisDoc(stateDB) if err != nil { genDoc, err = genesisDocProvider()`},
 	{"chainproof.Proof.Bootstrap", "store/store.go", `if bs.base == 0 { bs.base = block.Height }`},
 	{"chainproof.Proof.Bootstrap", "state/store.go", `func (store dbStore) Bootstrap( … saveValidatorsInfo(height+1, height+1, state.NextValidators`},
@@ -48,7 +47,6 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.panicAdvice", "evidence/verify.go", textMissingHeader},
 	{"comet.Engine.recordPanic", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + textConsensusPanic + `", "err", r,`},
 	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
-	{"comet.Logger.Error", "blocksync/pool.go", `.Error(` + strconv.Quote(textSyncTimeout)},
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
 	{"comet.Logger.Reported", "consensus/state.go", `failed signing proposal", "height", height, "round", round, "err", err)`},
 	{"comet.Engine.metricsIn", "p2p/metrics.gen.go", `prometheus.NewCounterFrom(`},
@@ -64,7 +62,6 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"signer.ownRecords, wal.Precommitted", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
-	{"signer.Reactor.SwitchToConsensus", "blocksync/reactor.go", `conR.SwitchToConsensus(state, blocksSynced > 0 || stateSynced)`},
 	{"signer.Reactor.SwitchToConsensus", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},
 	{"remotesigner.writeRecord", "privval/file.go", `func (lss *FilePVLastSignState) Save() { … WriteFileAtomic(outFile, jsonBytes, 0o600) if err != nil { panic(err) }`},
@@ -79,6 +76,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.ConsensusReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(ConsensusReactor)},
 	{"comet.EvidenceReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(EvidenceReactor)},
 	{"comet.MempoolReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(MempoolReactor)},
+	{"comet.SnapshotReactor", "node/setup.go", `sw.AddReactor(` + strconv.Quote(SnapshotReactor)},
 	{"comet.Engine.SetReactor", "node/node.go", `n.sw.RemoveReactor(name, existingReactor) } n.sw.AddReactor(name, reactor) … mp.AddChannel(chDesc.ID)`},
 	{"relay.Reactor.AddPeer, backend.peerOf", "consensus/reactor.go", `peer.Set(types.PeerStateKey, peerState)`},
 	{"relay.session", "consensus/reactor.go", `go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(peer, peerState)
@@ -89,12 +87,10 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
-	{"signer.Reactor, fork.Gate", "blocksync/reactor.go", `SwitchToConsensus(state sm.State, skipWAL bool) } … r.Switch.Reactor(` + strconv.Quote(ConsensusReactor)},
-	{"fork.Gate, retention.Record", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
+	{"fork.Gate, screen.Screen.Evidence", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
 	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},
 	{"fork.connection.notePrecommit", "consensus/reactor.go", `prs.Height <= rs.Height-2 … conS.blockStore.LoadBlockCommit(prs.Height)`},
 	{"fork.connection.announce", "consensus/reactor.go", `if !conR.WaitSync() { conR.sendNewRoundStepMessage(peer) }`},
-	{"fork.connection.expectsBlock", "blocksync/reactor.go", `var stub bcproto.SigCountMessage … "unsolicited BlockResponse from peer … types.MaxVotesCount`},
 	{"the messages of gossip, signer and fork", "p2p/peer.go", `msg := proto.Clone(mt) err := proto.Unmarshal(msgBytes, msg)`},
 	{"retention.Record", "blocksync/reactor.go", `AddPeer(peer p2p.Peer) { peer.Send(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.StatusResponse{`},
 	{"retention.Refresh", "blocksync/reactor.go", `case *bcproto.StatusRequest: … &bcproto.StatusResponse{`},
@@ -115,13 +111,16 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"screen.Screen.EvidenceDB", "evidence/pool.go", `baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
 		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
 	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
-	{"screen.Screen.BlockSync", "blocksync/reactor.go", `go r.handlePeerResponse(msg, e.Src)`},
-	{"screen.maxQueuedBlocks", "blocksync/pool.go", `maxPendingRequestsPerPeer = 20 `},
-	{"screen.maxQueuedBlocks", "blocksync/reactor.go", `return []*p2p.ChannelDescriptor{ { ID: BlocksyncChannel, … src.TrySend(p2p.Envelope{ ChannelID: BlocksyncChannel, Message: &bcproto.BlockResponse{`},
-	{"screen.firstRequestAfter, screen.isAhead", "blocksync/pool.go", `peerConnWait = 3 * time.Second … pool.height >= (pool.maxPeerHeight-1)`},
-	{"screen.syncReactor.withdrawMinority", "blocksync/reactor.go", `RemovePeer(peer p2p.Peer, _ any) { r.pool.RemovePeer(peer.ID()) }`},
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
+
+	// Block sync.
+	{"comet.Engine.installBlockSync", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
+		… sm.NewBlockExecutor( stateStore, logger.With("module", "state"), proxyApp.Consensus(), mempool, evidencePool, blockStore,
+		sm.BlockExecutorWithMetrics(smMetrics), sm.BlockExecutorWithBlockTimeTolerance(config.Consensus.BlockTimeTolerance), )`},
+	{"blocksync.queuedTasks", "blocksync/pool.go", `maxPendingRequestsPerPeer = 20 `},
+	{"blocksync.run.step", "types/validation.go", `func verifyCommitBatch( … validator address mismatch … func verifyCommitSingle( … validator address mismatch`},
+	{"comet.snapshotServer", "statesync/reactor.go", `case *ssproto.ChunkRequest: … e.Src.Send(p2p.Envelope{ ChannelID: ChunkChannel,`},
 
 	// The application.
 	{"app.client.CheckTxAsync", "abci/client/local_client.go", `app.Callback(req, res) rr := newLocalReqRes(req, res) rr.callbackInvoked = true`},

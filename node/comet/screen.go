@@ -3,7 +3,6 @@ package comet
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/p2p"
@@ -11,7 +10,6 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
@@ -27,11 +25,9 @@ func newScreen(o Options) *screen.Screen {
 	})
 }
 
-// installScreen connects the checks to consensus, and wraps the reactors for block sync and evidence.
+// installScreen connects the checks to consensus, and wraps the reactor for evidence.
 func (e *Engine) installScreen() {
 	e.screen.Attach(e.Consensus)
-	blockSync, _ := e.Switch().Reactor(BlockSyncReactor)
-	e.SetReactor(BlockSyncReactor, e.screen.BlockSync(blockSync, e.Syncing, e.Chain.Height))
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
 }
@@ -41,8 +37,7 @@ func (e *Engine) installScreen() {
 func MemberName(a *app.Application, validator types.Address, node p2p.ID) string {
 	voters, _ := a.Voters() // if the members cannot be read, use the fallback
 	for _, m := range voters {
-		if bytes.Equal(ed25519.PubKey(m.Key[:]).Address(), validator) ||
-			slices.ContainsFunc(m.Nodes, func(id ledger.NodeID) bool { return id.String() == string(node) }) {
+		if bytes.Equal(ed25519.PubKey(m.Key[:]).Address(), validator) || listsNode(m, node) {
 			return m.Name
 		}
 	}

@@ -58,7 +58,7 @@ type evidenceReactor struct {
 func (r evidenceReactor) FilterMsgBytes(_ byte, from p2p.Peer, message []byte) error {
 	err := evidenceListSchema.check(message)
 	if err != nil {
-		r.screen.blameSender(from, err)
+		r.screen.Blame(from.ID(), err)
 	}
 	return err
 }
@@ -68,7 +68,7 @@ func (r evidenceReactor) Receive(e p2p.Envelope) {
 	list := e.Message.(*cmtproto.EvidenceList).Evidence
 	for i := range list {
 		if err := r.screen.checkEvidence(&list[i]); err != nil {
-			r.screen.blameSender(e.Src, err)
+			r.screen.Blame(e.Src.ID(), err)
 			return
 		}
 	}

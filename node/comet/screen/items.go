@@ -16,14 +16,16 @@ const (
 	spareItems = 2 * types.MaxVotesCount
 )
 
-// blockOverhead bounds a block's header and last commit, for any number of validators.
-const blockOverhead = 2 << 20
+// MaxHeadSize bounds a block's header and last commit, for any number of validators.
+const MaxHeadSize = 2 << 20
 
-// maxBlockSize returns a bound on the encoded size of a valid next block.
-func (s *Screen) maxBlockSize() int64 {
-	txs := int64(s.o.MaxBlockBytes())
-	framing := txs / 8 // each transaction has a tag and a length
-	return txs + framing + s.o.Genesis.ConsensusParams.Evidence.MaxBytes + blockOverhead
+// MaxBlockSize returns a bound on the encoded size of a valid next block.
+func (s *Screen) MaxBlockSize() int64 { return s.BlockSize(s.o.MaxBlockBytes()) }
+
+// BlockSize returns a bound on the encoded size of a valid block with the given bytes of transactions.
+func (s *Screen) BlockSize(txBytes uint64) int64 {
+	framing := txBytes / 8 // each transaction has a tag and a length
+	return int64(txBytes+framing) + s.o.Genesis.ConsensusParams.Evidence.MaxBytes + MaxHeadSize
 }
 
 // schema lists the fields of a protobuf message whose decoding allocates a structure or a list item, each with the
@@ -39,11 +41,13 @@ var (
 	evidenceListSchema  = schema{1: evidenceSchema}
 	signedHeaderSchema  = schema{1: nil, 2: commitSchema}                             // header, commit
 	blockSchema         = schema{2: {1: nil}, 3: evidenceListSchema, 4: commitSchema} // data.txs, evidence, last_commit
-	syncSchema          = schema{3: {1: blockSchema, 2: commitSchema}}                // block_response.block and .ext_commit
 )
 
 // CheckCommit returns an error if an encoded commit is malformed or too expensive to decode.
 func CheckCommit(encoded []byte) error { return commitSchema.check(encoded) }
+
+// CheckHead is like CheckCommit, for a block that has only a header and a last commit.
+func CheckHead(encoded []byte) error { return blockSchema.check(encoded) }
 
 // CheckSignedHeaders is like CheckCommit, for a message in which the given field is a list of signed headers.
 func CheckSignedHeaders(message []byte, field protowire.Number) error {

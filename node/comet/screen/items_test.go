@@ -5,7 +5,6 @@ import (
 	"runtime"
 	"testing"
 
-	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -21,11 +20,11 @@ func nested(content []byte, path ...protowire.Number) []byte {
 	return content
 }
 
-// allocated returns the bytes that decoding a block sync message allocates.
+// allocated returns the bytes that decoding a block allocates.
 func allocated(message []byte) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_ = new(bcproto.Message).Unmarshal(message) // the allocations count even if it fails
+	_ = new(cmtproto.Block).Unmarshal(message) // the allocations count even if it fails
 	runtime.ReadMemStats(&after)
 	return after.TotalAlloc - before.TotalAlloc
 }
@@ -40,7 +39,7 @@ func TestEveryListIsCounted(t *testing.T) {
 			field++
 			// A field is a message if it rejects malformed content, and a list if repeating it changes the result.
 			decoded := func(content []byte, times int) (int, error) {
-				var m bcproto.Message
+				var m cmtproto.Block
 				err := m.Unmarshal(nested(bytes.Repeat(nested(content, field), times), path...))
 				return m.Size(), err
 			}
@@ -50,7 +49,7 @@ func TestEveryListIsCounted(t *testing.T) {
 			}
 			if twice, _ := decoded(nil, 2); twice > once {
 				lists++
-				if syncSchema.check(nested(bytes.Repeat(nested(nil, field), repeats), path...)) == nil {
+				if blockSchema.check(nested(bytes.Repeat(nested(nil, field), repeats), path...)) == nil {
 					t.Errorf("field %d in %v is a list that is not counted", field, path)
 				}
 			}
@@ -60,8 +59,8 @@ func TestEveryListIsCounted(t *testing.T) {
 		}
 	}
 	explore()
-	if lists != 7 {
-		t.Errorf("found %d lists, want 7", lists)
+	if lists != 6 {
+		t.Errorf("found %d lists, want 6", lists)
 	}
 }
 
@@ -83,16 +82,16 @@ func TestDenseValidBlocksPass(t *testing.T) {
 	}
 }
 
-// FuzzSyncMessage checks that repeating any fields cannot make an accepted message expensive to decode.
-func FuzzSyncMessage(tf *testing.F) {
+// FuzzBlockItems checks that repeating any fields cannot make an accepted message expensive to decode.
+func FuzzBlockItems(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add(nested(nil, 2, 1))
 	f.Add(nested(nil, 4, 4))
 	f.Add(nested(nil, 3, 1, 1, 1))
 	f.Add(append(nested(nil, 3, 1, 2, 3), nested(make([]byte, 90), 15)...))
 	f.Fuzz(func(t *testing.T, fields []byte) {
-		message := nested(bytes.Repeat(fields, (128<<10)/(len(fields)+1)), 3, 1)
-		if syncSchema.check(message) != nil {
+		message := bytes.Repeat(fields, (128<<10)/(len(fields)+1))
+		if blockSchema.check(message) != nil {
 			return
 		}
 		if got, limit := allocated(message), uint64(32*len(message)+16<<20); got > limit {

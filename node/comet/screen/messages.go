@@ -18,7 +18,7 @@ func (s *Screen) Admits(e p2p.Envelope) bool {
 	switch m := e.Message.(type) {
 	case *cmtcons.Vote:
 		if hasExtension(m.Vote) {
-			s.blameSender(e.Src, errors.New("a vote has an extension"))
+			s.Blame(e.Src.ID(), errors.New("a vote has an extension"))
 			return false
 		}
 		return s.pace(e.Src, m.Size())
@@ -43,7 +43,7 @@ func hasExtension(v *cmtproto.Vote) bool {
 }
 
 func (s *Screen) checkPartCount(total int64) error {
-	if limit := s.maxBlockSize()/int64(types.BlockPartSizeBytes) + 1; total > limit {
+	if limit := s.MaxBlockSize()/int64(types.BlockPartSizeBytes) + 1; total > limit {
 		return fmt.Errorf("the proposed block has %d parts, and maxBlockBytes allows %d", total, limit)
 	}
 	return nil

@@ -47,7 +47,7 @@ func (s *Screen) charge(node p2p.ID, bytes int, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.byNode[node] == nil {
-		a.byNode[node] = rate.NewLimiter(pacedBytesPerSecond, int(blocksPerRound*s.maxBlockSize()))
+		a.byNode[node] = rate.NewLimiter(pacedBytesPerSecond, int(blocksPerRound*s.MaxBlockSize()))
 	}
 	cost := min(max(bytes, minMessageCost), int(types.BlockPartSizeBytes)) // CometBFT rejects a larger part
 	return a.byNode[node].ReserveN(now, cost).DelayFrom(now)

@@ -1,6 +1,6 @@
 // Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of two kinds:
 //
-//   - Input is bounded before it is logged or decoded (items.go, blocksync.go, claims.go, messages.go, pace.go and parts.go).
+//   - Input is bounded before it is logged or decoded (items.go, messages.go, pace.go and parts.go).
 //   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
 //
 // The checks decide what a node pools, proposes and prevotes. They never refuse a block for which more than two
@@ -86,9 +86,9 @@ func (s *Screen) blameProposer(rs *cstypes.RoundState, fault error) {
 	s.report(s.o.Member(rs.Validators.GetProposer().Address, ""), fault, "height", rs.Height, "round", rs.Round)
 }
 
-// blameSender reports a fault of the peer that sent a message.
-func (s *Screen) blameSender(p p2p.Peer, fault error) {
-	s.report(s.o.Member(nil, p.ID()), fault, "peer", string(p.ID()))
+// Blame reports a fault of the node that sent a message.
+func (s *Screen) Blame(node p2p.ID, fault error) {
+	s.report(s.o.Member(nil, node), fault, "peer", string(node))
 }
 
 func (s *Screen) report(member string, fault error, details ...any) {

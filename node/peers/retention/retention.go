@@ -2,8 +2,8 @@
 // of them has the block that it needs next.
 //
 // Every release sends its first and last height in CometBFT's block sync status message, when a
-// connection opens and on request. CometBFT keeps those heights private, so this package records
-// them as they arrive. They are unverified claims, and are only used for diagnosis.
+// connection opens and on request. This package records those heights as they
+// arrive. They are unverified claims, and are only used for diagnosis.
 package retention
 
 import (
@@ -25,7 +25,7 @@ const (
 // Range is the first and the last block that a peer retains. Both are 0 if it has none.
 type Range struct{ Base, Height ledger.Height }
 
-// Record wraps CometBFT's block sync reactor, to record the ranges that peers report to it.
+// Record wraps the block sync reactor, to record the ranges that peers report to it.
 func Record(blockSync p2p.Reactor) p2p.Reactor { return recorder{blockSync} }
 
 type recorder struct{ p2p.Reactor }
@@ -38,21 +38,13 @@ func (r recorder) Receive(e p2p.Envelope) {
 	r.Reactor.Receive(e)
 }
 
-// FilterMsgBytes forwards to the wrapped reactor's check of raw messages, which is not part of p2p.Reactor.
-func (r recorder) FilterMsgBytes(channel byte, from p2p.Peer, message []byte) error {
-	if filter, ok := r.Reactor.(p2p.MsgBytesFilter); ok {
-		return filter.FilterMsgBytes(channel, from, message)
-	}
-	return nil
-}
-
 // RangeOf returns the range that a peer reported last.
 func RangeOf(p p2p.Peer) (r Range, known bool) {
 	r, known = p.Get(peerKey).(Range)
 	return r, known
 }
 
-// Refresh asks peers for their ranges. CometBFT stops asking once block sync has ended.
+// Refresh asks peers for their ranges. Block sync stops asking once it has ended.
 func Refresh(peers []p2p.Peer) {
 	for _, p := range peers {
 		p.TrySend(p2p.Envelope{ChannelID: blocksync.BlocksyncChannel, Message: &bcproto.StatusRequest{}})

@@ -1,11 +1,8 @@
 package retention
 
 import (
-	"errors"
 	"reflect"
 	"testing"
-
-	"github.com/cometbft/cometbft/p2p"
 )
 
 func TestFindGap(t *testing.T) {
@@ -23,16 +20,5 @@ func TestFindGap(t *testing.T) {
 		if got := FindGap(101, c.peers); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
-	}
-}
-
-type rejectingReactor struct{ p2p.Reactor }
-
-func (rejectingReactor) FilterMsgBytes(byte, p2p.Peer, []byte) error { return errors.ErrUnsupported }
-
-func TestRecorderKeepsMessageFilter(t *testing.T) {
-	var filter p2p.MsgBytesFilter = recorder{rejectingReactor{}}
-	if err := filter.FilterMsgBytes(0, nil, nil); !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("the message was not filtered: %v", err)
 	}
 }

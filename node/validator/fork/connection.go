@@ -11,6 +11,8 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
 const (
@@ -272,12 +274,19 @@ func consensusHeight(m proto.Message) int64 {
 func (c *connection) enqueue(d delivery) {
 	q := &c.queue
 	q.messages = append(q.messages, d)
-	q.bytes += max(proto.Size(d.Message), minQueuedBytes)
+	q.bytes += queuedBytes(d.Message)
 	if q.previewed {
 		d.preview()
 	} else if q.timer == nil {
 		q.timer = c.after(previewAfter, c.previewQueue)
 	}
+}
+
+func queuedBytes(m proto.Message) int {
+	if block, is := m.(*blocksync.Block); is { // proto.Size would copy it
+		return max(block.Size(), minQueuedBytes)
+	}
+	return max(proto.Size(m), minQueuedBytes)
 }
 
 func (c *connection) previewQueue() {
@@ -298,7 +307,7 @@ func (c *connection) flush() {
 			return
 		}
 		q.messages = q.messages[1:]
-		q.bytes -= max(proto.Size(d.Message), minQueuedBytes)
+		q.bytes -= queuedBytes(d.Message)
 		d.deliver()
 	}
 	if q.timer != nil {

@@ -2,7 +2,6 @@ package fork
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,12 +9,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/p2p"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
 // link is a guard's connection to a simulated peer, which responds only when told to.
@@ -84,13 +84,10 @@ func (linkSwitch) StopPeerGracefully(p p2p.Peer) {
 	l.stopped = true
 }
 
-// recorder is a gated reactor. Like block sync, it rejects blocks that it did not request.
+// recorder is a gated reactor.
 type recorder struct{ p2p.Reactor }
 
 func (recorder) Receive(e p2p.Envelope) { l := e.Src.(*link); l.add(&l.delivered, e.Message) }
-
-func (recorder) FilterMsgBytes(byte, p2p.Peer, []byte) error { return errors.New("unsolicited") }
-func (recorder) CheckBounds(p2p.Peer, []byte) error          { return nil }
 
 func connect(t *testing.T, g *Guard, remote *chain, legacy bool) *link {
 	l := &link{t: t, guard: g, remote: remote, legacy: legacy}
@@ -130,18 +127,9 @@ func (l *link) respondWithBlock(height int64) {
 	}
 	block, err := l.remote.blocks[height-1].ToProto()
 	must(l.t, err)
-	response := &bcproto.BlockResponse{Block: block}
-	encoded, err := proto.Marshal(response.Wrap())
+	encoded, err := block.Marshal()
 	must(l.t, err)
-	filter := l.gate.(p2p.MsgBytesFilter)
-	must(l.t, filter.FilterMsgBytes(blocksync.BlocksyncChannel, l, encoded))
-	l.send(response)
-	if l.guard.Refuses(string(peerID)) {
-		return
-	}
-	if filter.FilterMsgBytes(blocksync.BlocksyncChannel, l, encoded) == nil {
-		l.t.Error("a second block bypasses the block sync reactor's filter")
-	}
+	l.send(&blocksync.Block{Encoded: encoded})
 }
 
 func recoded(t *testing.T, m proto.Message) proto.Message {

@@ -24,21 +24,12 @@ type gate struct {
 // Receive implements p2p.Reactor.
 func (g *gate) Receive(e p2p.Envelope) { connectionOf(e.Src).receive(delivery{g, e}) }
 
-// FilterMsgBytes implements p2p.MsgBytesFilter. It lets through a block that was requested to compare
-// histories, if the block is within the reactor's bounds. The block sync reactor would otherwise reject it as unsolicited.
+// FilterMsgBytes implements p2p.MsgBytesFilter.
 func (g *gate) FilterMsgBytes(channel byte, src p2p.Peer, data []byte) error {
-	if filter, is := g.Reactor.(boundedFilter); is && connectionOf(src).expectsBlock(channel, data) {
-		return filter.CheckBounds(src, data)
-	}
 	if filter, is := g.Reactor.(p2p.MsgBytesFilter); is {
 		return filter.FilterMsgBytes(channel, src, data)
 	}
 	return nil
-}
-
-// boundedFilter is the block sync reactor. CheckBounds is the part of its filter that applies to every message.
-type boundedFilter interface {
-	CheckBounds(src p2p.Peer, data []byte) error
 }
 
 // SwitchToConsensus forwards the call that ends block sync to the consensus reactor.

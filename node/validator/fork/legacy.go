@@ -1,11 +1,11 @@
 package fork
 
 import (
-	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/p2p"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
-	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/blocksync"
 )
 
 // requestBlock requests a block from a peer that does not support Channel, once the peer has announced its
@@ -20,25 +20,7 @@ func (c *connection) requestBlock() {
 		c.complete()
 		return
 	}
-	c.peer.TrySend(p2p.Envelope{ChannelID: blocksync.BlocksyncChannel, Message: &bcproto.BlockRequest{Height: r.block}})
-}
-
-// expectsBlock reports whether an encoded message may be the requested block. It applies
-// the block sync reactor's limit on signatures, which bounds the memory for decoding.
-func (c *connection) expectsBlock(channel byte, data []byte) bool {
-	if !c.legacy || channel != blocksync.BlocksyncChannel {
-		return false
-	}
-	c.mu.Lock()
-	requested := c.request != nil && c.request.block > 0
-	c.mu.Unlock()
-	var counted bcproto.SigCountMessage
-	if !requested || counted.Unmarshal(data) != nil {
-		return false
-	}
-	r := counted.BlockResponse
-	return r != nil && r.ExtCommit == nil && r.Block != nil &&
-		(r.Block.LastCommit == nil || len(r.Block.LastCommit.Signatures) <= types.MaxVotesCount)
+	c.peer.TrySend(p2p.Envelope{ChannelID: blocksync.Channel, Message: &bcproto.BlockRequest{Height: r.block}})
 }
 
 // receiveBlock consumes the response to requestBlock. It returns false for other messages.
@@ -52,23 +34,17 @@ func (c *connection) receiveBlock(m proto.Message) bool {
 			c.complete()
 			return true
 		}
-	case *bcproto.BlockResponse:
-		if m.Block != nil && m.Block.Header.Height == c.request.block {
-			c.compareBlock(m)
+	case *blocksync.Block:
+		if head, err := m.Head(); err == nil && head.Header.Height == c.request.block {
+			c.compareBlock(head)
 			return true
 		}
 	}
 	return false
 }
 
-func (c *connection) compareBlock(m *bcproto.BlockResponse) {
-	block, err := types.BlockFromProto(m.Block)
-	if err != nil {
-		c.guard.Switch.StopPeerForError(c.peer, err)
-		return
+func (c *connection) compareBlock(b blocksync.Head) {
+	if parent := b.LastCommit; !c.differs(parent.Height, parent.BlockID.Hash, parent) && !c.differs(b.Header.Height, b.Header.Hash(), nil) {
+		c.complete()
 	}
-	if parent := block.LastCommit; c.differs(parent.Height, parent.BlockID.Hash, parent) || c.differs(block.Height, block.Hash(), nil) {
-		return
-	}
-	c.complete()
 }

@@ -1,0 +1,215 @@
+// Package blocksync fetches the blocks that a node lacks when it starts, and serves blocks to its peers. It replaces
+// CometBFT's reactor, and uses the same channel and messages.
+//
+// CometBFT's reactor decodes and keeps any number of bytes before it verifies them, and disconnects two peers when one
+// has sent a false block. This reactor keeps blocks encoded, within a budget (pool.go). Block H+1 contains the commit
+// for block H, which can be verified first and covers every byte of block H. Each failure therefore has one sender, and a
+// block is decoded only after it has been verified (sync.go).
+package blocksync
+
+import (
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	cometsync "github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/p2p"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cosmos/gogoproto/proto"
+)
+
+const (
+	// Channel is the ID of the block sync channel.
+	Channel = cometsync.BlocksyncChannel
+
+	// queuedMessages limits the blocks that are in memory for a peer that requests them and does not read them.
+	queuedMessages = 4
+	// queuedTasks exceeds the requests that two honest nodes can have outstanding with each other.
+	queuedTasks = 256
+	tasksKey    = "tallystick.blocksync"
+)
+
+// Options are the inputs of a Reactor.
+type Options struct {
+	Blocks   sm.BlockStore
+	Executor *sm.BlockExecutor
+	// State is the state after the latest stored block.
+	State sm.State
+	// Done starts consensus. If it is nil, the reactor only serves blocks.
+	Done func(state sm.State, skipWAL bool)
+	// Essential is true if the other validators cannot commit a block without this node.
+	Essential func(sm.State) bool
+	// HaveThird reports whether the members that list the given nodes have more than a third of the voting power.
+	HaveThird func(nodes []p2p.ID) bool
+	// MaxBlockSize bounds the encoded size of the next block. MaxMessageSize bounds that of any block.
+	MaxBlockSize   func() int64
+	MaxMessageSize int
+	// Blame reports a node's fault.
+	Blame   func(node p2p.ID, fault error)
+	Metrics *cometsync.Metrics
+	Log     *slog.Logger
+}
+
+// Reactor is the block sync reactor.
+type Reactor struct {
+	p2p.BaseReactor
+	o Options
+
+	wake    chan struct{} // signals that the pool has changed
+	stop    chan struct{}
+	syncing sync.WaitGroup
+
+	mu   sync.Mutex
+	pool *pool // guarded by mu
+}
+
+// New returns a reactor that has not started.
+func New(o Options) *Reactor {
+	r := &Reactor{o: o, wake: make(chan struct{}, 1), stop: make(chan struct{})}
+	r.pool = newPool(max(o.State.LastBlockHeight+1, o.State.InitialHeight), o.MaxBlockSize)
+	r.BaseReactor = *p2p.NewBaseReactor("BlockSync", r)
+	return r
+}
+
+// GetChannels implements p2p.Reactor.
+func (r *Reactor) GetChannels() []*p2p.ChannelDescriptor {
+	return []*p2p.ChannelDescriptor{{
+		ID: Channel, Priority: 5, SendQueueCapacity: queuedMessages, RecvMessageCapacity: r.o.MaxMessageSize, MessageType: &Message{},
+	}}
+}
+
+// OnStart implements service.Service.
+func (r *Reactor) OnStart() error {
+	if r.o.Done != nil {
+		r.syncing.Go(r.sync)
+	}
+	return nil
+}
+
+// OnStop implements service.Service. It waits for the block that is being executed.
+func (r *Reactor) OnStop() {
+	close(r.stop)
+	r.syncing.Wait()
+}
+
+// task creates a message when the connection can take it, so that pending responses use no memory.
+type task func() proto.Message
+
+// InitPeer implements p2p.Reactor.
+func (r *Reactor) InitPeer(p p2p.Peer) p2p.Peer {
+	p.Set(tasksKey, make(chan task, queuedTasks))
+	enqueue(p, r.status)
+	return p
+}
+
+// AddPeer implements p2p.Reactor.
+func (r *Reactor) AddPeer(p p2p.Peer) { go r.send(p) }
+
+// RemovePeer implements p2p.Reactor.
+func (r *Reactor) RemovePeer(p p2p.Peer, _ any) {
+	r.update(func() { r.pool.disconnect(p) })
+}
+
+// enqueue adds a task for a peer, unless the peer already has too many.
+func enqueue(p p2p.Peer, t task) bool {
+	select {
+	case p.Get(tasksKey).(chan task) <- t:
+		return true
+	default:
+		return false
+	}
+}
+
+// send runs a peer's tasks until it disconnects.
+func (r *Reactor) send(p p2p.Peer) {
+	defer func() { // the block store panics if it is corrupt or closed
+		if reason := recover(); reason != nil {
+			r.Switch.StopPeerForError(p, reason)
+		}
+	}()
+	for tasks := p.Get(tasksKey).(chan task); ; {
+		select {
+		case t := <-tasks:
+			for e := (p2p.Envelope{ChannelID: Channel, Message: t()}); p.IsRunning() && !p.Send(e); {
+				time.Sleep(time.Second) // Send also fails at once if the peer lacks the channel
+			}
+		case <-p.Quit():
+			return
+		}
+	}
+}
+
+// Receive implements p2p.Reactor.
+func (r *Reactor) Receive(e p2p.Envelope) {
+	if err := r.receive(e.Src, e.Message); err != nil {
+		r.o.Blame(e.Src.ID(), err)
+		r.Switch.StopPeerForError(e.Src, err)
+	}
+}
+
+func (r *Reactor) receive(from p2p.Peer, message proto.Message) error {
+	if block, is := message.(*Block); is {
+		return r.receiveBlock(from, block)
+	}
+	if err := cometsync.ValidateMsg(message); err != nil {
+		return err
+	}
+	switch m := message.(type) {
+	case *bcproto.StatusRequest:
+		enqueue(from, r.status)
+	case *bcproto.BlockRequest:
+		enqueue(from, func() proto.Message { return r.block(m.Height) })
+	case *bcproto.StatusResponse:
+		r.update(func() { r.pool.claim(from, m.Base, m.Height, time.Now()) })
+	case *bcproto.NoBlockResponse:
+		r.update(func() { r.pool.lacks(from, m.Height) })
+	}
+	return nil
+}
+
+func (r *Reactor) receiveBlock(from p2p.Peer, b *Block) error {
+	head, err := b.Head()
+	if err != nil {
+		return err
+	}
+	requested := false
+	r.update(func() { requested = r.pool.add(from, head.Header.Height, b, time.Now()) })
+	if !requested && from.IsRunning() { // a disconnection cancels the requests
+		return errors.New("the peer sent a block that was not requested")
+	}
+	return nil
+}
+
+// update changes the pool, and wakes the goroutine that uses it.
+func (r *Reactor) update(change func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	change()
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (r *Reactor) status() proto.Message {
+	return &bcproto.StatusResponse{Base: r.o.Blocks.Base(), Height: r.o.Blocks.Height()}
+}
+
+// block returns the response to a request for a block. It has the bytes that were committed, even if they are not canonical.
+func (r *Reactor) block(height int64) proto.Message {
+	meta := r.o.Blocks.LoadBlockMeta(height)
+	if meta == nil {
+		return &bcproto.NoBlockResponse{Height: height}
+	}
+	var encoded []byte
+	for i := range int(meta.BlockID.PartSetHeader.Total) {
+		part := r.o.Blocks.LoadBlockPart(height, i)
+		if part == nil { // the block has been pruned
+			return &bcproto.NoBlockResponse{Height: height}
+		}
+		encoded = append(encoded, part.Bytes...)
+	}
+	return &Block{Encoded: encoded}
+}

@@ -1,0 +1,43 @@
+package blocksync
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+)
+
+func TestCaughtUp(t *testing.T) {
+	type claim struct{ base, height int64 }
+	level, ahead, pruned := claim{1, 102}, claim{1, 103}, claim{200, 300}
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		claims        []claim
+		idle, age     time.Duration // since the last progress, and of the latest block
+		executed, end bool
+	}{
+		"no peers":                                {idle: day, age: day},
+		"a level peer":                            {claims: []claim{level}, age: day, end: true},
+		"a pruned peer":                           {claims: []claim{pruned}, age: day, end: true},
+		"blocks arrive, although most peers lag":  {claims: []claim{ahead, level, level}, idle: time.Second, age: day, executed: true},
+		"a false claim":                           {claims: []claim{ahead, level, level}, idle: 3 * time.Second, age: day, end: true},
+		"one member claims to be level":           {claims: []claim{ahead, level}, idle: 29 * time.Second, age: day},
+		"no block arrives":                        {claims: []claim{ahead}, idle: 31 * time.Second, age: day, end: true},
+		"a pause far from the end":                {claims: []claim{ahead}, idle: 5 * time.Minute, age: day, executed: true},
+		"a false claim, with each new block":      {claims: []claim{ahead, level}, age: 5 * time.Second, executed: true, end: true},
+		"a recent block, and all peers are ahead": {claims: []claim{ahead, ahead}, age: 5 * time.Second, executed: true},
+		"a recent block from before the start":    {claims: []claim{ahead, level}, age: 20 * time.Second, executed: true},
+	} {
+		now := time.Unix(1e9, 0)
+		s := &run{Reactor: &Reactor{pool: newPool(101, func() int64 { return testMaxSize })}, started: now.Add(-10 * time.Second), executed: c.executed}
+		s.o.HaveThird = func(nodes []p2p.ID) bool { return len(nodes) >= 2 }
+		s.state.LastBlockTime = now.Add(-c.age)
+		for i, claim := range c.claims {
+			s.pool.claim(&simulatedPeer{id: p2p.ID(fmt.Sprint(i))}, claim.base, claim.height, now.Add(-c.idle))
+		}
+		if got := s.caughtUp(now); got != c.end {
+			t.Errorf("%s: caughtUp returned %v", name, got)
+		}
+	}
+}

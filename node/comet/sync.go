@@ -1,0 +1,73 @@
+package comet
+
+import (
+	"slices"
+
+	"github.com/cometbft/cometbft/mempool"
+	"github.com/cometbft/cometbft/p2p"
+	sm "github.com/cometbft/cometbft/state"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet/blocksync"
+)
+
+// installBlockSync replaces CometBFT's block sync reactor.
+func (e *Engine) installBlockSync(pool mempool.Mempool) {
+	executor := sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), pool, e.node.EvidencePool(), e.Chain.BlockStore,
+		sm.BlockExecutorWithMetrics(e.metrics.state), sm.BlockExecutorWithBlockTimeTolerance(e.Config.Consensus.BlockTimeTolerance))
+	executor.SetEventBus(e.node.EventBus())
+	o := blocksync.Options{
+		Blocks: e.Chain.BlockStore, Executor: executor, State: e.Consensus.GetState(), Essential: e.isEssential, HaveThird: e.haveThird,
+		MaxBlockSize: e.screen.MaxBlockSize, MaxMessageSize: int(e.screen.BlockSize(ledger.BlockBytesCeiling)),
+		Blame: e.screen.Blame, Metrics: e.metrics.blocks, Log: e.Log.Log,
+	}
+	if e.Syncing() { // a sole validator starts in consensus
+		o.Done = func(state sm.State, skipWAL bool) {
+			outermost, _ := e.Switch().Reactor(ConsensusReactor)
+			outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)
+		}
+	}
+	reactor := blocksync.New(o)
+	reactor.SetLogger(e.Log)
+	e.SetReactor(BlockSyncReactor, reactor)
+}
+
+func (e *Engine) isEssential(state sm.State) bool {
+	_, own := state.Validators.GetByAddress(e.PubKey.Address())
+	return own != nil && own.VotingPower >= state.Validators.TotalVotingPower()/3
+}
+
+func (e *Engine) haveThird(nodes []p2p.ID) bool {
+	voters, _ := e.app.Voters() // if the members cannot be read, block sync ends later
+	var power, total uint64
+	for _, m := range voters {
+		total += m.Power
+		if slices.ContainsFunc(nodes, func(node p2p.ID) bool { return listsNode(m, node) }) {
+			power += m.Power
+		}
+	}
+	return power > total/3
+}
+
+func listsNode(m app.Voter, node p2p.ID) bool {
+	return slices.ContainsFunc(m.Nodes, func(id ledger.NodeID) bool { return id.String() == string(node) })
+}
+
+// limitSnapshotChannels bounds the memory of the reactor that serves snapshots. A running node receives only requests on
+// its channels, because `tally join` has its own connections.
+func (e *Engine) limitSnapshotChannels() {
+	reactor, _ := e.Switch().Reactor(SnapshotReactor)
+	e.SetReactor(SnapshotReactor, snapshotServer{reactor})
+}
+
+type snapshotServer struct{ p2p.Reactor }
+
+// GetChannels implements p2p.Reactor. CometBFT waits while a queue is full.
+func (s snapshotServer) GetChannels() []*p2p.ChannelDescriptor {
+	channels := s.Reactor.GetChannels()
+	for _, c := range channels {
+		c.RecvMessageCapacity, c.SendQueueCapacity = 1<<10, 4
+	}
+	return channels
+}

@@ -1,0 +1,138 @@
+//go:build long
+
+package node
+
+import (
+	"sync/atomic"
+	"testing"
+
+	cometsync "github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/p2p"
+	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	cometstate "github.com/cometbft/cometbft/statesync"
+	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/comet/blocksync"
+)
+
+// claim connects as a member, and reports the blocks up to a height.
+func (f *faultyPeer) claim(member int, height int64) p2p.Peer {
+	peer := f.dial(member)
+	peer.Send(p2p.Envelope{ChannelID: cometsync.BlocksyncChannel, Message: &bcproto.StatusResponse{Base: min(1, height), Height: height}})
+	return peer
+}
+
+// takeChain stops the node and deletes its blocks. It returns those blocks as they were committed, by height.
+func (f *faultyPeer) takeChain() map[int64][]byte {
+	chain, blocks := f.nodes[0].engine.Chain, map[int64][]byte{}
+	for height := int64(1); height <= chain.Height(); height++ {
+		for i := range int(chain.LoadBlockMeta(height).BlockID.PartSetHeader.Total) {
+			blocks[height] = append(blocks[height], chain.LoadBlockPart(height, i).Bytes...)
+		}
+	}
+	f.stop(0)
+	f.forget(0)
+	return blocks
+}
+
+func TestBlockSyncBlamesOnlyTheSenderOfAFalseBlock(t *testing.T) {
+	for name, alter := range map[string]func(*cmtproto.Block){
+		"another transaction":   func(b *cmtproto.Block) { b.Data.Txs = [][]byte{make([]byte, 100)} },
+		"empty transactions":    func(b *cmtproto.Block) { b.Data.Txs = make([][]byte, 1_000_000) },
+		"too large":             func(b *cmtproto.Block) { b.Data.Txs = [][]byte{make([]byte, 9<<20)} },
+		"another round":         func(b *cmtproto.Block) { b.LastCommit.Round++ },
+		"another block's parts": func(b *cmtproto.Block) { b.LastCommit.BlockID.PartSetHeader.Total++ },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFaultyPeer(t)
+			const height, falsified = 8, 3
+			for range height {
+				f.commitValidBlock()
+			}
+			blocks := f.takeChain()
+			var lied atomic.Bool
+			f.serve = func(member int, h int64) proto.Message {
+				if member != 1 || h != falsified {
+					return &blocksync.Block{Encoded: blocks[h]}
+				}
+				var block cmtproto.Block
+				if err := block.Unmarshal(blocks[h]); err != nil {
+					t.Error(err)
+				}
+				alter(&block)
+				lied.Store(true)
+				return &bcproto.BlockResponse{Block: &block}
+			}
+			node := f.start(0)
+			f.claim(1, height)
+			f.until("the faulty peer sends its block", lied.Load)
+			honest := f.claim(2, height)
+			f.until("block sync ends", func() bool { return !node.engine.Syncing() })
+			if got := node.engine.Chain.Height(); got < height-2 || !honest.IsRunning() {
+				t.Fatalf("block sync ended at height %d, and the honest peer's connection is running: %v", got, honest.IsRunning())
+			}
+			if commit := node.engine.Chain.LoadSeenCommit(falsified - 1); commit.Round != node.engine.Chain.LoadBlockCommit(falsified-1).Round {
+				t.Errorf("the node stored a commit of round %d", commit.Round)
+			}
+			f.wantBlamed(peerMember)
+		})
+	}
+}
+
+// Earlier releases could commit such a block.
+func TestBlockSyncPassesANonCanonicalBlock(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	padded := f.encode(f.validBlock(), unknownField(1)...)
+	f.decide(padded)
+	for range 4 {
+		f.commitValidBlock()
+	}
+	blocks := f.takeChain()
+	f.serve = func(_ int, h int64) proto.Message { return &blocksync.Block{Encoded: blocks[h]} }
+	node := f.start(0)
+	f.claim(2, 6)
+	f.until("block sync ends", func() bool { return !node.engine.Syncing() })
+	if meta := node.engine.Chain.LoadBlockMeta(2); meta == nil || !meta.BlockID.Equals(padded.id) || len(f.faults()) > 0 {
+		t.Errorf("the node stored %v, and counted the faults %v", meta, f.faults())
+	}
+}
+
+// CometBFT's reactor leaves block sync only after it has disconnected the peer for a timeout.
+func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
+	f := newStoppedFaultyPeer(t)
+	node := f.start(0)
+	liar := f.claim(1, 1e9)
+	f.until("the node requests a block", f.requested.Load)
+	f.claim(2, 0)
+	f.claim(3, 0)
+	f.until("consensus starts", func() bool { return !node.engine.Syncing() })
+	if !liar.IsRunning() {
+		t.Error("the node waited for the peer's timeout")
+	}
+}
+
+func TestUnrequestedBlockDisconnectsItsSender(t *testing.T) {
+	f := newFaultyPeer(t)
+	block, err := f.blockOf(make(types.Txs, 4<<20)).ToProto()
+	f.must(err)
+	f.send(cometsync.BlocksyncChannel, &bcproto.BlockResponse{Block: block})
+	f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
+	f.wantBlamed(peerMember)
+}
+
+func TestFewLargeMessagesAreQueuedForAPeer(t *testing.T) {
+	f := newFaultyPeer(t)
+	queues := map[byte]int{}
+	for _, channel := range f.nodes[0].engine.Peers()[0].Status().Channels {
+		queues[channel.ID] = channel.SendQueueCapacity
+	}
+	for _, channel := range []byte{blocksync.Channel, cometstate.ChunkChannel} {
+		if queues[channel] != 4 {
+			t.Errorf("the node queues %d messages on channel %#x", queues[channel], channel)
+		}
+	}
+}
