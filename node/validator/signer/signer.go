@@ -97,8 +97,12 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	logged := own.newest
 	last := RecordHRS(&s.file.LastSignState)
 	lostHeight := own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
+	precommit := last // the latest precommit that the validator may have signed at its last height
+	if last.Step != StepPrecommit {
+		precommit.Round, precommit.Step = last.Round-1, StepPrecommit
+	}
 	// Without a gap, a precommit that the WAL lacks is what a power loss leaves, and was never sent.
-	lostPrecommit := own.damage.gap && last.Step == StepPrecommit && (logged == nil || logged.at.Compare(last) < 0)
+	lostPrecommit := own.damage.gap && precommit.Round >= 0 && (logged == nil || logged.at.Compare(precommit) < 0)
 	s.unlogged = own.damage.incomplete
 	if lostHeight || lostPrecommit {
 		s.unlogged = max(s.unlogged, last.Height)

@@ -18,7 +18,8 @@ type walDamage struct {
 	// of a round above 0. The damaged record may be a precommit, or a record that a precommit was based on.
 	incomplete int64
 	// gap means that intact records follow damage that is after the validator's latest message. Unlike a torn
-	// tail, a gap may hide a message that was synced and sent.
+	// tail, a gap may hide a message that was synced and sent. A power loss also leaves a gap if the disk wrote
+	// unsynced pages out of order. The two cases look the same, so such a power loss can pause voting.
 	gap bool
 }
 

@@ -71,6 +71,17 @@ func TestWALDamagePausesVotingOnlyIfALockMayBeLost(t *testing.T) {
 		"end19 prevote0 precommit0:flipped | end0 prevote1":         true,
 		"end19 prevote0 part:flipped precommit0":                    true,
 
+		"end19 prevote0 precommit0:zeroed prevote1:zeroed peer":        true,
+		"end19 prevote0 precommit0:zeroed proposal1:zeroed peer":       true,
+		"end19 prevote0 precommit0:zeroed peer prevote1:absent":        true,
+		"end19 prevote0:zeroed precommit0:zeroed peer prevote1:absent": true,
+
+		"end19 prevote0 precommit0 prevote1:zeroed peer":             false,
+		"end19 prevote0 precommit0 peer:zeroed peer prevote1:absent": false,
+		"end19 prevote0 peer prevote1:absent":                        false,
+		"end19 prevote0 peer prevote1:torn":                          false,
+		"end19 prevote0 peer precommit0:absent proposal1:absent":     false,
+
 		"end19 prevote0 precommit0 peer prevote1":              false,
 		"end19 prevote0 peer precommit0:absent":                false,
 		"end19 prevote0 precommit0:torn":                       false,
