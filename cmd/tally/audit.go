@@ -164,12 +164,15 @@ func reportText(r *audit.Report) string {
 // writeAuditFaultyBlocks lists the faulty blocks and their proposers, if there are any.
 func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 	if len(blocks) > 0 {
-		t.WriteString("\nFaulty blocks, which do not affect the ledger but cannot be synced or restored from an archive:\n\n")
+		t.WriteString("\nFaulty blocks, which do not affect the ledger but can prevent a sync or a restore from an archive:\n\n")
 	}
 	for _, b := range blocks {
-		fmt.Fprintf(t, "  %s\n    proposed in round %d by %s\n", b.Flaw.Describe(int64(b.Height)), b.Round, b.Proposer)
-		for _, p := range b.EarlierProposers {
-			fmt.Fprintf(t, "    the author may instead be %s, the proposer of an earlier round\n", p)
+		fmt.Fprintf(t, "  %s\n", b.Flaw.Describe(int64(b.Height)))
+		if len(b.Proposers) > 1 {
+			fmt.Fprintf(t, "    one of the proposers of rounds 0 to %d is at fault, and the others may be honest\n", b.Round)
+		}
+		for _, p := range b.Proposers {
+			fmt.Fprintf(t, "    proposer: %s\n", p)
 		}
 		fmt.Fprintf(t, "    %s\n", b.Flaw.Advice(int64(b.Height)))
 	}

@@ -38,13 +38,14 @@ func TestAuditReportShowsFaultyBlocks(t *testing.T) {
 	member := crypto.Address{19: 2}
 	text := reportText(&audit.Report{FaultyBlocks: []audit.FaultyBlock{{
 		Height: 7, Flaw: archive.WrongLastCommit, Round: 2,
-		Proposer: audit.Proposer{ConsensusAddress: "0xaa", Member: member}, EarlierProposers: []audit.Proposer{{ConsensusAddress: "0xbb"}},
+		Proposers: []audit.Proposer{{ConsensusAddress: "0xaa", Member: member}, {ConsensusAddress: "0xbb"}},
 	}}})
 	for _, want := range []string{
 		"The chain is valid.",
 		"block 7 contains a commit for block 6 with a wrong round",
-		"proposed in round 2 by validator 0xaa (member " + member.String() + ")\n",
-		"the author may instead be validator 0xbb, the proposer of an earlier round\n",
+		"one of the proposers of rounds 0 to 2 is at fault, and the others may be honest\n",
+		"proposer: validator 0xaa (member " + member.String() + ")\n",
+		"proposer: validator 0xbb\n",
 		"snapshot of height 1006 or later",
 	} {
 		if !strings.Contains(text, want) {

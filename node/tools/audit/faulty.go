@@ -15,12 +15,10 @@ type FaultyBlock struct {
 	Height ledger.Height `json:"height"`
 	Flaw   archive.Flaw  `json:"flaw"`
 	Round  int32         `json:"round"` // in which the block was committed
-	// Proposer is that round's proposer. The address in the block's header does not identify the author, who can
-	// reuse another validator's header.
-	Proposer Proposer `json:"proposer"`
-	// EarlierProposers are the other validators that may be the author, because an honest proposer repeats a
-	// block that had enough prevotes in an earlier round.
-	EarlierProposers []Proposer `json:"earlierProposers,omitempty"`
+	// Proposers are the distinct proposers of rounds 0 to Round. One of them is the author, and the others may be
+	// honest: validators repeat and vote for blocks from earlier rounds. The address in the block's header does not
+	// identify the author, who can reuse another validator's header.
+	Proposers []Proposer `json:"proposers"`
 }
 
 // Proposer identifies a validator.
@@ -44,22 +42,18 @@ func (a *auditor) reportFlaw(b *readBlock) error {
 	}
 	f := FaultyBlock{Height: ledger.Height(b.Height), Flaw: b.flaw, Round: b.signed.Commit.Round}
 	set := a.chain.state.Validators.Copy()
-	for round := range f.Round + 1 {
+	for range f.Round + 1 {
 		address := set.GetProposer().Address
 		member, err := a.store.Latest().Get(ledger.KeyKeyOwner(ledger.ConsensusAddress(address)))
 		if err != nil {
 			return fmt.Errorf("find the proposer of block %d: %w", b.Height, err)
 		}
-		f.Proposer = Proposer{ConsensusAddress: fmt.Sprintf("0x%x", address.Bytes())}
-		copy(f.Proposer.Member[:], member)
-		possible := round > 0 || b.flaw != archive.WrongLastCommit // validators always check the last commit in round 0
-		if possible && !slices.Contains(f.EarlierProposers, f.Proposer) {
-			f.EarlierProposers = append(f.EarlierProposers, f.Proposer)
+		p := Proposer{ConsensusAddress: fmt.Sprintf("0x%x", address.Bytes())}
+		copy(p.Member[:], member)
+		if !slices.Contains(f.Proposers, p) {
+			f.Proposers = append(f.Proposers, p)
 		}
 		set.IncrementProposerPriority(1)
-	}
-	if f.EarlierProposers = slices.DeleteFunc(f.EarlierProposers, func(p Proposer) bool { return p == f.Proposer }); len(f.EarlierProposers) == 0 {
-		f.EarlierProposers = nil
 	}
 	a.report.FaultyBlocks = append(a.report.FaultyBlocks, f)
 	return nil

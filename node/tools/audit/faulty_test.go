@@ -59,9 +59,8 @@ func (m *maker) home() *Home {
 func TestFaultyBlocksAreReported(t *testing.T) {
 	t.Parallel()
 	type want struct {
-		height  int64
-		flaw    archive.Flaw
-		earlier []int64 // rounds
+		height int64
+		flaw   archive.Flaw
 	}
 	const encoding, lastCommit = archive.NonCanonical, archive.WrongLastCommit
 	for name, c := range map[string]struct {
@@ -69,18 +68,18 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 		want   []want
 	}{
 		"honest later round":   {faults{7: {Round: 2}}, nil},
-		"padded":               {faults{7: {Padded: true}}, []want{{7, encoding, nil}}},
-		"padded first, last":   {faults{1: {Padded: true}, 13: {Padded: true}}, []want{{1, encoding, nil}, {13, encoding, nil}}},
-		"padded in round 1":    {faults{7: {Round: 1, Padded: true}}, []want{{7, encoding, []int64{0}}}},
-		"round":                {faults{7: {Round: 1, LastCommit: wrongRound}}, []want{{7, lastCommit, nil}}},
-		"round, in round 2":    {faults{6: {Round: 3}, 7: {Round: 2, LastCommit: wrongRound}}, []want{{7, lastCommit, []int64{1}}}},
-		"round, between files": {faults{11: {Round: 1, LastCommit: wrongRound}}, []want{{11, lastCommit, nil}}},
-		"height":               {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }}}, []want{{7, lastCommit, nil}}},
-		"hash":                 {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }}}, []want{{7, lastCommit, nil}}},
-		"parts":                {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}}, []want{{7, lastCommit, nil}}},
+		"padded":               {faults{7: {Padded: true}}, []want{{7, encoding}}},
+		"padded first, last":   {faults{1: {Padded: true}, 13: {Padded: true}}, []want{{1, encoding}, {13, encoding}}},
+		"padded in round 1":    {faults{7: {Round: 1, Padded: true}}, []want{{7, encoding}}},
+		"round":                {faults{7: {Round: 1, LastCommit: wrongRound}}, []want{{7, lastCommit}}},
+		"round, in round 2":    {faults{6: {Round: 3}, 7: {Round: 2, LastCommit: wrongRound}}, []want{{7, lastCommit}}},
+		"round, between files": {faults{11: {Round: 1, LastCommit: wrongRound}}, []want{{11, lastCommit}}},
+		"height":               {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }}}, []want{{7, lastCommit}}},
+		"hash":                 {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }}}, []want{{7, lastCommit}}},
+		"parts":                {faults{7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}}, []want{{7, lastCommit}}},
 		"consecutive": {
 			faults{6: {Padded: true}, 7: {Round: 1, LastCommit: wrongRound}, 8: {Round: 1, LastCommit: wrongRound}},
-			[]want{{6, encoding, nil}, {7, lastCommit, nil}, {8, lastCommit, nil}},
+			[]want{{6, encoding}, {7, lastCommit}, {8, lastCommit}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -102,9 +101,9 @@ func TestFaultyBlocksAreReported(t *testing.T) {
 			var blocks []FaultyBlock
 			for _, w := range c.want {
 				round := c.faults[w.height].Round
-				b := FaultyBlock{Height: ledger.Height(w.height), Flaw: w.flaw, Round: round, Proposer: proposer(w.height + int64(round))}
-				for _, r := range w.earlier {
-					b.EarlierProposers = append(b.EarlierProposers, proposer(w.height+r))
+				b := FaultyBlock{Height: ledger.Height(w.height), Flaw: w.flaw, Round: round}
+				for r := range int64(round) + 1 {
+					b.Proposers = append(b.Proposers, proposer(w.height+r))
 				}
 				blocks = append(blocks, b)
 			}
