@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cometbft/cometbft/crypto/merkle"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/storage/chainproof"
@@ -81,7 +82,11 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 		return Signed{ID: canonical, Commit: b.Commit, Parts: parts}, nil
 	}
 	ids := []types.BlockID{canonical}
-	if own := b.Commit.BlockID; !own.Equals(canonical) && bytes.Equal(own.Hash, canonical.Hash) && b.matchesHeader() {
+	own := b.Commit.BlockID
+	if !b.Stored.IsZero() {
+		own = types.BlockID{Hash: canonical.Hash, PartSetHeader: b.Stored}
+	}
+	if !own.Equals(canonical) && bytes.Equal(own.Hash, canonical.Hash) && b.matchesHeader() {
 		ids = []types.BlockID{own, canonical}
 	}
 	for _, id := range ids {
@@ -91,6 +96,33 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 		}
 	}
 	return Signed{}, err
+}
+
+// PartStore provides the original encoding of a node's blocks.
+type PartStore interface {
+	LoadBlockPart(height int64, index int) *types.Part
+}
+
+// HashParts returns the part set header of the bytes that are stored for a block with `total` parts.
+func HashParts(s PartStore, height int64, total uint32) types.PartSetHeader {
+	var parts [][]byte
+	for i := range int(total) {
+		part := s.LoadBlockPart(height, i)
+		if part == nil {
+			break
+		}
+		parts = append(parts, part.Bytes)
+	}
+	return types.PartSetHeader{Total: uint32(len(parts)), Hash: merkle.HashFromByteSlices(parts)}
+}
+
+// HasSignedBytes reports whether the validators signed every byte of b, including the fields that its hash omits.
+// The argument is the result of VerifyCommit.
+func (b *Block) HasSignedBytes(s Signed) bool {
+	if b.Stored.IsZero() {
+		return !s.NonCanonical
+	}
+	return b.Stored.Equals(s.ID.PartSetHeader)
 }
 
 // matchesHeader reports whether the header determines the block's content, without relying on cached hashes.

@@ -28,6 +28,9 @@ type Block struct {
 	*types.Block
 	Validators *types.ValidatorSet // at the block's height
 	Commit     *types.Commit
+	// Stored identifies the bytes from which the block was decoded. It is zero unless the source keeps the original
+	// encoding, which only a node's block store does.
+	Stored types.PartSetHeader
 }
 
 // Check compares the file of a range with the manifest.

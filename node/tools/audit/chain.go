@@ -61,6 +61,8 @@ func (c *chain) check(b *readBlock) error {
 		return differs(h, Validators, "the supplied validator set has hash %x, expected %x", b.Validators.Hash(), s.Validators.Hash())
 	case b.badVotes != nil:
 		return differs(h, Votes, "%v", b.badVotes)
+	case !b.Stored.IsZero() && !b.HasSignedBytes(b.signed):
+		return differs(h, Record, "the stored bytes of the block are not those that the validators signed")
 	case !b.LastBlockID.Equals(s.LastBlockID):
 		return differs(h, Link, "the block's parent hash is %s, but block %d has hash %s", b.LastBlockID.Hash, h-1, s.LastBlockID.Hash)
 	case !bytes.Equal(b.AppHash, s.AppHash):
@@ -70,17 +72,17 @@ func (c *chain) check(b *readBlock) error {
 	case !bytes.Equal(b.NextValidatorsHash, s.NextValidators.Hash()):
 		return differs(h, Validators, "the header's validator set for block %d has hash %s, but the members' votes produce %x", h+1, b.NextValidatorsHash, s.NextValidators.Hash())
 	}
+	if b.signed.NonCanonical {
+		b.flaw = archive.NonCanonical
+	}
 	if s.LastBlockHeight > 0 && (c.commit == nil || !same(b.LastCommit.ToProto(), c.commit.ToProto())) {
 		if err := s.LastValidators.VerifyCommit(s.ChainID, s.LastBlockID, h-1, b.LastCommit); err != nil {
 			// Only the signed encoding proves that the source has not altered the last commit.
-			if b.signed.NonCanonical || chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, h-1, b.LastCommit) == nil {
+			if !b.HasSignedBytes(b.signed) || chainproof.CorrectCommit(s.ChainID, s.LastValidators, s.LastBlockID, h-1, b.LastCommit) == nil {
 				return differs(h, Votes, "the block contains an invalid commit for block %d: %v", h-1, err)
 			}
 			b.flaw = archive.WrongLastCommit
 		}
-	}
-	if b.signed.NonCanonical {
-		b.flaw = archive.NonCanonical
 	}
 	if err := c.executor.ValidateBlockSkipLastCommit(*s, b.Block.Block); err != nil {
 		return differs(h, Header, "%v", err)

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -157,6 +158,66 @@ func TestUnprovenFlawsDiffer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A node stores the bytes that the validators signed, so its directory proves flaws that an archive cannot prove.
+func TestHomeProvesCombinedFlaws(t *testing.T) {
+	t.Parallel()
+	m := faultyChain(t, faults{
+		3: {Round: 1, Padded: true, LastCommit: wrongRound},
+		6: {Padded: true},
+		7: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }},
+	})
+	o := m.options(m.archive())
+	o.Source, o.To = m.home(), 14
+	report, err := Run(t.Context(), o)
+	found(t, report, err, "", 0)
+	got := map[ledger.Height]archive.Flaw{}
+	for _, b := range report.FaultyBlocks {
+		got[b.Height] = b.Flaw
+	}
+	if want := (map[ledger.Height]archive.Flaw{3: archive.WrongLastCommit, 6: archive.NonCanonical, 7: archive.WrongLastCommit}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+// Stored bytes that the validators did not sign are a Difference, even if they decode to the same block.
+func TestAlteredEncodingDiffers(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		faults  faults
+		subject string
+	}{
+		"canonical block": {nil, Record},
+		"padded block":    {faults{7: {Padded: true}}, Votes},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := faultyChain(t, c.faults)
+			o, home := m.options(m.archive()), m.home()
+			home.Chain = paddedStore{home.Chain, 7}
+			o.Source, o.To = home, 14
+			report, err := Run(t.Context(), o)
+			found(t, report, err, c.subject, 7)
+			if len(report.FaultyBlocks) > 0 {
+				t.Errorf("blamed %+v", report.FaultyBlocks)
+			}
+		})
+	}
+}
+
+// paddedStore adds an unknown field to the stored bytes of one block.
+type paddedStore struct {
+	sm.BlockStore
+	height int64
+}
+
+func (s paddedStore) LoadBlockPart(height int64, index int) *types.Part {
+	part := s.BlockStore.LoadBlockPart(height, index)
+	if height == s.height {
+		part.Bytes = append(part.Bytes, 0xa0, 0x06, 2)
+	}
+	return part
 }
 
 // altered is a source that changes blocks, by height.
