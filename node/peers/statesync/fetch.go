@@ -122,6 +122,7 @@ type fetcher struct {
 	rejected map[crypto.Hash]bool
 	faults   map[p2p.ID]int // kept after a peer disconnects
 	stalls   map[p2p.ID]int // see stall; kept after a peer disconnects
+	overruns map[p2p.ID]int // how often the peer's time allowance has doubled; kept after a peer disconnects
 
 	// clock is the time spent waiting for peers. It barely advances while the process is suspended or
 	// verifying a proof, so that those delays do not cause timeouts.
@@ -129,19 +130,21 @@ type fetcher struct {
 	lastPoll  time.Time
 	lastChunk time.Duration // clock at the last valid chunk from any peer
 
-	chosen    *offer
-	since     time.Duration // clock when the current search for a snapshot began
-	asked     time.Duration // clock when offers were last requested
-	missing   []int         // chunks of chosen that are not yet downloaded, ascending
-	proved    bool
-	excusable map[p2p.ID]int // the stalls since the download of chosen began that no chunk has followed
+	chosen      *offer
+	since       time.Duration // clock when the current search for a snapshot began
+	asked       time.Duration // clock when offers were last requested
+	missing     []int         // chunks of chosen that are not yet downloaded, ascending
+	proved      bool
+	excusable   map[p2p.ID]int // the stalls since the download of chosen began that no chunk has followed
+	budgetStart time.Duration  // clock when the current time budget of chosen began
+	budgetBytes int64          // received since budgetStart
 }
 
 func newFetcher(o Options) *fetcher {
 	return &fetcher{
 		Options: o, lastPoll: time.Now(),
 		peers: map[p2p.ID]*peer{}, offers: map[crypto.Hash]*offer{}, rejected: map[crypto.Hash]bool{}, faults: map[p2p.ID]int{},
-		stalls: map[p2p.ID]int{},
+		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{},
 	}
 }
 
@@ -261,6 +264,7 @@ func (f *fetcher) received(from *peer, m *ssproto.ChunkResponse) error {
 	}
 	f.missing = slices.Delete(f.missing, at, at+1)
 	f.lastChunk = f.clock
+	f.budgetBytes += int64(len(m.Chunk))
 	f.stalls[from.ID()] -= f.excusable[from.ID()]
 	delete(f.excusable, from.ID())
 	f.Progress(f.chosen.Snapshot, f.chosen.Chunks()-len(f.missing))
@@ -289,6 +293,9 @@ func (f *fetcher) proceed() (done bool, err error) {
 		f.proved = true
 	}
 	if len(f.missing) > 0 {
+		if f.clock-f.budgetStart > f.budget() {
+			return false, f.overrun()
+		}
 		f.ask()
 		return false, f.CheckSpace()
 	}
@@ -298,19 +305,13 @@ func (f *fetcher) proceed() (done bool, err error) {
 	return true, nil
 }
 
-// choose starts downloading the best offer, or requests offers again if there is none. It prefers a partly
-// downloaded snapshot, and then the newest. If the chosen snapshot's peers have disconnected, choose gives
-// them time to reconnect before it switches to another snapshot.
+// choose starts downloading the best offer, or requests offers again if there is none. If the chosen snapshot's
+// peers have disconnected, choose gives them time to reconnect before it switches to another snapshot.
 func (f *fetcher) choose() error {
 	if f.clock-f.asked < cmp.Or(f.offerTimeout, offerTimeout) {
 		return nil
 	}
-	var best *offer
-	for _, o := range f.offers {
-		if len(o.peers) > 0 && (best == nil || o.before(best)) {
-			best = o
-		}
-	}
+	best := f.bestOffer()
 	waiting := f.clock-f.since <= cmp.Or(f.offerTimeout, discoveryTimeout)
 	switch {
 	case best != nil && (f.chosen == nil || f.chosen.Hash == best.Hash || !waiting):
@@ -320,6 +321,17 @@ func (f *fetcher) choose() error {
 	}
 	f.askOffers()
 	return nil
+}
+
+// bestOffer returns the preferred offer, or nil if there is none. It prefers the fewest overruns, then a partly
+// downloaded snapshot, and then the newest.
+func (f *fetcher) bestOffer() (best *offer) {
+	for _, o := range f.offers {
+		if len(o.peers) > 0 && (best == nil || f.prefers(o, best)) {
+			best = o
+		}
+	}
+	return best
 }
 
 // askOffers discards all offers and requests them again.
@@ -349,6 +361,7 @@ func (f *fetcher) begin(best *offer) error {
 		return err
 	}
 	f.chosen, f.missing, f.proved, f.excusable = best, nil, false, map[p2p.ID]int{}
+	f.budgetStart, f.budgetBytes = f.clock, 0
 	for i := range best.Chunks() {
 		if !best.Has(i) {
 			f.missing = append(f.missing, i)
@@ -361,7 +374,10 @@ func (f *fetcher) begin(best *offer) error {
 	return nil
 }
 
-func (o *offer) before(other *offer) bool {
+func (f *fetcher) prefers(o, other *offer) bool {
+	if here, there := f.overrunsOf(o), f.overrunsOf(other); here != there {
+		return here < there
+	}
 	here, there := o.begun(), other.begun()
 	if here != there {
 		return here

@@ -20,6 +20,7 @@ type scripted struct {
 	t        *testing.T
 	f        *fetcher
 	has      *snapshot.Snapshot
+	chunk    []byte                        // if set, every chunk of the snapshot
 	act      func(p *scripted, second int) // runs once per simulated second
 	requests []*ssproto.ChunkRequest
 	offerDue bool
@@ -74,7 +75,9 @@ func (p *scripted) answer() {
 		return
 	}
 	chunk, err := p.has.Chunk(int(r.Index))
-	if err != nil {
+	if p.chunk != nil {
+		chunk = p.chunk
+	} else if err != nil {
 		p.t.Fatal(err)
 	}
 	p.requests = p.requests[1:]
