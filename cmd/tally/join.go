@@ -21,7 +21,7 @@ func newJoin() *cobra.Command {
 		Short: "Sync a node from a snapshot of a running network, and start it",
 		Long: "Fetch a snapshot of the ledger from peers, verify it against the genesis document, and run the node in --home from that state until Ctrl-C. Afterwards, use `tally start`.\n\n" +
 			"Use this command for a new node, or for a node that has lost data/. If --home has no node, one is created. If no peer has a snapshot, the node replays all blocks from genesis instead.\n\n" +
-			"The command fails if no peer answers for ten minutes. If it is interrupted, run it again to resume.",
+			"The command fails if no peer is connected and no snapshot data has arrived for ten minutes. If it is interrupted, run it again to resume.",
 		Example: "  tally join --home /srv/tally --genesis genesis.json --peers 8c1f…@node.bank-a.example:26656\n" +
 			"  tally join --home /srv/tally",
 	}

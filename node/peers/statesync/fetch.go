@@ -33,6 +33,10 @@ const (
 	// discoveryTimeout is how long Fetch waits for any offer. It is generous, because syncing without a
 	// snapshot can take days.
 	discoveryTimeout = 15 * time.Second
+	// reconnectTimeout is how long Fetch waits for a peer that has offered a snapshot and then disconnected.
+	reconnectTimeout = 30 * time.Second
+	// maxReconnects limits how often Fetch waits for a peer to reconnect, until the peer delivers a chunk.
+	maxReconnects = 8
 	// maxFaults is the number of invalid or missing responses after which a peer is ignored.
 	maxFaults = 3
 	// maxStalls is the number of times that a peer may abandon the chosen snapshot, by disconnecting or by
@@ -61,8 +65,8 @@ type Options struct {
 	// CheckSpace returns an error if the disk is too full to continue. It is called throughout the download,
 	// because a snapshot's proof does not guarantee the size of its state.
 	CheckSpace func() error
-	// Disconnected, if set, is called while no peer is connected. Its argument is the time since any peer
-	// last delivered a chunk. An error ends Fetch.
+	// Disconnected, if set, is called while no peer is connected, except during reconnectTimeout. Its argument
+	// is the time since any peer last delivered a chunk. An error ends Fetch.
 	Disconnected func(silence time.Duration) error
 	Log          *slog.Logger
 
@@ -104,8 +108,9 @@ func isLocal(err error) bool {
 
 type peer struct {
 	p2p.Peer
-	asked  map[int]time.Duration // requested chunks, with the fetcher's clock at the time of the request
-	offers int
+	asked    map[int]time.Duration // requested chunks, with the fetcher's clock at the time of the request
+	offers   int
+	answered bool // whether the peer has offered a snapshot on this connection
 }
 
 // offer is a snapshot and the peers that have it.
@@ -117,18 +122,20 @@ type offer struct {
 // fetcher is the state of one Fetch. A single goroutine owns it.
 type fetcher struct {
 	Options
-	peers    map[p2p.ID]*peer
-	offers   map[crypto.Hash]*offer
-	rejected map[crypto.Hash]bool
-	faults   map[p2p.ID]int // kept after a peer disconnects
-	stalls   map[p2p.ID]int // see stall; kept after a peer disconnects
-	overruns map[p2p.ID]int // how often the peer's time allowance has doubled; kept after a peer disconnects
+	peers      map[p2p.ID]*peer
+	offers     map[crypto.Hash]*offer
+	rejected   map[crypto.Hash]bool
+	faults     map[p2p.ID]int // kept after a peer disconnects
+	stalls     map[p2p.ID]int // see stall; kept after a peer disconnects
+	overruns   map[p2p.ID]int // how often the peer's time allowance has doubled; kept after a peer disconnects
+	reconnects map[p2p.ID]int // see maxReconnects; kept after a peer disconnects
 
 	// clock is the time spent waiting for peers. It barely advances while the process is suspended or
 	// verifying a proof, so that those delays do not cause timeouts.
-	clock     time.Duration
-	lastPoll  time.Time
-	lastChunk time.Duration // clock at the last valid chunk from any peer
+	clock       time.Duration
+	lastPoll    time.Time
+	lastChunk   time.Duration // clock at the last valid chunk from any peer
+	reconnectBy time.Duration // clock when the latest reconnectTimeout ends
 
 	chosen      *offer
 	since       time.Duration // clock when the current search for a snapshot began
@@ -144,7 +151,7 @@ func newFetcher(o Options) *fetcher {
 	return &fetcher{
 		Options: o, lastPoll: time.Now(),
 		peers: map[p2p.ID]*peer{}, offers: map[crypto.Hash]*offer{}, rejected: map[crypto.Hash]bool{}, faults: map[p2p.ID]int{},
-		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{},
+		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{}, reconnects: map[p2p.ID]int{},
 	}
 }
 
@@ -173,8 +180,13 @@ func (f *fetcher) handle(e event) error {
 	return nil
 }
 
-// forget removes a peer and its offers.
+// forget removes a peer and its offers. Only a peer that has answered gets time to reconnect, because a peer that
+// does not list this node also accepts each connection before closing it.
 func (f *fetcher) forget(id p2p.ID) {
+	if p := f.peers[id]; p != nil && p.answered && f.reconnects[id] < maxReconnects {
+		f.reconnects[id]++
+		f.reconnectBy = f.clock + reconnectTimeout
+	}
 	f.stall(id)
 	delete(f.peers, id)
 	f.withdraw(id)
@@ -241,6 +253,7 @@ func (f *fetcher) offered(by *peer, manifest []byte) error {
 		f.offers[hash] = &offer{&snapshot.Snapshot{Manifest: m, Text: manifest, Hash: hash, Dir: dir}, map[p2p.ID]bool{}}
 	}
 	f.offers[hash].peers[by.ID()] = true
+	by.answered = true
 	return nil
 }
 
@@ -267,6 +280,7 @@ func (f *fetcher) received(from *peer, m *ssproto.ChunkResponse) error {
 	f.budgetBytes += int64(len(m.Chunk))
 	f.stalls[from.ID()] -= f.excusable[from.ID()]
 	delete(f.excusable, from.ID())
+	delete(f.reconnects, from.ID())
 	f.Progress(f.chosen.Snapshot, f.chosen.Chunks()-len(f.missing))
 	return nil
 }
@@ -277,7 +291,7 @@ func (f *fetcher) proceed() (done bool, err error) {
 	f.lastPoll = time.Now()
 	if len(f.peers) == 0 {
 		f.since, f.asked = f.clock, f.clock
-		if f.Disconnected != nil {
+		if f.Disconnected != nil && f.clock >= f.reconnectBy {
 			err = f.Disconnected(f.clock - f.lastChunk)
 		}
 		return false, err

@@ -174,6 +174,40 @@ func TestOffersAloneDoNotKeepFetchWaiting(t *testing.T) {
 	}
 }
 
+// The peer first answers just before the limit on silence, and then loses its connection.
+func TestPeerThatHasJustAnsweredMayReconnect(t *testing.T) {
+	has := made(t, 5)
+	for offline, want := range map[int]error{25: nil, 35: errSilence} {
+		late := &scripted{has: has, act: func(p *scripted, second int) {
+			switch second {
+			case 0, 596:
+				p.disconnect()
+			case 595, 596 + offline:
+				p.reconnect()
+			}
+			p.answer()
+		}}
+		if _, err := simulate(t, late); !errors.Is(err, want) {
+			t.Errorf("offline for %d s: %v; want %v", offline, err, want)
+		}
+	}
+}
+
+// A peer that does not list the node accepts each connection and closes it at once.
+func TestRejectedConnectionsDoNotKeepFetchWaiting(t *testing.T) {
+	rejecting := &scripted{has: made(t, 5), act: func(p *scripted, second int) {
+		if second%2 == 0 {
+			p.disconnect()
+		} else {
+			p.send(nil)
+			p.offerDue = false
+		}
+	}}
+	if _, err := simulate(t, rejecting); !errors.Is(err, errSilence) {
+		t.Error(err)
+	}
+}
+
 func TestUnreliableHonestPeerIsUsed(t *testing.T) {
 	old, newer := made(t, 5), made(t, 9)
 	for name, c := range map[string]struct {

@@ -27,7 +27,7 @@ import (
 var ErrNoSnapshot = statesync.ErrNoSnapshot
 
 const (
-	// peerTimeout is how long Join waits for a peer.
+	// peerTimeout is the time without snapshot data after which Join fails if no peer is connected.
 	peerTimeout = 10 * time.Minute
 	// peerSilence is how long Join waits for a peer before it prints a progress message.
 	peerSilence = 10 * time.Second
@@ -70,7 +70,7 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 // The `disconnected` method reports that Join is waiting for a peer, and returns an error after peerTimeout.
 func (r JoinReporter) disconnected(silence time.Duration) error {
 	if silence >= peerTimeout {
-		return fmt.Errorf("no peer has answered for %s: check p2p.peers, make sure that a member lists this node's ID, and then run the command again to resume", peerTimeout)
+		return fmt.Errorf("no peer is connected, and no snapshot data has arrived for %s: check p2p.peers, make sure that a member lists this node's ID, and then run the command again to resume", peerTimeout)
 	}
 	if silence >= peerSilence {
 		r.Progress(fmt.Sprintf("Waiting for a peer to accept the connection (for up to %s).", peerTimeout))
