@@ -26,7 +26,6 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/time/rate"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/node/comet/presence"
@@ -79,7 +78,7 @@ func New(o Options) (_ *Engine, err error) {
 		}
 	}()
 	e := &Engine{Config: o.Config, Log: o.Log, app: o.App}
-	e.Log.panicked, e.Log.limit = e.recordPanic, rate.NewLimiter(logRate, logBurst)
+	e.Log.panicked, e.Log.limit = e.recordPanic, newLogLimiter()
 	if o.Signer == nil {
 		o.Client, o.NodeKey, o.Signer = o.App.ClientCreator(), &p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}, types.NewMockPV()
 		o.Config.PrivValidatorListenAddr, o.Registry = "", prometheus.NewRegistry()

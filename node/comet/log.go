@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+	"sync"
+	"time"
 
 	cometlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/cosmos/gogoproto/proto"
@@ -17,8 +20,9 @@ import (
 // CometBFT logs an error for each invalid message of a peer, often with the message's content. These limits keep a peer
 // from filling the log.
 const (
-	logRate       = 1 // warnings and errors per second, after logBurst of them; the others are logged at debug level
-	logBurst      = 300
+	logInterval   = 10 * time.Second // between warnings or errors of one kind, after logBurst of them
+	logBurst      = 100
+	maxLogKinds   = 256 // further kinds share one limit
 	maxValueBytes = 4 << 10
 )
 
@@ -34,9 +38,9 @@ type Logger struct {
 	Reported error
 
 	panicked func(reason any) (reported bool)
-	limit    *rate.Limiter // nil if there is no limit
-	with     []any         // not attached with slog.With, because most derived loggers never write
-	p2p      bool          // whether this is the logger of the peer-to-peer module
+	limit    *logLimiter // nil if there is no limit
+	with     []any       // not attached with slog.With, because most derived loggers never write
+	p2p      bool        // whether this is the logger of the peer-to-peer module
 }
 
 // Debug implements cometlog.Logger.
@@ -73,11 +77,15 @@ func (l Logger) write(level slog.Level, message string, keyvals []any) {
 	if l.Quiet != nil && l.Quiet() {
 		level = slog.LevelDebug
 	}
-	if level >= slog.LevelWarn && message != textConsensusPanic && l.limit != nil && !l.limit.Allow() {
-		level = slog.LevelDebug
+	if level >= slog.LevelWarn && message != textConsensusPanic && l.limit != nil {
+		if suppressed, ok := l.limit.allow(message); !ok {
+			level = slog.LevelDebug
+		} else if suppressed > 0 {
+			keyvals = append([]any{"suppressed", suppressed}, keyvals...)
+		}
 	}
 	if l.Log.Enabled(context.Background(), level) {
-		l.Log.Log(context.Background(), level, message, plainValues(slices.Concat(l.with, keyvals))...)
+		l.Log.Log(context.Background(), level, shorten(message), plainValues(slices.Concat(l.with, keyvals))...)
 	}
 }
 
@@ -90,6 +98,41 @@ func (l Logger) With(keyvals ...any) cometlog.Logger {
 	}
 	l.with = append(slices.Clip(l.with), keyvals...)
 	return l
+}
+
+// logLimiter limits each kind of message separately, so that a flood of one kind does not hide the others. A message's
+// kind is its text up to the first colon, because CometBFT formats a peer's data into a few messages after a colon.
+type logLimiter struct {
+	mu    sync.Mutex
+	kinds map[string]*logKind // guarded by mu
+}
+
+func newLogLimiter() *logLimiter { return &logLimiter{kinds: map[string]*logKind{}} }
+
+type logKind struct {
+	limit      *rate.Limiter
+	suppressed int // since the last message that was allowed
+}
+
+// allow reports whether a message is within its limit, and if so, how many of its kind were suppressed before it.
+func (l *logLimiter) allow(message string) (suppressed int, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	text, _, _ := strings.Cut(shorten(message), ":")
+	if l.kinds[text] == nil && len(l.kinds) >= maxLogKinds {
+		text = ""
+	}
+	kind := l.kinds[text]
+	if kind == nil {
+		kind = &logKind{limit: rate.NewLimiter(rate.Every(logInterval), logBurst)}
+		l.kinds[text] = kind
+	}
+	if !kind.limit.Allow() {
+		kind.suppressed++
+		return 0, false
+	}
+	suppressed, kind.suppressed = kind.suppressed, 0
+	return suppressed, true
 }
 
 // plainValues converts errors and Stringers to short strings, and protobuf messages to their type,

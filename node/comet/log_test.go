@@ -2,14 +2,16 @@ package comet
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"golang.org/x/time/rate"
 )
 
 type printsItself struct{ secret int }
@@ -71,17 +73,71 @@ func TestConsensusFailureIsHeard(t *testing.T) {
 	}
 }
 
+// limited runs a test with a simulated clock and a rate-limited logger.
+func limited(t *testing.T, test func(t *testing.T, l Logger, out *strings.Builder)) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		test(t, Logger{Log: slog.New(slog.NewTextHandler(&out, nil)), limit: newLogLimiter()}, &out)
+	})
+}
+
 func TestPeerCannotFillTheLog(t *testing.T) {
-	var out strings.Builder
-	l := Logger{Log: slog.New(slog.NewTextHandler(&out, nil)), limit: rate.NewLimiter(0, 3)}.With("module", "blocksync")
-	block := &bcproto.BlockResponse{Block: &cmtproto.Block{Data: cmtproto.Data{Txs: [][]byte{make([]byte, 1<<20)}}}}
-	for range 10 {
-		l.Error("Peer sent us invalid block", "msg", block, "err", errors.New(strings.Repeat("x", 1<<20)))
+	limited(t, func(t *testing.T, l Logger, out *strings.Builder) {
+		block := &bcproto.BlockResponse{Block: &cmtproto.Block{Data: cmtproto.Data{Txs: [][]byte{make([]byte, 1<<20)}}}}
+		long := strings.Repeat("x", 1<<20)
+		for range 2 * logBurst {
+			l.With("module", "blocksync").Error("Invalid evidence: "+long, "msg", block, "err", errors.New(long))
+		}
+		if lines := strings.Count(out.String(), "\n"); lines != logBurst || out.Len() > lines*3*maxValueBytes {
+			t.Errorf("logged %d bytes in %d lines", out.Len(), lines)
+		}
+	})
+}
+
+func TestFloodDoesNotHideOtherMessages(t *testing.T) {
+	for name, text := range map[string]func(int) string{
+		"constant":  func(int) string { return "Peer sent us invalid block" },
+		"formatted": func(i int) string { return fmt.Sprintf("Invalid evidence: %d", i) },
+	} {
+		limited(t, func(t *testing.T, l Logger, out *strings.Builder) {
+			for i := range 2000 {
+				l.Error(text(i))
+			}
+			l.Error("disk failure")
+			if !strings.Contains(out.String(), "disk failure") {
+				t.Errorf("a flood of a %s message hid another message", name)
+			}
+		})
 	}
-	if lines := strings.Count(out.String(), "\n"); lines != 3 || out.Len() > 4*maxValueBytes {
-		t.Errorf("logged %d bytes in %d lines", out.Len(), lines)
-	}
-	if l.Error(textConsensusPanic, "err", "the reason"); !strings.Contains(out.String(), "the reason") {
-		t.Error("the limit hid a failure of consensus")
-	}
+}
+
+func TestSuppressedMessagesAreCounted(t *testing.T) {
+	limited(t, func(t *testing.T, l Logger, out *strings.Builder) {
+		for range logBurst + 7 {
+			l.Warn("flood")
+		}
+		for _, want := range []string{"msg=flood suppressed=7 peer=a\n", "msg=flood peer=a\n"} {
+			out.Reset()
+			time.Sleep(logInterval)
+			l.Warn("flood", "peer", "a")
+			if !strings.HasSuffix(out.String(), want) {
+				t.Errorf("logged %q; want the suffix %q", out, want)
+			}
+		}
+	})
+}
+
+func TestDistinctMessagesAreBounded(t *testing.T) {
+	limited(t, func(t *testing.T, l Logger, out *strings.Builder) {
+		for i := range 10 * maxLogKinds {
+			l.Error(fmt.Sprint("message ", i))
+		}
+		if lines := strings.Count(out.String(), "\n"); lines != maxLogKinds+logBurst || len(l.limit.kinds) > maxLogKinds+1 {
+			t.Errorf("logged %d lines and stored %d kinds", lines, len(l.limit.kinds))
+		}
+		l.Error(textConsensusPanic, "err", "the reason")
+		if !strings.Contains(out.String(), "the reason") {
+			t.Error("the limit hid a failure of consensus")
+		}
+	})
 }
