@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/tools/audit"
 )
@@ -174,7 +175,7 @@ func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 		for _, p := range b.Proposers {
 			fmt.Fprintf(t, "    proposer: %s\n", p)
 		}
-		fmt.Fprintf(t, "    %s\n", b.Flaw.Advice(int64(b.Height)))
+		fmt.Fprintf(t, "    %s\n", archive.FlawAdvice(int64(b.Height)))
 	}
 }
 

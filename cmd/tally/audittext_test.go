@@ -46,7 +46,7 @@ func TestAuditReportShowsFaultyBlocks(t *testing.T) {
 		"one of the proposers of rounds 0 to 2 is at fault, and the others may be honest\n",
 		"proposer: validator 0xaa (member " + member.String() + ")\n",
 		"proposer: validator 0xbb\n",
-		"snapshot of height 1006 or later",
+		"snapshot of height 8 or later",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report lacks %q:\n%s", want, text)

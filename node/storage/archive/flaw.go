@@ -31,20 +31,16 @@ func (f Flaw) Describe(height int64) string {
 	return fmt.Sprintf("block %d contains a commit for block %d with a wrong round, height or block ID", height, height-1)
 }
 
-// Advice says how to start a node whose chain has the flaw at height.
-func (f Flaw) Advice(height int64) string {
-	first := height + 1
-	if f == WrongLastCommit { // a snapshot's proof must not include the parent's commit
-		first = height - 1 + chainproof.MaxHeaders
-	}
-	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/RECOVERY.md)", first)
+// FlawAdvice says how to start a node whose chain has a Flaw at height.
+func FlawAdvice(height int64) string {
+	return fmt.Sprintf("start new nodes from a snapshot of height %d or later (see docs/RECOVERY.md, section \"Faulty blocks\")", height+1)
 }
 
 // At returns the error for a flaw at height. An altered copy of a sound chain can have the same symptoms, and
 // only an audit distinguishes the two.
 func (f Flaw) At(height int64) error {
 	return fmt.Errorf("%s, or this copy was altered: run `tally audit`, which distinguishes the two and names the proposer; if it reports a faulty block, %s",
-		f.Describe(height), f.Advice(height))
+		f.Describe(height), FlawAdvice(height))
 }
 
 // Signed describes what the validators signed for a block.

@@ -22,18 +22,15 @@ func TestWriterWarnsOfNonCanonicalBlock(t *testing.T) {
 
 // Verification names a faulty block and says how to continue.
 func TestVerifyDiagnosesFlaws(t *testing.T) {
-	for diagnosis, c := range map[string]struct {
-		fault  chaintest.Fault
-		advice string
-	}{
-		"block 7 was committed in a non-canonical encoding":        {chaintest.Fault{Padded: true}, "snapshot of height 8 or later"},
-		"block 7 contains a commit for block 6 with a wrong round": {chaintest.Fault{Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }}, "snapshot of height 1006 or later"},
+	for diagnosis, fault := range map[string]chaintest.Fault{
+		"block 7 was committed in a non-canonical encoding":        {Padded: true},
+		"block 7 contains a commit for block 6 with a wrong round": {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
 	} {
-		faulty := &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 11, nil, map[int64]chaintest.Fault{7: c.fault})}
+		faulty := &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 11, nil, map[int64]chaintest.Fault{7: fault})}
 		w := writer(t.TempDir(), faulty)
 		extend(t, w, 10, 10)
 		err := check(t, w.Dir, faulty)
-		for _, want := range []string{diagnosis, "`tally audit`", c.advice} {
+		for _, want := range []string{diagnosis, "`tally audit`", "snapshot of height 8 or later"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %q", err, want)
 			}

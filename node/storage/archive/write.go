@@ -297,7 +297,7 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 		}
 		if parts, err := block.MakePartSet(types.BlockPartSizeBytes); err == nil && !parts.HasHeader(meta.BlockID.PartSetHeader) {
 			w.notify(fmt.Sprintf("Warning: %s, so the archive can be audited but cannot restore that block: run `tally audit`, and %s.",
-				NonCanonical.Describe(block.Height), NonCanonical.Advice(block.Height)))
+				NonCanonical.Describe(block.Height), FlawAdvice(block.Height)))
 		}
 		message, err := block.ToProto()
 		if err == nil {

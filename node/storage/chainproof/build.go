@@ -48,8 +48,8 @@ func (l Links) Build(c Chain, height, headers int64) (*Proof, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, link := range signed {
-		correctLink(c, link)
+	for _, link := range signed { // earlier releases stored links without correcting them
+		correct(c, link.SignedHeader, link.ValidatorSet)
 	}
 	next, err := signedBlock(c, height+1)
 	if err != nil {
@@ -64,6 +64,7 @@ func (l Links) Build(c Chain, height, headers int64) (*Proof, error) {
 		if header == nil {
 			return nil, fmt.Errorf("cannot prove block %d: header %d is missing", height, h)
 		}
+		correct(c, header, p.validators(h))
 		p.Headers = append(p.Headers, header)
 	}
 	return p, nil
@@ -201,7 +202,11 @@ func signedBlock(c Chain, height int64) (*types.LightBlock, error) {
 		return nil, fmt.Errorf("block %d or its commit is missing", height)
 	}
 	set, err := Validators(c, height)
-	return &types.LightBlock{SignedHeader: header, ValidatorSet: set}, err
+	if err != nil {
+		return nil, err
+	}
+	correct(c, header, set)
+	return &types.LightBlock{SignedHeader: header, ValidatorSet: set}, nil
 }
 
 // Validators returns the validator set at a height, with its proposer priorities reset.

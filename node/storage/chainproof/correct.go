@@ -2,12 +2,13 @@ package chainproof
 
 import "github.com/cometbft/cometbft/types"
 
-// maxSearchedRound bounds the search in CorrectCommit. Each round costs one signature check.
+// maxSearchedRound bounds the search in CommitFor.
 const maxSearchedRound = 1000
 
-// CorrectCommit returns a valid commit for the given block with the signatures of c, or nil if it finds none. No
-// header covers a commit's round, height or block ID, so a committed block can misstate them for its parent.
-func CorrectCommit(chainID string, set *types.ValidatorSet, id types.BlockID, height int64, c *types.Commit) *types.Commit {
+// CommitFor returns the commit for the given block with the signatures of c, or nil if it finds no round for them.
+// No header covers a commit's round, height or block ID, so a peer or the next block can misstate them. CommitFor
+// checks only one signature, so the others must be known to be valid.
+func CommitFor(chainID string, set *types.ValidatorSet, id types.BlockID, height int64, c *types.Commit) *types.Commit {
 	out := &types.Commit{Height: height, Round: c.Round, BlockID: id, Signatures: c.Signatures}
 	for next := int32(0); !isVotedOn(chainID, out, set); next++ {
 		if next > maxSearchedRound {
@@ -15,23 +16,26 @@ func CorrectCommit(chainID string, set *types.ValidatorSet, id types.BlockID, he
 		}
 		out.Round = next
 	}
-	if set.VerifyCommit(chainID, id, height, out) != nil {
+	return out
+}
+
+// CorrectCommit is like CommitFor, but returns nil unless the whole commit is valid.
+func CorrectCommit(chainID string, set *types.ValidatorSet, id types.BlockID, height int64, c *types.Commit) *types.Commit {
+	out := CommitFor(chainID, set, id, height, c)
+	if out == nil || set.VerifyCommit(chainID, id, height, out) != nil {
 		return nil
 	}
 	return out
 }
 
-// correctLink corrects a link's commit if the next block misstated it. Every later proof contains the link, and
-// would otherwise be invalid. A wrong block ID can be corrected only while c has the link's header.
-func correctLink(c Chain, link *types.LightBlock) {
-	if link.ValidateBasic(link.ChainID) == nil && isVotedOn(link.ChainID, link.Commit, link.ValidatorSet) {
-		return
-	}
-	id := link.Commit.BlockID
-	if meta := c.LoadBlockMeta(link.Height); meta != nil {
+// correct replaces the commit of a header from c if the next block misstated it. A wrong part set header can be
+// corrected only while c has the block's header.
+func correct(c Chain, h *types.SignedHeader, set *types.ValidatorSet) {
+	id := types.BlockID{Hash: h.Hash(), PartSetHeader: h.Commit.BlockID.PartSetHeader}
+	if meta := c.LoadBlockMeta(h.Height); meta != nil {
 		id = meta.BlockID
 	}
-	if commit := CorrectCommit(link.ChainID, link.ValidatorSet, id, link.Height, link.Commit); commit != nil {
-		link.Commit = commit
+	if commit := CommitFor(h.ChainID, set, id, h.Height, h.Commit); commit != nil {
+		h.Commit = commit
 	}
 }

@@ -1,53 +1,90 @@
 package chainproof
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 )
 
-// A node can start from a snapshot that is far enough above a faulty block. The heights are those that
-// archive.Flaw.Advice and docs/RECOVERY.md give.
+const faultyHeight = 7
+
+var flaws = map[string]chaintest.Fault{
+	"encoding": {Padded: true},
+	"round":    {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
+	"height":   {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }},
+	"hash":     {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }},
+	"parts":    {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }},
+}
+
+// faultyChain returns a chain with a faulty block, and with a link at the given height.
+func faultyChain(t *testing.T, fault chaintest.Fault, link int64) *chain {
+	faults := map[int64]chaintest.Fault{faultyHeight: fault}
+	return &chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), faultyHeight+4, map[int64]int64{link - 1: 1500}, faults)}
+}
+
+// A node can start from a snapshot of the block after a faulty block, as docs/RECOVERY.md says.
 func TestProofAboveFaultyBlock(t *testing.T) {
 	t.Parallel()
-	const faulty = 7
-	wrongRound := chaintest.Fault{Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }}
-	wrongBlock := chaintest.Fault{Round: 1, LastCommit: func(c *types.Commit) { c.Height, c.BlockID.Hash = 3, make([]byte, 32) }}
-	for name, c := range map[string]struct {
-		fault  chaintest.Fault
-		change int64 // the last block before a validator set change
-		first  int64 // the height of the snapshot
-	}{
-		"encoding":                      {chaintest.Fault{Padded: true}, faulty, faulty + 1},
-		"last commit":                   {wrongRound, faulty, faulty + 999},
-		"round of a link":               {wrongRound, faulty - 1, faulty + 999},
-		"height and block ID of a link": {wrongBlock, faulty - 1, faulty + 999},
-	} {
+	for name, fault := range flaws {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			made := &chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), c.first+2, map[int64]int64{c.change - 1: 1500}, map[int64]chaintest.Fault{faulty: c.fault})}
-			join := func(height int64) error {
-				p, err := Links(t.TempDir()).Build(made, height, HeadersFor(made.Genesis.ConsensusParams.Evidence))
-				if err != nil {
-					return err
-				}
-				var text bytes.Buffer
-				if err := p.Write(&text); err != nil {
-					return err
-				}
-				_, err = made.read(text.Bytes(), height)
-				return err
-			}
-			if join(c.first-1) == nil {
-				t.Errorf("block %d was proved", c.first-1)
-			}
-			if err := join(c.first); err != nil {
-				t.Errorf("block %d: %v", c.first, err)
+			for _, link := range []int64{faultyHeight - 1, faultyHeight} {
+				prove(t, faultyChain(t, fault, link), Links(t.TempDir()), faultyHeight+1)
 			}
 		})
+	}
+}
+
+// withoutHeaders is a chain whose headers have been pruned.
+type withoutHeaders struct{ *chain }
+
+func (withoutHeaders) Base() int64                          { return faultyHeight + 1 }
+func (withoutHeaders) LoadBlockMeta(int64) *types.BlockMeta { return nil }
+
+// Receipt proofs get valid links if the block after a link is faulty.
+func TestLinksBelowFaultyBlock(t *testing.T) {
+	t.Parallel()
+	for name, fault := range flaws {
+		t.Run(name, func(t *testing.T) {
+			c := faultyChain(t, fault, faultyHeight-1)
+			check := func(links Links, from Chain) {
+				t.Helper()
+				signed, err := links.Until(from, faultyHeight+1)
+				if err != nil || len(signed) != 1 {
+					t.Fatal(signed, err)
+				}
+				verifyLinks(t, c.Founders, signed)
+			}
+			links := Links(t.TempDir())
+			check(links, c)
+			check(links, withoutHeaders{c})
+
+			// Earlier releases stored the misstated commit.
+			if err := links.Keep(&types.LightBlock{SignedHeader: comet.LoadSignedHeader(c, faultyHeight-1), ValidatorSet: c.Founders}); err != nil {
+				t.Fatal(err)
+			}
+			check(links, c)
+			prove(t, c, links, faultyHeight+1)
+		})
+	}
+}
+
+// A key of small order has a signature that is valid for every message, so its vote does not show a commit's round.
+func TestSmallOrderKeyDoesNotProveRound(t *testing.T) {
+	t.Parallel()
+	c := faultyChain(t, chaintest.Fault{}, faultyHeight)
+	set, commit := c.Founders.Copy(), c.LoadBlockCommit(1).Clone()
+	identity := make([]byte, ed25519.SignatureSize)
+	identity[0] = 1
+	set.Validators[0].PubKey, commit.Signatures[0].Signature = ed25519.PubKey(identity[:ed25519.PubKeySize]), identity
+	if !isVotedOn(chaintest.ID, commit, set) {
+		t.Error("the true round was rejected")
+	}
+	if commit.Round++; isVotedOn(chaintest.ID, commit, set) {
+		t.Error("a wrong round was accepted")
 	}
 }

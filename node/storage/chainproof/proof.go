@@ -24,10 +24,7 @@ import (
 
 // HeadersFor returns the number of headers in a proof, including the header of the block to prove. The headers
 // are needed to verify evidence of double signing, which is committed some blocks after the offence.
-func HeadersFor(p types.EvidenceParams) int64 { return min(MaxHeaders, p.MaxAgeNumBlocks) }
-
-// MaxHeaders is the largest number of headers in a proof.
-const MaxHeaders = 1000
+func HeadersFor(p types.EvidenceParams) int64 { return min(1000, p.MaxAgeNumBlocks) }
 
 // Proof connects the genesis document to the state after a block.
 type Proof struct {
@@ -239,10 +236,17 @@ func (p *Proof) checkProposers(chainID string, t *rotation) error {
 	return nil
 }
 
-// isVotedOn reports whether a commit's first vote verifies against the commit's round and block. One vote is
-// enough, because the next header's hash already covers all the signatures.
+// isVotedOn reports whether one of a commit's votes verifies against the commit's round and block. One vote is
+// enough, because the next header's hash already covers all the signatures. A signature that is also valid for
+// another message proves nothing and is skipped: a key of small order has such a signature.
 func isVotedOn(chainID string, c *types.Commit, set *types.ValidatorSet) bool {
-	i := slices.IndexFunc(c.Signatures, func(s types.CommitSig) bool { return s.BlockIDFlag == types.BlockIDFlagCommit })
-	return i >= 0 && len(c.Signatures) == len(set.Validators) &&
-		set.Validators[i].PubKey.VerifySignature(c.VoteSignBytes(chainID, int32(i)), c.Signatures[i].Signature)
+	if len(c.Signatures) != len(set.Validators) {
+		return false
+	}
+	for i, vote := range c.Signatures {
+		if key := set.Validators[i].PubKey; vote.BlockIDFlag == types.BlockIDFlagCommit && !key.VerifySignature(nil, vote.Signature) {
+			return key.VerifySignature(c.VoteSignBytes(chainID, int32(i)), vote.Signature)
+		}
+	}
+	return false
 }

@@ -116,6 +116,7 @@ func (l Links) keepFullest(c Chain, link *types.LightBlock) error {
 	if fullest == link {
 		return nil
 	}
+	correct(c, fullest.SignedHeader, fullest.ValidatorSet)
 	return l.write(l.fullestFile(link.Height), fullest)
 }
 
@@ -141,6 +142,9 @@ func (l Links) Until(c Chain, height int64) ([]*types.LightBlock, error) {
 			return nil, fmt.Errorf("read %s: %w", l.fullestFile(link.Height), err)
 		}
 		out = append(out, link)
+	}
+	for _, signed := range out { // earlier releases stored links without correcting them
+		correct(c, signed.SignedHeader, signed.ValidatorSet)
 	}
 	return out, nil
 }
