@@ -35,6 +35,7 @@ type Options struct {
 	// State returns CometBFT's latest state.
 	State func() (sm.State, error)
 	// Save stores headers that are directly below the lowest stored one. They are in descending order.
+	// Their commits' rounds are unverified.
 	Save func([]*types.SignedHeader) error
 	Log  *slog.Logger
 }
@@ -153,6 +154,9 @@ func read(above *types.Header, m *Message) (headers []*types.SignedHeader, err e
 	for _, message := range m.Headers {
 		header, err := types.SignedHeaderFromProto(message)
 		if err == nil {
+			if c := header.Commit; c != nil { // an honest peer serves these fields as a faulty block misstated them
+				c.Height, c.BlockID = above.Height-1, above.LastBlockID
+			}
 			err = chainproof.CheckBelow(above.ChainID, above, header)
 		}
 		if err != nil {

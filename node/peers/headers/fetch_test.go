@@ -228,3 +228,42 @@ func TestFetchRemoved(t *testing.T) {
 		t.Errorf("it has asked %d times", asked)
 	}
 }
+
+// wrongRounds serves every commit under a wrong round.
+type wrongRounds struct{ chain }
+
+func (w wrongRounds) LoadBlockCommit(height int64) *types.Commit {
+	commit := w.chain.LoadBlockCommit(height).Clone()
+	commit.Round += 5
+	return commit
+}
+
+// The node stores the commits that the validators signed, even if a faulty block or the peer misstates them.
+func TestFetchCorrectsCommits(t *testing.T) {
+	const top, known = 30, 5
+	c := chain{chaintest.NewFaulty(t, rand.New(rand.NewPCG(7, 7)), top+2, map[int64]int64{10: 1500}, map[int64]chaintest.Fault{
+		5:  {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }},
+		6:  {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }},
+		12: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) }},
+		15: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }},
+	})}
+	for name, peer := range map[string]comet.HeaderStore{"honest peer": c, "faulty peer": wrongRounds{c}} {
+		t.Run(name, func(t *testing.T) {
+			j := join(t, c, top, known)
+			r := New(j)
+			connect(t, r, New(peer))
+			if _, err := r.step(t.Context(), j.options); err != nil {
+				t.Fatal(err)
+			}
+			for height := int64(1); height < top-1; height++ {
+				set, err := j.LoadValidators(height)
+				if err == nil {
+					err = set.VerifyCommit(chaintest.ID, j.LoadBlockMeta(height).BlockID, height, j.LoadBlockCommit(height))
+				}
+				if err != nil {
+					t.Errorf("commit %d: %v", height, err)
+				}
+			}
+		})
+	}
+}

@@ -3,8 +3,8 @@
 // A node that starts from a snapshot has only the preceding thousand headers, but evidence can be weeks
 // older, and a node that cannot verify a block's evidence halts. The node therefore fetches the remaining
 // headers from its peers in the background, in descending order. Each header contains the hashes of its
-// parent and of the parent's commit, so no peer is trusted. The backfill ends at the height where evidence
-// expires, and resumes after a restart.
+// parent and of the parent's votes, and a vote's signature shows the commit's round, so no peer is trusted.
+// The backfill ends at the height where evidence expires, and resumes after a restart.
 //
 // The messages use a dedicated channel, which earlier releases lack.
 package headers

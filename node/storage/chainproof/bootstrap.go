@@ -62,7 +62,8 @@ func (l Links) Older(c Chain, blocks, states cometdb.DB) (*Older, error) {
 	return o, nil
 }
 
-// Save atomically writes verified headers, which must be in descending order.
+// Save atomically writes headers that have passed CheckBelow, which must be in descending order. No hash covers a
+// commit's round, so Save stores the round that the votes were signed in.
 func (o *Older) Save(list []*types.SignedHeader) error {
 	headers := make([]*types.LightBlock, len(list))
 	for i, h := range list {
@@ -70,10 +71,14 @@ func (o *Older) Save(list []*types.SignedHeader) error {
 		if set == nil {
 			return fmt.Errorf("save header %d: no stored link has its validator set", h.Height)
 		}
+		commit := CommitFor(h.ChainID, set, h.Commit.BlockID, h.Height, h.Commit)
+		if commit == nil {
+			return fmt.Errorf("save header %d: its commit has a wrong round", h.Height)
+		}
 		if i+1 < len(list) && bytes.Equal(h.ValidatorsHash, list[i+1].ValidatorsHash) {
 			set = nil
 		}
-		headers[i] = &types.LightBlock{SignedHeader: h, ValidatorSet: set}
+		headers[i] = &types.LightBlock{SignedHeader: &types.SignedHeader{Header: h.Header, Commit: commit}, ValidatorSet: set}
 	}
 	return comet.SaveHeaders(o.blocks, o.states, headers)
 }
