@@ -105,7 +105,7 @@ func (c *checker) link(signed *types.LightBlock) error {
 	case !bytes.Equal(signed.ValidatorsHash, c.validators):
 		return fmt.Errorf("block %d is signed by a validator set that does not follow from the genesis document", signed.Height)
 	}
-	if err := signed.ValidatorSet.VerifyCommitLight(c.chainID, signed.Commit.BlockID, signed.Height, signed.Commit); err != nil {
+	if err := signed.ValidatorSet.VerifyCommit(c.chainID, signed.Commit.BlockID, signed.Height, signed.Commit); err != nil {
 		return fmt.Errorf("block %d: %w", signed.Height, err)
 	}
 	signed.ValidatorSet = types.NewValidatorSet(members(signed.ValidatorSet)) // discard the unverified proposer priorities

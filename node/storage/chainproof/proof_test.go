@@ -99,10 +99,14 @@ func TestProofOfSomethingElse(t *testing.T) {
 	other := newChain(t, rand.New(rand.NewPCG(8, 8)), 40)
 	links := Links(t.TempDir())
 	for name, change := range map[string]func(p *Proof){
-		"another block":          func(p *Proof) { p.Block = c.LoadBlock(20) },
-		"another transaction":    func(p *Proof) { p.Block.Txs = types.Txs{types.Tx("mine")} },
-		"another root":           func(p *Proof) { p.Signed[len(p.Signed)-1].AppHash = []byte("mine") },
-		"a link left out":        func(p *Proof) { p.Signed = p.Signed[1:] },
+		"another block":       func(p *Proof) { p.Block = c.LoadBlock(20) },
+		"another transaction": func(p *Proof) { p.Block.Txs = types.Txs{types.Tx("mine")} },
+		"another root":        func(p *Proof) { p.Signed[len(p.Signed)-1].AppHash = []byte("mine") },
+		"a link left out":     func(p *Proof) { p.Signed = p.Signed[1:] },
+		"an invalid surplus vote": func(p *Proof) {
+			votes := p.Signed[len(p.Signed)-1].Commit.Signatures
+			votes[len(votes)-1].Signature = make([]byte, 64)
+		},
 		"a link twice":           func(p *Proof) { p.Signed = append(p.Signed[:1:1], p.Signed...) },
 		"other validators after": func(p *Proof) { p.After = other.Founders },
 		"another chain's links":  func(p *Proof) { o, _ := prove(t, other, Links(t.TempDir()), 30); p.Signed = o.Signed },
