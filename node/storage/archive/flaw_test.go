@@ -15,7 +15,7 @@ func TestWriterWarnsOfNonCanonicalBlock(t *testing.T) {
 	var events []string
 	w.Notify = func(event string) { events = append(events, event) }
 	extend(t, w, 10, 10)
-	if len(events) != 2 || !strings.HasPrefix(events[1], "Warning: block 7 was committed in a non-canonical encoding") {
+	if len(events) != 2 || !strings.Contains(events[1], "block 7 was committed in a non-canonical encoding, or this copy was altered") {
 		t.Errorf("%q, want the start of the archive and one warning", events)
 	}
 }
@@ -34,6 +34,26 @@ func TestVerifyDiagnosesFlaws(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%v, want %q", err, want)
 			}
+		}
+	}
+}
+
+// A file can be confirmed for pruning, and read without a manifest, if a faulty block misstated its last commit.
+func TestScanToleratesFlaws(t *testing.T) {
+	for name, faults := range map[string]map[int64]chaintest.Fault{
+		"encoding": {10: {Padded: true}},
+		"round":    {11: {Round: 1, LastCommit: func(c *types.Commit) { c.Round++ }}},
+		"height":   {11: {Round: 1, LastCommit: func(c *types.Commit) { c.Height = 0 }}},
+		"parts":    {11: {Round: 1, LastCommit: func(c *types.Commit) { c.BlockID.PartSetHeader.Total++ }}},
+	} {
+		w := writer(t.TempDir(), &chain{Chain: chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 11, nil, faults)})
+		extend(t, w, 10, 10)
+		if err := w.Confirm(1, 10); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		remove(t, w.Dir, manifestName)
+		if a, err := Open(w.Dir); err != nil || a.Last() != 10 {
+			t.Errorf("%s, without a manifest: %v", name, err)
 		}
 	}
 }

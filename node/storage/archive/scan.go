@@ -49,9 +49,8 @@ func (s *scanned) add(b *Block) error {
 	if ledger.Height(b.Height) < s.Last {
 		return nil
 	}
-	id := b.Commit.BlockID
-	id.Hash = s.Block[:]
-	return b.Validators.VerifyCommit(s.network, id, b.Height, b.Commit)
+	_, err := b.VerifyCommit(s.network, b.Validators) // a Flaw is not damage: a rewritten file would have it too
+	return err
 }
 
 // openWithoutManifest returns an archive with an empty manifest for the block files in dir. If there are no block

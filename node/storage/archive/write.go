@@ -296,8 +296,7 @@ func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
 			return fmt.Errorf("cannot archive block %d: the node's own copy is damaged", height)
 		}
 		if parts, err := block.MakePartSet(types.BlockPartSizeBytes); err == nil && !parts.HasHeader(meta.BlockID.PartSetHeader) {
-			w.notify(fmt.Sprintf("Warning: %s, so the archive can be audited but cannot restore that block: run `tally audit`, and %s.",
-				NonCanonical.Describe(block.Height), FlawAdvice(block.Height)))
+			w.notify(fmt.Sprintf("Warning: the archive cannot restore block %d: %v.", height, NonCanonical.At(block.Height)))
 		}
 		message, err := block.ToProto()
 		if err == nil {
