@@ -17,6 +17,7 @@ import (
 	cosmosdb "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
@@ -64,6 +65,7 @@ type Chain interface {
 	LoadBlockMeta(height int64) *types.BlockMeta
 	LoadBlockCommit(height int64) *types.Commit
 	LoadSeenCommit(height int64) *types.Commit
+	archive.PartStore
 }
 
 // Blocks checks that every stored block is complete and is the parent of the next, and that the last block is
@@ -83,15 +85,13 @@ func Blocks(ctx context.Context, chain Chain, state sm.State, progress backup.Pr
 	if err := validators.VerifyCommit(state.ChainID, commit.BlockID, top, commit); err != nil {
 		return fmt.Errorf("the commit of block %d is invalid: %w", top, err)
 	}
+	id := commit.BlockID
 	for height := top; height >= chain.Base() && ctx.Err() == nil; height-- {
-		block, err := committedBlock(chain, height, commit)
+		block, err := committedBlock(chain, height, id, commit)
 		if err != nil {
 			return fmt.Errorf("block %d: %w", height, err)
 		}
-		commit = block.LastCommit
-		if height > 1 && !commit.BlockID.Equals(block.LastBlockID) {
-			return fmt.Errorf("block %d contains a commit for a block other than its parent", height)
-		}
+		id, commit = block.LastBlockID, block.LastCommit // a faulty block's last commit can have another ID
 		if height%reportEvery == 0 {
 			progress(fmt.Sprintf("Verifying blocks: %d of %d.", top-height, top-chain.Base()+1))
 		}
@@ -99,20 +99,21 @@ func Blocks(ctx context.Context, chain Chain, state sm.State, progress backup.Pr
 	return ctx.Err()
 }
 
-// committedBlock loads the block that `commit` signs, and checks the block's stored header and commit.
-func committedBlock(chain Chain, height int64, commit *types.Commit) (*types.Block, error) {
+// committedBlock loads the block with the given ID, and checks the block's stored bytes, header and commit.
+func committedBlock(chain Chain, height int64, id types.BlockID, commit *types.Commit) (*types.Block, error) {
 	block, meta := chain.LoadBlock(height), chain.LoadBlockMeta(height) // LoadBlock checks the body against the header
 	if block == nil || meta == nil {
 		return nil, errors.New("it is missing")
 	}
-	if !block.HashesTo(commit.BlockID.Hash) {
+	if !block.HashesTo(id.Hash) || !archive.HashParts(chain, height, id.PartSetHeader.Total).Equals(id.PartSetHeader) {
 		return nil, errors.New("it is not the block that was committed")
 	}
-	if !meta.BlockID.Equals(commit.BlockID) || !bytes.Equal(meta.Header.Hash(), commit.BlockID.Hash) {
+	if !meta.BlockID.Equals(id) || !bytes.Equal(meta.Header.Hash(), id.Hash) {
 		return nil, errors.New("its stored header does not match its commit")
 	}
 	if height < chain.Height() {
-		if stored := chain.LoadBlockCommit(height); stored == nil || !stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
+		stored := chain.LoadBlockCommit(height)
+		if stored == nil || stored.Height != commit.Height || stored.Round != commit.Round || !stored.BlockID.Equals(commit.BlockID) || !bytes.Equal(stored.Hash(), commit.Hash()) {
 			return nil, errors.New("its stored commit differs from the one in the next block")
 		}
 	}

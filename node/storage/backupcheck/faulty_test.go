@@ -1,0 +1,54 @@
+package backupcheck
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
+)
+
+// alteredChain changes the stored bytes or the separately stored commit of block 5.
+type alteredChain struct {
+	Chain
+	part   func(*types.Part)
+	commit func(*types.Commit)
+}
+
+func (c alteredChain) LoadBlockPart(height int64, index int) *types.Part {
+	part := c.Chain.LoadBlockPart(height, index)
+	if height == 5 && c.part != nil {
+		c.part(part)
+	}
+	return part
+}
+
+func (c alteredChain) LoadBlockCommit(height int64) *types.Commit {
+	commit := c.Chain.LoadBlockCommit(height).Clone()
+	if height == 5 && c.commit != nil {
+		c.commit(commit)
+	}
+	return commit
+}
+
+// A backup with faulty blocks is intact if it has the bytes that the validators committed.
+func TestBlocksDistinguishesFaultyBlocksFromDamage(t *testing.T) {
+	c := chaintest.NewFaulty(t, rand.New(rand.NewPCG(1, 0)), 9, nil, map[int64]chaintest.Fault{
+		3: {Padded: true},
+		7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height, c.BlockID.Hash = 0, make([]byte, 32) }},
+	})
+	check := func(chain Chain) error { return Blocks(t.Context(), chain, c.After[9], func(string) {}) }
+	if err := check(c); err != nil {
+		t.Error(err)
+	}
+	for name, altered := range map[string]alteredChain{
+		"bytes":  {Chain: c, part: func(p *types.Part) { p.Bytes = append(p.Bytes, 0xa0, 0x06, 1) }},
+		"round":  {Chain: c, commit: func(c *types.Commit) { c.Round++ }},
+		"height": {Chain: c, commit: func(c *types.Commit) { c.Height++ }},
+	} {
+		if check(altered) == nil {
+			t.Errorf("a change of the %s was not detected", name)
+		}
+	}
+}
