@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -122,7 +123,10 @@ func (b *Backend) loadCommit(next *types.BlockMeta) (*types.Commit, *types.Valid
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the validators of height %d: %w", height, err)
 	}
-	if commit == nil || !commit.BlockID.Equals(next.BlockID) || len(commit.Signatures) != len(set.Validators) || !bytes.Equal(set.Hash(), next.Header.ValidatorsHash) {
+	if commit != nil { // the following block may have misstated it
+		commit = chainproof.CommitFor(next.Header.ChainID, set, next.BlockID, height, commit)
+	}
+	if commit == nil || !bytes.Equal(set.Hash(), next.Header.ValidatorsHash) {
 		return nil, nil, fmt.Errorf("the commit of block %d is missing or does not match its %d validators", height, len(set.Validators))
 	}
 	return commit, set, nil
