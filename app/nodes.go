@@ -3,6 +3,7 @@ package app
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"sort"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -57,6 +58,12 @@ type Voter struct {
 // Voters returns the members that have voting power in the committed state. It returns
 // nil on a network without members. It costs one read per member.
 func (a *Application) Voters() ([]Voter, error) {
+	members, err := a.Members()
+	return slices.DeleteFunc(members, func(m Voter) bool { return m.Power == 0 }), err
+}
+
+// Members is like Voters, but includes the members without voting power.
+func (a *Application) Members() ([]Voter, error) {
 	c := a.latest.Load()
 	if c.net == nil {
 		return nil, nil
@@ -71,9 +78,7 @@ func (a *Application) Voters() ([]Voter, error) {
 		if err != nil {
 			return nil, err
 		}
-		if m.Power > 0 {
-			voters = append(voters, Voter{m.Name, m.Key, m.Power, m.Nodes})
-		}
+		voters = append(voters, Voter{m.Name, m.Key, m.Power, m.Nodes})
 	}
 	return voters, nil
 }

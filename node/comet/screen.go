@@ -33,10 +33,10 @@ func (e *Engine) installScreen() {
 }
 
 // MemberName returns the name of the member that has a consensus address or lists a node. Either argument may be empty.
-// If no member with voting power matches, MemberName returns the node ID or the address.
+// If no member matches, MemberName returns the node ID or the address.
 func MemberName(a *app.Application, validator types.Address, node p2p.ID) string {
-	voters, _ := a.Voters() // if the members cannot be read, use the fallback
-	for _, m := range voters {
+	members, _ := a.Members() // if the members cannot be read, use the fallback
+	for _, m := range members {
 		if bytes.Equal(ed25519.PubKey(m.Key[:]).Address(), validator) || listsNode(m, node) {
 			return m.Name
 		}
