@@ -1,10 +1,15 @@
-// Package byzantine is a faulty validator for tests. It behaves like `tally start`, except that it
-// proposes invalid blocks, cycling through the list in misdeeds.go. The tests in internal/network run it
-// among honest validators, which must reject each block, log the reason and continue.
+// Package byzantine has two faulty members, which the tests in internal/network run among honest validators.
+//
+// Main behaves like `tally start`, except that it proposes blocks with invalid transactions, cycling through
+// the list in misdeeds.go. The honest validators must reject each block, log the reason and continue.
 //
 //	--home DIR [--record FILE]
 //
 // The record file gets one JSON Proposal per line.
+//
+// Attack misuses the peer protocol. It sits between the honest nodes and an unmodified node that has the member's
+// keys (peer.go). It mutates, pads, replays, reorders and withholds messages on every channel (attack.go and
+// mutate.go), signs altered blocks and evidence (forge.go), and tries to exhaust memory (flood.go).
 package byzantine
 
 import (

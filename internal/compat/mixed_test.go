@@ -41,6 +41,7 @@ func TestMixed(t *testing.T) {
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
 	}
+	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, binaries[latest]) })
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binaries[latest]) })
 }
 

@@ -28,6 +28,11 @@
 // RecordHistory runs clients that all pay from one account, on every side of a partition. History.Check
 // verifies that their responses are consistent with a single ledger.
 //
+// # Faulty members
+//
+// Corrupt makes a member attack the others through the peer protocol, and returns a Relay that can partition the
+// network on any system.
+//
 // # Campaigns
 //
 // The tests run few rounds by default. scripts/campaign runs more: CAMPAIGN_PERCENT scales Rounds,

@@ -29,7 +29,7 @@ type Options struct {
 	Config func(i int, c *config.Config)
 	// Program replaces the command line of validator i.
 	Program map[int][]string
-	// Power returns the voting power of validator i. If it is nil, all powers are equal.
+	// Power returns the voting power of validator i. If it is nil, all powers are equal. A node with power 0 is a replica.
 	Power func(i int) uint64
 	// People are the ledgertest names of additional funded accounts.
 	People []string
@@ -148,8 +148,12 @@ func (n *Network) layOut(o Options) {
 		if o.Power != nil {
 			power = o.Power(i)
 		}
+		roles := []string{"validator", "issuer", "registrar"}
+		if v.power = int64(power); power == 0 {
+			roles = roles[1:]
+		}
 		c, err := nodehome.SignCard(v.home, card.Card{
-			Name: v.name(), Address: v.p2p, Roles: []string{"validator", "issuer", "registrar"},
+			Name: v.name(), Address: v.p2p, Roles: roles,
 			Power: power, NetworkID: g.NetworkID, Time: ledger.UnixTime(time.Now().Unix()),
 		}, ledgertest.Key(v.name()))
 		if err != nil {

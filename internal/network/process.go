@@ -21,6 +21,7 @@ type validator struct {
 	program           []string
 	log               string // the file for its stdout and stderr
 	host              *thread
+	power             int64  // in the genesis document
 	moves             int    // number of address changes
 	listen            string // its P2P listen address
 	p2p, rpc, metrics string // p2p is the address that peers dial
