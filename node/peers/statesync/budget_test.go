@@ -35,17 +35,23 @@ func paced(t *testing.T, height ledger.Height, chunks, size, seconds int) *scrip
 	}}
 }
 
+// withTwin adds a peer that has the first peer's snapshot and rate, so that the snapshot is not oversized.
+func withTwin(peers ...*scripted) []*scripted {
+	twin := *peers[0]
+	return append(peers, &twin)
+}
+
 func TestSlowDownloadYieldsToAnotherPeersSnapshot(t *testing.T) {
 	const large = 2 << 20 // just above minBytesPerSecond, at one chunk in 50 s
 	for name, c := range map[string]struct {
 		peers []*scripted
 		want  ledger.Height
 	}{
-		"tiny chunks":                 {[]*scripted{paced(t, 9, 200, 1, 50), paced(t, 5, 6, 1, 1)}, 5},
+		"tiny chunks":                 {[]*scripted{paced(t, 9, 200, 1, 50), paced(t, 5, 100, 1, 1)}, 5},
 		"tiny chunks from two peers":  {[]*scripted{paced(t, 12, 200, 1, 50), paced(t, 9, 200, 1, 50), paced(t, 5, 6, 1, 1)}, 5},
-		"padded chunks":               {[]*scripted{paced(t, 9, 200, large, 50), paced(t, 5, 2, 1, 1)}, 5},
-		"honest peer below the rate":  {[]*scripted{paced(t, 9, 200, 1, 50), paced(t, 5, 15, 1, 50)}, 5},
-		"honest peer is chosen again": {[]*scripted{paced(t, 9, 20, 1, 50), paced(t, 5, 200, 1, 50)}, 9},
+		"padded chunks":               {withTwin(paced(t, 9, 200, large, 50), paced(t, 5, 2, 1, 1)), 5},
+		"honest peer below the rate":  {withTwin(paced(t, 9, 200, 1, 50), paced(t, 5, 15, 1, 50)), 5},
+		"honest peer is chosen again": {[]*scripted{paced(t, 9, 20, 1, 50), paced(t, 5, 40, 1, 50)}, 9},
 		"slow link above the rate":    {[]*scripted{paced(t, 9, 10, large, 50), paced(t, 5, 10, 1, 1)}, 9},
 		"no other offer":              {[]*scripted{paced(t, 9, 60, 1, 50)}, 9},
 	} {
@@ -72,7 +78,7 @@ func TestSlowPeerCannotEscapeWithAnotherSnapshot(t *testing.T) {
 		}
 		answer(p, second)
 	}
-	if height, err := simulate(t, slow, paced(t, 5, 6, 1, 1)); height != 5 || err != nil {
+	if height, err := simulate(t, slow, paced(t, 5, 100, 1, 1)); height != 5 || err != nil {
 		t.Errorf("restored height %d, %v", height, err)
 	}
 }

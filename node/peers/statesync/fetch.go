@@ -125,10 +125,11 @@ type fetcher struct {
 	peers      map[p2p.ID]*peer
 	offers     map[crypto.Hash]*offer
 	rejected   map[crypto.Hash]bool
-	faults     map[p2p.ID]int // kept after a peer disconnects
-	stalls     map[p2p.ID]int // see stall; kept after a peer disconnects
-	overruns   map[p2p.ID]int // how often the peer's time allowance has doubled; kept after a peer disconnects
-	reconnects map[p2p.ID]int // see maxReconnects; kept after a peer disconnects
+	faults     map[p2p.ID]int    // kept after a peer disconnects
+	stalls     map[p2p.ID]int    // see stall; kept after a peer disconnects
+	overruns   map[p2p.ID]int    // how often the peer's time allowance has doubled; kept after a peer disconnects
+	reconnects map[p2p.ID]int    // see maxReconnects; kept after a peer disconnects
+	largest    map[p2p.ID]uint64 // the largest footprint that the peer has offered; kept after a peer disconnects
 
 	// clock is the time spent waiting for peers. It barely advances while the process is suspended or
 	// verifying a proof, so that those delays do not cause timeouts.
@@ -151,7 +152,7 @@ func newFetcher(o Options) *fetcher {
 	return &fetcher{
 		Options: o, lastPoll: time.Now(),
 		peers: map[p2p.ID]*peer{}, offers: map[crypto.Hash]*offer{}, rejected: map[crypto.Hash]bool{}, faults: map[p2p.ID]int{},
-		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{}, reconnects: map[p2p.ID]int{},
+		stalls: map[p2p.ID]int{}, overruns: map[p2p.ID]int{}, reconnects: map[p2p.ID]int{}, largest: map[p2p.ID]uint64{},
 	}
 }
 
@@ -253,6 +254,7 @@ func (f *fetcher) offered(by *peer, manifest []byte) error {
 		f.offers[hash] = &offer{&snapshot.Snapshot{Manifest: m, Text: manifest, Hash: hash, Dir: dir}, map[p2p.ID]bool{}}
 	}
 	f.offers[hash].peers[by.ID()] = true
+	f.largest[by.ID()] = max(f.largest[by.ID()], m.Footprint())
 	by.answered = true
 	return nil
 }
@@ -300,6 +302,10 @@ func (f *fetcher) proceed() (done bool, err error) {
 		return false, f.choose()
 	}
 	f.since = f.clock
+	if smaller := f.smallerOffer(); smaller != nil {
+		f.Log.Warn("snapshot is much larger than those of other peers; trying a smaller one first", "height", f.chosen.Height, "next", smaller.Height)
+		return false, f.begin(smaller)
+	}
 	if !f.proved && (len(f.missing) == 0 || f.missing[0] >= len(f.chosen.ProofChunks)) {
 		if err := f.Prove(f.chosen.Snapshot); err != nil {
 			return false, f.reject(err)
@@ -310,8 +316,12 @@ func (f *fetcher) proceed() (done bool, err error) {
 		if f.clock-f.budgetStart > f.budget() {
 			return false, f.overrun()
 		}
-		f.ask()
-		return false, f.CheckSpace()
+		if err = f.CheckSpace(); err == nil {
+			f.ask()
+		} else if f.clock-f.budgetStart <= cmp.Or(f.offerTimeout, discoveryTimeout) {
+			return false, nil // a later offer may show that the download on the disk is oversized
+		}
+		return false, err
 	}
 	if err := f.Restore(f.chosen.Snapshot); err != nil {
 		return false, f.reject(err)
@@ -320,7 +330,8 @@ func (f *fetcher) proceed() (done bool, err error) {
 }
 
 // choose starts downloading the best offer, or requests offers again if there is none. If the chosen snapshot's
-// peers have disconnected, choose gives them time to reconnect before it switches to another snapshot.
+// peers have disconnected, choose gives them time to reconnect before it switches to another snapshot. It also gives
+// peers time to renew their offers before it accepts an oversized offer.
 func (f *fetcher) choose() error {
 	if f.clock-f.asked < cmp.Or(f.offerTimeout, offerTimeout) {
 		return nil
@@ -328,7 +339,7 @@ func (f *fetcher) choose() error {
 	best := f.bestOffer()
 	waiting := f.clock-f.since <= cmp.Or(f.offerTimeout, discoveryTimeout)
 	switch {
-	case best != nil && (f.chosen == nil || f.chosen.Hash == best.Hash || !waiting):
+	case best != nil && (!waiting || !f.oversized(best) && (f.chosen == nil || f.chosen.Hash == best.Hash)):
 		return f.begin(best)
 	case best == nil && !waiting:
 		return ErrNoSnapshot
@@ -337,8 +348,8 @@ func (f *fetcher) choose() error {
 	return nil
 }
 
-// bestOffer returns the preferred offer, or nil if there is none. It prefers the fewest overruns, then a partly
-// downloaded snapshot, and then the newest.
+// bestOffer returns the preferred offer, or nil if there is none. It prefers an offer that is not oversized, then
+// the fewest overruns, then a partly downloaded snapshot, and then the newest.
 func (f *fetcher) bestOffer() (best *offer) {
 	for _, o := range f.offers {
 		if len(o.peers) > 0 && (best == nil || f.prefers(o, best)) {
@@ -389,6 +400,9 @@ func (f *fetcher) begin(best *offer) error {
 }
 
 func (f *fetcher) prefers(o, other *offer) bool {
+	if here, there := f.oversized(o), f.oversized(other); here != there {
+		return there
+	}
 	if here, there := f.overrunsOf(o), f.overrunsOf(other); here != there {
 		return here < there
 	}

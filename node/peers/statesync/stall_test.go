@@ -17,14 +17,15 @@ import (
 // scripted is a peer of a simulated Fetch.
 type scripted struct {
 	p2p.Peer
-	t        *testing.T
-	f        *fetcher
-	has      *snapshot.Snapshot
-	chunk    []byte                        // if set, every chunk of the snapshot
-	act      func(p *scripted, second int) // runs once per simulated second
-	requests []*ssproto.ChunkRequest
-	offerDue bool
-	full     bool // its send queue accepts no chunk requests
+	t          *testing.T
+	f          *fetcher
+	has        *snapshot.Snapshot
+	chunk      []byte                        // if set, every chunk of the snapshot
+	act        func(p *scripted, second int) // runs once per simulated second
+	requests   []*ssproto.ChunkRequest
+	offerDue   bool
+	offersFrom int  // the second before which it answers no request for offers
+	full       bool // its send queue accepts no chunk requests
 }
 
 func (p *scripted) TrySend(e p2p.Envelope) bool {
@@ -95,10 +96,16 @@ func (p *scripted) refuse() {
 var errSilence = errors.New("no peer is reachable")
 
 // simulate runs a fetcher for up to an hour of its clock, and returns the restored height.
-func simulate(t *testing.T, peers ...*scripted) (restored ledger.Height, err error) {
+func simulate(t *testing.T, peers ...*scripted) (ledger.Height, error) {
+	t.Helper()
+	return simulateIn(t, t.TempDir(), func() error { return nil }, peers...)
+}
+
+// simulateIn is like simulate, with the given download directory and Options.CheckSpace.
+func simulateIn(t *testing.T, dir string, checkSpace func() error, peers ...*scripted) (restored ledger.Height, err error) {
 	t.Helper()
 	f := newFetcher(Options{
-		Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Progress: func(*snapshot.Snapshot, int) {}, CheckSpace: func() error { return nil },
+		Dir: dir, Log: slog.New(slog.DiscardHandler), Progress: func(*snapshot.Snapshot, int) {}, CheckSpace: checkSpace,
 		Prove:   func(*snapshot.Snapshot) error { return nil },
 		Restore: func(s *snapshot.Snapshot) error { restored = s.Height; return nil },
 		Disconnected: func(silence time.Duration) error {
@@ -114,7 +121,7 @@ func simulate(t *testing.T, peers ...*scripted) (restored ledger.Height, err err
 	}
 	for second := range 3600 {
 		for _, p := range peers {
-			if p.offerDue {
+			if p.offerDue && second >= p.offersFrom {
 				p.offer()
 			}
 			p.act(p, second)

@@ -91,6 +91,11 @@ func ParseManifest(text []byte) (*Manifest, error) {
 // Chunks returns the number of chunks. The proof's chunks are numbered before the state's.
 func (m *Manifest) Chunks() int { return len(m.ProofChunks) + len(m.StateChunks) }
 
+// Footprint measures the data that restoring the snapshot processes, in units of ChunkBytes: the uncompressed chunks,
+// and the hashes that ProvenState writes for the keys. A false manifest cannot understate it, because Unpack limits
+// each chunk and State reads only the declared number of keys.
+func (m *Manifest) Footprint() uint64 { return uint64(m.Chunks()) + m.Keys/(ChunkBytes/leafBytes) }
+
 // chunkName returns the name of chunk i's file.
 func (m *Manifest) chunkName(i int) string {
 	if i < len(m.ProofChunks) {
