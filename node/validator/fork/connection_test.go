@@ -13,6 +13,7 @@ import (
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/comet/blocksync"
@@ -204,6 +205,41 @@ func TestOnlyADifferentHashDisconnects(t *testing.T) {
 				t.Errorf("metrics %q, want %q", got, want)
 			}
 		})
+	}
+}
+
+// No hash covers the height or the block ID of a block's last commit.
+func TestMisstatedLastCommitIsNotADifferentHistory(t *testing.T) {
+	for flaw, misstate := range map[string]func(*types.Commit){
+		"block ID": func(c *types.Commit) { c.BlockID.Hash = make([]byte, 32) },
+		"height":   func(c *types.Commit) { c.Height = 1 },
+	} {
+		faulty := new(chain).extended(t, "common", 6)
+		parent := faulty.extended(t, "", 3)
+		misstated := *faulty.commits[2]
+		misstate(&misstated)
+		faulty.blocks[3].LastCommit = &misstated
+		pruned, headers := *faulty, *faulty
+		pruned.base = 4
+		headers.base, headers.headers = 6, 4
+		for name, pair := range map[string][2]*chain{
+			"local block": {faulty, parent}, "local first block": {&pruned, parent}, "local header": {&headers, parent},
+			"peer's block": {parent, faulty}, "peer's first block": {parent, &pruned}, "peer's header": {parent, &headers},
+		} {
+			forBothReleases(t, flaw+"/"+name, func(t *testing.T, legacy bool) {
+				l := connect(t, newGuard(t, pair[0]), pair[1], legacy)
+				sent := l.send(l.status())
+				l.respond()
+				advance(disconnectAfter)
+				l.expect(sent...)
+				if !l.IsRunning() {
+					t.Error("the peer was disconnected")
+				}
+				if commit := l.guard.commit(3); !l.guard.verify(commit) || commit.Height != 3 {
+					t.Error("the local commit is invalid")
+				}
+			})
+		}
 	}
 }
 

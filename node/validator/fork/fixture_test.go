@@ -26,6 +26,7 @@ var validators, keys = types.RandValidatorSet(4, 10)
 // chain is a signed history. Index 0 is height 1.
 type chain struct {
 	base    int64 // blocks below it are pruned
+	headers int64 // the number of pruned blocks whose headers and commits are kept
 	blocks  []*types.Block
 	commits []*types.Commit
 }
@@ -51,8 +52,8 @@ func (c *chain) extended(t testing.TB, name string, height int64) *chain {
 	return out
 }
 
-func (c *chain) Height() int64                       { return int64(len(c.blocks)) }
-func (c *chain) LoadBlockCommit(int64) *types.Commit { return nil }
+func (c *chain) Height() int64 { return int64(len(c.blocks)) }
+
 func (c *chain) vote(height int64, index int32) proto.Message {
 	return &cmtcons.Vote{Vote: c.commits[height-1].GetVote(index).ToProto()}
 }
@@ -62,6 +63,20 @@ func (c *chain) LoadBlock(height int64) *types.Block {
 		return nil
 	}
 	return c.blocks[height-1]
+}
+
+func (c *chain) LoadBlockMeta(height int64) *types.BlockMeta {
+	if height < c.base-c.headers || height > c.Height() {
+		return nil
+	}
+	return &types.BlockMeta{Header: c.blocks[height-1].Header}
+}
+
+func (c *chain) LoadBlockCommit(height int64) *types.Commit {
+	if height < c.base-c.headers || height >= c.Height() {
+		return nil
+	}
+	return c.blocks[height].LastCommit
 }
 
 func (c *chain) LoadSeenCommit(height int64) *types.Commit {

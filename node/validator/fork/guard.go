@@ -28,6 +28,7 @@ const (
 type Blocks interface {
 	Height() int64
 	LoadBlock(height int64) *types.Block
+	LoadBlockMeta(height int64) *types.BlockMeta
 	LoadBlockCommit(height int64) *types.Commit
 	LoadSeenCommit(height int64) *types.Commit
 }
@@ -161,22 +162,29 @@ func (g *Guard) commit(height int64) *types.Commit {
 	return loadCommit(g.options.Blocks, height)
 }
 
+// loadCommit prefers the seen commit, which this node has verified. A node has one for each stored block.
 func loadCommit(blocks Blocks, height int64) *types.Commit {
 	if height < 1 {
 		return nil
 	}
-	if commit := blocks.LoadBlockCommit(height); commit != nil {
-		return commit
-	}
-	if commit := blocks.LoadSeenCommit(height); commit != nil { // the latest block has no successor yet
+	if commit := blocks.LoadSeenCommit(height); commit != nil {
 		return commit
 	}
 	// If a pruned node's first block is N, the node can serve a peer at height N-1, so it must be able to
-	// compare histories at N-1 too. The only remaining commit for N-1 is inside block N.
+	// compare histories at N-1 too. The only remaining commit for N-1 may be inside block N.
 	if child := blocks.LoadBlock(height + 1); child != nil {
-		return child.LastCommit
+		return parentCommit(child.Header, child.LastCommit)
+	}
+	if commit, child := blocks.LoadBlockCommit(height), blocks.LoadBlockMeta(height+1); commit != nil && child != nil {
+		return parentCommit(child.Header, commit)
 	}
 	return nil
+}
+
+// parentCommit returns a block's last commit with the height and the block ID from the block's header. No hash
+// covers those fields of the commit, so a faulty proposer can misstate them.
+func parentCommit(child types.Header, last *types.Commit) *types.Commit {
+	return &types.Commit{Height: child.Height - 1, Round: last.Round, BlockID: child.LastBlockID, Signatures: last.Signatures}
 }
 
 // verify reports whether more than two thirds of the local validator set signed a commit.

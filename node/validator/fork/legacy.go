@@ -44,7 +44,8 @@ func (c *connection) receiveBlock(m proto.Message) bool {
 }
 
 func (c *connection) compareBlock(b blocksync.Head) {
-	if parent := b.LastCommit; !c.differs(parent.Height, parent.BlockID.Hash, parent) && !c.differs(b.Header.Height, b.Header.Hash(), nil) {
+	parent := parentCommit(b.Header, b.LastCommit)
+	if !c.differs(parent.Height, parent.BlockID.Hash, parent) && !c.differs(b.Header.Height, b.Header.Hash(), nil) {
 		c.complete()
 	}
 }
