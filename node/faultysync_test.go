@@ -3,6 +3,7 @@
 package node
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -134,5 +135,32 @@ func TestFewLargeMessagesAreQueuedForAPeer(t *testing.T) {
 		if queues[channel] != 4 {
 			t.Errorf("the node queues %d messages on channel %#x", queues[channel], channel)
 		}
+	}
+}
+
+// A block may be that large if the previous block has raised maxBlockBytes.
+func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
+	f := newFaultyPeer(t)
+	for range 4 {
+		f.commitValidBlock()
+	}
+	blocks := f.takeChain()
+	f.serve = func(_ int, h int64) proto.Message {
+		if h == 2 {
+			return &blocksync.Block{Encoded: append(slices.Clone(blocks[h]), unknownField(17<<20)...)}
+		}
+		return &blocksync.Block{Encoded: blocks[h]}
+	}
+	node := f.start(0)
+	first := f.claim(1, 1000)
+	peer := first
+	f.until("the node verifies block 1 with the large block", func() bool {
+		if !peer.IsRunning() && len(node.engine.Peers()) == 0 {
+			peer = f.claim(1, 1000)
+		}
+		return node.engine.Chain.Height() > 0
+	})
+	if peer == first {
+		t.Error("the first connection accepted the large block")
 	}
 }

@@ -189,9 +189,11 @@ func (c *connection) inject(ended <-chan struct{}) {
 		var due []flood
 		if c.active && c.open.Load() {
 			subtle -= injectEvery
-			c.crude.Store(subtle <= 0)
-			if out = c.injection(); c.crude.Load() {
+			if subtle <= 0 && len(c.floods) > 0 { // a crude message could end the connection before the flood
 				due, c.floods = c.floods, nil
+			} else {
+				c.crude.Store(subtle <= 0)
+				out = c.injection()
 			}
 		}
 		c.mu.Unlock()

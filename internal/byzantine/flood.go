@@ -22,18 +22,21 @@ func blockResponse(data []byte) message {
 	return message{blocksync.BlocksyncChannel, bytesField(3, bytesField(1, bytesField(2, data)))}
 }
 
-// floodBuffers fills the larger receive buffers with unfinished messages, and then sends the largest block response.
+// floodBuffers fills the larger receive buffers with unfinished messages, and then sends a block response of 15 or 99 MiB.
 func floodBuffers(c *connection, _ <-chan struct{}) {
 	const nearly = 1<<20 - 1<<10
+	c.mu.Lock()
+	size := pickFrom(c.random, []int{15 << 20, 99 << 20})
+	c.mu.Unlock()
 	var packets []tmp2p.Packet
 	for _, channel := range []byte{0x20, 0x21, 0x22, 0x23, 0x38, 0x73} {
 		packets = append(packets, packetsOf(message{channel, make([]byte, nearly)}, false)...)
 	}
-	c.honest.write(append(packets, packetsOf(blockResponse(make([]byte, 74<<20)), true)...)...)
+	c.honest.write(append(packets, packetsOf(blockResponse(make([]byte, size)), true)...)...)
 }
 
 func floodEmptyTransactions(c *connection, _ <-chan struct{}) {
-	c.honest.send(blockResponse(bytes.Repeat(bytesField(1, nil), 8<<20)))
+	c.honest.send(blockResponse(bytes.Repeat(bytesField(1, nil), 7<<20)))
 }
 
 // floodParts sends parts of a block that was never proposed, beyond the allowance of a round.

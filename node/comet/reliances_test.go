@@ -118,6 +118,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.Engine.installBlockSync", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
 		… sm.NewBlockExecutor( stateStore, logger.With("module", "state"), proxyApp.Consensus(), mempool, evidencePool, blockStore,
 		sm.BlockExecutorWithMetrics(smMetrics), sm.BlockExecutorWithBlockTimeTolerance(config.Consensus.BlockTimeTolerance), )`},
+	{"blocksync.Reactor.allow", "p2p/switch.go", `for _, chDesc := range reactor.GetChannels() { … sw.chDescs = append(sw.chDescs, chDesc)`},
+	{"blocksync.Reactor.allow", "p2p/conn/connection.go", `for _, desc := range chDescs { channel := newChannel(mconn, *desc)`},
 	{"blocksync.queuedTasks", "blocksync/pool.go", `maxPendingRequestsPerPeer = 20 `},
 	{"blocksync.run.step", "types/validation.go", `func verifyCommitBatch( … validator address mismatch … func verifyCommitSingle( … validator address mismatch`},
 	{"comet.snapshotServer", "statesync/reactor.go", `case *ssproto.ChunkRequest: … e.Src.Send(p2p.Envelope{ ChannelID: ChunkChannel,`},

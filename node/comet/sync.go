@@ -19,7 +19,7 @@ func (e *Engine) installBlockSync(pool mempool.Mempool) {
 	executor.SetEventBus(e.node.EventBus())
 	o := blocksync.Options{
 		Blocks: e.Chain.BlockStore, Executor: executor, State: e.Consensus.GetState(), Essential: e.isEssential, HaveThird: e.haveThird,
-		MaxBlockSize: e.screen.MaxBlockSize, MaxMessageSize: int(e.screen.BlockSize(ledger.BlockBytesCeiling)),
+		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
 		Blame: e.screen.Blame, Metrics: e.metrics.blocks, Log: e.Log.Log,
 	}
 	if e.Syncing() { // a sole validator starts in consensus

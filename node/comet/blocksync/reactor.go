@@ -26,6 +26,8 @@ const (
 
 	// queuedMessages limits the blocks that are in memory for a peer that requests them and does not read them.
 	queuedMessages = 4
+	// minMessageLimit allows for blocks of heights at which maxBlockBytes was greater than it is now.
+	minMessageLimit = 16 << 20
 	// queuedTasks exceeds the requests that two honest nodes can have outstanding with each other.
 	queuedTasks = 256
 	tasksKey    = "tallystick.blocksync"
@@ -43,9 +45,9 @@ type Options struct {
 	Essential func(sm.State) bool
 	// HaveThird reports whether the members that list the given nodes have more than a third of the voting power.
 	HaveThird func(nodes []p2p.ID) bool
-	// MaxBlockSize bounds the encoded size of the next block. MaxMessageSize bounds that of any block.
-	MaxBlockSize   func() int64
-	MaxMessageSize int
+	// MaxBlockSize bounds the encoded size of the next block. BlockSizeCeiling bounds that of any block.
+	MaxBlockSize     func() int64
+	BlockSizeCeiling int64
 	// Blame reports a node's fault.
 	Blame   func(node p2p.ID, fault error)
 	Metrics *cometsync.Metrics
@@ -61,23 +63,33 @@ type Reactor struct {
 	stop    chan struct{}
 	syncing sync.WaitGroup
 
-	mu   sync.Mutex
-	pool *pool // guarded by mu
+	mu      sync.Mutex // guards the fields below
+	pool    *pool
+	channel p2p.ChannelDescriptor
 }
 
 // New returns a reactor that has not started.
 func New(o Options) *Reactor {
 	r := &Reactor{o: o, wake: make(chan struct{}, 1), stop: make(chan struct{})}
 	r.pool = newPool(max(o.State.LastBlockHeight+1, o.State.InitialHeight), o.MaxBlockSize)
+	r.channel = p2p.ChannelDescriptor{ID: Channel, Priority: 5, SendQueueCapacity: queuedMessages, MessageType: &Message{}}
+	r.allow(max(minMessageLimit, o.MaxBlockSize()))
 	r.BaseReactor = *p2p.NewBaseReactor("BlockSync", r)
 	return r
 }
 
 // GetChannels implements p2p.Reactor.
-func (r *Reactor) GetChannels() []*p2p.ChannelDescriptor {
-	return []*p2p.ChannelDescriptor{{
-		ID: Channel, Priority: 5, SendQueueCapacity: queuedMessages, RecvMessageCapacity: r.o.MaxMessageSize, MessageType: &Message{},
-	}}
+func (r *Reactor) GetChannels() []*p2p.ChannelDescriptor { return []*p2p.ChannelDescriptor{&r.channel} }
+
+// allow raises the size of the largest message that later connections receive. A larger message ends its connection.
+// CometBFT copies the limit for each new connection without a lock. That race is harmless, because the copy gets either
+// the old or the new value of the word.
+//
+//go:norace
+func (r *Reactor) allow(size int64) {
+	if int(size) > r.channel.RecvMessageCapacity {
+		r.channel.RecvMessageCapacity = int(size)
+	}
 }
 
 // OnStart implements service.Service.
@@ -107,9 +119,12 @@ func (r *Reactor) InitPeer(p p2p.Peer) p2p.Peer {
 // AddPeer implements p2p.Reactor.
 func (r *Reactor) AddPeer(p p2p.Peer) { go r.send(p) }
 
-// RemovePeer implements p2p.Reactor.
+// RemovePeer implements p2p.Reactor. The peer may have sent a block that needs a limit which the members have since raised.
 func (r *Reactor) RemovePeer(p p2p.Peer, _ any) {
-	r.update(func() { r.pool.disconnect(p) })
+	r.update(func() {
+		r.pool.disconnect(p)
+		r.allow(r.o.MaxBlockSize())
+	})
 }
 
 // enqueue adds a task for a peer, unless the peer already has too many.

@@ -1,6 +1,7 @@
 package blocksync
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -20,6 +21,9 @@ const (
 	// giveUpAfter is the least time without a block after which the node leaves the missing blocks to consensus, which is
 	// slower. A node that is far behind waits for longer.
 	giveUpAfter = 30 * time.Second
+	// raiseLimitAfter is the time without a block after which the node accepts messages of any valid size. The block that
+	// raises maxBlockBytes can be verified only with the next block, which may already be larger.
+	raiseLimitAfter = 10 * time.Second
 	// recentAge is the age of a block that is close enough to the end of the chain for consensus to catch up.
 	recentAge = time.Minute
 )
@@ -27,10 +31,11 @@ const (
 // run is the state of the goroutine that executes blocks.
 type run struct {
 	*Reactor
-	state    sm.State
-	started  time.Time
-	executed bool  // a block has been executed
-	invalid  error // why this node cannot execute the next block, although it was committed; cleared at each review
+	state     sm.State
+	started   time.Time
+	requested time.Time // when the first block was requested
+	executed  time.Time // when the latest block was executed; zero before the first
+	invalid   error     // why this node cannot execute the next block, although it was committed; cleared at each review
 }
 
 // sync executes blocks until the node has caught up, and then starts consensus.
@@ -44,7 +49,7 @@ func (r *Reactor) sync() {
 		case <-reviews:
 			if s.review(time.Now()) {
 				r.o.Metrics.Syncing.Set(0)
-				r.o.Done(s.state, s.executed)
+				r.o.Done(s.state, !s.executed.IsZero())
 				return
 			}
 		case <-r.wake:
@@ -57,6 +62,7 @@ func (r *Reactor) sync() {
 func (s *run) step() {
 	s.mu.Lock()
 	s.pool.schedule(time.Now(), func(p p2p.Peer, height int64) bool {
+		s.requested = cmp.Or(s.requested, time.Now())
 		return enqueue(p, func() proto.Message { return &bcproto.BlockRequest{Height: height} })
 	})
 	height := s.pool.next
@@ -110,7 +116,7 @@ func (s *run) execute(encoded []byte, parts *types.PartSet, commit *types.Commit
 	if s.state, err = s.o.Executor.ApplyVerifiedBlock(s.state, commit.BlockID, block); err != nil {
 		panic(fmt.Sprintf("execute committed block %d: %v", block.Height, err))
 	}
-	s.executed = true
+	s.executed = time.Now()
 	m := s.o.Metrics
 	m.NumTxs.Set(float64(len(block.Txs)))
 	m.TotalTxs.Add(float64(len(block.Txs)))
@@ -137,6 +143,8 @@ func (s *run) review(now time.Time) bool {
 	}
 	if done {
 		s.pool.end()
+	} else if since := cmp.Or(s.executed, s.requested); !since.IsZero() && now.Sub(since) > raiseLimitAfter {
+		s.allow(s.o.BlockSizeCeiling)
 	}
 	return done
 }
@@ -156,7 +164,7 @@ func (s *run) caughtUp(now time.Time) bool {
 		return true
 	case idle > s.pool.patience() && s.o.HaveThird(level):
 		return true
-	case s.executed:
+	case !s.executed.IsZero():
 		return idle > max(giveUpAfter+s.pool.patience(), age/100)
 	}
 	return idle > giveUpAfter

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+	sm "github.com/cometbft/cometbft/state"
 )
 
 func TestCaughtUp(t *testing.T) {
@@ -30,7 +31,10 @@ func TestCaughtUp(t *testing.T) {
 		"a recent block from before the start":    {claims: []claim{ahead, level}, age: 20 * time.Second, executed: true},
 	} {
 		now := time.Unix(1e9, 0)
-		s := &run{Reactor: &Reactor{pool: newPool(101, func() int64 { return testMaxSize })}, started: now.Add(-10 * time.Second), executed: c.executed}
+		s := &run{Reactor: &Reactor{pool: newPool(101, func() int64 { return testMaxSize })}, started: now.Add(-10 * time.Second)}
+		if c.executed {
+			s.executed = now.Add(-c.idle)
+		}
 		s.o.HaveThird = func(nodes []p2p.ID) bool { return len(nodes) >= 2 }
 		s.state.LastBlockTime = now.Add(-c.age)
 		for i, claim := range c.claims {
@@ -40,4 +44,25 @@ func TestCaughtUp(t *testing.T) {
 			t.Errorf("%s: caughtUp returned %v", name, got)
 		}
 	}
+}
+
+func TestMessageLimitRisesOnlyWhenNeeded(t *testing.T) {
+	maxSize, now := int64(7<<20), time.Unix(1e9, 0)
+	s := &run{Reactor: New(Options{MaxBlockSize: func() int64 { return maxSize }, BlockSizeCeiling: 75 << 20, Essential: func(sm.State) bool { return false }})}
+	channel := s.GetChannels()[0]
+	want := func(when string, limit int) {
+		t.Helper()
+		if channel.RecvMessageCapacity != limit {
+			t.Errorf("%s, the limit is %d, want %d", when, channel.RecvMessageCapacity, limit)
+		}
+	}
+	s.RemovePeer(&simulatedPeer{}, nil)
+	s.review(now)
+	want("without a request", minMessageLimit)
+	maxSize, s.requested, s.executed = 20<<20, now.Add(-time.Hour), now
+	s.RemovePeer(&simulatedPeer{}, nil)
+	s.review(now.Add(raiseLimitAfter))
+	want("after maxBlockBytes was raised", 20<<20)
+	s.review(now.Add(raiseLimitAfter + 1))
+	want("after block sync has stalled", 75<<20)
 }
