@@ -228,6 +228,16 @@ func TestEvidenceRereads(t *testing.T) {
 			t.Errorf("another block %d: %v", height, err)
 		}
 	}
+	_, err = audit(func(b *archive.Block) error {
+		if b.Height == 6 { // a header without this field has no hash
+			b.Block = &types.Block{Header: b.Header, LastCommit: b.LastCommit}
+			b.ValidatorsHash = nil
+		}
+		return nil
+	})
+	if d, is := errors.AsType[*Difference](err); !is || d.Subject != Link {
+		t.Errorf("a block without a hash: %v", err)
+	}
 	_, err = audit(func(*archive.Block) error { return gone })
 	if _, is := errors.AsType[*Difference](err); is || !errors.Is(err, gone) {
 		t.Errorf("a block that cannot be read again: %v", err)

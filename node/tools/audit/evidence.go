@@ -87,7 +87,7 @@ func (a *auditor) earlierBlocks(ctx context.Context, heights []int64) (map[int64
 	}
 	var hash []byte
 	err := a.Source.Blocks(ctx, ledger.Height(from), ledger.Height(last.LastBlockHeight), func(b *archive.Block) error {
-		if hash != nil && !bytes.Equal(b.LastBlockID.Hash, hash) {
+		if b.Height > from && !bytes.Equal(b.LastBlockID.Hash, hash) {
 			return differs(b.Height, Link, "on rereading, the block does not link to block %d", b.Height-1)
 		}
 		if parent := found[b.Height-1]; parent != nil && wanted[b.Height-1] {
