@@ -1,6 +1,7 @@
 package blocksync
 
 import (
+	"crypto/sha256"
 	"errors"
 	"maps"
 	"time"
@@ -24,6 +25,7 @@ type pool struct {
 	next     int64 // the height of the next block to execute
 	maxSize  func() int64
 	expected int64 // the likely size of the coming blocks
+	lastSize int64 // of the latest executed block
 	sources  map[p2p.ID]*source
 	blocks   map[int64]*fetched
 	// progressed is when a block was last executed, or a node first reported its blocks.
@@ -40,8 +42,14 @@ type source struct {
 	waiting time.Time           // the latest response, or the first request after all were answered
 	latency time.Duration       // of the latest response
 
-	fault   error // the source is ignored if this is not nil
-	faultAt int64 // the height that could not be verified
+	rejected *rejection // the source is ignored if this is not nil
+}
+
+// rejection describes a block that could not be verified.
+type rejection struct {
+	height int64
+	sum    [sha256.Size]byte
+	reason error
 }
 
 // fetched is an unverified block.
@@ -52,7 +60,7 @@ type fetched struct {
 }
 
 func newPool(next int64, maxSize func() int64) *pool {
-	return &pool{next: next, maxSize: maxSize, sources: map[p2p.ID]*source{}, blocks: map[int64]*fetched{}}
+	return &pool{next: next, maxSize: maxSize, expected: maxSize(), sources: map[p2p.ID]*source{}, blocks: map[int64]*fetched{}}
 }
 
 // claim records the blocks that a peer reports.
@@ -109,10 +117,10 @@ func (p *pool) add(peer p2p.Peer, height int64, b *Block, now time.Time) bool {
 	s.waiting, s.latency = now, now.Sub(s.asked[height])
 	delete(s.asked, height)
 	switch size := int64(b.Size()); {
-	case height < p.next || p.blocks[height] != nil || s.fault != nil:
+	case height < p.next || p.blocks[height] != nil || s.rejected != nil:
 	case height == p.next && size > p.maxSize():
-		p.reject(s, errors.New("a block is larger than maxBlockBytes allows"))
-	case height == p.next || size <= p.spare():
+		p.reject(&fetched{Block: b, from: s}, height, errors.New("a block is larger than maxBlockBytes allows"))
+	case height <= p.next+1 && size <= p.maxSize() || size <= p.spare():
 		p.blocks[height] = &fetched{Block: b, from: s}
 	case height == p.next+1: // its size may be valid, because the next block can raise maxBlockBytes
 		short, _ := b.withoutBody() // the caller has decoded the head
@@ -132,25 +140,25 @@ func (p *pool) spare() int64 {
 	return spare
 }
 
-// reject discards a source's blocks, and requests no more from it.
-func (p *pool) reject(s *source, fault error) {
-	s.fault, s.faultAt = fault, p.next
-	maps.DeleteFunc(p.blocks, func(_ int64, b *fetched) bool { return b.from == s })
+// reject discards the blocks of a block's source, and requests no more from it.
+func (p *pool) reject(b *fetched, height int64, reason error) {
+	b.from.rejected = &rejection{height, sha256.Sum256(b.Encoded), reason}
+	maps.DeleteFunc(p.blocks, func(_ int64, other *fetched) bool { return other.from == b.from })
 }
 
-// advance records that the next block has been executed. It returns the sources that this proves faulty.
-func (p *pool) advance(size int, now time.Time) (faulty []*source) {
+// advance records that the next block has been executed. It returns the sources whose copy of that block was rejected.
+func (p *pool) advance(size int, now time.Time) (suspects []*source) {
 	for _, s := range p.sources {
-		if s.fault != nil && s.faultAt == p.next {
-			faulty = append(faulty, s)
+		if s.rejected != nil && s.rejected.height == p.next {
+			suspects = append(suspects, s)
 		}
 	}
 	delete(p.blocks, p.next)
-	p.next, p.expected, p.progressed = p.next+1, int64(size), now
+	p.next, p.expected, p.lastSize, p.progressed = p.next+1, int64(size), int64(size), now
 	if b := p.blocks[p.next]; b != nil && b.partial {
 		delete(p.blocks, p.next)
 	}
-	return faulty
+	return suspects
 }
 
 // end releases the blocks, and makes the pool discard late responses.
@@ -160,7 +168,7 @@ func (p *pool) end() {
 }
 
 func (p *pool) patience() time.Duration {
-	return basePatience + time.Duration(min(p.expected, p.maxSize()))*time.Second/slowBytesPerSecond
+	return basePatience + time.Duration(p.lastSize)*time.Second/slowBytesPerSecond
 }
 
 // schedule requests the missing blocks that no responsive peer has been asked for. The `request` function reports whether
@@ -169,10 +177,13 @@ func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64)
 	var responsive []*source
 	coming, patience := map[int64]bool{}, p.patience()
 	for _, s := range p.sources {
-		if s.peer != nil && s.fault == nil && (len(s.asked) == 0 || now.Sub(s.waiting) < patience) {
+		if s.peer != nil && s.rejected == nil && (len(s.asked) == 0 || now.Sub(s.waiting) < patience) {
 			responsive = append(responsive, s)
-			for height := range s.asked {
-				coming[height] = true
+			for height, asked := range s.asked {
+				// A peer could answer the other requests, and withhold the blocks that are needed now.
+				if height > p.next+1 || min(now.Sub(asked), now.Sub(p.progressed)) < patience {
+					coming[height] = true
+				}
 			}
 		}
 	}
@@ -181,7 +192,7 @@ func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64)
 		if p.blocks[height] != nil || coming[height] {
 			continue
 		}
-		if s := quickest(responsive, height); s != nil && len(s.asked) < requestsPerPeer && request(s.peer, height) {
+		if s := quickest(responsive, height); s != nil && (len(s.asked) < requestsPerPeer || height <= p.next+1) && request(s.peer, height) {
 			if len(s.asked) == 0 {
 				s.waiting = now
 			}
@@ -196,7 +207,7 @@ func (p *pool) schedule(now time.Time, request func(peer p2p.Peer, height int64)
 func quickest(sources []*source, height int64) (best *source) {
 	delay := func(s *source) time.Duration { return time.Duration(len(s.asked)+1) * (s.latency + time.Millisecond) }
 	for _, s := range sources {
-		if s.base <= height && height <= s.height && (best == nil || delay(s) < delay(best)) {
+		if s.base <= height && height <= s.height && s.asked[height].IsZero() && (best == nil || delay(s) < delay(best)) {
 			best = s
 		}
 	}
@@ -204,16 +215,18 @@ func quickest(sources []*source, height int64) (best *source) {
 }
 
 // survey sorts the connected sources by their claims. Consensus fetches the last two blocks, so a source that has no more
-// than those is level. A source that has pruned the next block is connected, but neither ahead nor level.
+// than those is level. A source that lags behind this node, or has pruned the next block, is neither ahead nor level.
 func (p *pool) survey() (connected, ahead int, level []p2p.ID) {
 	for _, s := range p.sources {
 		if s.peer == nil {
 			continue
 		}
 		connected++
-		if s.height <= p.next+1 {
+		switch {
+		case s.height < p.next-2:
+		case s.height <= p.next+1:
 			level = append(level, s.id)
-		} else if s.base <= p.next {
+		case s.base <= p.next:
 			ahead++
 		}
 	}

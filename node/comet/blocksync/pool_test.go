@@ -17,6 +17,7 @@ type simulatedPeer struct {
 	id       p2p.ID
 	delay    time.Duration
 	block    *Block
+	reverses bool // it answers the latest request first
 	requests []int64
 	free     time.Time // when it started on the first request
 	served   int
@@ -36,11 +37,9 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 	t.Helper()
 	began := time.Unix(1, 0)
 	p, now := newPool(1, func() int64 { return testMaxSize }), began
-	for _, peer := range peers {
-		p.claim(peer, 1, 1001, now)
-	}
+	p.claim(peers[0], 1, 1001, now)
 	for ; p.next <= 1000; now = now.Add(5 * time.Millisecond) {
-		if now.Sub(began) > time.Hour {
+		if now.Sub(p.progressed) > giveUpAfter/2 {
 			t.Fatalf("the pool waits for block %d", p.next)
 		}
 		p.schedule(now, func(to p2p.Peer, height int64) bool {
@@ -52,7 +51,11 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 			return true
 		})
 		for _, peer := range peers {
+			p.claim(peer, 1, 1001, now) // the first peer has had a head start
 			for peer.delay >= 0 && len(peer.requests) > 0 && now.Sub(peer.free) >= peer.delay {
+				if peer.reverses {
+					slices.SortFunc(peer.requests, func(a, b int64) int { return int(b - a) })
+				}
 				if !p.add(peer, peer.requests[0], peer.block, now) {
 					t.Fatalf("block %d of %s counts as unrequested", peer.requests[0], peer.id)
 				}
@@ -62,7 +65,7 @@ func simulate(t *testing.T, valid *Block, peers ...*simulatedPeer) (took time.Du
 		}
 		for p.blocks[p.next] != nil && p.blocks[p.next+1] != nil {
 			if first := p.blocks[p.next]; first.Block != valid {
-				p.reject(first.from, errors.New("invalid"))
+				p.reject(first, p.next, errors.New("invalid"))
 			} else {
 				p.advance(valid.Size(), now)
 			}
@@ -78,6 +81,7 @@ func TestFaultyPeerCostsLittleTimeAndMemory(t *testing.T) {
 	for name, faulty := range map[string]*simulatedPeer{
 		"silent":           {delay: -1},
 		"almost too slow":  {delay: basePatience - 100*time.Millisecond, block: valid},
+		"reverse order":    {delay: basePatience - 100*time.Millisecond, block: valid, reverses: true},
 		"large blocks":     {block: blockOfSize(testMaxSize - 1000)},
 		"oversized blocks": {block: blockOfSize(20 * testMaxSize)},
 	} {

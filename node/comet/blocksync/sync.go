@@ -2,6 +2,7 @@ package blocksync
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"time"
@@ -75,24 +76,35 @@ func (s *run) step() {
 	commit := head.LastCommit
 	if err := s.state.Validators.VerifyCommit(s.state.ChainID, commit.BlockID, height, commit); err != nil {
 		s.update(func() {
-			s.pool.reject(second.from, fmt.Errorf("block %d has an invalid last commit: %w", height+1, err))
+			s.pool.reject(second, height+1, fmt.Errorf("block %d has an invalid last commit: %w", height+1, err))
 		})
 		return
 	}
 	parts := types.NewPartSetFromData(first.Encoded, types.BlockPartSizeBytes)
 	if !parts.HasHeader(commit.BlockID.PartSetHeader) {
-		s.update(func() { s.pool.reject(first.from, fmt.Errorf("block %d differs from the committed block", height)) })
+		s.update(func() { s.pool.reject(first, height, fmt.Errorf("block %d differs from the committed block", height)) })
 		return
 	}
 	if s.invalid = s.execute(first.Encoded, parts, commit); s.invalid != nil {
 		s.Logger.Error("cannot execute a committed block", "height", height, "err", s.invalid)
 		return
 	}
-	var faulty []*source
-	s.update(func() { faulty = s.pool.advance(first.Size(), time.Now()) })
-	for _, f := range faulty {
-		s.o.Blame(f.id, f.fault)
+	var suspects []*source
+	s.update(func() { suspects = s.pool.advance(first.Size(), time.Now()) })
+	for _, suspect := range suspects {
+		if !isHonestCopy(suspect.rejected.sum, first.Encoded) {
+			s.o.Blame(suspect.id, suspect.rejected.reason)
+		}
 	}
+}
+
+// isHonestCopy reports whether a checksum is that of a committed block, or of its canonical encoding, which earlier
+// releases serve. Either is rejected if the committed block is faulty.
+func isHonestCopy(sum [sha256.Size]byte, committed []byte) bool {
+	var block cmtproto.Block
+	_ = block.Unmarshal(committed) // it has been executed
+	canonical, _ := block.Marshal()
+	return sum == sha256.Sum256(committed) || sum == sha256.Sum256(canonical)
 }
 
 // execute stores and executes a committed block. It does not verify the block's last commit, because the chain cannot
@@ -133,10 +145,10 @@ func (s *run) review(now time.Time) bool {
 	done := s.o.Essential(s.state) || s.caughtUp(now)
 	for _, source := range s.pool.sources {
 		switch {
-		case done && source.fault != nil && source.faultAt == s.pool.next:
+		case done && source.rejected != nil && source.rejected.height >= s.pool.next:
 			// The peer is not blamed, because every honest peer also serves a faulty block that was committed.
 			s.o.Log.Warn("block sync ends at a block that it cannot verify; if no peer's block can be verified, see \"Faulty blocks\" in docs/RECOVERY.md",
-				"peer", string(source.id), "reason", source.fault.Error())
+				"peer", string(source.id), "reason", source.rejected.reason.Error())
 		case !done && source.peer != nil:
 			enqueue(source.peer, func() proto.Message { return &bcproto.StatusRequest{} })
 		}

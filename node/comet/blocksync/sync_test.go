@@ -23,6 +23,7 @@ func TestCaughtUp(t *testing.T) {
 		"a pruned peer":                           {claims: []claim{pruned}, age: day, end: true},
 		"blocks arrive, although most peers lag":  {claims: []claim{ahead, level, level}, idle: time.Second, age: day, executed: true},
 		"a false claim":                           {claims: []claim{ahead, level, level}, idle: 3 * time.Second, age: day, end: true},
+		"a pause, while most peers lag behind":    {claims: []claim{ahead, {}, level}, idle: 3 * time.Second, age: day},
 		"one member claims to be level":           {claims: []claim{ahead, level}, idle: 29 * time.Second, age: day},
 		"no block arrives":                        {claims: []claim{ahead}, idle: 31 * time.Second, age: day, end: true},
 		"a pause far from the end":                {claims: []claim{ahead}, idle: 5 * time.Minute, age: day, executed: true},
