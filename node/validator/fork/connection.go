@@ -27,10 +27,11 @@ const (
 	// disconnectAfter gives a diverged peer time to finish comparing histories, so that both nodes log the
 	// conflict. The peer's messages are discarded meanwhile.
 	disconnectAfter = 500 * time.Millisecond
-	// maxQueuedBytes bounds one connection's queue, by the encoded size of its messages. Decoded, they can take twelve
-	// times as much. A message counts as at least minQueuedBytes.
+	// maxQueuedBytes bounds one connection's queue, by the most that its messages can take when decoded. That is
+	// decodedPerByte times their size, except for the content of a block. A message counts as at least minQueuedBytes.
 	maxQueuedBytes = 8 << 20
 	minQueuedBytes = 1 << 10
+	decodedPerByte = 12
 )
 
 // connection is the state of the history comparison with one connected peer.
@@ -283,10 +284,14 @@ func (c *connection) enqueue(d delivery) {
 }
 
 func queuedBytes(m proto.Message) int {
-	if block, is := m.(*blocksync.Block); is { // proto.Size would copy it
-		return max(block.Size(), minQueuedBytes)
+	content := 0
+	switch m := m.(type) {
+	case *blocksync.Block:
+		return max(m.Size(), minQueuedBytes)
+	case *cmtcons.BlockPart:
+		content = len(m.Part.Bytes)
 	}
-	return max(proto.Size(m), minQueuedBytes)
+	return max(content+decodedPerByte*(proto.Size(m)-content), minQueuedBytes)
 }
 
 func (c *connection) previewQueue() {

@@ -22,12 +22,13 @@ import (
 // link is a guard's connection to a simulated peer, which responds only when told to.
 type link struct {
 	p2p.Peer
-	t      *testing.T
-	guard  *Guard
-	gate   p2p.Reactor
-	remote *chain
-	legacy bool
-	values sync.Map
+	t         *testing.T
+	guard     *Guard
+	gate      p2p.Reactor
+	remote    *chain
+	legacy    bool
+	values    sync.Map
+	congested bool // messages to the peer are dropped
 
 	mu                             sync.Mutex
 	stopped                        bool
@@ -52,8 +53,10 @@ func (l *link) IsRunning() bool {
 }
 
 func (l *link) TrySend(e p2p.Envelope) bool {
-	l.add(&l.requests, e.Message)
-	return true
+	if !l.congested {
+		l.add(&l.requests, e.Message)
+	}
+	return !l.congested
 }
 
 func (l *link) add(list *[]proto.Message, m proto.Message) {
@@ -378,5 +381,24 @@ func TestMessageEncoding(t *testing.T) {
 		if err := new(message).Unmarshal([]byte(in)); (err == nil) != valid {
 			t.Errorf("%x: %v", in, err)
 		}
+	}
+}
+
+func TestDroppedRequestForABlockIsRepeated(t *testing.T) {
+	l := &link{legacy: true, congested: true}
+	c := &connection{peer: l, legacy: true, request: &request{height: 5}}
+	c.announce(5)
+	l.congested = false
+	if c.announce(5); len(l.requests) != 1 {
+		t.Errorf("the peer received the requests %v", l.requests)
+	}
+}
+
+func TestQueueIsChargedForDecodedLists(t *testing.T) {
+	const aunts, sliceHeader = 100_000, 24
+	part := &cmtcons.BlockPart{}
+	part.Part.Proof.Aunts = make([][]byte, aunts)
+	if got := queuedBytes(part); got < aunts*sliceHeader {
+		t.Errorf("a part with %d empty hashes counts as %d bytes", aunts, got)
 	}
 }

@@ -20,7 +20,9 @@ func (c *connection) requestBlock() {
 		c.complete()
 		return
 	}
-	c.peer.TrySend(p2p.Envelope{ChannelID: blocksync.Channel, Message: &bcproto.BlockRequest{Height: r.block}})
+	if !c.peer.TrySend(p2p.Envelope{ChannelID: blocksync.Channel, Message: &bcproto.BlockRequest{Height: r.block}}) {
+		r.block = 0 // the peer's next announcement repeats the request
+	}
 }
 
 // receiveBlock consumes the response to requestBlock. It returns false for other messages.
