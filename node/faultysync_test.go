@@ -3,7 +3,9 @@
 package node
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -21,7 +23,9 @@ import (
 // claim connects as a member, and reports the blocks up to a height.
 func (f *faultyPeer) claim(member int, height int64) p2p.Peer {
 	peer := f.dial(member)
-	peer.Send(p2p.Envelope{ChannelID: cometsync.BlocksyncChannel, Message: &bcproto.StatusResponse{Base: min(1, height), Height: height}})
+	if peer != nil { // the node may have refused the connection
+		peer.Send(p2p.Envelope{ChannelID: cometsync.BlocksyncChannel, Message: &bcproto.StatusResponse{Base: min(1, height), Height: height}})
+	}
 	return peer
 }
 
@@ -93,8 +97,18 @@ func TestBlockSyncPassesANonCanonicalBlock(t *testing.T) {
 		f.commitValidBlock()
 	}
 	blocks := f.takeChain()
-	f.serve = func(_ int, h int64) proto.Message { return &blocksync.Block{Encoded: blocks[h]} }
+	var reencoded atomic.Bool
+	f.serve = func(member int, h int64) proto.Message {
+		var block cmtproto.Block
+		if member == 1 && block.Unmarshal(blocks[h]) == nil { // as earlier releases do
+			reencoded.CompareAndSwap(false, h == 2)
+			return &bcproto.BlockResponse{Block: &block}
+		}
+		return &blocksync.Block{Encoded: blocks[h]}
+	}
 	node := f.start(0)
+	f.claim(1, 6)
+	f.until("the earlier release sends the block", reencoded.Load)
 	f.claim(2, 6)
 	f.until("block sync ends", func() bool { return !node.engine.Syncing() })
 	if meta := node.engine.Chain.LoadBlockMeta(2); meta == nil || !meta.BlockID.Equals(padded.id) || len(f.faults()) > 0 {
@@ -155,7 +169,7 @@ func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
 	first := f.claim(1, 1000)
 	peer := first
 	f.until("the node verifies block 1 with the large block", func() bool {
-		if !peer.IsRunning() && len(node.engine.Peers()) == 0 {
+		if (peer == nil || !peer.IsRunning()) && len(node.engine.Peers()) == 0 {
 			peer = f.claim(1, 1000)
 		}
 		return node.engine.Chain.Height() > 0
@@ -163,4 +177,20 @@ func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
 	if peer == first {
 		t.Error("the first connection accepted the large block")
 	}
+}
+
+func TestPeerCannotMultiplyItsBuffersByReconnecting(t *testing.T) {
+	f := newFaultyPeer(t)
+	var log logText
+	f.stop(0)
+	f.log = slog.New(slog.NewTextHandler(&log, nil))
+	node := f.start(0)
+	f.until("the node refuses a connection", func() bool {
+		if len(node.engine.Peers()) == 0 {
+			if peer := f.dial(1); peer != nil {
+				peer.Send(p2p.Envelope{ChannelID: cometsync.BlocksyncChannel, Message: &blocksync.Block{Encoded: make([]byte, 17<<20)}})
+			}
+		}
+		return strings.Contains(log.String(), "closed connections still occupy")
+	})
 }

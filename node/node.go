@@ -229,6 +229,7 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 	if err := n.validator.Attach(n.engine, n.memberName, n.registry); err != nil {
 		return err
 	}
+	n.engine.SetReactor("FILTER", n.filter.Reactor())
 	peers.InstallReactors(n.engine, n.app, n.data.Ledger.Height, n.registry)
 	return nil
 }

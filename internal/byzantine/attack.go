@@ -86,17 +86,19 @@ type Attack struct {
 // NewAttack returns an attack that only observes until it is started.
 func NewAttack(m Member, seed uint64) *Attack {
 	a := &Attack{member: m, random: rand.New(rand.NewPCG(seed, 0)), seen: map[Kind][]message{}, deeds: map[Deed]int{}, forgery: newForgery()}
-	a.floods = []flood{floods[a.random.IntN(len(floods))]}
 	// Only a node that has joined sends this request, and it may never send one to the faulty member.
 	a.keep(encode(headers.Channel, &headers.Message{Below: 5}))
 	return a
 }
 
-// Start begins the interference.
-func (a *Attack) Start() {
+// Start begins the interference, and schedules some floods, each on another connection. It may be called again.
+func (a *Attack) Start(floodCount int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.active = true
+	for range floodCount {
+		a.floods = append(a.floods, pickFrom(a.random, floods))
+	}
 }
 
 // Deeds returns how often each action has been applied to each kind of message.
@@ -178,7 +180,7 @@ func (c *connection) inject(ended <-chan struct{}) {
 	c.mu.Lock()
 	subtle := time.Duration(c.random.Int64N(int64(maxSubtleTime)))
 	c.mu.Unlock()
-	for tick := time.Tick(injectEvery); !c.member.OnlyPadsBlocks; {
+	for tick, flooded := time.Tick(injectEvery), false; !c.member.OnlyPadsBlocks; {
 		select {
 		case <-ended:
 			return
@@ -189,8 +191,9 @@ func (c *connection) inject(ended <-chan struct{}) {
 		var due []flood
 		if c.active && c.open.Load() {
 			subtle -= injectEvery
-			if subtle <= 0 && len(c.floods) > 0 { // a crude message could end the connection before the flood
-				due, c.floods = c.floods, nil
+			if subtle <= 0 && len(c.floods) > 0 && !c.crude.Load() && !flooded { // a crude message could end the connection first
+				due, c.floods, flooded = c.floods[:1], c.floods[1:], true
+				c.deeds[Deed{Action: Flood}]++
 			} else {
 				c.crude.Store(subtle <= 0)
 				out = c.injection()

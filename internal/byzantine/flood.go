@@ -12,7 +12,10 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// flood tries to make the honest node use as much memory as possible. Each attack runs one flood.
+// Flood is the action that tries to exhaust memory. It has no Kind.
+const Flood Action = "flood"
+
+// flood tries to make the honest node use as much memory as possible.
 type flood func(c *connection, ended <-chan struct{})
 
 var floods = []flood{floodBuffers, floodParts, floodRequests, floodEmptyTransactions}

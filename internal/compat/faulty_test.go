@@ -30,7 +30,7 @@ func testFaultyWithOldValidators(t *testing.T, old string) {
 	m.StartAll()
 	load := m.StartLoad(network.LoadOptions{To: []int{0, 1, current}})
 	load.WaitReceipts(16)
-	relay.Start()
+	relay.Start(0)
 	m.Until("the current validator rejects a padded block", func() error {
 		if !strings.Contains(m.Log(current), "encoding is not canonical") {
 			return errors.New("its log does not say so")

@@ -56,7 +56,7 @@ var faultyRoles = []faultyRole{
 // memory bound, blame no one else, and be able to restart, sync, join and audit while the attack continues.
 func TestFaultyMember(t *testing.T) {
 	t.Parallel()
-	random, runs := Random(t), Rounds(t, 1, 3, 300)
+	random, runs := Random(t), Rounds(t, 1, len(faultyRoles), 300)
 	var total attackTotals
 	t.Cleanup(func() { total.report(t) })
 	for run := range runs {
@@ -99,7 +99,7 @@ func runFaultyMember(t *testing.T, role faultyRole, seed uint64) (deeds map[byza
 		}
 	}
 
-	relay.Start()
+	relay.Start(1)
 	if role.copies > 1 {
 		n.partitionTwins(relay, honest, random)
 	}
@@ -107,6 +107,7 @@ func runFaultyMember(t *testing.T, role faultyRole, seed uint64) (deeds map[byza
 	restarted := random.IntN(len(honest))
 	check(restarted)
 	n.Kill(restarted)
+	relay.Start(2)
 	n.Start(restarted, leanHeap)
 	n.Start(syncingNode, leanHeap)
 	n.Until("there is a snapshot", func() error {
@@ -211,9 +212,10 @@ func (a *attackTotals) report(t *testing.T) {
 		slices.Sort(kinds[kind])
 		t.Log(kind, kinds[kind])
 	}
-	t.Logf("%d runs with a faulty member: %d interferences with %d kinds of message, at most %d MiB of extra memory", a.runs, sum, len(kinds), a.extra>>20)
-	if a.runs > 0 && sum == 0 {
-		t.Error("the faulty member did nothing")
+	floods := a.deeds[byzantine.Deed{Action: byzantine.Flood}]
+	t.Logf("%d runs with a faulty member: %d interferences, %d floods, at most %d MiB of extra memory", a.runs, sum, floods, a.extra>>20)
+	if a.runs >= len(faultyRoles) && floods == 0 {
+		t.Error("the faulty member flooded no node")
 	}
 	for _, channel := range []byte{0x20, 0x21, 0x22, 0x23, 0x30, 0x38, 0x40, 0x60, 0x61, 0x70, 0x71, 0x72, 0x73, 0x74} {
 		for _, action := range byzantine.Actions {

@@ -87,6 +87,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
+	{"peers.releasedAfter", "p2p/conn/connection.go", `defaultSendTimeout = 10 * time.Second`},
 	{"fork.Gate, screen.Screen.Evidence", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
 	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},
 	{"fork.connection.notePrecommit", "consensus/reactor.go", `prs.Height <= rs.Height-2 … conS.blockStore.LoadBlockCommit(prs.Height)`},

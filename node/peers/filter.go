@@ -50,6 +50,7 @@ type Filter struct {
 	o          FilterOptions
 	configured []string
 	changed    chan struct{} // capacity 1
+	closed     *closedConnections
 
 	mu     sync.Mutex           // guards logged
 	logged map[string]time.Time // when each rejected node was last logged
@@ -57,8 +58,11 @@ type Filter struct {
 
 // NewFilter creates a filter, which the caller passes to CometBFT as its ABCI client creator.
 func NewFilter(o FilterOptions) *Filter {
-	return &Filter{o: o, configured: comet.PeerIDs(o.Peers), changed: make(chan struct{}, 1), logged: map[string]time.Time{}}
+	return &Filter{o: o, configured: comet.PeerIDs(o.Peers), changed: make(chan struct{}, 1), closed: newClosedConnections(), logged: map[string]time.Time{}}
 }
+
+// Reactor returns the reactor that tells the filter of closed connections. The caller must add it to the switch.
+func (f *Filter) Reactor() p2p.Reactor { return f.closed }
 
 // NewABCIClient implements proxy.ClientCreator.
 func (f *Filter) NewABCIClient() (abcicli.Client, error) {
@@ -81,6 +85,9 @@ func (f *Filter) MembersChanged() {
 func (f *Filter) refusalOf(id string) string {
 	if f.o.Diverged(id) {
 		return "the node has a different history; see docs/RECOVERY.md"
+	}
+	if f.closed.holdTooMuch(p2p.ID(id), time.Now()) {
+		return "the node's closed connections still occupy too much memory; it can connect again within " + releasedAfter.String()
 	}
 	nodes, governed, err := f.o.Nodes()
 	if err != nil {
