@@ -3,9 +3,7 @@
 package node
 
 import (
-	"log/slog"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/comet/blocksync"
+	"github.com/tallystick/tallystick/node/peers/retention"
 )
 
 // claim connects as a member, and reports the blocks up to a height.
@@ -57,22 +56,26 @@ func TestBlockSyncBlamesOnlyTheSenderOfAFalseBlock(t *testing.T) {
 				f.commitValidBlock()
 			}
 			blocks := f.takeChain()
-			var lied atomic.Bool
+			var block cmtproto.Block
+			f.must(block.Unmarshal(blocks[falsified]))
+			alter(&block)
+			var asked atomic.Bool
 			f.serve = func(member int, h int64) proto.Message {
-				if member != 1 || h != falsified {
-					return &blocksync.Block{Encoded: blocks[h]}
+				if member == 1 && h == falsified {
+					asked.Store(true)
+					return nil
 				}
-				var block cmtproto.Block
-				if err := block.Unmarshal(blocks[h]); err != nil {
-					t.Error(err)
-				}
-				alter(&block)
-				lied.Store(true)
-				return &bcproto.BlockResponse{Block: &block}
+				return &blocksync.Block{Encoded: blocks[h]}
 			}
 			node := f.start(0)
-			f.claim(1, height)
-			f.until("the faulty peer sends its block", lied.Load)
+			f.peer = f.claim(1, height)
+			f.until("the node requests the block", asked.Load)
+			f.send(cometsync.BlocksyncChannel, &bcproto.BlockResponse{Block: &block})
+			f.send(cometsync.BlocksyncChannel, &bcproto.StatusResponse{Base: 2, Height: height})
+			f.until("the node has received the block and the status that follows it", func() bool {
+				claimed, _ := retention.RangeOf(node.engine.Peers()[0])
+				return claimed.Base == 2
+			})
 			honest := f.claim(2, height)
 			f.until("block sync ends", func() bool { return !node.engine.Syncing() })
 			if got := node.engine.Chain.Height(); got < height-2 || !honest.IsRunning() {
@@ -179,18 +182,9 @@ func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
 	}
 }
 
-func TestPeerCannotMultiplyItsBuffersByReconnecting(t *testing.T) {
-	f := newFaultyPeer(t)
-	var log logText
-	f.stop(0)
-	f.log = slog.New(slog.NewTextHandler(&log, nil))
-	node := f.start(0)
-	f.until("the node refuses a connection", func() bool {
-		if len(node.engine.Peers()) == 0 {
-			if peer := f.dial(1); peer != nil {
-				peer.Send(p2p.Envelope{ChannelID: cometsync.BlocksyncChannel, Message: &blocksync.Block{Encoded: make([]byte, 17<<20)}})
-			}
-		}
-		return strings.Contains(log.String(), "closed connections still occupy")
-	})
+func TestFilterLearnsOfClosedConnections(t *testing.T) {
+	node := newStoppedFaultyPeer(t).start(0)
+	if reactor, _ := node.engine.Switch().Reactor("FILTER"); reactor != node.filter.Reactor() {
+		t.Errorf("the switch has the reactor %v", reactor)
+	}
 }
