@@ -3,7 +3,6 @@
 package node
 
 import (
-	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/peers/retention"
 )
@@ -155,31 +155,30 @@ func TestFewLargeMessagesAreQueuedForAPeer(t *testing.T) {
 	}
 }
 
-// A block may be that large if the previous block has raised maxBlockBytes.
+// A block may be that large if the previous block has raised maxBlockBytes. The node blames the sender of an unrequested
+// block only if it has received the whole message.
 func TestStalledBlockSyncAcceptsLargerMessages(t *testing.T) {
+	const size = 17 << 20
 	f := newFaultyPeer(t)
-	for range 4 {
-		f.commitValidBlock()
-	}
-	blocks := f.takeChain()
-	f.serve = func(_ int, h int64) proto.Message {
-		if h == 2 {
-			return &blocksync.Block{Encoded: append(slices.Clone(blocks[h]), unknownField(17<<20)...)}
-		}
-		return &blocksync.Block{Encoded: blocks[h]}
-	}
+	block, err := f.validBlock().ToProto()
+	f.must(err)
+	block.Header.Height = 5000
+	large := &blocksync.Block{Encoded: append(f.marshal(block), unknownField(size)...)}
+	f.stop(0)
 	node := f.start(0)
-	first := f.claim(1, 1000)
-	peer := first
-	f.until("the node verifies block 1 with the large block", func() bool {
-		if (peer == nil || !peer.IsRunning()) && len(node.engine.Peers()) == 0 {
-			peer = f.claim(1, 1000)
-		}
-		return node.engine.Chain.Height() > 0
-	})
-	if peer == first {
-		t.Error("the first connection accepted the large block")
+	f.peer = f.claim(1, 1000)
+	reactor, _ := node.engine.Switch().Reactor(comet.BlockSyncReactor)
+	f.until("the node raises the limit", func() bool { return reactor.GetChannels()[0].RecvMessageCapacity > size })
+	sendLarge := func() {
+		f.send(cometsync.BlocksyncChannel, large)
+		f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() && len(node.engine.Peers()) == 0 })
 	}
+	if sendLarge(); len(f.faults()) > 0 {
+		t.Fatal("the first connection received the large block")
+	}
+	f.peer = f.dial(1)
+	sendLarge()
+	f.wantBlamed(peerMember)
 }
 
 func TestFilterLearnsOfClosedConnections(t *testing.T) {
