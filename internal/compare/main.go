@@ -70,8 +70,12 @@ func parseFlags(args []string) (o options, err error) {
 		return o, errors.New("--new is required")
 	case o.pairs < 1 || !(o.scale > 0):
 		return o, errors.New("--pairs and --scale must be above 0")
-	case *only == "":
-		return o, nil
+	}
+	if o.profiles != "" {
+		err = os.MkdirAll(o.profiles, 0o755)
+	}
+	if err != nil || *only == "" {
+		return o, err
 	}
 	if o.only, err = regexp.Compile(*only); err != nil {
 		return o, fmt.Errorf("--only: %w", err)
