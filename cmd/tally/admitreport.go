@@ -102,7 +102,7 @@ func printAdmissions(c *cobra.Command, list *admission.List) error {
 	records := [][]string{{"line", "account", "status", "hash", "reason"}}
 	for _, r := range list.Rows {
 		records = append(records, []string{strconv.Itoa(r.Line), textOf(r.Account), string(r.Status), textOf(r.Hash),
-			safetext.Cell(safetext.Escape(r.Reason))})
+			safetext.SpreadsheetCell(safetext.Escape(r.Reason))})
 	}
 	return csv.NewWriter(c.OutOrStdout()).WriteAll(records)
 }

@@ -30,15 +30,10 @@ var (
 	boolean   = regexp.MustCompile(`(?i)^\s*(true|false|wahr|falsch)\s*$`)
 )
 
-// innerFormula matches a formula after a semicolon or a line break. In locales that separate cells with semicolons,
-// a spreadsheet starts a new cell there, even if the field is quoted.
-var innerFormula = regexp.MustCompile(`([;\n][" ]*)([=+@＝＋＠－-])`)
-
 // escapeLiteral escapes text so that a spreadsheet displays it as text.
 func escapeLiteral(text string) string {
-	text = innerFormula.ReplaceAllString(text, "$1'$2")
 	if numeric.MatchString(text) || monthDate.MatchString(text) || boolean.MatchString(text) {
 		return "'" + text
 	}
-	return safetext.Cell(text)
+	return safetext.SpreadsheetCell(text)
 }

@@ -1,0 +1,13 @@
+package safetext
+
+import "testing"
+
+func TestSpreadsheetCellsHaveNoFormulaAndCanBeRestored(t *testing.T) {
+	for text, want := range map[string]string{
+		"x;=1+1;": "x;'=1+1;", "+++123/4567/89002+++": "'+++123/4567/89002+++", `=a; "-1`: `'=a; "'-1`, "'t Hooft; b": "'t Hooft; b", "": "",
+	} {
+		if got := SpreadsheetCell(text); got != want || FromSpreadsheetCell(got) != text {
+			t.Errorf("%q becomes %q, and then %q", text, got, FromSpreadsheetCell(got))
+		}
+	}
+}
