@@ -28,19 +28,33 @@ type Book struct {
 }
 
 var columns = []csvfile.Column{
-	{Name: "address", Required: true, Synonyms: []string{"account", "account address", "ledger address", "wallet",
-		"wallet address", "adresse"}},
+	AddressColumn,
 	{Name: "name", Required: true, Synonyms: []string{"label", "payee", "payee name", "account name", "full name", "company",
 		"customer", "supplier", "vendor", "beneficiary", "nom", "nombre", "naam"}},
 	{Name: "iban", Synonyms: []string{"iban number", "iban no", "payee iban"}},
 }
 
-// Load reads the address book at path. If any row is invalid, the error lists every invalid row with its line.
+// Load reads the address book at path, to display its names. If any row is invalid, the error lists every invalid row
+// with its line.
 func Load(path string) (*Book, error) {
-	table, err := csvfile.Read(path, columns)
+	table, err := csvfile.Read(path, columns, csvfile.Mapping{})
 	if err != nil {
 		return nil, fmt.Errorf("address book: %w", err)
 	}
+	return newBook(path, table)
+}
+
+// LoadPayees is like Load, for a book that decides who is paid. It also rejects an unread column of other addresses.
+func LoadPayees(path string, mapping csvfile.Mapping) (*Book, error) {
+	table, err := csvfile.Read(path, columns, mapping)
+	if err != nil {
+		return nil, fmt.Errorf("address book: %w", err)
+	}
+	table.Problems = append(table.Problems, OtherAddresses(table)...)
+	return newBook(path, table)
+}
+
+func newBook(path string, table *csvfile.Table) (*Book, error) {
 	b := &Book{map[crypto.Address]string{}, map[string][]crypto.Address{}, map[string]crypto.Address{}}
 	problems := table.Problems
 	for _, row := range table.Rows {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -38,10 +39,14 @@ func TestParse(t *testing.T) {
 		"an address book":          {"Name;Address;IBAN\nM\xfcller;ONE;DE1\nM\xfcller;ONE;DE2\nBob;TWO;\n", "2:ready 3:skipped 4:ready"},
 		"every bad row":            {"account,name\n,Ann\nZERO,Bob\nCarl,ONE\nONE,a,b\nTWO,Dan\n", "2:invalid 3:invalid 4:invalid 5:invalid 6:ready"},
 		"columns without a header": {"ONE,Ann\n", "the file has no header row"},
+		"a list of holders":        {"HolderAddress,Balance\nONE,5\n", "2:ready"},
+		"a postal address":         {"Name,Address,Wallet\nAnn,1 Mill Road,ONE\n", "2:ready"},
+		"an unknown header":        {"Owner,Balance\nONE,5\n", `the header on line 1 has no column "address" (found "Owner", "Balance")`},
+		"a second address":         {"address,New\nONE,ONE\nONE,TWO\n", "2:ready 3:invalid"},
 		"only a header":            {"address\n", "the file lists no accounts"},
 		"a workbook":               {"PK\x03\x04", "this is a workbook"},
 	} {
-		l, err := Parse([]byte(fill.Replace(test.file)))
+		l, err := Parse([]byte(fill.Replace(test.file)), csvfile.Mapping{Flag: "--column"})
 		if err != nil && !strings.HasPrefix(err.Error(), test.want) {
 			t.Errorf("%s: %v", name, err)
 		} else if err == nil && statuses(l) != test.want {

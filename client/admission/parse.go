@@ -6,25 +6,28 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 )
 
-var columns = []csvfile.Column{
-	{Name: "address", Required: true, Synonyms: []string{"account", "account address", "ledger address", "wallet", "wallet address", "adresse"}},
-}
+var columns = []csvfile.Column{addressbook.AddressColumn}
 
 // plainList matches the start of a file whose first line contains only something like an address.
 var plainList = regexp.MustCompile(`^\s*"?0[xX]\w+"?[ \t]*([\r\n]|$)`)
 
 // Parse reads a CSV file that has an address column, such as an address book, or a plain list with one address on
 // each line. Each row is Ready, Invalid or, if it repeats an earlier row's address, Skipped.
-func Parse(data []byte) (*List, error) {
-	table, addedLines, err := readTable(data)
+func Parse(data []byte, mapping csvfile.Mapping) (*List, error) {
+	table, addedLines, err := readTable(data, mapping)
 	if err != nil {
 		return nil, err
+	}
+	unread := map[int]string{}
+	for _, p := range addressbook.OtherAddresses(table) {
+		unread[p.Line] = p.Cause
 	}
 	l := &List{Notes: table.Notes}
 	for _, p := range table.Problems {
@@ -34,6 +37,8 @@ func Parse(data []byte) (*List, error) {
 	for _, r := range table.Rows {
 		row := &Row{Line: r.Line - addedLines, Status: Ready}
 		switch account, err := pasted.Address(r.Cells[0]); {
+		case unread[r.Line] != "":
+			row.Status, row.Reason = Invalid, unread[r.Line]
 		case r.Cells[0] == "":
 			row.Status, row.Reason = Invalid, "the address is empty"
 		case err != nil:
@@ -55,10 +60,10 @@ func Parse(data []byte) (*List, error) {
 }
 
 // readTable parses data as CSV. A plain list has no header, so readTable adds one line to it.
-func readTable(data []byte) (table *csvfile.Table, addedLines int, err error) {
+func readTable(data []byte, mapping csvfile.Mapping) (table *csvfile.Table, addedLines int, err error) {
 	if text, err := textfile.Decode(data); err == nil && plainList.Match(text) {
 		data, addedLines = append([]byte(columns[0].Name+"\n"), text...), 1
 	}
-	table, err = csvfile.Parse(data, columns)
+	table, err = csvfile.Parse(data, columns, mapping)
 	return table, addedLines, err
 }

@@ -81,6 +81,8 @@ func (a *assets) resolve(name string) (Asset, error) {
 		asset = a.fallback
 	case isCurrency(name) && !hasFallback:
 		return Asset{}, fmt.Errorf("the network has no asset %s: if another asset represents this currency, pass --asset", name)
+	case isCurrency(name):
+		return Asset{}, a.checkUnit(name, a.fallback)
 	default:
 		return Asset{}, fmt.Errorf("the network has no asset %s: `tally asset list` shows the assets", crypto.Quote(name))
 	}
@@ -98,10 +100,19 @@ func (a *assets) resolveCurrency(code string) (Asset, error) {
 	return a.resolve(code)
 }
 
+// named returns the asset or currency that the unit of an amount names, or "".
+func (a *assets) named(unit string) string {
+	code := unitCode(strings.ToUpper(unit))
+	if _, exists := a.lookup(code); exists || isCurrency(code) {
+		return code
+	}
+	return ""
+}
+
 // checkDefaultUsed returns an error if --asset applies to no row, which suggests the wrong file or the wrong flag.
 func (a *assets) checkDefaultUsed() error {
 	if a.fallback != (Asset{}) && a.usedOther && !a.usedFallback {
-		return fmt.Errorf("--asset is %s, but the file names a different asset for every payment: omit the flag", a.fallback.Symbol)
+		return fmt.Errorf("--asset is %s, but the file names a different asset for every payment: omit the flag to pay what the file says", a.fallback.Symbol)
 	}
 	return nil
 }
@@ -113,23 +124,38 @@ var currencySigns = map[string][]string{
 }
 
 // checkUnit returns an error unless an amount in the given unit, a currency code or sign, can be paid in asset.
-// An asset whose symbol names no currency, such as CASH, can stand for one currency in each file.
+// An asset whose symbol names no currency, such as CASH, can stand for one currency in each file, unless that currency
+// is an asset too.
 func (a *assets) checkUnit(unit string, asset Asset) error {
 	code, symbol := strings.ToUpper(unit), asset.Symbol
-	inSymbol := func(code string) bool { return namesCurrency(symbol, code) }
+	isAsset := func(code string) bool { _, exists := a.lookup(code); return exists }
 	switch {
-	case code == "", code == symbol, inSymbol(code), slices.ContainsFunc(currencySigns[code], inSymbol), a.units[asset] == code:
+	case code == "", a.agrees(code, asset):
 		return nil
 	case !isCurrency(code) && currencySigns[code] == nil:
 		return fmt.Errorf("%s is not a currency: write plain amounts of %s", crypto.Quote(unit), symbol)
 	case a.units[asset] != "":
 		return fmt.Errorf("the file uses both %s and %s for the asset %s: amounts are never converted", a.units[asset], unit, symbol)
-	case len(symbol) >= 3 && (isCurrency(symbol[:3]) || isCurrency(symbol[len(symbol)-3:])):
+	case len(symbol) >= 3 && (isCurrency(symbol[:3]) || isCurrency(symbol[len(symbol)-3:])), isAsset(code), slices.ContainsFunc(currencySigns[code], isAsset):
 		return fmt.Errorf("the amount is in %s, but the asset is %s: amounts are never converted", unit, symbol)
 	}
-	a.units[asset] = code
+	a.units[asset] = unitCode(code)
 	a.notes = append(a.notes, fmt.Sprintf("Amounts in %s are paid in %s, one for one.", unit, symbol))
 	return nil
+}
+
+// agrees reports whether an upper-case symbol, currency code or sign is known to mean asset.
+func (a *assets) agrees(code string, asset Asset) bool {
+	inSymbol := func(code string) bool { return namesCurrency(asset.Symbol, code) }
+	return code == asset.Symbol || inSymbol(code) || slices.ContainsFunc(currencySigns[code], inSymbol) || a.units[asset] == unitCode(code)
+}
+
+// unitCode replaces a sign that has only one meaning with its currency code.
+func unitCode(unit string) string {
+	if codes := currencySigns[unit]; len(codes) == 1 {
+		return codes[0]
+	}
+	return unit
 }
 
 // namesCurrency reports whether a symbol starts or ends with a currency code, as EURC and TEUR do.

@@ -35,8 +35,8 @@ const (
 // for free text, such as memo and description, are deliberately not synonyms of reference: a reference is permanent,
 // and visible to every member.
 var columns = []csvfile.Column{
-	columnTo: {Name: "to", Required: true, Synonyms: []string{"pay to", "destination"}},
-	columnAddress: {Name: "address", Replaces: "to", Synonyms: []string{"account", "to address", "to account", "payee address",
+	columnTo: {Name: "to", Required: true, Holds: addressbook.ResemblesAddress, Synonyms: []string{"pay to", "destination"}},
+	columnAddress: {Name: "address", Replaces: "to", Holds: addressbook.ResemblesAddress, Synonyms: []string{"account", "to address", "to account", "payee address",
 		"payee account", "recipient address", "recipient account", "beneficiary account", "destination address", "ledger address",
 		"wallet", "wallet address", "adresse", "konto"}},
 	columnIBAN: {Name: "iban", Replaces: "to", Synonyms: []string{"payee iban", "recipient iban", "beneficiary iban", "creditor iban"}},
@@ -61,12 +61,13 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	if _, err := data.ReadFrom(io.LimitReader(input, limit)); err != nil {
 		return err
 	}
-	table, err := csvfile.Parse(data.Bytes(), columns)
+	table, err := csvfile.Parse(data.Bytes(), columns, r.Columns)
 	if err != nil {
 		return err
 	}
-	r.file = File{Rows: make([]Row, 0, len(table.Rows)), Problems: table.Problems, Notes: table.Notes}
+	r.file = File{Problems: table.Problems, Notes: table.Notes}
 	r.checkTitle(table.Title)
+	r.checkResults(table)
 
 	// The number format depends on all the amounts, so they are split before any of them is parsed.
 	amounts := make([]amountCell, len(table.Rows))
@@ -81,9 +82,12 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	if format.mark != nil {
 		r.note("%s", format.describe(amounts))
 	}
+	rows := make([]Row, len(table.Rows))
 	for i, row := range table.Rows {
-		r.readRow(row, amounts[i], format)
+		rows[i] = r.readRow(row, amounts[i], table.Units[columnAmount], format)
 	}
+	r.checkUnread(table, rows)
+	r.file.Rows = slices.DeleteFunc(rows, func(row Row) bool { return row.Line == 0 })
 	r.mergeMissingAsset(len(table.Rows))
 	r.checkHeaderUnit(table.Units[columnAmount])
 	return r.assets.failure
@@ -107,22 +111,35 @@ func (r *reader) checkHeaderUnit(unit string) {
 	}
 }
 
-// checkTitle rejects the rows above the header that could be paid.
+// checkTitle rejects the rows above the header that look like payments, even if they are not valid.
 func (r *reader) checkTitle(title []csvfile.Row) {
 	for _, row := range title {
-		number := splitAmount(row.Line, row.Cells[columnAmount], Asset{}).number
-		_, isPoint := point.parse(number)
-		_, isComma := comma.parse(number)
-		if _, err := r.rowPayee(row.Cells); err == nil && (isPoint || isComma) {
+		amount := splitAmount(row.Line, row.Cells[columnAmount], Asset{})
+		_, isPoint := point.parse(amount.number)
+		_, isComma := comma.parse(amount.number)
+		isAmount := (isPoint || isComma) && (amount.unit == "" || r.assets.named(amount.unit) != "" || currencySigns[amount.unit] != nil)
+		isPayee := func(text string) bool {
+			isKnown := addressbook.KindOf(text) != addressbook.KindName || len(r.Book.Lookup(text)) > 0
+			isLabel := text == "" || strings.HasSuffix(text, ":") || totalsLabel.MatchString(text)
+			return !isLabel && (isAmount || isKnown && strings.ContainsAny(amount.text, "0123456789"))
+		}
+		if slices.ContainsFunc(row.Cells[columnTo:columnName+1], isPayee) {
 			r.reject(row.Line, errors.New(csvfile.AboveHeader))
 		}
 	}
 }
 
-func (r *reader) readRow(row csvfile.Row, amount amountCell, format numberFormat) {
+// readRow returns what it can read of a row. The line is 0 if the row has a problem.
+func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, format numberFormat) Row {
 	cells := row.Cells
 	to, payeeErr := r.rowPayee(cells)
-	asset, assetErr := r.assets.resolve(cmp.Or(cells[columnAsset], cells[columnCurrency]))
+	var asset Asset
+	var assetErr error
+	if name := cmp.Or(cells[columnAsset], cells[columnCurrency]); name != "" {
+		asset, assetErr = r.assets.resolve(name)
+	} else {
+		asset, assetErr = r.assets.resolveCurrency(cmp.Or(r.assets.named(amount.unit), r.assets.named(headerUnit)))
+	}
 	if assetErr == nil && cells[columnAsset] != "" {
 		assetErr = r.assets.checkUnit(cells[columnCurrency], asset)
 	}
@@ -137,9 +154,10 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, format numberFormat
 	if cells[columnDate] != "" {
 		dateErr = r.checkDate(cells[columnDate], csvDates)
 	}
-	if !r.reject(row.Line, payeeErr, assetErr, amountErr, checkReference(cells[columnReference]), payerErr, dateErr) {
-		r.file.Rows = append(r.file.Rows, Row{row.Line, to, asset, units, strings.Clone(cells[columnReference])})
+	if r.reject(row.Line, payeeErr, assetErr, amountErr, checkReference(cells[columnReference]), payerErr, dateErr) {
+		row.Line = 0
 	}
+	return Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
 }
 
 var (
@@ -148,16 +166,16 @@ var (
 )
 
 func (r *reader) rowPayee(cells []string) (crypto.Address, error) {
-	identifiers, onlyNames, totals := cells[columnTo:columnName+1], true, false
-	for _, text := range identifiers {
-		onlyNames = onlyNames && addressbook.KindOf(text) == addressbook.KindName
-		totals = totals || totalsLabel.MatchString(text)
-	}
-	if totals && onlyNames {
+	identifiers := cells[columnTo : columnName+1]
+	if slices.ContainsFunc(identifiers, totalsLabel.MatchString) && onlyNames(identifiers) {
 		return crypto.Address{}, errTotals
 	}
 	if err := checkIBANField(cells[columnIBAN]); err != nil {
 		return crypto.Address{}, err
 	}
 	return r.payee(identifiers...)
+}
+
+func onlyNames(identifiers []string) bool {
+	return !slices.ContainsFunc(identifiers, func(text string) bool { return addressbook.KindOf(text) != addressbook.KindName })
 }

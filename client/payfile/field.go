@@ -94,12 +94,13 @@ func checkReference(reference string) error {
 var (
 	isoDates = []string{time.DateOnly, time.DateOnly + "Z07:00", "2006-01-02T15:04:05", time.RFC3339}
 	csvDates = slices.Concat(isoDates, []string{time.DateTime, "2006-01-02 15:04", "2006/1/2", "20060102", "2.1.2006", "2.1.06",
-		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006"})
+		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006",
+		"2 January 2006", "January 2, 2006", "2006.1.2", "2.1.2006 15:04", "2.1.2006 15:04:05", "2/1/2006 15:04", "1/2/2006 15:04",
+		"2/1/2006 15:04:05", "1/2/2006 15:04:05", "1/2/2006 3:04 PM", "1/2/2006 3:04:05 PM"})
 )
 
-// checkDate returns an error if text is not a date, or if any layout that matches it gives a date in the future.
-func (r *reader) checkDate(text string, layouts []string) error {
-	var past, future bool
+// dateOf tries every layout. It reports whether one gives a date that has come, and returns a date in the future, or zero.
+func (r *reader) dateOf(text string, layouts []string) (past bool, future time.Time) {
 	for _, layout := range layouts {
 		at, err := time.ParseInLocation(layout, text, r.Today.Location())
 		if err != nil {
@@ -108,8 +109,17 @@ func (r *reader) checkDate(text string, layouts []string) error {
 		if !strings.Contains(layout, "15") {
 			at = time.Date(at.Year(), at.Month(), at.Day(), 0, 0, 0, 0, r.Today.Location())
 		}
-		past, future = past || !at.After(r.Today), future || at.After(r.Today)
+		if past = past || !at.After(r.Today); at.After(r.Today) {
+			future = at
+		}
 	}
+	return past, future
+}
+
+// checkDate returns an error if text is not a date, or if any layout that matches it gives a date in the future.
+func (r *reader) checkDate(text string, layouts []string) error {
+	past, at := r.dateOf(text, layouts)
+	future := !at.IsZero()
 	switch {
 	case past && future:
 		return fmt.Errorf("execution date %q is ambiguous, and may be in the future: write it as year-month-day", text)

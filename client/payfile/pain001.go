@@ -27,6 +27,9 @@ type message struct {
 	debtorKnown  bool                      // whether that account is known to be the paying account
 	byName       map[crypto.Address]string // for payees that were resolved by name, their account number
 	remittances  int                       // the number of transactions with remittance information
+	positions    []int                     // of each row among the transactions, counted from 1
+	lastLine     int                       // of the latest transaction
+	sharedLine   bool                      // two transactions start on one line
 }
 
 // A tally counts transactions and adds their amounts, regardless of currency.
@@ -56,6 +59,8 @@ func (r *reader) readPain001(input *bufio.Reader) error {
 	}
 	r.reject(0, prefixed("the group header", m.header.checkSingle("GrpHdr", "GrpHdr/NbOfTxs", "GrpHdr/CtrlSum"),
 		m.total.checkCount(m.header, "GrpHdr/NbOfTxs"), m.total.checkSum(m.header, "GrpHdr/CtrlSum"))...)
+	r.file.Message = digest(m.header.text["GrpHdr/MsgId"])
+	m.numberRows()
 	m.addNotes()
 	return nil
 }
@@ -128,6 +133,7 @@ func (m *message) readTransaction() error {
 		return errTooManyPayments
 	}
 	row, f := Row{Line: m.line()}, newFields()
+	m.sharedLine, m.lastLine = m.sharedLine || row.Line == m.lastLine, row.Line
 	if err := m.collectChildren(f); err != nil {
 		return err
 	}
@@ -137,6 +143,7 @@ func (m *message) readTransaction() error {
 	}
 	if f.has("RmtInf") {
 		m.remittances++
+		row.Invoice = digest(f.text["RmtInf/Ustrd"] + f.text["RmtInf/Strd/RfrdDocInf/Nb"] + f.text["RmtInf/Strd/CdtrRefInf/Ref"])
 	}
 	var payeeErr, chequeErr error
 	row.To, payeeErr = m.creditor(f)
@@ -148,7 +155,7 @@ func (m *message) readTransaction() error {
 		"CdtrAcct/Id/IBAN", "CdtrAcct/Id/Othr/Id", "CdtrAcct/Prxy/Id")
 	errs := []error{repeatErr, payeeErr, amountErr, chequeErr, checkReference(row.Reference)}
 	if cmp.Or(errs...) == nil {
-		m.file.Rows = append(m.file.Rows, row)
+		m.file.Rows, m.positions = append(m.file.Rows, row), append(m.positions[:len(m.file.Rows)], m.total.count)
 	} else {
 		m.reject(row.Line, prefixed(fmt.Sprintf("payment %d (%s)", m.total.count, crypto.Quote(id)), errs...)...)
 	}
@@ -199,6 +206,17 @@ func (m *message) creditor(f fields) (crypto.Address, error) {
 	}
 	m.byName[to] = number
 	return to, nil
+}
+
+// numberRows identifies the rows by their position if their lines cannot.
+func (m *message) numberRows() {
+	if !m.sharedLine {
+		return
+	}
+	for i := range m.file.Rows {
+		m.file.Rows[i].Line = m.positions[i]
+	}
+	m.note("The XML has several payments on one line, so a row's line number is its position in the file.")
 }
 
 func (m *message) addNotes() {

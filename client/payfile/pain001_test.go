@@ -138,7 +138,7 @@ func TestPain001CurrencyAndAssetFlag(t *testing.T) {
 		{"EUR", "EURC", strings.ReplaceAll(paysBoth, "EUR", "EURC")},
 		{"CHF", "CASH", strings.ReplaceAll(paysBoth, "EUR", "CASH")},
 		{"EUR", "USD", "--asset is USD, but the file names a different asset"},
-		{"CHF", "USD", `no asset "CHF"`},
+		{"CHF", "USD", "the amount is in CHF"},
 	} {
 		o.DefaultAsset = c.flag
 		expect(t, strings.ReplaceAll(version03, "EUR", c.currency), o, c.want)
@@ -154,5 +154,24 @@ func TestPain001Notes(t *testing.T) {
 		"Remittance information is not sent (2 of 2 payments have it). The reference is the EndToEndId.",
 	}; err != nil || !slices.Equal(f.Notes, want) || f.Problems != nil {
 		t.Errorf("got %+v, %v", f, err)
+	}
+}
+
+func TestPaymentsOnOneLineAreNumberedByPosition(t *testing.T) {
+	payments := transaction("A", "1", aliceAccount) + transaction("B", "1", "") + transaction("C", "1", bobAccount)
+	f, err := readText(strings.ReplaceAll(pain001(3, "3", batch(3, "3", payerIBAN, payments)), "\n", ""), options(t))
+	if err != nil || len(f.Rows) != 2 || f.Rows[0].Line != 1 || f.Rows[1].Line != 3 {
+		t.Errorf("%+v, %v", f, err)
+	}
+}
+
+func TestAHugeTokenIsRejectedBeforeItIsRead(t *testing.T) {
+	huge := strings.Repeat("x", 4*maxTokenBytes)
+	for _, token := range []string{huge, "<!--" + huge + "-->", `<a b="` + huge + `"/>`, "<" + huge + "/>"} {
+		r, _ := newReader(options(t))
+		input := strings.NewReader(edit(t, "private", token))
+		if _, err := r.read(input); err == nil || !strings.Contains(err.Error(), "too long") || input.Len() < 2*maxTokenBytes {
+			t.Errorf("%.10s: %v, with %d bytes unread", token, err, input.Len())
+		}
 	}
 }

@@ -1,13 +1,15 @@
 // Package payfile reads and validates a file of payments, in CSV or ISO 20022 pain.001.
 //
 // The format is detected from the content. Every payment in the file becomes a row or a problem. Amounts are never
-// rounded, and payees are never guessed. A row contains only what is sent to the ledger, so it has no names, IBANs
-// or remittance text. The package does not check accounts, balances or earlier payments.
+// rounded, and payees are never guessed. A row has no names or IBANs, and only a digest of its
+// invoice text. The package does not check accounts, balances or earlier payments.
 // docs/PAYMENT-FILES.md describes both formats.
 package payfile
 
 import (
 	"bufio"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -47,18 +49,31 @@ type Options struct {
 	Asset func(name string) (Asset, error)
 	// DecimalMark is --decimal-mark: "point", "comma", or "" to infer it. It applies only to CSV.
 	DecimalMark string
+	// Columns is --column. It applies only to CSV.
+	Columns csvfile.Mapping
 	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
 	Today time.Time
 }
 
 // Row is a valid payment.
 type Row struct {
-	// Line is the line on which the payment starts. It is not unique, because XML can be written on one line.
+	// Line is the line on which the payment starts. If payments share a line of XML, it is their position instead.
 	Line      int
 	To        crypto.Address
 	Asset     Asset
 	Amount    ledger.Amount
 	Reference string
+	// Invoice is the digest of the text that describes the payment, or empty. It is never sent to the ledger.
+	Invoice string
+}
+
+// digest returns a short hash of a text that ignores its spelling. It is empty if the text has no letters or digits.
+func digest(text string) string {
+	if text = csvfile.Fold(text); text == "" {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:8])
 }
 
 // File is the result of reading a file. Nothing may be paid if it has problems.
@@ -66,6 +81,7 @@ type File struct {
 	Rows     []Row             // the valid payments, in the order of the file
 	Problems []csvfile.Problem // sorted by line; a row can have several
 	Notes    []string          // sentences that the user should read before confirming
+	Message  string            // the digest of a pain.001 file's message ID, or empty
 }
 
 // Read reads the payments in the file at path. It returns an error if the options are invalid, an asset lookup

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -41,7 +42,8 @@ func options(t testing.TB) Options {
 		t.Fatal(err)
 	}
 	address, _ := crypto.ParseAddress(payer)
-	return Options{Book: book, Payer: address, Asset: findAsset, Today: time.Date(2026, 3, 10, 12, 0, 0, 0, time.FixedZone("", 3600))}
+	return Options{Book: book, Payer: address, Asset: findAsset, Columns: csvfile.Mapping{Flag: "--column"},
+		Today: time.Date(2026, 3, 10, 12, 0, 0, 0, time.FixedZone("", 3600))}
 }
 
 func findAsset(name string) (Asset, error) {

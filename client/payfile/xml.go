@@ -20,6 +20,8 @@ import (
 const (
 	maxDepth     = 32
 	maxTextBytes = 16 << 10
+	// maxTokenBytes limits a tag, text or comment, which the decoder holds in memory.
+	maxTokenBytes = 1 << 20
 )
 
 // isXML reports whether the first visible character of input is <, in UTF-8 or UTF-16.
@@ -41,7 +43,10 @@ var declaredEncodings = map[string]encoding.Encoding{
 }
 
 // A document is an XML file that is read one element at a time, so that memory use does not depend on its size.
-type document struct{ decoder *xml.Decoder }
+type document struct {
+	decoder *xml.Decoder
+	input   *io.LimitedReader // N is what the current token may still read
+}
 
 func newDocument(input *bufio.Reader) document {
 	head, _ := input.Peek(3)
@@ -54,10 +59,11 @@ func newDocument(input *bufio.Reader) document {
 	case bytes.HasPrefix(head, []byte("\xfe\xff")), bytes.HasPrefix(head, []byte("\x00<")):
 		detected = unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	}
-	decoder := xml.NewDecoder(input)
+	limited := &io.LimitedReader{R: input}
 	if detected != nil {
-		decoder = xml.NewDecoder(detected.NewDecoder().Reader(input))
+		limited.R = detected.NewDecoder().Reader(input)
 	}
+	decoder := xml.NewDecoder(limited)
 	decoder.CharsetReader = func(name string, rest io.Reader) (io.Reader, error) {
 		if detected != nil {
 			return rest, nil
@@ -67,7 +73,7 @@ func newDocument(input *bufio.Reader) document {
 		}
 		return nil, errors.New("this encoding is not supported: export the file as UTF-8")
 	}
-	return document{decoder}
+	return document{decoder, limited}
 }
 
 func (d document) line() int {
@@ -77,7 +83,11 @@ func (d document) line() int {
 
 // token returns the next token, or io.EOF at the end of a well-formed file.
 func (d document) token() (xml.Token, error) {
+	d.input.N = maxTokenBytes
 	token, err := d.decoder.Token()
+	if d.input.N == 0 {
+		return nil, fmt.Errorf("line %d: an element or comment is too long for pain.001", d.line())
+	}
 	if syntax, ok := errors.AsType[*xml.SyntaxError](err); ok {
 		if strings.HasPrefix(syntax.Msg, "unexpected EOF") {
 			return nil, fmt.Errorf("the XML is incomplete, and ends on line %d: export or copy the file again", syntax.Line)
@@ -172,6 +182,9 @@ func (d document) collect(f fields, path string, start xml.StartElement) error {
 func (f fields) set(path, text string) {
 	if f.has(path) {
 		f.repeated[path] = true
+		if strings.HasPrefix(path, "RmtInf/") && len(f.text[path]) < maxTextBytes { // one payment can settle several invoices
+			text = f.text[path] + text
+		}
 	}
 	f.text[path] = csvfile.Trim(text)
 }

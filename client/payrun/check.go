@@ -227,16 +227,3 @@ func (c *checker) checkFunds(ctx context.Context, total Total) error {
 	}
 	return nil
 }
-
-// RepeatedRows returns the indexes of the rows that are identical to an earlier row.
-func (p Plan) RepeatedRows() (rows []int) {
-	seen := make(map[ledger.Leg]bool, len(p.Rows))
-	for row := range p.Rows {
-		leg := normal(p.leg(row))
-		if seen[leg] {
-			rows = append(rows, row)
-		}
-		seen[leg] = true
-	}
-	return rows
-}

@@ -1,8 +1,8 @@
 package payrun
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,102 +19,54 @@ import (
 // pageSize is the largest page that a node serves.
 const pageSize = 1000
 
-// match is an earlier payment that is identical to a row.
-type match struct {
-	hash       *crypto.Hash // nil for a draft
-	time       uint64       // the block time; 0 if the payment is pending
-	validUntil ledger.UnixTime
-	network    string // the ID of the earlier network on which the payment was signed; empty for the node's network
+// txLeg identifies the equal legs of one transaction.
+type txLeg struct {
+	hash crypto.Hash
+	leg  ledger.Leg
 }
 
-func (m match) pending() bool { return m.time == 0 }
-
-func (m match) String() string {
-	switch {
-	case m.network != "" && m.pending():
-		return "an identical payment may have been made on the earlier network " + m.network
-	case m.network != "":
-		return "an identical payment was made on " + describe.UTC(m.time) + ", on the earlier network " + m.network
-	case !m.pending():
-		return "an identical payment was made on " + describe.UTC(m.time)
-	}
-	text := "an identical payment is pending"
-	if m.hash == nil {
-		text = "an identical payment is in a transaction file that may still be sent"
-	}
-	if m.validUntil != 0 {
-		text += ", and is valid until " + describe.UTC(uint64(m.validUntil))
-	}
-	return text
-}
-
-// search finds the earlier payments that are identical to some rows. It has three sources: the payer's other
-// journals, the node's pending transactions, and the payer's history. It retains only the matches, so its memory
-// does not grow with the history.
+// search finds the earlier payments that have the payee, asset and amount of some rows. It has three sources: the
+// payer's other journals, the node's pending transactions, and the payer's history. It retains no other payments.
 type search struct {
 	*Run
 	options ReviewOptions
+	status  *wire.Status
 	review  *Review
-	// matches has a key for each wanted leg. Each value lists applied payments before pending ones.
-	matches map[ledger.Leg][]match
-	// seen holds this run's transactions and those already in matches.
-	seen  map[crypto.Hash]bool
-	found int // the number of legs that were added to matches
-	// bare has a key for each wanted leg without its reference. Each value says whether an earlier payment of that
-	// payee, asset and amount had a reference, or had none.
-	bare map[ledger.Leg]references
+
+	wanted     map[ledger.Leg]bool // without references
+	own        map[crypto.Hash]bool
+	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
+	candidates []*candidate
 }
 
-type references struct{ some, none bool }
-
-func withoutReference(leg ledger.Leg) ledger.Leg {
-	leg.Reference = ""
-	return leg
-}
-
-func newSearch(r *Run, rows []int, o ReviewOptions, review *Review) *search {
-	s := &search{Run: r, options: o, review: review, matches: make(map[ledger.Leg][]match, len(rows)), seen: map[crypto.Hash]bool{}}
-	s.bare = map[ledger.Leg]references{}
+func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review *Review) *search {
+	s := &search{Run: r, options: o, status: status, review: review,
+		wanted: map[ledger.Leg]bool{}, own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
 	for _, row := range rows {
-		s.matches[normal(r.leg(row))], s.bare[withoutReference(r.leg(row))] = nil, references{}
+		s.wanted[r.payment(row).withReference("")] = true
 	}
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
-			s.seen[*result.Hash] = true
+			s.own[*result.Hash] = true
 		}
+	}
+	for _, leg := range r.skipped {
+		s.counted[leg]++
 	}
 	return s
 }
 
-// normal returns the form in which legs are compared.
-func normal(leg ledger.Leg) ledger.Leg {
-	leg.Reference = wire.NormalReference(leg.Reference)
-	return leg
-}
-
-// run reads the history last, so that a transaction that is committed during the search is not missed.
-func (s *search) run(ctx context.Context, status *wire.Status) error {
-	if err := s.readJournals(ctx, status); err != nil {
+// run reads the journals first, because only they have invoice texts. It reads the history last, so that a transaction
+// that is committed during the search is not missed.
+func (s *search) run(ctx context.Context) error {
+	s.unfinished = nil
+	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
-	if err := s.readEarlierJournals(status.Predecessor); err != nil {
+	if err := s.readEarlierJournals(ctx); err != nil || len(s.wanted) == 0 {
 		return err
 	}
-	if err := s.readNode(ctx); err != nil {
-		return err
-	}
-	for _, list := range s.matches {
-		slices.SortStableFunc(list, func(a, b match) int { return cmp.Compare(b.time, a.time) })
-	}
-	// A payment that is already paired with a skipped row cannot match another row.
-	for row, result := range s.Results {
-		if leg := normal(s.leg(row)); result.Status == Skipped {
-			if at := slices.IndexFunc(s.matches[leg], func(m match) bool { return m.hash != nil && *m.hash == *result.Hash }); at >= 0 {
-				s.matches[leg] = slices.Delete(s.matches[leg], at, at+1)
-			}
-		}
-	}
-	return nil
+	return s.readNode(ctx)
 }
 
 // readNode adds the pending transactions and then the history. The payer's history includes the payments of all its
@@ -134,53 +86,42 @@ func (s *search) readNode(ctx context.Context) error {
 	return s.readHistory(ctx, s.Payer)
 }
 
-// take removes and returns a match for a leg.
-func (s *search) take(leg ledger.Leg) (match, bool) {
-	leg = normal(leg)
-	list := s.matches[leg]
-	if len(list) == 0 {
-		return match{}, false
-	}
-	s.matches[leg] = list[1:]
-	return list[0], true
-}
-
-// similar reports whether an earlier payment is identical to a leg, except that only one of them has a reference.
-// That happens if the file's reference column was ignored in one of two runs.
-func (s *search) similar(leg ledger.Leg) bool {
-	had := s.bare[withoutReference(leg)]
-	return leg.Reference == "" && had.some || leg.Reference != "" && had.none
-}
-
-// add considers the legs of one transaction. Each transaction counts once, whichever sources report it.
-func (s *search) add(m match, legs []ledger.Leg) {
-	if !m.pending() && int64(m.time) < s.review.Since.Unix() || m.hash != nil && s.seen[*m.hash] {
-		return
-	}
-	for _, leg := range legs {
-		leg = normal(leg)
-		if had, wanted := s.bare[withoutReference(leg)]; wanted {
-			s.bare[withoutReference(leg)] = references{had.some || leg.Reference != "", had.none || leg.Reference == ""}
+// add considers payments of one transaction. Each counts once, whichever sources report it. `reported` counts the legs
+// that the same source has reported before.
+func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
+	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.unfinished() || o.run != nil && o.run.late
+	for _, p := range payments {
+		if !s.wanted[p.withReference("")] || o.hash != nil && s.own[*o.hash] {
+			continue
 		}
-		if list, wanted := s.matches[leg]; wanted {
-			s.matches[leg], s.found = append(list, m), s.found+1
-			if m.hash != nil {
-				s.seen[*m.hash] = true
+		if o.run != nil {
+			o.run.overlaps = true
+		}
+		if !inPeriod {
+			continue
+		}
+		if o.hash != nil {
+			key := txLeg{*o.hash, normal(p.Leg)}
+			if reported[key]++; reported[key] <= s.counted[key] {
+				continue
 			}
+			s.counted[key]++
 		}
+		s.candidates = append(s.candidates, &candidate{payment: p, origin: o})
 	}
 }
 
-// readJournals adds the payments of the payer's other runs, whoever sent them. They cover blocks that the node has
-// pruned, and transactions that were signed but have not reached this node.
-func (s *search) readJournals(ctx context.Context, status *wire.Status) error {
-	return s.eachJournal(s.dir, func(path string, old bool) error { return s.readJournal(ctx, status, path, old) })
+// addFromNode considers all the legs of a transaction.
+func (s *search) addFromNode(o origin, legs []ledger.Leg) {
+	s.add(o, map[txLeg]int{}, new(header).payments(nil, legs...))
 }
 
-// eachJournal visits the other runs' journals in dir. old means that a journal was last written before the period.
-func (s *search) eachJournal(dir string, visit func(path string, old bool) error) error {
+// readJournals adds the payments of the payer's other runs on a network, whoever sent them. They cover blocks that the
+// node has pruned, and transactions that were signed but have not reached this node.
+func (s *search) readJournals(ctx context.Context, network *ledger.Network) error {
+	dir := journalDir(filepath.Dir(s.dir), network, s.Payer)
 	files, err := os.ReadDir(dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	for _, file := range files {
@@ -192,85 +133,103 @@ func (s *search) eachJournal(dir string, visit func(path string, old bool) error
 		if err != nil {
 			return err
 		}
-		old := info.ModTime().Before(s.review.Since)
-		if old && isClosed(path) { // drafts and unfinished runs are read at any age, because they may still be paid
+		closed := closedAt(path)
+		run := &otherRun{path: path, network: network, old: info.ModTime().Before(s.review.Since)}
+		if run.old && !closed.IsZero() && closed.Before(s.review.Since) {
 			continue
 		}
-		if err := visit(path, old); err != nil {
+		if err := s.readJournal(ctx, run); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readJournal adds the payments of one journal.
-func (s *search) readJournal(ctx context.Context, status *wire.Status, path string, old bool) error {
+// readJournal adds the payments of one journal. The payments that the run has skipped count like its own.
+func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	s.options.Progress("Checking for duplicates in earlier runs.")
-	before := s.found
-	read, err := readJournal(path, s.node.Network(), func(e *entry, a *attempt) error {
-		if e.Status == Paid {
-			s.add(match{hash: &e.Hash, time: e.Time}, legsOf(&a.tx.Body))
+	reported, classify := map[txLeg]int{}, func(h *header) { s.classify(run, h.Started) }
+	read, err := readJournal(run.path, run.network, func(c *contents, e *entry, a *attempt) error {
+		switch classify(&c.header); {
+		case e.Status == Paid:
+			s.add(s.originOf(run, e), reported, c.payments(e.Rows, legsOf(&a.tx.Body)...))
+		case e.Status == Skipped && e.Leg != nil:
+			s.add(origin{hash: &e.Hash, time: e.Time, run: run}, reported, c.payments(e.Rows, *e.Leg))
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+	classify(&read.header)
+	if draft := read.Draft; draft != nil && !s.replaces(run.network, draft) {
+		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *draft}})
+	}
 	for _, a := range read.unresolved {
-		if err := s.addUnresolved(ctx, a.tx, old); err != nil {
+		if err := s.addUnresolved(ctx, run, a.tx, read.payments(a.rows, legsOf(&a.tx.Body)...)); err != nil {
 			return err
 		}
 	}
-	s.noteUnfinished(path, read, before)
-	if draft := read.draft; draft != nil && !s.replaces(draft) {
-		return s.addUnresolved(ctx, &ledger.Tx{Body: *draft}, old)
+	if run.unfinished {
+		s.unfinished = append(s.unfinished, run)
+	} else if run.abandons && run.overlaps {
+		s.abandoned[run.path] = run.started
 	}
-	if old {
+	if run.old || s.isEarlier(run.network) {
 		return nil
 	}
-	if err := s.checkHistory(ctx, status, path, read.lastPaid); !client.IsNotPermitted(err) {
+	if err := s.checkHistory(ctx, s.status, run.path, read.lastPaid); !client.IsNotPermitted(err) {
 		return err
 	}
 	return nil // the API key cannot read another sender's transaction
 }
 
-// noteUnfinished records the start of an unfinished run if its journal has added matches. `before` is the earlier
-// value of s.found.
-func (s *search) noteUnfinished(path string, read *contents, before int) {
-	if s.found > before && !isClosed(path) && read.started.After(s.review.Unfinished) {
-		s.review.Unfinished = read.started
-	}
+// classify decides for how long the payments of a run count.
+func (s *search) classify(run *otherRun, started time.Time) {
+	closed := closedAt(run.path)
+	open := closed.IsZero() && !strings.HasPrefix(filepath.Base(run.path), draftPrefix)
+	_, abandoned := s.abandoned[run.path]
+	run.started, run.late = started, closed.After(started) && !closed.Before(s.review.Since)
+	run.abandons = open && s.options.abandons(started)
+	run.unfinished = open && !abandoned && !run.abandons
 }
 
 // replaces reports whether the run builds a draft again. Each sender has separate nonces.
-func (s *search) replaces(draft *ledger.Body) bool {
-	return s.options.Replaces != nil && *s.options.Replaces == draft.Nonce && draft.Sender == s.Sender()
+func (s *search) replaces(network *ledger.Network, draft *ledger.Body) bool {
+	return s.options.Replaces != nil && *s.options.Replaces == draft.Nonce && draft.Sender == s.Sender() && !s.isEarlier(network)
 }
 
 // addUnresolved adds a journaled transaction, or a draft if tx has no bytes, unless its outcome proves that it failed.
-// If the journal is old and the node has pruned the outcome, the transaction is ignored, because it would otherwise
-// match the same file every month. If the API key cannot read the outcome, the transaction counts as pending.
-func (s *search) addUnresolved(ctx context.Context, tx *ledger.Tx, old bool) (err error) {
-	if tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
+// If the API key cannot read the outcome, the transaction counts as pending. So it does if the node no longer has the
+// outcome, but only within the period or while the run is unfinished, because it would otherwise match every month.
+func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx, payments []payment) (err error) {
+	anyAge := run.unfinished || run.late
+	if !anyAge && !run.abandons && tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
 		return nil
 	}
 	var o *wire.Outcome
-	pending := match{validUntil: tx.ValidUntil}
-	if tx.Raw == nil {
-		o, err = s.node.OutcomeOn(ctx, s.node.Network(), tx.Body)
-	} else {
+	pending := origin{validUntil: tx.ValidUntil, run: run}
+	if tx.Raw != nil {
 		pending.hash = &tx.Hash
+	}
+	switch {
+	case s.isEarlier(run.network):
+		o, pending.network = &wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonPredecessor}, run.network.ID
+	case tx.Raw == nil:
+		o, err = s.node.OutcomeOn(ctx, run.network, tx.Body)
+	default:
 		o, err = s.node.PaymentOutcome(ctx, tx.Raw)
 	}
 	switch {
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
-	case old && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
+	case run.old && !anyAge && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
+		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.wanted[p.withReference("")] })
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
-		s.add(pending, legsOf(&tx.Body))
+		s.add(pending, map[txLeg]int{}, payments)
 		s.review.Unresolved++
 	case o.Outcome == wire.OutcomePaid:
-		s.add(match{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime}, legsOf(&tx.Body))
+		s.add(origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, run: run}, map[txLeg]int{}, payments)
 	}
 	return nil
 }
@@ -284,7 +243,7 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 		}
 		s.review.BoundKey = pending.Partial
 		for _, item := range pending.Items {
-			if s.seen[item.Hash] {
+			if s.own[item.Hash] {
 				continue
 			}
 			found, err := s.node.Transaction(ctx, item.Hash)
@@ -292,7 +251,7 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 				return err
 			}
 			if found != nil { // otherwise the node has dropped it since
-				s.add(match{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx))
+				s.addFromNode(origin{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx))
 			}
 		}
 		if pending.Next == nil {
@@ -316,7 +275,7 @@ func (s *search) readHistory(ctx context.Context, account crypto.Address) error 
 				return nil
 			}
 			if item.Receipt != nil {
-				s.add(match{hash: item.Hash, time: item.BlockTime}, transfersOf(item.Receipt))
+				s.addFromNode(origin{hash: item.Hash, time: item.BlockTime}, transfersOf(item.Receipt))
 			}
 		}
 		if history.Next == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,8 +28,9 @@ func TestDuplicatesAreFoundByCount(t *testing.T) {
 		{"sorted differently", o.plan("c", "b", "a"), 3},
 		{"extended", o.plan("a", "b", "b", "b", "d"), 3},
 		{"another Unicode form", o.plan("e\u0301"), 1},
+		{"another spelling", o.plan("A", "B.", "By-Hand"), 3},
 		{"paid with another tool", o.plan("by hand"), 1},
-		{"other payments", o.plan("A", "", "another payer"), 0},
+		{"other payments", o.plan("d", "", "another payer"), 0},
 	} {
 		for _, o.dir = range []string{journals, t.TempDir()} { // the ledger suffices, and journals count nothing twice
 			run, review := o.review(c.plan, Stop)
@@ -42,17 +44,52 @@ func TestDuplicatesAreFoundByCount(t *testing.T) {
 	o.spent(10)
 }
 
-func TestAPaymentThatDiffersOnlyByAMissingReferenceIsReported(t *testing.T) {
+func TestASuspectIsReportedAndNeverSkipped(t *testing.T) {
 	o := newOffice(t)
-	for _, c := range []struct {
-		reference string
-		similar   int
-	}{{"a", 0}, {"b", 0}, {"", 1}, {"c", 1}} {
-		run, review := o.review(o.plan(c.reference), Stop)
-		if run.Close(); len(review.Similar) != c.similar || review.Matches != 0 {
-			t.Errorf("reference %q: %+v", c.reference, review)
+	earlier := transfer(o.signer, supplier, 1, "week 1")
+	run, review := o.review(o.plan("week 2", ""), Skip)
+	if run.Close(); len(review.Suspects) != 2 || *review.Suspects[1].Hash != earlier.Hash || review.Matches != 0 {
+		t.Errorf("%+v", review)
+	}
+	o.pay(o.plan("week 2"), Skip, map[Status]int{Paid: 1})
+	o.pay(o.plan("week 3"), Stop, map[Status]int{Paid: 1})
+}
+
+// export returns a plan with a message ID. Each row is a reference and an invoice text, separated by a colon.
+func (o *office) export(message string, rows ...string) Plan {
+	plan := o.plan(rows...)
+	plan.Message = message
+	for i := range plan.Rows {
+		plan.Rows[i].Reference, plan.Rows[i].Invoice, _ = strings.Cut(rows[i], ":")
+	}
+	return plan
+}
+
+func TestJournalsRecogniseAnInvoiceUnderAnotherReference(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.export("m", "0:a"), Stop, map[Status]int{Paid: 1})
+	again := o.pay(o.export("m", "0:b", "1:a"), Skip, map[Status]int{Paid: 1, Skipped: 1})
+	if again.Results[1].Status != Skipped {
+		t.Errorf("%+v", again.Results)
+	}
+	o.pay(o.export("n", "0:c"), Skip, map[Status]int{Duplicate: 1})
+	draft := must(Open(o, o.dir, o.export("d", "7:d")))
+	err := draft.RecordDraft(ledger.Body{Sender: draft.Payer, Nonce: 70, Op: draft.Transfer([]int{0})})
+	if draft.Close(); err != nil {
+		t.Fatal(err)
+	}
+	o.pay(o.export("d", "8:d"), Stop, map[Status]int{Duplicate: 1})
+	o.spent(2)
+}
+
+func TestAnUnfinishedRunOfOtherInvoicesIsRecognised(t *testing.T) {
+	o := newOffice(t)
+	o.paidJournal(o.export("", ":a"))
+	for text, other := range map[string]bool{":a": false, ":": false, ":b": true} {
+		run := must(Open(o, o.dir, o.export("", text)))
+		if run.Close(); !run.Resumed || run.OtherInvoices != other {
+			t.Errorf("%s: resumed %t, other invoices %t", text, run.Resumed, run.OtherInvoices)
 		}
-		transfer(o.signer, supplier, 1, c.reference)
 	}
 }
 

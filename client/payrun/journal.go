@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,8 +25,11 @@ import (
 // A journal is a file of JSON lines: a header, and then entries. docs/FORMATS.md specifies it.
 const (
 	journalSuffix  = ".jsonl"
+	draftPrefix    = "draft-"
 	journalFormat  = "tallystick-payment-journal"
 	journalVersion = 1
+	// maxLineBytes exceeds the header of a run with the most rows.
+	maxLineBytes = 16 << 20
 )
 
 type header struct {
@@ -33,6 +38,50 @@ type header struct {
 	Started time.Time `json:"started"`
 	// Draft is the transaction of a run that only built a transaction file. Such a journal has no entries.
 	Draft *ledger.Body `json:"draft,omitempty"`
+	// Message and Rows describe the file without revealing its text. Release 0.3.0 did not write them.
+	Message string       `json:"message,omitempty"`
+	Rows    []rowDigests `json:"rows,omitempty"`
+}
+
+type rowDigests struct {
+	Leg     string `json:"leg"`
+	Invoice string `json:"invoice,omitempty"`
+}
+
+func (p Plan) digests(row int) rowDigests {
+	r := &p.Rows[row]
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %x %s %s", r.To[:], r.Asset.Address[:], r.Amount, wire.NormalReference(r.Reference)))
+	return rowDigests{hex.EncodeToString(sum[:8]), r.Invoice}
+}
+
+// header returns the header of a journal for the rows with the given indexes.
+func (r *Run) header(rows []int) header {
+	h := header{Started: r.Started, Message: r.Message}
+	for _, row := range rows {
+		h.Rows = append(h.Rows, r.digests(row))
+	}
+	return h
+}
+
+// invoice returns the digest of a row's invoice text, or "" if it is unknown.
+func (h *header) invoice(row int) string {
+	if row < 0 || row >= len(h.Rows) {
+		return ""
+	}
+	return h.Rows[row].Invoice
+}
+
+// payments returns the payments of the legs that belong to the given rows. The rows of a draft are nil.
+func (h *header) payments(rows []int, legs ...ledger.Leg) []payment {
+	payments := make([]payment, len(legs))
+	for i, leg := range legs {
+		row := i
+		if rows != nil {
+			row = rows[i]
+		}
+		payments[i] = payment{leg, h.Message, h.invoice(row)}
+	}
+	return payments
 }
 
 // entry is a change in the state of some rows.
@@ -41,7 +90,8 @@ type entry struct {
 	Rows   []int       `json:"rows"`
 	Hash   crypto.Hash `json:"hash"`
 	Raw    wire.Bytes  `json:"raw,omitempty"`  // the signed transaction, if Status is Unknown
-	Time   uint64      `json:"time,omitempty"` // the block time, if Status is Paid
+	Time   uint64      `json:"time,omitempty"` // the block time, if Status is Paid or Skipped
+	Leg    *ledger.Leg `json:"leg,omitempty"`  // the matching payment, if Status is Skipped
 	Reason string      `json:"reason,omitempty"`
 }
 
@@ -124,8 +174,7 @@ func (j *journal) close() (err error) {
 
 // contents summarises a journal.
 type contents struct {
-	started    time.Time
-	draft      *ledger.Body
+	header
 	unresolved []*attempt // in order of rows
 	lastPaid   *ledger.Tx
 	size       int64
@@ -133,16 +182,20 @@ type contents struct {
 
 // readJournal validates a journal and calls visit for each entry, with the attempt that the entry signs or
 // ends. The attempt is nil for skipped rows. An incomplete last line is ignored.
-func readJournal(path string, network *ledger.Network, visit func(*entry, *attempt) error) (*contents, error) {
+func readJournal(path string, network *ledger.Network, visit func(*contents, *entry, *attempt) error) (*contents, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	c, open, lines := &contents{}, map[crypto.Hash]*attempt{}, bufio.NewReader(file)
+	limited := &io.LimitedReader{R: file}
+	c, open, lines := &contents{}, map[crypto.Hash]*attempt{}, bufio.NewReader(limited)
 	for number := 1; ; number++ {
+		limited.N = maxLineBytes
 		line, err := lines.ReadBytes('\n')
 		switch {
+		case limited.N == 0:
+			err = errors.New("the line is too long")
 		case err == io.EOF && number > 1:
 			c.unresolved = slices.SortedFunc(maps.Values(open), func(a, b *attempt) int { return a.rows[0] - b.rows[0] })
 			return c, nil
@@ -161,19 +214,18 @@ func readJournal(path string, network *ledger.Network, visit func(*entry, *attem
 }
 
 func (c *contents) readHeader(line []byte) error {
-	var h header
-	if err := json.Unmarshal(line, &h); err != nil || h.Format != journalFormat || h.Started.IsZero() {
+	h := &c.header
+	if err := json.Unmarshal(line, h); err != nil || h.Format != journalFormat || h.Started.IsZero() {
 		return errors.New("the header is invalid")
 	}
 	if h.Version != journalVersion {
 		return fmt.Errorf("the format version is %d, but this release supports only %d", h.Version, journalVersion)
 	}
-	c.started, c.draft = h.Started, h.Draft
 	return nil
 }
 
 // readEntry parses one entry and updates `open`, which holds the attempts that have no outcome.
-func (c *contents) readEntry(line []byte, network *ledger.Network, open map[crypto.Hash]*attempt, visit func(*entry, *attempt) error) error {
+func (c *contents) readEntry(line []byte, network *ledger.Network, open map[crypto.Hash]*attempt, visit func(*contents, *entry, *attempt) error) error {
 	e := &entry{}
 	if err := json.Unmarshal(line, e); err != nil || len(e.Rows) == 0 {
 		return errors.New("the entry is corrupt")
@@ -203,12 +255,14 @@ func (c *contents) readEntry(line []byte, network *ledger.Network, open map[cryp
 	default:
 		return fmt.Errorf("the status %q is invalid", e.Status)
 	}
-	return visit(e, a)
+	return visit(c, e, a)
 }
 
 // RecordDraft notes that a transaction file was built for the run, so that the duplicate check counts its
 // legs as pending until it is paid or fails.
 func (r *Run) RecordDraft(body ledger.Body) error {
-	j := &journal{path: filepath.Join(r.dir, "draft-"+r.node.Network().BodyHash(&body).String()+journalSuffix)}
-	return errors.Join(j.begin(header{Started: r.Started, Draft: &body}), j.close())
+	j := &journal{path: filepath.Join(r.dir, draftPrefix+r.node.Network().BodyHash(&body).String()+journalSuffix)}
+	h := r.header(r.Remaining())
+	h.Draft = &body
+	return errors.Join(j.begin(h), j.close())
 }

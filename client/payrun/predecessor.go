@@ -1,8 +1,8 @@
 package payrun
 
 import (
+	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -29,7 +29,7 @@ var ErrOtherNetwork = errors.New("the transaction was signed for another network
 // skips the runs that o.Abandon accepts, whose journals are closed when this run begins.
 func (r *Run) findEarlierRun(p *ledger.Predecessor, o ReviewOptions) (*EarlierRun, error) {
 	for _, network := range slices.Backward(wire.EarlierNetworks(p)) {
-		old := &Run{Plan: r.Plan, dir: r.earlierDir(network)}
+		old := &Run{Plan: r.Plan, dir: journalDir(filepath.Dir(r.dir), network, r.Payer)}
 		old.reset()
 		if err := old.load(network); err != nil {
 			return nil, err
@@ -38,7 +38,7 @@ func (r *Run) findEarlierRun(p *ledger.Predecessor, o ReviewOptions) (*EarlierRu
 			continue
 		}
 		if o.Abandon != nil && o.Abandon(old.Started) {
-			r.abandoned = append(r.abandoned, old)
+			r.abandoned[old.journal.path] = old.Started
 			continue
 		}
 		r.Results = old.Results
@@ -70,14 +70,14 @@ func excludeOutage(p *ledger.Predecessor, since int64) int64 {
 	return since
 }
 
-// earlierDir returns the directory of the payer's journals on an earlier network.
-func (r *Run) earlierDir(network *ledger.Network) string {
-	return journalDir(filepath.Dir(r.dir), network, r.Payer)
+func (s *search) isEarlier(network *ledger.Network) bool {
+	return network.Hash != s.node.Network().Hash
 }
 
 // readEarlierJournals adds the payments of the payer's runs on earlier networks, and notes whether the period reaches
 // back to the predecessor.
-func (s *search) readEarlierJournals(p *ledger.Predecessor) error {
+func (s *search) readEarlierJournals(ctx context.Context) error {
+	p := s.status.Predecessor
 	if p == nil {
 		return nil
 	}
@@ -85,44 +85,22 @@ func (s *search) readEarlierJournals(p *ledger.Predecessor) error {
 		s.review.Predecessor = p.NetworkID
 	}
 	for _, network := range wire.EarlierNetworks(p) {
-		err := s.eachJournal(s.earlierDir(network), func(path string, old bool) error { return s.readEarlierJournal(p, network, path, old) })
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := s.readJournals(ctx, network); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readEarlierJournal is like readJournal. A transaction without an outcome counts as pending until the journal is older
-// than the period, as it does if a node has pruned the outcome.
-func (s *search) readEarlierJournal(p *ledger.Predecessor, network *ledger.Network, path string, old bool) error {
-	if old {
-		return nil
-	}
-	before := s.found
-	addUnknown := func(m match, body *ledger.Body) {
-		s.add(m, legsOf(body))
-		s.review.Unresolved++
-	}
-	read, err := readJournal(path, network, func(e *entry, a *attempt) error {
-		switch {
-		case e.Status != Paid:
-		case afterExport(p, network, e.Time):
-			addUnknown(match{hash: &e.Hash, network: network.ID}, &a.tx.Body)
-		default:
-			s.add(match{hash: &e.Hash, time: e.Time, network: network.ID}, legsOf(&a.tx.Body))
+// originOf describes a payment that a journal records as paid. It counts as pending if the successor may not include it.
+func (s *search) originOf(run *otherRun, paid *entry) origin {
+	o := origin{hash: &paid.Hash, time: paid.Time, run: run}
+	if s.isEarlier(run.network) {
+		o.network = run.network.ID
+		if afterExport(s.status.Predecessor, run.network, paid.Time) && (!run.old || run.unfinished || run.late) {
+			o.time = 0
+			s.review.Unresolved++
 		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
-	for _, a := range read.unresolved {
-		addUnknown(match{hash: &a.tx.Hash, network: network.ID}, &a.tx.Body)
-	}
-	s.noteUnfinished(path, read, before)
-	if read.draft != nil {
-		addUnknown(match{network: network.ID}, read.draft)
-	}
-	return nil
+	return o
 }

@@ -85,7 +85,7 @@ func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
 	if err := run.Pay(t.Context(), o.options()); err != nil || !slices.Equal(statuses(run), []Status{Skipped, Unknown, Unknown, Paid}) {
 		t.Errorf("an abandoned run: %v, %+v", err, run.Results)
 	}
-	if closed := must(filepath.Glob(filepath.Join(filepath.Dir(path), "*"))); len(closed) != 1 || !isClosed(closed[0]) {
+	if closed := must(filepath.Glob(filepath.Join(filepath.Dir(path), "*"))); len(closed) != 1 || closedAt(closed[0]).IsZero() {
 		t.Errorf("the predecessor's journals are %v", closed)
 	}
 	o.spent(1)
@@ -93,14 +93,21 @@ func TestThePredecessorsJournalsCountAsDuplicates(t *testing.T) {
 
 func TestAnOutageDoesNotUseUpTheDuplicatePeriod(t *testing.T) {
 	o := newOffice(t)
-	o.interruptBeforeOutage(o.plan(numbered(4)...), 20*24*time.Hour)
+	path := o.interruptBeforeOutage(o.plan(numbered(4)...), 20*24*time.Hour)
 	edited, review := o.review(o.plan(numbered(5)...), Stop)
-	if edited.Close(); review.Matches != 3 {
+	if edited.Close(); review.Matches != 3 || review.Predecessor != "old" {
 		t.Errorf("a period that reaches the genesis time: %+v", review)
 	}
 	o.predecessor.Outage -= 2 * 3600
 	edited, review = o.review(o.plan(numbered(5)...), Stop)
-	if edited.Close(); review.Matches != 0 || review.Predecessor != "" {
-		t.Errorf("a period that begins after the genesis time: %+v", review)
+	if edited.Close(); review.Matches != 3 || review.Predecessor != "" {
+		t.Errorf("an unfinished run, and a period that begins after the genesis time: %+v", review)
+	}
+	if err := closeJournal(path, time.Now().AddDate(0, 0, -21)); err != nil {
+		t.Fatal(err)
+	}
+	edited, review = o.review(o.plan(numbered(5)...), Stop)
+	if edited.Close(); review.Matches != 0 {
+		t.Errorf("a finished run, and a period that begins after the genesis time: %+v", review)
 	}
 }

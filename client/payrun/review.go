@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -31,12 +32,24 @@ type ReviewOptions struct {
 	// Replaces is the nonce of the sender's draft that is being built again, or nil. The earlier draft is not a
 	// duplicate, because only one transaction with that nonce can be paid.
 	Replaces *ledger.Nonce
-	// Abandon reports whether an unfinished run of the same plan on an earlier network, which began at the given time,
-	// is a different set of payments. Its rows are then only candidates for the duplicate check. If Abandon is nil, no
-	// run is abandoned.
+	// Abandon reports whether an unfinished run that began at the given time is a different set of payments. Its
+	// payments then count only within the period. If Abandon is nil, no run is abandoned.
 	Abandon func(started time.Time) bool
+	// AbandonAll abandons unfinished runs of any age, except a run of the same plan on an earlier network.
+	AbandonAll bool
 	// Progress receives status messages.
 	Progress func(string)
+}
+
+func (o ReviewOptions) abandons(started time.Time) bool {
+	return o.AbandonAll || o.Abandon != nil && o.Abandon(started)
+}
+
+// Suspect is a row that has the payee, asset and amount of an earlier payment, but is not known to repeat it.
+type Suspect struct {
+	Row    int
+	Hash   *crypto.Hash // of the earlier payment; nil for a draft
+	Reason string
 }
 
 // Review is what the user must know before a run pays.
@@ -56,12 +69,16 @@ type Review struct {
 	Predecessor string
 	// Matches is the number of rows that match an earlier payment.
 	Matches int
-	// Similar lists the other rows that match an earlier payment, except that only one of the two has a reference.
-	Similar []int
+	// Conflicts is the number of those rows that cannot be skipped, because the payment had another invoice text.
+	Conflicts int
+	// Suspects are among the other rows. They are paid.
+	Suspects []Suspect
 	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
 	Unfinished time.Time
+	// Abandoned is the number of unfinished runs that Pay will abandon.
+	Abandoned int
 	// BoundKey reports that the API key is bound to accounts. NewAccounts then omits other customers' accounts.
 	BoundKey bool
 	// SpenderOnly reports that the API key cannot read the payer's account. The payer's balance was not checked, and
@@ -97,6 +114,7 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := r.markDuplicates(ctx, status, o, review); err != nil {
 		return nil, err
 	}
+	review.Abandoned = len(r.abandoned)
 	for _, a := range r.unresolved {
 		review.Resend = append(review.Resend, a.rows...)
 	}
@@ -186,39 +204,47 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	for _, a := range r.unresolved {
 		rows = append(rows, a.rows...)
 	}
-	if len(rows) == 0 {
-		return nil
-	}
-	s := newSearch(r, rows, o, review)
-	if err := s.run(ctx, status); err != nil {
+	s := newSearch(r, rows, o, status, review)
+	if err := s.run(ctx); err != nil {
 		return err
 	}
-	withheld := map[int]bool{}
+	matches, withheld := pair(r.Plan, rows, s.candidates), map[int]bool{}
 	for i, row := range rows {
-		m, found := s.take(r.leg(row))
+		m, found := matches[row]
 		if !found {
-			if s.similar(r.leg(row)) {
-				review.Similar = append(review.Similar, row)
-			}
 			continue
 		}
-		review.Matches++
+		reason := m.describe(r.payment(row))
+		if m.evidence == sameAmount {
+			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason})
+			continue
+		}
+		review.count(m)
 		switch signed := i >= len(unsigned); {
 		case o.OnDuplicate == Repeat:
-		case o.OnDuplicate == Stop && !signed:
-			r.Results[row] = Result{Duplicate, m.hash, m.String()}
+		case (o.OnDuplicate == Stop || m.evidence == otherInvoice) && !signed:
+			r.Results[row] = Result{Duplicate, m.hash, reason}
 		case o.OnDuplicate == Skip && !signed && !m.pending():
-			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Reason: m.String()})
+			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
 		case o.OnDuplicate == Skip && r.Atomic:
 			return fmt.Errorf("line %d: %w", r.Rows[row].Line, ErrUndecided)
 		case signed: // the journaled transaction must expire before the row can be skipped
-			r.Results[row].Reason, withheld[row] = "not resent, because "+m.String(), true
+			r.Results[row].Reason, withheld[row] = "not resent, because "+reason, true
 		default: // the next attempt skips the row or pays it, depending on the other payment's outcome
-			r.Results[row] = Result{Unknown, m.hash, m.String()}
+			r.Results[row] = Result{Unknown, m.hash, reason}
 		}
 	}
 	r.unresolved = slices.DeleteFunc(r.unresolved, func(a *attempt) bool {
 		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
 	})
 	return nil
+}
+
+func (r *Review) count(m match) {
+	if r.Matches++; m.evidence == otherInvoice {
+		r.Conflicts++
+	}
+	if m.unfinished() && m.run.started.After(r.Unfinished) {
+		r.Unfinished = m.run.started
+	}
 }

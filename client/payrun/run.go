@@ -26,14 +26,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/payfile"
-	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -62,6 +60,7 @@ type Plan struct {
 	Payer   crypto.Address // the account that is debited
 	Spender crypto.Address // the account that signs under the payer's allowances; zero if the payer signs
 	Rows    []payfile.Row
+	Message string // the digest of the file's message ID; may be empty
 	Memo    string // of every transaction
 	Atomic  bool   // one transaction for all rows, instead of one for each
 }
@@ -86,6 +85,15 @@ func (p Plan) id() string {
 func (p Plan) leg(row int) ledger.Leg {
 	r := &p.Rows[row]
 	return ledger.Leg{From: p.Payer, To: r.To, Asset: r.Asset.Address, Amount: r.Amount, Reference: r.Reference}
+}
+
+// AllRows returns the index of every row.
+func (p Plan) AllRows() []int {
+	rows := make([]int, len(p.Rows))
+	for i := range rows {
+		rows[i] = i
+	}
+	return rows
 }
 
 // Transfer returns the operation that pays the rows with the given indexes.
@@ -113,15 +121,15 @@ const (
 	Unknown   Status = "unknown"   // a transaction may have been applied, or may be applied later
 	Paid      Status = "paid"      // this run's transaction was applied
 	Failed    Status = "failed"    // this run's transaction can never be applied
-	Skipped   Status = "skipped"   // an identical payment was applied, and the user chose not to repeat it
-	Duplicate Status = "duplicate" // an identical payment exists, and the user has not decided
+	Skipped   Status = "skipped"   // a matching payment was applied, and the user chose not to repeat it
+	Duplicate Status = "duplicate" // a matching payment exists, and the user has not decided
 	Invalid   Status = "invalid"   // the ledger would reject the row
 )
 
 // Result is the state of one row, with the transaction and the reason that explain it.
 type Result struct {
 	Status Status       `json:"status"`
-	Hash   *crypto.Hash `json:"hash"` // for a skipped or duplicate row, the identical payment
+	Hash   *crypto.Hash `json:"hash"` // for a skipped or duplicate row, the matching payment
 	Reason string       `json:"reason"`
 }
 
@@ -143,19 +151,24 @@ type Run struct {
 	Started time.Time
 	// Resumed reports that an earlier process left the run unfinished.
 	Resumed bool
+	// OtherInvoices reports that the rows of that process had other invoice texts, so they may be other payments.
+	OtherInvoices bool
 
 	node    Node
+	opened  time.Time
 	dir     string // the payer's journals
 	lock    *flock.Flock
 	journal *journal
 	// unresolved lists the attempts that Pay must resend. Review removes those that have ended.
 	unresolved []*attempt
 	lastPaid   *ledger.Tx // the journal's most recent paid transaction; nil if there is none
-	superseded string     // after Restart, the new path of the unfinished run's journal
+	skipped    []txLeg    // the payments that are paired with skipped rows
 
-	paidAt    map[int]uint64 // the block time of each row that the loaded journal records as paid
-	earlier   *EarlierRun    // if not nil, the run must not pay
-	abandoned []*Run         // unfinished runs on earlier networks, which this run replaces
+	paidAt  map[int]uint64 // the block time of each row that the loaded journal records as paid
+	earlier *EarlierRun    // if not nil, the run must not pay
+
+	unfinished []*otherRun          // the payer's other unfinished runs
+	abandoned  map[string]time.Time // the start of each unfinished run that this run replaces, by the path of its journal
 }
 
 // Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
@@ -165,7 +178,7 @@ func Open(node Node, dir string, plan Plan) (*Run, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	r := &Run{Plan: plan, node: node, dir: dir, lock: flock.New(filepath.Join(dir, "lock"))}
+	r := &Run{Plan: plan, node: node, dir: dir, lock: flock.New(filepath.Join(dir, "lock")), abandoned: map[string]time.Time{}}
 	if locked, err := r.lock.TryLock(); err != nil {
 		return nil, fmt.Errorf("lock %s: %w", r.lock.Path(), err)
 	} else if !locked {
@@ -187,7 +200,8 @@ func journalDir(root string, network *ledger.Network, payer crypto.Address) stri
 // reset sets the state of a run that has not begun.
 func (r *Run) reset() {
 	r.journal = &journal{path: filepath.Join(r.dir, r.id()+journalSuffix)}
-	r.Started, r.Resumed, r.unresolved, r.lastPaid = time.Now(), false, nil, nil
+	r.opened, r.unresolved, r.lastPaid, r.skipped = time.Now(), nil, nil, nil
+	r.Started, r.Resumed, r.OtherInvoices = r.opened, false, false
 	r.Results = make([]Result, len(r.Rows))
 	for i := range r.Results {
 		r.Results[i].Status = Unsent
@@ -197,7 +211,7 @@ func (r *Run) reset() {
 // load applies the run's journal to its results.
 func (r *Run) load(network *ledger.Network) error {
 	r.paidAt = map[int]uint64{}
-	read, err := readJournal(r.journal.path, network, func(e *entry, a *attempt) error {
+	read, err := readJournal(r.journal.path, network, func(_ *contents, e *entry, a *attempt) error {
 		for i, row := range e.Rows {
 			if row < 0 || row >= len(r.Rows) || a != nil && legsOf(&a.tx.Body)[i] != r.leg(row) {
 				return errors.New("the entry does not match the file's rows")
@@ -214,15 +228,22 @@ func (r *Run) load(network *ledger.Network) error {
 	})
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
+	} else if err != nil {
+		return err
 	}
-	if err == nil {
-		r.Started, r.Resumed, r.unresolved, r.lastPaid, r.journal.size = read.started, true, read.unresolved, read.lastPaid, read.size
+	r.Started, r.Resumed, r.unresolved, r.lastPaid, r.journal.size = read.Started, true, read.unresolved, read.lastPaid, read.size
+	for i, row := range r.Rows {
+		earlier := read.invoice(i)
+		r.OtherInvoices = r.OtherInvoices || earlier != row.Invoice && earlier != "" && row.Invoice != ""
 	}
-	return err
+	return nil
 }
 
 func (r *Run) apply(e *entry) {
 	r.set(e.Rows, Result{e.Status, &e.Hash, e.Reason})
+	if e.Status == Skipped { // earlier releases skipped only identical legs, and did not record them
+		r.skipped = append(r.skipped, txLeg{e.Hash, normal(*cmp.Or(e.Leg, new(r.leg(e.Rows[0]))))})
+	}
 }
 
 func (r *Run) set(rows []int, result Result) {
@@ -263,45 +284,6 @@ func (r *Run) Remaining() (rows []int) {
 func (r *Run) Complete() bool {
 	count := r.Count()
 	return count[Paid]+count[Skipped] == len(r.Rows)
-}
-
-// Finish ends the run, so that the same plan starts a new run. Call it only after the user has received the
-// results: until then, repeating the command must report them again. The journal is kept under another name,
-// because the duplicate check reads it.
-func (r *Run) Finish() error {
-	if err := r.journal.close(); err != nil || r.journal.size == 0 {
-		return err
-	}
-	return atomicfile.Rename(r.journal.path, r.closedPath())
-}
-
-func (r *Run) closedPath() string {
-	return filepath.Join(r.dir, r.Started.UTC().Format("20060102T150405.000000000Z-")+filepath.Base(r.journal.path))
-}
-
-// isClosed reports whether a journal has a name from closedPath.
-func isClosed(path string) bool { return strings.Contains(filepath.Base(path), "Z-") }
-
-// Restart begins a new run instead of resuming the unfinished one, whose payments become candidates for the
-// duplicate check. Nothing changes on disk until Pay.
-func (r *Run) Restart() {
-	r.superseded = r.closedPath()
-	r.reset()
-}
-
-// begin opens the journal for writing.
-func (r *Run) begin() error {
-	for _, old := range r.abandoned {
-		if err := old.Finish(); err != nil {
-			return err
-		}
-	}
-	if r.superseded != "" {
-		if err := atomicfile.Rename(r.journal.path, r.superseded); err != nil {
-			return err
-		}
-	}
-	return r.journal.begin(header{Started: r.Started})
 }
 
 // Close releases the lock.

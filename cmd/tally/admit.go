@@ -17,9 +17,10 @@ import (
 // admitFlags are the flags of account admit.
 type admitFlags struct {
 	*sendFlags
-	file   string
-	dryRun bool
-	owner  *ownerFlag
+	file    string
+	columns csvfile.Mapping
+	dryRun  bool
+	owner   *ownerFlag
 }
 
 func newAccountAdmit() *cobra.Command {
@@ -31,6 +32,7 @@ func newAccountAdmit() *cobra.Command {
 	c.Example += "\n  tally account admit --file customers.csv --dry-run\n  tally account admit --file customers.csv > results.csv"
 	f := &admitFlags{sendFlags: addSendFlags(c), owner: addOwnerFlag(c, "admit for the member whose admin account is at `ADDRESS`")}
 	c.Flags().StringVar(&f.file, "file", "", "admit the accounts in `FILE`: CSV with an address column, or one address on each line; - reads standard input")
+	addColumnFlag(c, &f.columns, "column", "--file")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "with --file, check every row but sign nothing")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		if err := f.checkUsage(c, arguments); err != nil {
@@ -69,7 +71,7 @@ func (f *admitFlags) admitFile(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	list, err := admission.Parse(data)
+	list, err := admission.Parse(data, f.columns)
 	if err != nil {
 		return exitError(exitConfig, fmt.Errorf("%s: %w", f.file, err), "")
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -19,33 +18,6 @@ import (
 func newAllowance() *cobra.Command {
 	return group("allowance", "Let another account pay, issue or admit within limits",
 		newAllowanceGrant(), newAllowanceRevoke(), newAllowanceList(), newAllowanceShow())
-}
-
-// bookFlag is the optional --address-book of the allowance commands.
-type bookFlag struct {
-	path string
-	book *addressbook.Book // loaded by the first call of the account method
-}
-
-const addressBookUsage = "CSV `FILE` that maps names and IBANs to addresses"
-
-func addBookFlag(c *cobra.Command) *bookFlag {
-	f := &bookFlag{}
-	c.Flags().StringVar(&f.path, "address-book", "", addressBookUsage)
-	return f
-}
-
-// account resolves a flag's value, which is an address, or a name or IBAN in the address book.
-func (f *bookFlag) account(flag, text string) (address crypto.Address, err error) {
-	if f.path != "" && f.book == nil {
-		if f.book, err = addressbook.Load(f.path); err != nil {
-			return address, exitError(exitConfig, err, "")
-		}
-	}
-	if address, err = f.book.Resolve(text); err != nil {
-		return address, exitError(exitUsage, fmt.Errorf("%s: %w", flag, err), "")
-	}
-	return address, nil
 }
 
 // rightFlags identify one of an owner's allowances.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -31,8 +31,10 @@ const (
 // payFlags are the flags of pay.
 type payFlags struct {
 	*sendFlags
-	asset, book, decimalMark, journals string
-	owner                              *ownerFlag
+	asset, decimalMark, journals string
+	columns                      csvfile.Mapping
+	book                         *bookFlag
+	owner                        *ownerFlag
 
 	atomic, dryRun  bool
 	skip, repeat    bool
@@ -58,15 +60,16 @@ func newPay() *cobra.Command {
 	f := &payFlags{sendFlags: addSendFlags(c), period: secondsFlag(defaultDuplicatePeriod), owner: addOwnerFlag(c, "pay from the account at `ADDRESS`")}
 	flags := c.Flags()
 	flags.StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`, if the file does not name it")
-	flags.StringVar(&f.book, "address-book", "", addressBookUsage)
+	f.book = addBookFlag(c)
+	addColumnFlag(c, &f.columns, "column", "the CSV file")
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
-	flags.Var(&f.period, "duplicate-period", "how far back to look for identical payments")
+	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
 	flags.BoolVar(&f.skip, "skip-duplicates", false, "do not pay rows that match earlier payments, and pay the others")
 	flags.BoolVar(&f.repeat, "repeat-duplicates", false, "also pay rows that match earlier payments")
 	flags.BoolVar(&f.resume, "resume", false, "finish an interrupted run of this file that is older than five days or --duplicate-period")
-	flags.BoolVar(&f.restart, "restart", false, "start a new run instead of finishing an interrupted run that is too old to resume automatically, or whose file was edited")
+	flags.BoolVar(&f.restart, "restart", false, "abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
 	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
 	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
 	flags.Lookup("record").Hidden = true
@@ -118,7 +121,6 @@ type payCommand struct {
 	progress *progress
 
 	from keyFile
-	book *addressbook.Book
 	file *payfile.File
 	run  *payrun.Run
 
@@ -133,7 +135,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan.Rows, plan.Memo, plan.Atomic = p.file.Rows, p.flags.memo, p.flags.atomic
+	plan.Rows, plan.Message, plan.Memo, plan.Atomic = p.file.Rows, p.file.Message, p.flags.memo, p.flags.atomic
 	if len(p.file.Problems) > 0 {
 		return p.rejectFile(ctx, plan)
 	}
@@ -154,6 +156,9 @@ func (p *payCommand) execute(ctx context.Context) error {
 	}
 	if review.Earlier != nil {
 		return cmp.Or(p.printResults(review), p.earlierRunFailure(review.Earlier))
+	}
+	if p.flags.resume && !p.run.Resumed {
+		return errNothingToResume
 	}
 	p.mayCreateAccounts = review.BoundKey && readAccountPolicy(ctx, p.node) != ledger.PolicyAdmitted
 	p.printSummary(review)
@@ -191,14 +196,12 @@ func senderRole(plan payrun.Plan) string {
 // read reads the address book and the file.
 func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error) {
 	f := p.flags
-	if f.book != "" {
-		if p.book, err = addressbook.Load(f.book); err != nil {
-			return exitError(exitConfig, err, "")
-		}
+	if err := f.book.load(); err != nil {
+		return err
 	}
 	var unanswered error
 	p.file, err = payfile.Read(p.name, payfile.Options{
-		Book: p.book, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
+		Book: f.book.book, Columns: f.columns, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
 		Asset: func(name string) (payfile.Asset, error) {
 			asset, err := p.node.Asset(ctx, name)
 			if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
@@ -218,15 +221,12 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 		return runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
 	}
 	switch {
-	case !p.run.Resumed || p.flags.recent(p.run.Started) || p.flags.resume:
+	case !p.run.Resumed || p.flags.recent(p.run.Started) && !p.run.OtherInvoices || p.flags.resume:
 	case p.flags.restart:
 		p.run.Restart()
 	default:
 		p.run.Close()
-		return &failure{code: exitDuplicates, name: "unfinishedRun",
-			err: fmt.Errorf("a run of identical rows began on %s and is unfinished, with %d of %s recorded as paid",
-				p.run.Started.Format(time.DateOnly), p.run.Count()[payrun.Paid], countOf(len(plan.Rows), "row")),
-			hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
+		return unfinishedRunFailure(p.run)
 	}
 	return nil
 }
@@ -234,6 +234,7 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
+	o.AbandonAll = p.flags.restart && p.flags.repeat
 	if p.flags.skip {
 		o.OnDuplicate = payrun.Skip
 	} else if p.flags.repeat {

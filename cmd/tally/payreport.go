@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/csv"
-	"errors"
 	"fmt"
-	"os/signal"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/payrun"
@@ -59,6 +56,9 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 		line("atomic", "one transaction pays all rows or none, and a payee sees all of them unless its API key is bound to accounts")
 	}
 	line("duplicates", "%s since %s", p.duplicatesText(review), describe.UTC(uint64(review.Since.Unix())))
+	for _, suspect := range review.Suspects[:min(len(review.Suspects), maxRowsShown)] {
+		line("SUSPECT", "line %d: %s", run.Rows[suspect.Row].Line, suspect.Reason)
+	}
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
 	}
@@ -67,7 +67,7 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 
 func (p *payCommand) describeRow(row int) string {
 	r := p.run.Rows[row]
-	text := fmt.Sprintf("%s %s to %s", describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol, namedAccount(p.book, r.To))
+	text := fmt.Sprintf("%s %s to %s", describe.Decimal(r.Amount, r.Asset.Decimals), r.Asset.Symbol, namedAccount(p.flags.book.book, r.To))
 	if r.Reference != "" {
 		text += ", reference " + safetext.Quote(r.Reference)
 	}
@@ -76,14 +76,16 @@ func (p *payCommand) describeRow(row int) string {
 
 func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
+	case review.Matches == 0 && len(review.Suspects) > 0:
+		return "POSSIBLY " + countOf(len(review.Suspects), "row")
 	case review.Matches == 0:
 		return "none"
-	case p.flags.skip:
-		return "skipping " + rows + " with an identical payment"
+	case p.flags.skip && review.Conflicts == 0:
+		return "skipping " + rows + " with a matching payment"
 	case p.flags.repeat:
-		return "PAYING AGAIN " + rows + " with an identical payment"
+		return "PAYING AGAIN " + rows + " with a matching payment"
 	default:
-		return rows + " with an identical payment"
+		return rows + " with a matching payment"
 	}
 }
 
@@ -116,9 +118,12 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 	if review.SpenderOnly {
 		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments and this machine's journals.")
 	}
-	if len(review.Similar) > 0 {
-		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, a recent payment has the same payee and amount, "+
-			"and only one of the two has a reference.", countOf(len(review.Similar), "row"), p.run.Rows[review.Similar[0]].Line))
+	if len(review.Suspects) > 0 {
+		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount. "+
+			"Such rows are paid, even with --skip-duplicates.", countOf(len(review.Suspects), "row"), p.run.Rows[review.Suspects[0].Row].Line))
+	}
+	if review.Abandoned > 0 {
+		notes = append(notes, "--restart abandons "+countOf(review.Abandoned, "unfinished run")+", whose payments then count as duplicates only within the period.")
 	}
 	if review.Unresolved > 0 {
 		notes = append(notes, fmt.Sprintf("Earlier runs of this account left %s with an unknown outcome. Do not pay those rows by other means.",
@@ -161,17 +166,25 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		for i := range rows {
 			rows[i] = p.result(i)
 		}
+		suspects := make([]map[string]any, len(review.Suspects))
+		for i, s := range review.Suspects {
+			suspects[i] = map[string]any{"line": rows[s.Row].Line, "hash": s.Hash, "reason": s.Reason}
+		}
 		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
+				"suspects": suspects,
 			}}, "")
 	}
-	w := csv.NewWriter(p.c.OutOrStdout())
+	w, suspected := csv.NewWriter(p.c.OutOrStdout()), map[int]string{}
+	for _, s := range review.Suspects {
+		suspected[s.Row] = s.Reason
+	}
 	_ = w.Write([]string{"line", "to", "asset", "amount", "reference", "status", "hash", "reason"}) // w.Error reports failures
 	for i := range p.run.Rows {
 		r := p.result(i)
-		_ = w.Write([]string{strconv.Itoa(r.Line), r.To.String(), r.Asset, r.Amount, safetext.Cell(safetext.Escape(r.Reference)),
-			string(r.Status), textOf(r.Hash), safetext.Cell(safetext.Escape(r.Reason))})
+		_ = w.Write([]string{strconv.Itoa(r.Line), r.To.String(), r.Asset, r.Amount, safetext.SpreadsheetCell(safetext.Escape(r.Reference)),
+			string(r.Status), textOf(r.Hash), safetext.SpreadsheetCell(safetext.Escape(cmp.Or(r.Reason, suspected[i])))})
 	}
 	w.Flush()
 	return w.Error()
@@ -179,10 +192,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 
 // rejectFile reports the problems of a file, together with the readable rows that the ledger would reject.
 func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
-	problems, rows := p.file.Problems, make([]int, len(plan.Rows))
-	for i := range rows {
-		rows[i] = i
-	}
+	problems, rows := p.file.Problems, plan.AllRows()
 	check, err := payrun.CheckRows(ctx, p.node, plan, rows, p.progress.status)
 	if err != nil {
 		warn(p.c, "the payees could not be checked: %v", err)
@@ -201,86 +211,4 @@ func (p *payCommand) rejectFile(ctx context.Context, plan payrun.Plan) error {
 	}
 	return cmp.Or(show(p.c, map[string]any{"problems": list}, ""),
 		exitError(exitConfig, fmt.Errorf("%s has %s, so this command sent nothing", p.name, countOf(len(problems), "problem")), ""))
-}
-
-// obstacle returns the finding of a review that prevents the run from paying, or nil.
-func (p *payCommand) obstacle(review *payrun.Review) error {
-	const nothing = ", so this command sent nothing"
-	switch {
-	case len(review.BadRows) > 0:
-		causes := append([]string{"the ledger would reject " + countOf(len(review.BadRows), "row")}, review.Problems...)
-		hint := "correct or delete each invalid row"
-		if p.run.Resumed {
-			hint += ", leave the other rows unchanged, and add --skip-duplicates to pay the rest of the interrupted run"
-		}
-		return exitError(exitConfig, errors.New(strings.Join(causes, ", and ")+nothing), hint)
-	case review.Matches > 0 && !p.flags.skip && !p.flags.repeat:
-		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
-		if p.flags.recent(review.Unfinished) {
-			hint = "an interrupted run has paid or signed some of these rows; add --skip-duplicates to pay only the others"
-		}
-		return exitError(exitDuplicates, fmt.Errorf("an identical payment exists for %d of %s"+nothing, review.Matches, countOf(len(p.run.Rows), "row")), hint)
-	case p.flags.repeat && !p.flags.restart && p.flags.recent(review.Unfinished): // the user probably edited that run's file
-		return &failure{code: exitDuplicates, name: "unfinishedRun",
-			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+nothing,
-				describe.UTC(uint64(review.Unfinished.Unix()))),
-			hint: "to pay only the other rows, use --skip-duplicates with a --duplicate-period slightly longer than that run's age; " +
-				"to pay all rows again, add --restart"}
-	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
-		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
-	case len(review.Problems) > 0:
-		return exitError(exitConfig, errors.New(strings.Join(review.Problems, ", and ")+nothing), "")
-	}
-	return nil
-}
-
-// conclude prints the results of a run that has begun to pay, and ends the run if it is complete.
-func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
-	const again = "run the same command again, which pays no row twice"
-	signal.Ignore(syscall.SIGPIPE) // the exit code must reflect the outcome even if the output cannot be written
-	count := p.run.Count()
-	summary := fmt.Sprintf("%d of %s paid", count[payrun.Paid], countOf(len(p.run.Rows), "row"))
-	for _, status := range []payrun.Status{payrun.Skipped, payrun.Failed, payrun.Unknown, payrun.Unsent} {
-		if count[status] > 0 {
-			summary += fmt.Sprintf(", %d %s", count[status], status)
-		}
-	}
-	if err := p.printResults(review); err != nil {
-		return exitError(exitPending, fmt.Errorf("%s, but the results could not be printed: %w", summary, err), again)
-	}
-	if p.run.Complete() {
-		if !asJSON(p.c) {
-			fmt.Fprintln(p.c.ErrOrStderr(), summary+".")
-		}
-		if err := p.run.Finish(); err != nil {
-			warn(p.c, "the run is complete, but its journal could not be closed: %v", err)
-		}
-		return nil
-	}
-	if errors.Is(stopped, context.Canceled) {
-		summary += ": interrupted"
-	} else if stopped != nil {
-		summary += ": " + stopped.Error()
-	}
-	if count[payrun.Failed] > 0 && count[payrun.Unknown] == 0 {
-		return exitError(exitRefused, errors.New(summary), "correct the cause and "+again)
-	}
-	return exitError(exitPending, errors.New(summary), again)
-}
-
-// runFailure gives an error from opening or reviewing a run its exit code.
-func runFailure(err error) error {
-	_, fromJournal := errors.AsType[*payrun.JournalError](err)
-	switch {
-	case errors.Is(err, payrun.ErrLocked):
-		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
-	case errors.Is(err, payrun.ErrUndecided):
-		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
-	case errors.Is(err, payrun.ErrOtherNetwork):
-		return &failure{code: exitConfig, name: "predecessorJournal", err: err,
-			hint: "a run cannot be resumed on another network, and its rows may be paid: move the journal back to its own network's directory, and see " + earlierRunsPage}
-	case fromJournal:
-		return &failure{code: exitConfig, name: "journal", err: err, hint: "see \"Journals\" in the manual's page on bulk payments"}
-	}
-	return err
 }

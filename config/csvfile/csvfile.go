@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -34,6 +33,9 @@ type Column struct {
 	// Number marks a column of amounts. Its header can end with a unit, as in "Amount EUR". A number that seems to
 	// be split at an unquoted comma is a problem, and a second matching header is always an error.
 	Number bool
+	// Holds is optional, and recognises the column's values. If several headers match, those without such values are
+	// ignored, as a postal address is beside a wallet.
+	Holds func(text string) bool
 }
 
 // Row is one row of a table.
@@ -71,10 +73,12 @@ type Table struct {
 	Ignored  []string  // the headers that match no requested column
 	Units    []string  // for each requested column, the unit or bracketed remark in its header
 	Notes    []string  // sentences for the user about the encoding and the ignored lines and columns
+
+	header *header
 }
 
 // Read parses the file at path. Errors other than I/O errors start with the path.
-func Read(path string, columns []Column) (*Table, error) {
+func Read(path string, columns []Column, mapping Mapping) (*Table, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -84,7 +88,7 @@ func Read(path string, columns []Column) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	table, err := Parse(data, columns)
+	table, err := Parse(data, columns, mapping)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -93,16 +97,16 @@ func Read(path string, columns []Column) (*Table, error) {
 
 // Parse reads a table. It returns an error if data is too large, is not text, or has no usable header. A table
 // without rows is not an error.
-func Parse(data []byte, columns []Column) (*Table, error) {
+func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 	text, legacy, err := decode(data)
 	if err != nil {
 		return nil, err
 	}
-	h, err := findHeader(text, columns)
+	h, err := findHeader(text, columns, mapping)
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{Ignored: h.ignored, Units: h.units}
+	t := &Table{Ignored: h.ignored, Units: h.units, header: h}
 	if legacy {
 		t.Notes = append(t.Notes, "The file is not UTF-8, so it was read as Windows-1252.")
 	}
@@ -120,13 +124,11 @@ func Parse(data []byte, columns []Column) (*Table, error) {
 // AboveHeader is the cause of a problem with a row of data that precedes the header.
 const AboveHeader = "this row is above the header: move it below the header or delete it"
 
-var address = regexp.MustCompile(`^0[xX][0-9a-fA-F]{40}$`)
-
-// readTitle records the rows above the header. A row with an address in the first requested column is data.
+// readTitle records the rows above the header. A row is data if the first requested column recognises its value.
 func (t *Table) readTitle(h *header) {
 	for _, r := range h.above {
 		row := h.row(r)
-		if address.MatchString(row.Cells[0]) {
+		if holds := h.columns[0].Holds; holds != nil && holds(row.Cells[0]) {
 			t.Problems = append(t.Problems, Problem{r.line, AboveHeader})
 		} else {
 			t.Title = append(t.Title, row)
@@ -152,7 +154,7 @@ func (t *Table) readRows(h *header) error {
 		for i, c := range r.cells {
 			if c.text != "" && h.names[i] == "" && !unnamed[i] {
 				unnamed[i] = true
-				t.Ignored = append(t.Ignored, fmt.Sprintf("column %d", i+1))
+				t.Ignored = append(t.Ignored, position(i))
 			}
 		}
 	}

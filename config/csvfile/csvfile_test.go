@@ -14,7 +14,7 @@ import (
 )
 
 var testColumns = []Column{
-	{Name: "to", Required: true, Synonyms: []string{"payee", "empfänger"}},
+	{Name: "to", Required: true, Holds: func(text string) bool { return strings.HasPrefix(text, "0x") }, Synonyms: []string{"payee", "empfänger"}},
 	{Name: "amount", Required: true, Number: true, Synonyms: []string{"value"}},
 	{Name: "reference", Synonyms: []string{"ref"}},
 	{Name: "iban", Replaces: "to"},
@@ -29,7 +29,7 @@ func utf16(text string) string {
 
 func parse(t *testing.T, text string) *Table {
 	t.Helper()
-	table, err := Parse([]byte(text), testColumns)
+	table, err := Parse([]byte(text), testColumns, Mapping{})
 	if err != nil {
 		t.Fatalf("%q: %v", text, err)
 	}
@@ -142,7 +142,7 @@ func TestUnusableFilesAreErrors(t *testing.T) {
 		utf16(plain)[:len(plain)|1]:   "UTF-16",
 		"to,amount\n" + tooManyRows(): fmt.Sprintf("more than %d rows", MaxRows),
 	} {
-		if _, err := Parse([]byte(text), testColumns); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Parse([]byte(text), testColumns, Mapping{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: got %v, want %q", text, err, want)
 		}
 	}
@@ -158,7 +158,7 @@ func TestReadRejectsLargeFiles(t *testing.T) {
 	if err := os.Truncate(path, MaxFileBytes+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(path, testColumns); err == nil || !strings.Contains(err.Error(), "large.csv: the file is larger than 32 MiB") {
+	if _, err := Read(path, testColumns, Mapping{}); err == nil || !strings.Contains(err.Error(), "large.csv: the file is larger than 32 MiB") {
 		t.Error(err)
 	}
 }
@@ -170,7 +170,7 @@ func FuzzParse(tf *testing.F) {
 	f.Add("Title\r\nPayee;Value (EUR);;x\r\n\"a;\"\"\nb\";1,5;;\r\n\r\nc;2\r\n")
 	f.Add(utf16("sep=\t\nto\tamount\na\t1\n"))
 	f.Fuzz(func(t *testing.T, data string) {
-		table, err := Parse([]byte(data), testColumns)
+		table, err := Parse([]byte(data), testColumns, Mapping{})
 		text, _, _ := decode([]byte(data))
 		if err != nil || strings.Contains(text, `"`) || separatorLine.MatchString(text) {
 			return

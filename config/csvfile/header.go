@@ -1,6 +1,7 @@
 package csvfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,11 +19,14 @@ const (
 	maxTitleRows = 30
 	maxNameBytes = 100
 	maxColumns   = 1024
+	// sampleRows is the number of rows whose values decide between several matching headers.
+	sampleRows = 100
 )
 
 // A header is a record that is interpreted as the names of the columns.
 type header struct {
 	columns []Column
+	mapping Mapping
 	line    int
 	names   []string // the file's headers
 	index   []int    // for each requested column, its position in names, or -1
@@ -40,7 +44,7 @@ type header struct {
 var separatorLine = regexp.MustCompile(`^(?i)"?sep=([[:punct:]\t])"?[,;\t ]*\n`)
 
 // findHeader tries every separator on the first rows. It returns the first row that has all the required columns.
-func findHeader(text string, columns []Column) (*header, error) {
+func findHeader(text string, columns []Column, mapping Mapping) (*header, error) {
 	start, candidates := scanner{rest: text}, separators
 	if m := separatorLine.FindStringSubmatch(text); m != nil {
 		start, candidates = scanner{rest: text[len(m[0]):], line: 1}, m[1]
@@ -53,8 +57,8 @@ func findHeader(text string, columns []Column) (*header, error) {
 			if r.blank() {
 				continue
 			}
-			h := newHeader(r, columns)
-			h.above, h.body = above, s
+			h := newHeader(r, s, columns, mapping)
+			h.above = above
 			if best == nil || h.betterThan(best) {
 				best = h
 			}
@@ -67,13 +71,21 @@ func findHeader(text string, columns []Column) (*header, error) {
 	switch {
 	case best == nil:
 		return nil, errors.New("the file is empty")
-	case best.found == 0:
+	case best.found == 0 && (len(best.names) == 0 || strings.ContainsAny(strings.Join(best.names, ""), "0123456789")) && len(mapping.names) == 0:
 		return nil, fmt.Errorf("the file has no header row: add a first line that names its columns, such as %q", example(columns))
 	case best.missing() != nil:
-		return nil, fmt.Errorf("the header on line %d has no column %q (found %s): add the column or rename one",
-			best.line, best.missing().Name, quoteAll(best.names))
+		return nil, fmt.Errorf("the header on line %d has no column %q (found %s): add the column or rename one%s",
+			best.line, best.missing().Name, quoteAll(best.names), best.orMap(best.missing().Name))
 	}
-	return best, best.clash
+	return best, cmp.Or(best.checkMapping(), best.clash)
+}
+
+// orMap returns the advice to choose a column with the caller's flag, if it has one.
+func (h *header) orMap(name string) string {
+	if h.mapping.Flag == "" {
+		return ""
+	}
+	return fmt.Sprintf(", or pass %s HEADER=%s", h.mapping.Flag, slug(name))
 }
 
 func (h *header) betterThan(other *header) bool {
@@ -115,8 +127,9 @@ func example(columns []Column) string {
 	return strings.Join(names, ",")
 }
 
-func newHeader(r record, columns []Column) *header {
-	h := &header{columns: columns, line: r.line, units: make([]string, len(columns)), numeric: map[int]bool{}, split: map[int]bool{}}
+func newHeader(r record, body scanner, columns []Column, mapping Mapping) *header {
+	h := &header{columns: columns, mapping: mapping, line: r.line, body: body,
+		units: make([]string, len(columns)), numeric: map[int]bool{}, split: map[int]bool{}}
 	if r.fault == "" && !hasTextFrom(r, maxColumns) {
 		for _, c := range r.cells {
 			h.names = append(h.names, c.text)
@@ -136,43 +149,72 @@ func newHeader(r record, columns []Column) *header {
 // locate appends the position of the requested column i to h.index.
 func (h *header) locate(i int) {
 	column := h.columns[i]
-	matches, unit := h.match([]string{column.Name}, column.Number)
-	if len(matches) == 0 || column.Number {
-		matches, unit = h.match(append([]string{column.Name}, column.Synonyms...), column.Number)
-	}
+	matches := h.candidates(column)
 	if len(matches) == 0 {
 		h.index = append(h.index, -1)
 		return
 	}
-	h.index, h.units[i] = append(h.index, matches[0]), unit
+	h.index = append(h.index, matches[0])
+	_, h.units[i] = splitUnit(h.names[matches[0]], column.Number)
 	h.found++
 	if len(matches) > 1 {
-		h.clash = fmt.Errorf("the header on line %d has two columns that could be %q, %.50q and %.50q: rename or delete one",
-			h.line, column.Name, h.names[matches[0]], h.names[matches[1]])
+		h.clash = fmt.Errorf("the header on line %d has two columns that could be %q, %.50q and %.50q: rename or delete one%s",
+			h.line, column.Name, h.names[matches[0]], h.names[matches[1]], h.orMap(column.Name))
 	}
+}
+
+// candidates returns the positions of the headers that match a column best.
+func (h *header) candidates(column Column) []int {
+	name, keys := Fold(column.Name), []string{Fold(column.Name)}
+	for _, synonym := range column.Synonyms {
+		keys = append(keys, Fold(synonym))
+	}
+	var chosen, matches, named []int
+	for at, text := range h.names {
+		if mapped := h.mapped(at); mapped == name {
+			chosen = append(chosen, at)
+		} else if mapped == "" && text != "" && len(text) <= maxNameBytes {
+			base, _ := splitUnit(text, column.Number)
+			if base = Fold(base); slices.Contains(keys, base) {
+				matches = append(matches, at)
+			}
+			if base == name && !column.Number {
+				named = append(named, at)
+			}
+		}
+	}
+	if len(matches) > 1 && column.Holds != nil {
+		if holding := h.holding(matches, column.Holds); len(holding) > 0 {
+			matches, named = holding, slices.DeleteFunc(named, func(at int) bool { return !slices.Contains(holding, at) })
+		}
+	}
+	switch {
+	case len(chosen) > 0:
+		return chosen
+	case len(named) > 0:
+		return named
+	}
+	return matches
+}
+
+// holding returns those of the positions at which one of the first rows has a value that is recognised.
+func (h *header) holding(positions []int, recognise func(string) bool) []int {
+	found, rows := map[int]bool{}, 0
+	for r := range h.body.records() {
+		for _, at := range positions {
+			found[at] = found[at] || at < len(r.cells) && recognise(r.cells[at].text)
+		}
+		if rows++; rows == sampleRows {
+			break
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(positions), func(at int) bool { return !found[at] })
 }
 
 var (
 	bracketedRemark = regexp.MustCompile(`^(.+?)\s*[(\[](.*)[)\]]$`)
 	trailingUnit    = regexp.MustCompile(`^(.+?)[\s_]+(?:(?i:in|en)[\s_]+)?(\p{Sc}|[A-Za-z]{3})$`)
 )
-
-// match returns the positions of the headers that equal one of names, and the unit in the last of these headers.
-func (h *header) match(names []string, number bool) (positions []int, unit string) {
-	var keys []string
-	for _, name := range names {
-		keys = append(keys, fold(name))
-	}
-	for at, name := range h.names {
-		if name == "" || len(name) > maxNameBytes {
-			continue
-		}
-		if base, suffix := splitUnit(name, number); slices.Contains(keys, fold(base)) {
-			positions, unit = append(positions, at), suffix
-		}
-	}
-	return positions, unit
-}
 
 // splitUnit removes a bracketed remark from the end of a header or, if number is set, a currency.
 func splitUnit(name string, number bool) (base, unit string) {
@@ -187,8 +229,8 @@ func splitUnit(name string, number bool) (base, unit string) {
 	return name, ""
 }
 
-// fold returns the letters, digits and currency signs of a header, in lower case and without accents.
-func fold(name string) string {
+// Fold returns the letters, digits and currency signs of a text, in lower case and without accents.
+func Fold(name string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Letter, unicode.Digit, unicode.Sc) {
 			return unicode.ToLower(r)

@@ -1,0 +1,118 @@
+package payrun
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// interrupt pays a plan's rows, except those whose reference starts with "late", which fail.
+func (o *office) interrupt(plan Plan, on OnDuplicate, want map[Status]int) {
+	o.t.Helper()
+	o.send = func(ctx context.Context, tx *ledger.Tx) (*wire.Receipt, error) {
+		if strings.HasPrefix(legsOf(&tx.Body)[0].Reference, "late") {
+			return nil, errRefused
+		}
+		return devnetNode.ResumePayment(ctx, tx.Raw)
+	}
+	o.pay(plan, on, want)
+	o.send = nil
+}
+
+var errRefused = &client.Error{Message: "refused", Outcome: wire.OutcomeFailed}
+
+var journalTime = regexp.MustCompile(`"time":\d+`)
+
+// age makes the journals and their payments a year older than the period. The node's history is hidden, as it would be.
+func (o *office) age() {
+	o.prunedAt = 1
+	long := time.Now().AddDate(-1, 0, 0)
+	for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {
+		data := journalTime.ReplaceAll(must(os.ReadFile(path)), []byte(`"time":1`))
+		data = regexp.MustCompile(`"started":"[^"]*"`).ReplaceAll(data, []byte(`"started":"`+long.Format(time.RFC3339)+`"`))
+		if closed := closedAt(path); !closed.IsZero() {
+			must(0, os.Remove(path))
+			path = strings.Replace(path, closed.Format("20060102"), closed.AddDate(-1, 0, 0).Format("20060102"), 1)
+		}
+		must(0, os.WriteFile(path, data, 0o600))
+		must(0, os.Chtimes(path, long, long))
+	}
+}
+
+func (o *office) wantMatches(plan Plan, want int) {
+	o.t.Helper()
+	run, review := o.review(plan, Stop)
+	if run.Close(); review.Matches != want {
+		o.t.Fatalf("%d rows match, want %d: %+v", review.Matches, want, run.Results)
+	}
+}
+
+func TestAnUnfinishedRunCountsUntilAPeriodAfterItsCompletion(t *testing.T) {
+	for name, complete := range map[string]func(*office){
+		"the same file":      func(o *office) { o.pay(o.plan("a", "b", "late"), Stop, map[Status]int{Paid: 3}) },
+		"a replaced row":     func(o *office) { o.pay(o.plan("b", "c", "a"), Skip, map[Status]int{Skipped: 2, Paid: 1}) },
+		"a deleted row":      func(o *office) { o.pay(o.plan("a", "b"), Skip, map[Status]int{Skipped: 2}) },
+		"the remaining rows": func(o *office) { o.pay(o.plan("late"), Stop, map[Status]int{Paid: 1}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newOffice(t)
+			o.interrupt(o.plan("a", "b", "late"), Stop, map[Status]int{Paid: 2, Failed: 1})
+			o.pay(o.plan("a", "other"), Skip, map[Status]int{Skipped: 1, Paid: 1}) // this does not complete the run
+			o.age()
+			paid := o.plan("b", "a")
+			o.wantMatches(paid, 2)
+			complete(o)
+			o.wantMatches(paid, 2)
+			o.age()
+			o.wantMatches(paid, 0)
+		})
+	}
+}
+
+func TestTheSkippedRowsOfAnUnfinishedRunCountAtAnyAge(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 1, "a")
+	o.interrupt(o.plan("a", "late"), Skip, map[Status]int{Skipped: 1, Failed: 1})
+	o.wantMatches(o.plan("a", "a"), 1)
+	o.age()
+	o.wantMatches(o.plan("a", "a"), 1)
+}
+
+func TestAPaymentWhoseOutcomeWasNotJournaledCountsAtAnyAge(t *testing.T) {
+	o := newOffice(t)
+	o.send = loseReply
+	run := o.pay(o.plan("a"), Stop, map[Status]int{Unknown: 1})
+	passTime(must(devnetNode.Receipt(t.Context(), *run.Results[0].Hash)).BlockTime)
+	edited := must(Open(o, o.dir, o.plan("a", "b")))
+	defer edited.Close()
+	if review := must(edited.Review(t.Context(), ReviewOptions{Period: -2 * o.validFor, Progress: func(string) {}})); review.Matches != 1 {
+		t.Errorf("%+v", review)
+	}
+}
+
+func TestAbandoningEndsOnlyTheRunsThatOverlap(t *testing.T) {
+	o := newOffice(t)
+	unrelated := o.plan("x", "late")
+	unrelated.Rows[0].Amount = ledger.NewAmount(2)
+	o.interrupt(unrelated, Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.interrupt(o.plan("a", "late 2"), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.age()
+	run := must(Open(o, o.dir, o.plan("a")))
+	review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Abandon: func(time.Time) bool { return true }, Progress: func(string) {}}))
+	must(0, run.Pay(t.Context(), o.options()))
+	must(0, run.Finish())
+	if run.Close(); review.Matches != 0 || review.Abandoned != 1 {
+		t.Errorf("%+v", review)
+	}
+	o.age()
+	unrelated.Rows[1].Reference = "a"
+	o.wantMatches(unrelated, 1)
+}

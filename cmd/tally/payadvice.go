@@ -1,0 +1,143 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/client/payrun"
+)
+
+// Users and scripts follow the hints in this file literally, so TestFollowingTheAdviceNeverPaysTwice does too.
+
+const sentNothing = ", so this command sent nothing"
+
+var errNothingToResume = &failure{code: exitDuplicates, name: "nothingToResume",
+	err: errors.New("the journal directory has no unfinished run of these rows" + sentNothing),
+	hint: "if you have edited the file of an interrupted run, replace --resume with --skip-duplicates; " +
+		"otherwise the run has finished, or had another --memo, --atomic, sender or --journal-dir"}
+
+func unfinishedRunFailure(run *payrun.Run) error {
+	rows := "identical rows"
+	if run.OtherInvoices {
+		rows = "the same payments with other invoice texts"
+	}
+	return &failure{code: exitDuplicates, name: "unfinishedRun",
+		err: fmt.Errorf("a run of %s began on %s and is unfinished, with %d of %s recorded as paid",
+			rows, run.Started.Format(time.DateOnly), run.Count()[payrun.Paid], countOf(len(run.Rows), "row")),
+		hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
+}
+
+// toSkip says how to change the command so that an edited file pays only the rows that are not paid yet.
+func (f *payFlags) toSkip() string {
+	var flags []string
+	if f.resume {
+		flags = append(flags, "--resume")
+	} else if f.restart {
+		flags = append(flags, "--restart")
+	}
+	if f.repeat {
+		flags = append(flags, "--repeat-duplicates")
+	}
+	if flags == nil {
+		return "add --skip-duplicates"
+	}
+	return "replace " + strings.Join(flags, " and ") + " with --skip-duplicates"
+}
+
+// obstacle returns the finding of a review that prevents the run from paying, or nil.
+func (p *payCommand) obstacle(review *payrun.Review) error {
+	f, unfinished := p.flags, !review.Unfinished.IsZero()
+	switch {
+	case len(review.BadRows) > 0:
+		causes := append([]string{"the ledger would reject " + countOf(len(review.BadRows), "row")}, review.Problems...)
+		hint := "correct or delete each invalid row"
+		if p.run.Resumed {
+			hint += ", leave the other rows unchanged, and " + f.toSkip() + " to pay the rest of the interrupted run"
+		}
+		return exitError(exitConfig, errors.New(strings.Join(causes, ", and ")+sentNothing), hint)
+	case review.Conflicts > 0 && !f.repeat:
+		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, an earlier payment has the same reference but another invoice text"+sentNothing,
+			review.Conflicts, countOf(len(p.run.Rows), "row")), "delete each such row that repeats that payment, and give the others new references")
+	case review.Matches > 0 && !f.skip && !f.repeat:
+		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
+		if unfinished {
+			hint = "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
+				f.toSkip() + " to pay only the others"
+		}
+		if unfinished && !f.recent(review.Unfinished) {
+			hint += ", or add --restart if the file is a new set of payments"
+		}
+		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")), hint)
+	case f.repeat && unfinished: // the user probably edited that run's file
+		age := secondsFlag(time.Since(review.Unfinished).Abs().Truncate(time.Second) + time.Second) // excludes the payments to repeat
+		return &failure{code: exitDuplicates, name: "unfinishedRun",
+			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
+				describe.UTC(uint64(review.Unfinished.Unix()))),
+			hint: "to pay only the other rows, " + f.toSkip() + " --duplicate-period " + age.String() + "; to pay all rows again, add --restart"}
+	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
+		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
+	case len(review.Problems) > 0:
+		return exitError(exitConfig, errors.New(strings.Join(review.Problems, ", and ")+sentNothing), "")
+	}
+	return nil
+}
+
+// conclude prints the results of a run that has begun to pay, and ends the run if it is complete.
+func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
+	again := "run the same command again, which pays no row twice"
+	if p.flags.restart { // it would abandon this run too, once that is old
+		again = "run the same command again without --restart, which pays no row twice"
+	}
+	signal.Ignore(syscall.SIGPIPE) // the exit code must reflect the outcome even if the output cannot be written
+	count := p.run.Count()
+	summary := fmt.Sprintf("%d of %s paid", count[payrun.Paid], countOf(len(p.run.Rows), "row"))
+	for _, status := range []payrun.Status{payrun.Skipped, payrun.Failed, payrun.Unknown, payrun.Unsent} {
+		if count[status] > 0 {
+			summary += fmt.Sprintf(", %d %s", count[status], status)
+		}
+	}
+	if err := p.printResults(review); err != nil {
+		return exitError(exitPending, fmt.Errorf("%s, but the results could not be printed: %w", summary, err), again)
+	}
+	if p.run.Complete() {
+		if !asJSON(p.c) {
+			fmt.Fprintln(p.c.ErrOrStderr(), summary+".")
+		}
+		if err := p.run.Finish(); err != nil {
+			warn(p.c, "the run is complete, but its journal could not be closed: %v", err)
+		}
+		return nil
+	}
+	if errors.Is(stopped, context.Canceled) {
+		summary += ": interrupted"
+	} else if stopped != nil {
+		summary += ": " + stopped.Error()
+	}
+	if count[payrun.Failed] > 0 && count[payrun.Unknown] == 0 {
+		return exitError(exitRefused, errors.New(summary), "correct the cause and "+again)
+	}
+	return exitError(exitPending, errors.New(summary), again)
+}
+
+// runFailure gives an error from opening or reviewing a run its exit code.
+func runFailure(err error) error {
+	_, fromJournal := errors.AsType[*payrun.JournalError](err)
+	switch {
+	case errors.Is(err, payrun.ErrLocked):
+		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
+	case errors.Is(err, payrun.ErrUndecided):
+		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
+	case errors.Is(err, payrun.ErrOtherNetwork):
+		return &failure{code: exitConfig, name: "predecessorJournal", err: err,
+			hint: "a run cannot be resumed on another network, and its rows may be paid: move the journal back to its own network's directory, and see " + earlierRunsPage}
+	case fromJournal:
+		return &failure{code: exitConfig, name: "journal", err: err, hint: "see \"Journals\" in the manual's page on bulk payments"}
+	}
+	return err
+}

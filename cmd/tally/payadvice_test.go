@@ -1,0 +1,283 @@
+//go:build long
+
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
+)
+
+// A clerk pays invoices of one dollar, each to another payee. The file is exported and edited in different ways, and runs
+// are interrupted and left until they are older than the duplicate period. The clerk only ever follows the hints.
+// RAPID_SEED chooses other cases.
+func TestFollowingTheAdviceNeverPaysTwice(t *testing.T) {
+	t.Setenv("TALLY_PASSPHRASE", "x")
+	t.Setenv("HOME", t.TempDir())
+	node, words := startDevnet(t, filepath.Join(t.TempDir(), "devnet")), filepath.Join(t.TempDir(), "words")
+	if err := os.WriteFile(words, []byte(layout.Mnemonic), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	seed, _ := strconv.ParseUint(cmp.Or(os.Getenv("RAPID_SEED"), "1"), 10, 64)
+	for i := range 16 {
+		t.Run(fmt.Sprint("seed ", seed, " case ", i), func(t *testing.T) {
+			c := newClerk(t, node, rand.New(rand.NewPCG(seed, uint64(i))), byte(i))
+			runs(t, exitOK, "key", "import", "--light", "--keys", c.path("keys"), "--index", strconv.Itoa(i%layout.Accounts), words)
+			runs(t, exitOK, "key", "import", "--light", "--keys", c.path("bank"), "--index", "100", words)
+			c.work(i&1 != 0, i&2 != 0, i&4 != 0, i&8 != 0)
+		})
+	}
+}
+
+type invoice struct {
+	number    int
+	reference string
+}
+
+type clerk struct {
+	t      *testing.T
+	random *rand.Rand
+	dir    string
+	id     byte
+	node   *client.Client
+	url    string
+	proxy  string
+	// interrupt is called when the command sends a transaction, if it is not nil.
+	interrupt atomic.Pointer[context.CancelFunc]
+
+	invoices []invoice
+	issued   int    // the number of invoices so far
+	message  string // the message ID of a pain.001 file; empty for CSV
+	results  string // if not empty, the clerk pays these results instead of the invoices
+	flags    []string
+	period   string
+	frozen   int  // the invoice whose payee is frozen, or 0
+	disguise bool // the references and the message ID have changed, so only a warning is possible
+	warned   bool
+}
+
+func newClerk(t *testing.T, node string, random *rand.Rand, id byte) *clerk {
+	c := &clerk{t: t, random: random, dir: t.TempDir(), id: id, url: node, period: "14d"}
+	target, err := url.Parse(node)
+	c.must(err)
+	c.node, err = client.Dial(t.Context(), node)
+	c.must(err)
+	t.Cleanup(c.node.Close)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if interrupt := c.interrupt.Load(); interrupt != nil && bytes.Contains(body, []byte("ledger_sendRawTransaction")) {
+			(*interrupt)()
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(proxy.Close)
+	c.proxy = proxy.URL
+	return c
+}
+
+func (c *clerk) must(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *clerk) path(name string) string { return filepath.Join(c.dir, name) }
+
+func (c *clerk) payee(number int) crypto.Address { return crypto.Address{0xc1, c.id, 19: byte(number)} }
+
+func (c *clerk) sometimes() bool { return c.random.IntN(2) == 0 }
+
+func (c *clerk) work(freezes, ages, interruptsTwice, edits bool) {
+	for range 20 {
+		c.addInvoice()
+	}
+	if c.sometimes() {
+		c.message = "RUN-1"
+	}
+	c.pay(true)
+	if freezes { // the first transactions in flight cannot have reached this payee
+		c.frozen = c.issued
+		for _, verb := range []string{"admit", "freeze"} {
+			runs(c.t, exitOK, "account", verb, c.payee(c.frozen).String(), "--rpc", c.url, "--keys", c.path("bank"), "--yes")
+		}
+	}
+	if ages {
+		c.age()
+	}
+	if interruptsTwice {
+		c.change()
+		c.pay(true)
+	}
+	if edits {
+		c.change()
+	}
+	results := c.pay(false)
+
+	c.period, c.flags = "14d", nil
+	if c.change(); c.sometimes() {
+		c.results = results
+	}
+	if c.random.IntN(5) == 0 {
+		c.message, c.disguise = "RUN-2", true
+		c.renumber()
+	}
+	c.pay(false)
+	c.checkBalances()
+}
+
+func (c *clerk) addInvoice() {
+	c.issued++
+	c.invoices = append(c.invoices, invoice{c.issued, fmt.Sprintf("+++000/%04d/89002+++", c.issued)})
+}
+
+// change alters the file as exporters, spreadsheets and people do.
+func (c *clerk) change() {
+	if c.sometimes() {
+		c.addInvoice()
+	}
+	if c.sometimes() {
+		c.random.Shuffle(len(c.invoices), func(i, j int) { c.invoices[i], c.invoices[j] = c.invoices[j], c.invoices[i] })
+	}
+	if c.message != "" && c.sometimes() {
+		c.renumber()
+	} else if c.sometimes() {
+		respell := []*strings.Replacer{strings.NewReplacer("+", "*"), strings.NewReplacer("+", "", "/", " "), strings.NewReplacer("id", "ID-")}[c.random.IntN(3)]
+		for i := range c.invoices {
+			c.invoices[i].reference = respell.Replace(c.invoices[i].reference)
+		}
+	}
+}
+
+// renumber gives the rows references by position, or random ones.
+func (c *clerk) renumber() {
+	random := c.sometimes()
+	for i := range c.invoices {
+		if c.invoices[i].reference = fmt.Sprint("id", i); random {
+			c.invoices[i].reference = fmt.Sprintf("%x", c.random.Uint64())
+		}
+	}
+}
+
+// age shortens the period to a second, and commits blocks until every payment is older than that.
+func (c *clerk) age() {
+	c.period = "1s"
+	for until := uint64(time.Now().Unix()) + 2; ; time.Sleep(300 * time.Millisecond) {
+		runs(c.t, exitOK, "transfer", "--rpc", c.url, "--keys", c.path("keys"), "--to", c.payee(0).String(), "--asset", "USD", "--amount", "1", "--yes")
+		status, err := c.node.Status(c.t.Context())
+		if c.must(err); status.BlockTime > until {
+			return
+		}
+	}
+}
+
+func (c *clerk) file() string {
+	text := "Payee;Amount;Reference;Description\n"
+	row := "%[1]s;1,00 USD;%[2]s;Invoice %[3]d\n"
+	if c.message != "" {
+		text = fmt.Sprintf(`<Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.03"><CstmrCdtTrfInitn><GrpHdr><MsgId>%s</MsgId>`+
+			`<NbOfTxs>%d</NbOfTxs></GrpHdr><PmtInf><PmtMtd>TRF</PmtMtd><ReqdExctnDt>2020-01-02</ReqdExctnDt>`, c.message, len(c.invoices))
+		row = `<CdtTrfTxInf><PmtId><EndToEndId>%[2]s</EndToEndId></PmtId><Amt><InstdAmt Ccy="USD">1</InstdAmt></Amt>` +
+			`<CdtrAcct><Id><Othr><Id>%[1]s</Id></Othr></Id></CdtrAcct><RmtInf><Ustrd>Invoice %[3]d</Ustrd></RmtInf></CdtTrfTxInf>`
+	}
+	for _, i := range c.invoices {
+		text += fmt.Sprintf(row, c.payee(i.number), i.reference, i.number)
+	}
+	if c.message != "" {
+		text += "</PmtInf></CstmrCdtTrfInitn></Document>"
+	}
+	return cmp.Or(c.results, text)
+}
+
+// lostOutput fails after an interruption, so that the run is unfinished even if it has paid every row.
+type lostOutput struct {
+	ctx context.Context
+	bytes.Buffer
+}
+
+func (o *lostOutput) Write(data []byte) (int, error) {
+	if o.ctx.Err() != nil {
+		return 0, errors.New("the terminal is closed")
+	}
+	return o.Buffer.Write(data)
+}
+
+// pay runs the command and follows its hints until it succeeds or is interrupted. It returns the results.
+func (c *clerk) pay(interrupted bool) string {
+	for range 8 {
+		ctx, cancel := context.WithCancel(c.t.Context())
+		defer cancel()
+		if c.interrupt.Store(nil); interrupted {
+			c.interrupt.Store(&cancel)
+		}
+		c.must(os.WriteFile(c.path("file"), []byte(c.file()), 0o600))
+		out, errs := &lostOutput{ctx: ctx}, &strings.Builder{}
+		code := execute(ctx, append([]string{"pay", c.path("file"), "--rpc", c.proxy, "--keys", c.path("keys"), "--journal-dir", c.path("journals"),
+			"--yes", "--timeout", patience.String(), "--duplicate-period", c.period}, c.flags...), out, errs)
+		lines := strings.Split(strings.TrimSpace(errs.String()), "\n")
+		last := lines[len(lines)-1]
+		c.t.Logf("pay %v in a period of %s: %d: %s", c.flags, c.period, code, last)
+		c.warned = c.warned || code == exitOK && strings.Contains(errs.String(), "POSSIBLE DUPLICATES")
+		if code == exitOK || ctx.Err() != nil && strings.Contains(last, "run the same command again") {
+			return out.String()
+		}
+		c.follow(errs.String(), last)
+	}
+	c.t.Fatal("the hints do not lead to the end of the run")
+	return ""
+}
+
+var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+) with (--skip-duplicates)`)
+
+// follow applies the first advice of a hint.
+func (c *clerk) follow(output, hint string) {
+	followed := false
+	if strings.Contains(hint, "delete each invalid row") {
+		c.invoices, followed = slices.DeleteFunc(c.invoices, func(i invoice) bool { return i.number == c.frozen }), true
+	}
+	if strings.Contains(output, "finish that run with its original command and file") {
+		c.results, followed = "", true
+	}
+	if m := changeFlags.FindStringSubmatch(hint); m != nil {
+		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return flag == m[2] }), m[1]+m[3]), true
+	}
+	if !followed {
+		c.t.Fatalf("the clerk cannot follow this:\n%s", output)
+	}
+}
+
+func (c *clerk) checkBalances() {
+	usd, err := c.node.Asset(c.t.Context(), "USD")
+	c.must(err)
+	for _, i := range c.invoices {
+		balance, err := c.node.Balance(c.t.Context(), c.payee(i.number), usd.Asset, nil)
+		c.must(err)
+		if got := balance.Available; got != ledger.NewAmount(100) && !(c.disguise && c.warned && got == ledger.NewAmount(200)) {
+			c.t.Errorf("invoice %d of 100 cents was paid with %s", i.number, got)
+		}
+	}
+}
