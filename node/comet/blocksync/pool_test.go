@@ -133,3 +133,25 @@ func TestOnlyRequestedBlocksAreAcceptedEvenAfterTheEnd(t *testing.T) {
 		t.Errorf("accepted a late block: %v, a repeated one: %v, another: %v; holds %d", late, again, other, len(p.blocks))
 	}
 }
+
+func TestWithheldBlocksAreRequestedFromAnotherPeer(t *testing.T) {
+	for answersOthers, want := range map[bool][]int64{false: {1, 2, 3, 4}, true: {1, 2}} {
+		now, faulty, honest := time.Unix(1, 0), &simulatedPeer{id: "faulty"}, &simulatedPeer{id: "honest"}
+		p := newPool(1, func() int64 { return testMaxSize })
+		schedule := func() {
+			p.schedule(now, func(to p2p.Peer, height int64) bool {
+				to.(*simulatedPeer).requests = append(to.(*simulatedPeer).requests, height)
+				return true
+			})
+		}
+		p.claim(faulty, 1, 4, now)
+		schedule()
+		p.claim(honest, 1, 4, now)
+		if now = now.Add(basePatience); answersOthers {
+			p.add(faulty, 4, blockOfSize(0), now)
+		}
+		if schedule(); !slices.Equal(honest.requests, want) {
+			t.Errorf("the honest peer is asked for %v, want %v", honest.requests, want)
+		}
+	}
+}
