@@ -82,14 +82,15 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	if format.mark != nil {
 		r.note("%s", format.describe(amounts))
 	}
-	rows := make([]Row, len(table.Rows))
+	rows, unit := make([]Row, len(table.Rows)), r.headerUnit(table)
 	for i, row := range table.Rows {
-		rows[i] = r.readRow(row, amounts[i], table.Units[columnAmount], format)
+		rows[i] = r.readRow(row, amounts[i], unit, format)
 	}
 	r.checkUnread(table, rows)
 	r.file.Rows = slices.DeleteFunc(rows, func(row Row) bool { return row.Line == 0 })
 	r.mergeMissingAsset(len(table.Rows))
-	r.checkHeaderUnit(table.Units[columnAmount])
+	r.checkHeaderUnit(unit)
+	r.checkLabels(table.Labels)
 	return r.assets.failure
 }
 
@@ -99,6 +100,18 @@ func (r *reader) mergeMissingAsset(rows int) {
 		r.file.Problems = slices.DeleteFunc(r.file.Problems, func(p csvfile.Problem) bool { return p.Cause == errNoAsset.Error() })
 		r.reject(0, errNoAsset)
 	}
+}
+
+var headerWord = regexp.MustCompile(`[A-Z][A-Z0-9]{2,}|[A-Za-z][a-z]+`)
+
+// headerUnit returns the unit of the amount column. It can be any word of a header that the user has chosen.
+func (r *reader) headerUnit(table *csvfile.Table) string {
+	for _, word := range headerWord.FindAllString(table.ChosenHeader(columnAmount), -1) {
+		if r.isAssetName(word) {
+			return word
+		}
+	}
+	return table.Units[columnAmount]
 }
 
 // checkHeaderUnit checks a header such as "Amount (EUR)" against the asset of every row.
@@ -120,7 +133,7 @@ func (r *reader) checkTitle(title []csvfile.Row) {
 		isAmount := (isPoint || isComma) && (amount.unit == "" || r.assets.named(amount.unit) != "" || currencySigns[amount.unit] != nil)
 		isPayee := func(text string) bool {
 			isKnown := addressbook.KindOf(text) != addressbook.KindName || len(r.Book.Lookup(text)) > 0
-			isLabel := text == "" || strings.HasSuffix(text, ":") || totalsLabel.MatchString(text)
+			isLabel := text == "" || !isKnown && titleLabel.MatchString(text)
 			return !isLabel && (isAmount || isKnown && strings.ContainsAny(amount.text, "0123456789"))
 		}
 		if slices.ContainsFunc(row.Cells[columnTo:columnName+1], isPayee) {
@@ -162,6 +175,7 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 
 var (
 	totalsLabel = regexp.MustCompile(`(?i)^((grand |sub-?)?totals?|sum|summe|gesamt(summe)?|totaal|totale|somme)\s*:?$`)
+	titleLabel  = regexp.MustCompile(`(?i):$|\b(totals?|sum(me)?|gesamt\w*|count|number|anzahl|batch|run|payroll|payments|date|period|year|month|week|page)\b`)
 	errTotals   = errors.New("this looks like a totals row: delete it, or give the payee's address if it is a payment")
 )
 

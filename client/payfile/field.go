@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -86,47 +85,6 @@ func checkReference(reference string) error {
 		return fmt.Errorf("reference %q contains a character that was lost in a conversion: enter it again", reference)
 	case mangledReference.MatchString(reference):
 		return fmt.Errorf("a spreadsheet replaced the reference with %q: format the column as text, and enter it again", reference)
-	}
-	return nil
-}
-
-// Layouts of execution dates. A time that has no zone is local, and the zone of a date is ignored.
-var (
-	isoDates = []string{time.DateOnly, time.DateOnly + "Z07:00", "2006-01-02T15:04:05", time.RFC3339}
-	csvDates = slices.Concat(isoDates, []string{time.DateTime, "2006-01-02 15:04", "2006/1/2", "20060102", "2.1.2006", "2.1.06",
-		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006",
-		"2 January 2006", "January 2, 2006", "2006.1.2", "2.1.2006 15:04", "2.1.2006 15:04:05", "2/1/2006 15:04", "1/2/2006 15:04",
-		"2/1/2006 15:04:05", "1/2/2006 15:04:05", "1/2/2006 3:04 PM", "1/2/2006 3:04:05 PM"})
-)
-
-// dateOf tries every layout. It reports whether one gives a date that has come, and returns a date in the future, or zero.
-func (r *reader) dateOf(text string, layouts []string) (past bool, future time.Time) {
-	for _, layout := range layouts {
-		at, err := time.ParseInLocation(layout, text, r.Today.Location())
-		if err != nil {
-			continue
-		}
-		if !strings.Contains(layout, "15") {
-			at = time.Date(at.Year(), at.Month(), at.Day(), 0, 0, 0, 0, r.Today.Location())
-		}
-		if past = past || !at.After(r.Today); at.After(r.Today) {
-			future = at
-		}
-	}
-	return past, future
-}
-
-// checkDate returns an error if text is not a date, or if any layout that matches it gives a date in the future.
-func (r *reader) checkDate(text string, layouts []string) error {
-	past, at := r.dateOf(text, layouts)
-	future := !at.IsZero()
-	switch {
-	case past && future:
-		return fmt.Errorf("execution date %q is ambiguous, and may be in the future: write it as year-month-day", text)
-	case future:
-		return fmt.Errorf("execution date %s is in the future, but payments are made immediately: run the command on that date", text)
-	case !past:
-		return fmt.Errorf("execution date %s is not a date: write it like %s", crypto.Quote(text), r.Today.Format(time.DateOnly))
 	}
 	return nil
 }

@@ -47,6 +47,9 @@ type Options struct {
 	// Asset resolves a symbol or an address, and is called once for each. An error that wraps ErrUnknownAsset is a
 	// problem of the row. Any other error aborts the read.
 	Asset func(name string) (Asset, error)
+	// IsSymbol reports whether the network has an asset with an upper-case symbol. Unlike Asset, it must not send the text to
+	// a node, because the text can be a person's name.
+	IsSymbol func(text string) bool
 	// DecimalMark is --decimal-mark: "point", "comma", or "" to infer it. It applies only to CSV.
 	DecimalMark string
 	// Columns is --column. It applies only to CSV.
@@ -122,6 +125,7 @@ type reader struct {
 	size   int64 // the size of the file in bytes, or 0 if it is unknown
 	file   File
 	assets *assets
+	dates  map[string]dateReading // the cached results of readDate
 }
 
 func newReader(o Options) (*reader, error) {
@@ -129,7 +133,7 @@ func newReader(o Options) (*reader, error) {
 		return nil, fmt.Errorf("--decimal-mark is %q, but must be point or comma", o.DecimalMark)
 	}
 	assets, err := newAssets(o.Asset, o.DefaultAsset)
-	return &reader{Options: o, assets: assets}, err
+	return &reader{Options: o, assets: assets, dates: map[string]dateReading{}}, err
 }
 
 func (r *reader) read(source io.Reader) (*File, error) {

@@ -42,7 +42,7 @@ func options(t testing.TB) Options {
 		t.Fatal(err)
 	}
 	address, _ := crypto.ParseAddress(payer)
-	return Options{Book: book, Payer: address, Asset: findAsset, Columns: csvfile.Mapping{Flag: "--column"},
+	return Options{Book: book, Payer: address, Asset: findAsset, IsSymbol: isSymbol, Columns: csvfile.Mapping{Flag: "--column"},
 		Today: time.Date(2026, 3, 10, 12, 0, 0, 0, time.FixedZone("", 3600))}
 }
 
@@ -53,6 +53,11 @@ func findAsset(name string) (Asset, error) {
 		}
 	}
 	return Asset{}, ErrUnknownAsset
+}
+
+func isSymbol(text string) bool {
+	_, err := findAsset(text)
+	return err == nil
 }
 
 func readText(text string, o Options) (*File, error) {

@@ -21,7 +21,7 @@ func (r *reader) checkResults(table *csvfile.Table) {
 		row := table.Rows[c.Row]
 		if row.Cells[columnReference] = safetext.FromSpreadsheetCell(row.Cells[columnReference]); !needsPayment {
 			r.reject(row.Line, fmt.Errorf("the status is %s, as in the results of an earlier run: delete the row, "+
-				"or finish that run with its original command and file", c.Text))
+				"or finish that run with its original command and file; if the status means something else, pass %s status=ignore", c.Text, r.Columns.Flag))
 		}
 	}
 }

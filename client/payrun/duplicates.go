@@ -33,7 +33,9 @@ type search struct {
 	status  *wire.Status
 	review  *Review
 
-	wanted     map[ledger.Leg]bool // without references
+	wanted     map[ledger.Leg]bool // the rows' legs without references
+	identical  map[ledger.Leg]bool // the rows' normal legs
+	runs       []*otherRun
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
 	candidates []*candidate
@@ -41,9 +43,9 @@ type search struct {
 
 func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review *Review) *search {
 	s := &search{Run: r, options: o, status: status, review: review,
-		wanted: map[ledger.Leg]bool{}, own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
+		wanted: map[ledger.Leg]bool{}, identical: map[ledger.Leg]bool{}, own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
 	for _, row := range rows {
-		s.wanted[r.payment(row).withReference("")] = true
+		s.wanted[r.payment(row).withReference("")], s.identical[normal(r.leg(row))] = true, true
 	}
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
@@ -59,7 +61,6 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 // run reads the journals first, because only they have invoice texts. It reads the history last, so that a transaction
 // that is committed during the search is not missed.
 func (s *search) run(ctx context.Context) error {
-	s.unfinished = nil
 	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
@@ -89,12 +90,12 @@ func (s *search) readNode(ctx context.Context) error {
 // add considers payments of one transaction. Each counts once, whichever sources report it. `reported` counts the legs
 // that the same source has reported before.
 func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
-	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.unfinished() || o.run != nil && o.run.late
+	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
 	for _, p := range payments {
 		if !s.wanted[p.withReference("")] || o.hash != nil && s.own[*o.hash] {
 			continue
 		}
-		if o.run != nil {
+		if o.run != nil && s.identical[normal(p.Leg)] {
 			o.run.overlaps = true
 		}
 		if !inPeriod {
@@ -148,9 +149,9 @@ func (s *search) readJournals(ctx context.Context, network *ledger.Network) erro
 // readJournal adds the payments of one journal. The payments that the run has skipped count like its own.
 func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	s.options.Progress("Checking for duplicates in earlier runs.")
-	reported, classify := map[txLeg]int{}, func(h *header) { s.classify(run, h.Started) }
+	reported := map[txLeg]int{}
 	read, err := readJournal(run.path, run.network, func(c *contents, e *entry, a *attempt) error {
-		switch classify(&c.header); {
+		switch s.classify(run, &c.header); {
 		case e.Status == Paid:
 			s.add(s.originOf(run, e), reported, c.payments(e.Rows, legsOf(&a.tx.Body)...))
 		case e.Status == Skipped && e.Leg != nil:
@@ -161,7 +162,7 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	if err != nil {
 		return err
 	}
-	classify(&read.header)
+	s.classify(run, &read.header)
 	if draft := read.Draft; draft != nil && !s.replaces(run.network, draft) {
 		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *draft}})
 	}
@@ -170,11 +171,7 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 			return err
 		}
 	}
-	if run.unfinished {
-		s.unfinished = append(s.unfinished, run)
-	} else if run.abandons && run.overlaps {
-		s.abandoned[run.path] = run.started
-	}
+	s.runs = append(s.runs, run)
 	if run.old || s.isEarlier(run.network) {
 		return nil
 	}
@@ -182,16 +179,6 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 		return err
 	}
 	return nil // the API key cannot read another sender's transaction
-}
-
-// classify decides for how long the payments of a run count.
-func (s *search) classify(run *otherRun, started time.Time) {
-	closed := closedAt(run.path)
-	open := closed.IsZero() && !strings.HasPrefix(filepath.Base(run.path), draftPrefix)
-	_, abandoned := s.abandoned[run.path]
-	run.started, run.late = started, closed.After(started) && !closed.Before(s.review.Since)
-	run.abandons = open && s.options.abandons(started)
-	run.unfinished = open && !abandoned && !run.abandons
 }
 
 // replaces reports whether the run builds a draft again. Each sender has separate nonces.
@@ -203,8 +190,7 @@ func (s *search) replaces(network *ledger.Network, draft *ledger.Body) bool {
 // If the API key cannot read the outcome, the transaction counts as pending. So it does if the node no longer has the
 // outcome, but only within the period or while the run is unfinished, because it would otherwise match every month.
 func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx, payments []payment) (err error) {
-	anyAge := run.unfinished || run.late
-	if !anyAge && !run.abandons && tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
+	if run.state == ended && tx.ValidUntil != 0 && tx.ValidUntil < ledger.UnixTime(s.review.Since.Unix()) {
 		return nil
 	}
 	var o *wire.Outcome
@@ -223,8 +209,8 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 	switch {
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
-	case run.old && !anyAge && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
-		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.wanted[p.withReference("")] })
+	case run.old && !run.countsAtAnyAge() && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
+		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical[normal(p.Leg)] })
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		s.add(pending, map[txLeg]int{}, payments)
 		s.review.Unresolved++

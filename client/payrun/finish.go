@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,13 +24,78 @@ const closedLayout = "20060102T150405.000000000Z"
 type otherRun struct {
 	path    string
 	network *ledger.Network
-	started time.Time
+	*header // nil until it has been read
+	state   runState
 	old     bool // the journal was last written before the period
-	// A run that has not ended is unfinished, unless the user abandons it. That closes its journal only if it overlaps,
-	// which means that it has a payment with the payee, asset and amount of a row.
-	unfinished, abandons, overlaps bool
-	// late means that the run was completed within the period by a later process, so all its payments count.
-	late bool
+	// overlaps means that the run has paid or signed one of this run's rows, at any time.
+	overlaps bool
+}
+
+// runState says for how long the payments of another run count.
+type runState int
+
+const (
+	ended      runState = iota // or a draft: within the period
+	abandoned                  // by this run: within the period
+	endedLate                  // by a later process, within the period: at any age
+	unfinished                 // at any age
+)
+
+func (r *otherRun) countsAtAnyAge() bool { return r != nil && r.state >= endedLate }
+
+// classify sets the header and state of a run, unless they are known.
+func (s *search) classify(run *otherRun, h *header) {
+	if run.header != nil {
+		return
+	}
+	run.header = h
+	_, replaced := s.abandoned[run.path]
+	switch closed := closedAt(run.path); {
+	case closed.After(h.Started) && !closed.Before(s.review.Since):
+		run.state = endedLate
+	case !closed.IsZero() || h.Draft != nil:
+	case replaced || s.options.abandons(h.Started):
+		run.state = abandoned
+	default:
+		run.state = unfinished
+	}
+}
+
+// noteRuns records the other runs that have not ended. The user can abandon only a run that overlaps this one.
+func (s *search) noteRuns() {
+	s.unfinished = nil
+	for _, run := range s.runs {
+		switch {
+		case run.state == abandoned && run.overlaps:
+			s.abandoned[run.path] = run.Started
+		case run.state == unfinished:
+			s.unfinished = append(s.unfinished, run)
+			if run.overlaps && run.Started.After(s.review.Unfinished) {
+				s.review.Unfinished = run.Started
+			}
+			// Release 0.3.0 never closed the journal of a run that another one completed, and did not record skipped payments.
+			if run.overlaps && run.Rows == nil && run.Started.Before(s.review.Since) && !s.isEarlier(run.network) {
+				s.review.Undecided = run.Started
+			}
+		}
+	}
+	s.review.Abandoned = slices.SortedFunc(maps.Values(s.abandoned), time.Time.Compare)
+}
+
+// forgetRepeated removes the payments that the user told an unfinished run to repeat. Otherwise its remaining rows would be
+// skipped because of them.
+func (s *search) forgetRepeated() {
+	repeated := map[string]uint64{} // the latest time of such a payment, by the digest of its leg
+	for _, run := range append(s.runs, &otherRun{header: s.resumed, state: unfinished}) {
+		if run.state == unfinished && run.header != nil && run.Repeats != 0 {
+			for _, row := range run.Rows {
+				repeated[row.Leg] = max(repeated[row.Leg], run.Repeats)
+			}
+		}
+	}
+	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool {
+		return len(repeated) > 0 && !c.pending() && !c.unfinished() && c.time <= repeated[legDigest(c.Leg)]
+	})
 }
 
 // closedAt returns the time in the name of a closed journal. It is zero for other journals.
@@ -90,7 +156,7 @@ func (r *Run) completes(other *otherRun) (bool, error) {
 	}
 	hadRemaining := len(remaining) > 0
 	for row := range r.Rows {
-		remaining[r.digests(row).Leg]--
+		remaining[legDigest(r.leg(row))]--
 	}
 	maps.DeleteFunc(remaining, func(_ string, count int) bool { return count <= 0 })
 	return hadRemaining && len(remaining) == 0, nil
@@ -103,13 +169,20 @@ func (r *Run) Restart() {
 	r.reset()
 }
 
-// begin closes the journals of the runs that this run abandons, and opens its own for writing.
+// begin opens the run's journal for writing.
 func (r *Run) begin() error {
+	if err := r.closeAbandoned(); err != nil {
+		return err
+	}
+	return r.journal.begin(r.header(r.AllRows()))
+}
+
+func (r *Run) closeAbandoned() error {
 	for path, started := range r.abandoned {
 		if err := closeJournal(path, started); err != nil {
 			return err
 		}
 		delete(r.abandoned, path)
 	}
-	return r.journal.begin(r.header(r.AllRows()))
+	return nil
 }

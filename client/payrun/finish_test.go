@@ -101,7 +101,6 @@ func TestAPaymentWhoseOutcomeWasNotJournaledCountsAtAnyAge(t *testing.T) {
 func TestAbandoningEndsOnlyTheRunsThatOverlap(t *testing.T) {
 	o := newOffice(t)
 	unrelated := o.plan("x", "late")
-	unrelated.Rows[0].Amount = ledger.NewAmount(2)
 	o.interrupt(unrelated, Stop, map[Status]int{Paid: 1, Failed: 1})
 	o.interrupt(o.plan("a", "late 2"), Stop, map[Status]int{Paid: 1, Failed: 1})
 	o.age()
@@ -109,10 +108,46 @@ func TestAbandoningEndsOnlyTheRunsThatOverlap(t *testing.T) {
 	review := must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, Abandon: func(time.Time) bool { return true }, Progress: func(string) {}}))
 	must(0, run.Pay(t.Context(), o.options()))
 	must(0, run.Finish())
-	if run.Close(); review.Matches != 0 || review.Abandoned != 1 {
+	if run.Close(); review.Matches != 0 || len(review.Abandoned) != 1 {
 		t.Errorf("%+v", review)
 	}
 	o.age()
 	unrelated.Rows[1].Reference = "a"
 	o.wantMatches(unrelated, 1)
+}
+
+func TestFinishingARepeatedRunSkipsOnlyItsOwnPayments(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.plan("a", "late", "late 2", "other"), Stop, map[Status]int{Paid: 4})
+	o.interrupt(o.plan("a", "late", "late 2"), Repeat, map[Status]int{Paid: 1, Failed: 2})
+	o.wantMatches(o.plan("a", "late", "late 2"), 0)
+	edited := o.plan("a", "late", "other")
+	o.pay(edited, Skip, map[Status]int{Skipped: 2, Paid: 1})
+	o.pay(edited, Skip, map[Status]int{Skipped: 3})
+	o.spent(6)
+}
+
+func TestAnOldUnfinishedRunOfAnEarlierReleaseNeedsADecision(t *testing.T) {
+	o := newOffice(t)
+	path, data := o.paidJournal(o.plan("a"))
+	must(0, os.WriteFile(path, regexp.MustCompile(`,"rows":\[\{.*\]`).ReplaceAll(data, nil), 0o600))
+	for _, old := range []bool{false, true} {
+		run, review := o.review(o.plan("a", "b"), Skip)
+		if run.Close(); review.Undecided.IsZero() == old {
+			t.Errorf("old: %t, %+v", old, review)
+		}
+		o.age()
+	}
+}
+
+func TestADraftAbandonsARun(t *testing.T) {
+	o := newOffice(t)
+	path, _ := o.paidJournal(o.plan("a"))
+	run := must(Open(o, o.dir, o.plan("a")))
+	defer run.Close()
+	run.Restart()
+	must(0, run.RecordDraft(ledger.Body{Sender: run.Payer, Nonce: 9, Op: run.Transfer([]int{0})}))
+	if _, err := os.Stat(path); err == nil {
+		t.Error("the run is still unfinished")
+	}
 }

@@ -25,7 +25,6 @@ import (
 // A journal is a file of JSON lines: a header, and then entries. docs/FORMATS.md specifies it.
 const (
 	journalSuffix  = ".jsonl"
-	draftPrefix    = "draft-"
 	journalFormat  = "tallystick-payment-journal"
 	journalVersion = 1
 	// maxLineBytes exceeds the header of a run with the most rows.
@@ -41,6 +40,8 @@ type header struct {
 	// Message and Rows describe the file without revealing its text. Release 0.3.0 did not write them.
 	Message string       `json:"message,omitempty"`
 	Rows    []rowDigests `json:"rows,omitempty"`
+	// Repeats is the block time up to which the user chose to repeat matching payments, or 0.
+	Repeats uint64 `json:"repeats,omitempty"`
 }
 
 type rowDigests struct {
@@ -48,17 +49,16 @@ type rowDigests struct {
 	Invoice string `json:"invoice,omitempty"`
 }
 
-func (p Plan) digests(row int) rowDigests {
-	r := &p.Rows[row]
-	sum := sha256.Sum256(fmt.Appendf(nil, "%x %x %s %s", r.To[:], r.Asset.Address[:], r.Amount, wire.NormalReference(r.Reference)))
-	return rowDigests{hex.EncodeToString(sum[:8]), r.Invoice}
+func legDigest(l ledger.Leg) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%x %x %s %s", l.To[:], l.Asset[:], l.Amount, wire.NormalReference(l.Reference)))
+	return hex.EncodeToString(sum[:8])
 }
 
 // header returns the header of a journal for the rows with the given indexes.
 func (r *Run) header(rows []int) header {
-	h := header{Started: r.Started, Message: r.Message}
+	h := header{Started: r.Started, Message: r.Message, Repeats: r.repeats}
 	for _, row := range rows {
-		h.Rows = append(h.Rows, r.digests(row))
+		h.Rows = append(h.Rows, rowDigests{legDigest(r.leg(row)), r.Rows[row].Invoice})
 	}
 	return h
 }
@@ -261,8 +261,8 @@ func (c *contents) readEntry(line []byte, network *ledger.Network, open map[cryp
 // RecordDraft notes that a transaction file was built for the run, so that the duplicate check counts its
 // legs as pending until it is paid or fails.
 func (r *Run) RecordDraft(body ledger.Body) error {
-	j := &journal{path: filepath.Join(r.dir, draftPrefix+r.node.Network().BodyHash(&body).String()+journalSuffix)}
+	j := &journal{path: filepath.Join(r.dir, "draft-"+r.node.Network().BodyHash(&body).String()+journalSuffix)}
 	h := r.header(r.Remaining())
 	h.Draft = &body
-	return errors.Join(j.begin(h), j.close())
+	return errors.Join(j.begin(h), j.close(), r.closeAbandoned())
 }

@@ -40,7 +40,7 @@ type origin struct {
 
 func (o origin) pending() bool { return o.time == 0 }
 
-func (o origin) unfinished() bool { return o.run != nil && o.run.unfinished }
+func (o origin) unfinished() bool { return o.run != nil && o.run.state == unfinished }
 
 // String completes a sentence whose subject is the payment.
 func (o origin) String() string {
@@ -96,6 +96,8 @@ func (m match) describe(row payment) string {
 		return "a payment with the same message ID and invoice text, and " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:
 		return "a payment with " + reference + " but another invoice text " + m.origin.String()
+	case m.evidence == sameAmount && m.unfinished():
+		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and amount, and " + reference + ", " + m.origin.String()
 	case m.evidence == sameAmount:
 		return "possible duplicate: a payment with the same payee and amount, and " + reference + ", " + m.origin.String()
 	case !wire.SameReference(m.Reference, row.Reference):
@@ -106,17 +108,27 @@ func (m match) describe(row payment) string {
 
 var (
 	zeroFraction = regexp.MustCompile(`^(\d+)[.,]0+$`)
-	paddedNumber = regexp.MustCompile(`(^|\D)0+(\d)`)
+	word         = regexp.MustCompile(`\d+|[\pL\pM]+`)
 )
 
-// spellings are the forms in which references are compared, the strictest first. The second ignores case, accents and
-// punctuation. The third also ignores the zeros that spreadsheets and people add to numbers, or remove from them.
-var spellings = []func(string) string{
-	wire.NormalReference,
-	func(reference string) string { return strings.TrimLeft(csvfile.Fold(reference), "0") },
-	func(reference string) string {
-		return csvfile.Fold(paddedNumber.ReplaceAllString(zeroFraction.ReplaceAllString(reference, "$1"), "$1$2"))
-	},
+// words returns the letters and numbers of a reference, without case, accents, and the zeros that spreadsheets and people
+// add to numbers or remove from them.
+func words(reference string) string {
+	list := word.FindAllString(zeroFraction.ReplaceAllString(reference, "$1"), -1)
+	for i := range list {
+		list[i] = strings.TrimLeft(csvfile.Fold(list[i]), "0")
+	}
+	return strings.Join(list, " ")
+}
+
+func compact(reference string) string { return strings.TrimLeft(csvfile.Fold(reference), "0") }
+
+// isGrouped reports whether the separators between a reference's digits may have a meaning, as in 1-12 and 11-2. Those in a
+// long number do not.
+func isGrouped(reference string) bool {
+	const longNumber = 10
+	groups := strings.FieldsFunc(reference, func(r rune) bool { return r < '0' || r > '9' })
+	return len(groups) > 1 && len(strings.Join(groups, "")) < longNumber
 }
 
 // pairing pairs rows with earlier payments, one to one.
@@ -132,20 +144,17 @@ func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.time, a.time) }) // pending ones last
 	p := &pairing{plan, slices.Clone(rows), candidates, map[int]match{}}
 	hasInvoice := func(p payment) bool { return p.invoice != "" }
+	p.keepRowsWithCandidates()
 	always := func(*candidate, payment) bool { return true }
 	p.pass(sameReference, func(p payment) payment { return payment{Leg: normal(p.Leg), invoice: p.invoice} }, always)
 	p.pass(sameInvoice, func(p payment) payment { return payment{p.withReference(""), p.message, p.invoice} },
 		func(c *candidate, _ payment) bool { return c.message != "" && hasInvoice(c.payment) })
-	for _, spell := range spellings {
-		byReference := func(p payment) payment { return payment{Leg: p.withReference(spell(p.Reference))} }
-		p.pass(sameReference, func(p payment) payment { return payment{Leg: byReference(p).Leg, invoice: p.invoice} }, always)
-		p.pass(sameReference, byReference, func(c *candidate, row payment) bool { return !hasInvoice(c.payment) || !hasInvoice(row) })
-	}
-	for _, spell := range spellings {
-		// Different texts without references are different invoices, unless the user has edited an interrupted run's file.
-		p.pass(otherInvoice, func(p payment) payment { return payment{Leg: p.withReference(spell(p.Reference))} },
-			func(c *candidate, _ payment) bool { return c.Reference != "" || c.unfinished() })
-	}
+	textUnknown := func(c *candidate, row payment) bool { return !hasInvoice(c.payment) || !hasInvoice(row) }
+	p.pass(sameReference, func(p payment) payment { return payment{Leg: normal(p.Leg)} }, textUnknown)
+	p.passSpellings(sameReference, true, always)
+	p.passSpellings(sameReference, false, textUnknown)
+	// Different texts without references are different invoices, unless the user has edited an interrupted run's file.
+	p.passSpellings(otherInvoice, false, func(c *candidate, _ payment) bool { return c.Reference != "" || c.unfinished() })
 	latest := map[ledger.Leg]*candidate{}
 	for _, c := range slices.Backward(p.candidates) {
 		latest[c.withReference("")] = c
@@ -158,9 +167,34 @@ func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
 	return p.matches
 }
 
+func (p *pairing) keepRowsWithCandidates() {
+	exists := map[ledger.Leg]bool{}
+	for _, c := range p.candidates {
+		exists[c.withReference("")] = true
+	}
+	p.rows = slices.DeleteFunc(p.rows, func(row int) bool { return !exists[p.plan.payment(row).withReference("")] })
+}
+
+// passSpellings pairs by reference, in its strictest form first, and optionally also by invoice text.
+func (p *pairing) passSpellings(e evidence, byInvoice bool, fits func(*candidate, payment) bool) {
+	by := func(spell func(string) string) func(payment) payment {
+		return func(p payment) payment {
+			if !byInvoice {
+				p.invoice = ""
+			}
+			return payment{Leg: p.withReference(spell(p.Reference)), invoice: p.invoice}
+		}
+	}
+	p.pass(e, by(wire.NormalReference), fits)
+	p.pass(e, by(words), fits)
+	p.pass(e, by(compact), func(c *candidate, row payment) bool {
+		return fits(c, row) && !(isGrouped(c.Reference) && isGrouped(row.Reference))
+	})
+}
+
 // pass pairs each row with the first payment that has the same key and fits it.
 func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candidate, payment) bool) {
-	if len(p.candidates) == 0 {
+	if len(p.candidates) == 0 || len(p.rows) == 0 {
 		return
 	}
 	byKey := map[payment][]*candidate{}
@@ -168,16 +202,16 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		k := key(c.payment)
 		byKey[k] = append(byKey[k], c)
 	}
-	// Whether a payment fits depends only on whether the row has an invoice text. Each such kind of row therefore
-	// searches a list once, and continues where the previous row stopped.
+	// Whether a payment fits depends only on the fields of this type. Each such kind of row therefore searches a list
+	// once, and continues where the previous row stopped.
 	type search struct {
-		key        payment
-		hasInvoice bool
+		key                 payment
+		hasInvoice, grouped bool
 	}
 	next := map[search]int{}
 	p.rows = slices.DeleteFunc(p.rows, func(index int) bool {
 		row := p.plan.payment(index)
-		s := search{key(row), row.invoice != ""}
+		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
 			if c := list[next[s]]; !c.paired && fits(c, row) {
 				c.paired, p.matches[index] = true, match{c, e}

@@ -22,6 +22,8 @@ func TestEvidenceOfADuplicate(t *testing.T) {
 		{"|+++123/4567/89002+++", "|'+++123/4567/89002+++", []evidence{sameReference}},
 		{"|Zürich", "|ZURICH", []evidence{sameReference}},
 		{"|INV-10", "|INV-1|INV-100|", []evidence{sameAmount, sameAmount, sameAmount}},
+		{"|RENT 2026-01-12|APT 1-12", "|RENT 2026-11-02|APT 11-2", []evidence{sameAmount, sameAmount}},
+		{"|INV-2026-001|RF18 5390 0754 7034", "|inv2026001|RF 185 390 075 470 34", []evidence{sameReference, sameReference}},
 		{"|1:a", "|1", []evidence{sameReference}},
 		{"|1", "|1:a", []evidence{sameReference}},
 		{"m|0:a", "m|0:b|1:a", []evidence{none, sameInvoice}},

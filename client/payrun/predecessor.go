@@ -97,7 +97,7 @@ func (s *search) originOf(run *otherRun, paid *entry) origin {
 	o := origin{hash: &paid.Hash, time: paid.Time, run: run}
 	if s.isEarlier(run.network) {
 		o.network = run.network.ID
-		if afterExport(s.status.Predecessor, run.network, paid.Time) && (!run.old || run.unfinished || run.late) {
+		if afterExport(s.status.Predecessor, run.network, paid.Time) && (!run.old || run.countsAtAnyAge()) {
 			o.time = 0
 			s.review.Unresolved++
 		}

@@ -77,8 +77,11 @@ type Review struct {
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
 	Unfinished time.Time
-	// Abandoned is the number of unfinished runs that Pay will abandon.
-	Abandoned int
+	// Undecided is the start of such a run if it is older than the period, and its journal cannot show whether it has been
+	// completed. The run must then not skip rows.
+	Undecided time.Time
+	// Abandoned has the start of each unfinished run that this run abandons when it pays or builds a draft.
+	Abandoned []time.Time
 	// BoundKey reports that the API key is bound to accounts. NewAccounts then omits other customers' accounts.
 	BoundKey bool
 	// SpenderOnly reports that the API key cannot read the payer's account. The payer's balance was not checked, and
@@ -114,7 +117,6 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if err := r.markDuplicates(ctx, status, o, review); err != nil {
 		return nil, err
 	}
-	review.Abandoned = len(r.abandoned)
 	for _, a := range r.unresolved {
 		review.Resend = append(review.Resend, a.rows...)
 	}
@@ -208,6 +210,12 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err := s.run(ctx); err != nil {
 		return err
 	}
+	if o.OnDuplicate == Repeat {
+		r.repeats = status.BlockTime
+	} else {
+		s.forgetRepeated()
+	}
+	defer s.noteRuns()
 	matches, withheld := pair(r.Plan, rows, s.candidates), map[int]bool{}
 	for i, row := range rows {
 		m, found := matches[row]
@@ -219,7 +227,12 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason})
 			continue
 		}
-		review.count(m)
+		if review.Matches++; m.evidence == otherInvoice {
+			review.Conflicts++
+		}
+		if m.run != nil {
+			m.run.overlaps = true
+		}
 		switch signed := i >= len(unsigned); {
 		case o.OnDuplicate == Repeat:
 		case (o.OnDuplicate == Stop || m.evidence == otherInvoice) && !signed:
@@ -238,13 +251,4 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
 	})
 	return nil
-}
-
-func (r *Review) count(m match) {
-	if r.Matches++; m.evidence == otherInvoice {
-		r.Conflicts++
-	}
-	if m.unfinished() && m.run.started.After(r.Unfinished) {
-		r.Unfinished = m.run.started
-	}
 }

@@ -163,6 +163,8 @@ type Run struct {
 	unresolved []*attempt
 	lastPaid   *ledger.Tx // the journal's most recent paid transaction; nil if there is none
 	skipped    []txLeg    // the payments that are paired with skipped rows
+	resumed    *header    // of the loaded journal; nil for a new run
+	repeats    uint64     // see header.Repeats
 
 	paidAt  map[int]uint64 // the block time of each row that the loaded journal records as paid
 	earlier *EarlierRun    // if not nil, the run must not pay
@@ -200,7 +202,7 @@ func journalDir(root string, network *ledger.Network, payer crypto.Address) stri
 // reset sets the state of a run that has not begun.
 func (r *Run) reset() {
 	r.journal = &journal{path: filepath.Join(r.dir, r.id()+journalSuffix)}
-	r.opened, r.unresolved, r.lastPaid, r.skipped = time.Now(), nil, nil, nil
+	r.opened, r.unresolved, r.lastPaid, r.skipped, r.resumed = time.Now(), nil, nil, nil, nil
 	r.Started, r.Resumed, r.OtherInvoices = r.opened, false, false
 	r.Results = make([]Result, len(r.Rows))
 	for i := range r.Results {
@@ -232,6 +234,7 @@ func (r *Run) load(network *ledger.Network) error {
 		return err
 	}
 	r.Started, r.Resumed, r.unresolved, r.lastPaid, r.journal.size = read.Started, true, read.unresolved, read.lastPaid, read.size
+	r.resumed = &read.header
 	for i, row := range r.Rows {
 		earlier := read.invoice(i)
 		r.OtherInvoices = r.OtherInvoices || earlier != row.Invoice && earlier != "" && row.Invoice != ""

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -199,9 +200,19 @@ func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error)
 	if err := f.book.load(); err != nil {
 		return err
 	}
-	var unanswered error
+	var unanswered, unlisted error
+	symbols := sync.OnceValue(func() map[string]bool {
+		assets, err := p.node.AllAssets(ctx)
+		set := map[string]bool{}
+		for _, asset := range assets {
+			set[asset.Symbol] = true
+		}
+		unlisted = err
+		return set
+	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
 		Book: f.book.book, Columns: f.columns, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
+		IsSymbol: func(text string) bool { return symbols()[text] },
 		Asset: func(name string) (payfile.Asset, error) {
 			asset, err := p.node.Asset(ctx, name)
 			if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
@@ -212,7 +223,7 @@ func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error)
 			return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
 		},
 	})
-	return cmp.Or(unanswered, exitError(exitConfig, err, ""))
+	return cmp.Or(unanswered, unlisted, exitError(exitConfig, err, ""))
 }
 
 // open opens the run, and decides whether to resume an unfinished one.

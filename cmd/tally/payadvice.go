@@ -61,9 +61,16 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			hint += ", leave the other rows unchanged, and " + f.toSkip() + " to pay the rest of the interrupted run"
 		}
 		return exitError(exitConfig, errors.New(strings.Join(causes, ", and ")+sentNothing), hint)
+	case !review.Undecided.IsZero():
+		period := secondsFlag(time.Since(review.Undecided).Truncate(24*time.Hour) + 24*time.Hour + time.Duration(f.period))
+		return &failure{code: exitDuplicates, name: "unfinishedRun",
+			err: fmt.Errorf("a run that an earlier release began on %s has paid or signed some of these rows, and may be unfinished"+sentNothing,
+				describe.UTC(uint64(review.Undecided.Unix()))),
+			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
 	case review.Conflicts > 0 && !f.repeat:
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, an earlier payment has the same reference but another invoice text"+sentNothing,
-			review.Conflicts, countOf(len(p.run.Rows), "row")), "delete each such row that repeats that payment, and give the others new references")
+			review.Conflicts, countOf(len(p.run.Rows), "row")),
+			"delete each such row that repeats that payment, and give the others new references; if no row repeats a payment, use --repeat-duplicates")
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
 		if unfinished {
@@ -75,11 +82,10 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		}
 		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")), hint)
 	case f.repeat && unfinished: // the user probably edited that run's file
-		age := secondsFlag(time.Since(review.Unfinished).Abs().Truncate(time.Second) + time.Second) // excludes the payments to repeat
 		return &failure{code: exitDuplicates, name: "unfinishedRun",
 			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
 				describe.UTC(uint64(review.Unfinished.Unix()))),
-			hint: "to pay only the other rows, " + f.toSkip() + " --duplicate-period " + age.String() + "; to pay all rows again, add --restart"}
+			hint: "to pay only the other rows, " + f.toSkip() + "; to pay all rows again, add --restart"}
 	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
 		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
 	case len(review.Problems) > 0:

@@ -73,6 +73,7 @@ type clerk struct {
 	results  string // if not empty, the clerk pays these results instead of the invoices
 	flags    []string
 	period   string
+	repeated int  // the number of invoices that are due twice
 	frozen   int  // the invoice whose payee is frozen, or 0
 	disguise bool // the references and the message ID have changed, so only a warning is possible
 	warned   bool
@@ -119,12 +120,18 @@ func (c *clerk) work(freezes, ages, interruptsTwice, edits bool) {
 	if c.sometimes() {
 		c.message = "RUN-1"
 	}
+	account := func(verb string) {
+		runs(c.t, exitOK, "account", verb, c.payee(c.issued).String(), "--rpc", c.url, "--keys", c.path("bank"), "--yes")
+	}
+	account("admit")
+	if c.random.IntN(3) == 0 { // the same file was paid last week
+		c.pay(false)
+		c.repeated, c.flags = c.issued, []string{"--repeat-duplicates"}
+	}
 	c.pay(true)
 	if freezes { // the first transactions in flight cannot have reached this payee
 		c.frozen = c.issued
-		for _, verb := range []string{"admit", "freeze"} {
-			runs(c.t, exitOK, "account", verb, c.payee(c.frozen).String(), "--rpc", c.url, "--keys", c.path("bank"), "--yes")
-		}
+		account("freeze")
 	}
 	if ages {
 		c.age()
@@ -251,7 +258,7 @@ func (c *clerk) pay(interrupted bool) string {
 	return ""
 }
 
-var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+) with (--skip-duplicates)`)
+var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+(?: and --\S+)?) with (--skip-duplicates)`)
 
 // follow applies the first advice of a hint.
 func (c *clerk) follow(output, hint string) {
@@ -263,7 +270,7 @@ func (c *clerk) follow(output, hint string) {
 		c.results, followed = "", true
 	}
 	if m := changeFlags.FindStringSubmatch(hint); m != nil {
-		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return flag == m[2] }), m[1]+m[3]), true
+		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return strings.Contains(m[2], flag) }), m[1]+m[3]), true
 	}
 	if !followed {
 		c.t.Fatalf("the clerk cannot follow this:\n%s", output)
@@ -276,8 +283,12 @@ func (c *clerk) checkBalances() {
 	for _, i := range c.invoices {
 		balance, err := c.node.Balance(c.t.Context(), c.payee(i.number), usd.Asset, nil)
 		c.must(err)
-		if got := balance.Available; got != ledger.NewAmount(100) && !(c.disguise && c.warned && got == ledger.NewAmount(200)) {
-			c.t.Errorf("invoice %d of 100 cents was paid with %s", i.number, got)
+		due := uint64(100)
+		if i.number <= c.repeated {
+			due *= 2
+		}
+		if got := balance.Available; got != ledger.NewAmount(due) && !(c.disguise && c.warned && got == ledger.NewAmount(due+100)) {
+			c.t.Errorf("invoice %d of %d cents was paid with %s", i.number, due, got)
 		}
 	}
 }

@@ -122,8 +122,13 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount. "+
 			"Such rows are paid, even with --skip-duplicates.", countOf(len(review.Suspects), "row"), p.run.Rows[review.Suspects[0].Row].Line))
 	}
-	if review.Abandoned > 0 {
-		notes = append(notes, "--restart abandons "+countOf(review.Abandoned, "unfinished run")+", whose payments then count as duplicates only within the period.")
+	if p.flags.skip && !review.Unfinished.IsZero() && review.Unfinished.Before(review.Since) {
+		notes = append(notes, "ROWS ARE SKIPPED because of an unfinished run that began on "+describe.UTC(uint64(review.Unfinished.Unix()))+
+			", before the duplicate period. If the file is a new set of payments, it needs --restart.")
+	}
+	for _, started := range review.Abandoned {
+		notes = append(notes, "--restart abandons the unfinished run that began on "+describe.UTC(uint64(started.Unix()))+
+			". Its payments then count as duplicates only within the period.")
 	}
 	if review.Unresolved > 0 {
 		notes = append(notes, fmt.Sprintf("Earlier runs of this account left %s with an unknown outcome. Do not pay those rows by other means.",

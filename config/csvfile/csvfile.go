@@ -70,6 +70,7 @@ type Table struct {
 	Rows     []Row     // the well-formed rows below the header
 	Problems []Problem // the malformed rows, sorted by line
 	Title    []Row     // the rows above the header
+	Labels   []Row     // the same rows, with all their cells that are not empty
 	Ignored  []string  // the headers that match no requested column
 	Units    []string  // for each requested column, the unit or bracketed remark in its header
 	Notes    []string  // sentences for the user about the encoding and the ignored lines and columns
@@ -122,7 +123,7 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 }
 
 // AboveHeader is the cause of a problem with a row of data that precedes the header.
-const AboveHeader = "this row is above the header: move it below the header or delete it"
+const AboveHeader = "this row is above the header: if it is a row of the table, move it below the header, and otherwise delete it"
 
 // readTitle records the rows above the header. A row is data if the first requested column recognises its value.
 func (t *Table) readTitle(h *header) {
@@ -131,7 +132,13 @@ func (t *Table) readTitle(h *header) {
 		if holds := h.columns[0].Holds; holds != nil && holds(row.Cells[0]) {
 			t.Problems = append(t.Problems, Problem{r.line, AboveHeader})
 		} else {
-			t.Title = append(t.Title, row)
+			labels := Row{Line: r.line}
+			for _, c := range r.cells {
+				if c.text != "" {
+					labels.Cells = append(labels.Cells, c.text)
+				}
+			}
+			t.Title, t.Labels = append(t.Title, row), append(t.Labels, labels)
 		}
 	}
 	if len(t.Title) > 0 {

@@ -38,6 +38,9 @@ func (m *Mapping) Set(text string) error {
 	return nil
 }
 
+// Append marks the flag as repeatable.
+func (m *Mapping) Append(text string) error { return m.Set(text) }
+
 // String implements flag.Value.
 func (*Mapping) String() string { return "" }
 
@@ -60,6 +63,14 @@ func (h *header) mapped(at int) string {
 		return ""
 	}
 	return cmp.Or(h.mapping.names[key(position(at))], h.mapping.names[key(h.names[at])])
+}
+
+// ChosenHeader returns the header of a requested column if the user has mapped it, and "" otherwise.
+func (t *Table) ChosenHeader(column int) string {
+	if at := t.header.index[column]; at >= 0 && t.header.mapped(at) != "" {
+		return t.header.names[at]
+	}
+	return ""
 }
 
 // checkMapping returns an error if the user has named a column that the caller or the file does not have.
