@@ -86,10 +86,13 @@ type Attack struct {
 // NewAttack returns an attack that only observes until it is started.
 func NewAttack(m Member, seed uint64) *Attack {
 	a := &Attack{member: m, random: rand.New(rand.NewPCG(seed, 0)), seen: map[Kind][]message{}, deeds: map[Deed]int{}, forgery: newForgery()}
-	// Only a node that has joined sends this request, and it may never send one to the faulty member.
-	a.keep(encode(headers.Channel, &headers.Message{Below: 5}))
+	a.keep(headerRequest)
 	return a
 }
+
+// headerRequest is sent only by a node that has joined a long chain. The attack therefore sends it to honest nodes, and to
+// its own node, whose responses it then interferes with.
+var headerRequest = encode(headers.Channel, &headers.Message{Below: 5})
 
 // Start begins the interference, and schedules some floods, each on another connection. It may be called again.
 func (a *Attack) Start(floodCount int) {
@@ -189,6 +192,7 @@ func (c *connection) inject(ended <-chan struct{}) {
 		c.mu.Lock()
 		var out []message
 		var due []flood
+		asks := c.active && c.open.Load() && c.random.IntN(30) == 0
 		if c.active && c.open.Load() {
 			subtle -= injectEvery
 			if subtle <= 0 && len(c.floods) > 0 && !c.crude.Load() && !flooded { // a crude message could end the connection first
@@ -200,6 +204,9 @@ func (c *connection) inject(ended <-chan struct{}) {
 			}
 		}
 		c.mu.Unlock()
+		if asks {
+			c.own.send(headerRequest)
+		}
 		for _, f := range due {
 			f(c, ended)
 		}

@@ -108,6 +108,7 @@ func packetsOf(m message, finished bool) (packets []tmp2p.Packet) {
 type connection struct {
 	*Attack
 	honest *link
+	own    *link
 	open   atomic.Bool // the faulty node has sent a message, so the handshake is complete
 	crude  atomic.Bool // the attack may send messages that end the connection
 	deaf   sync.Mutex  // held while the attack does not read the honest node's messages
@@ -118,7 +119,8 @@ type connection struct {
 // Join connects an honest node to the faulty member's node, and interferes until either disconnects. Both connections
 // must already be authenticated.
 func (a *Attack) Join(honest, own net.Conn) {
-	c, inner, ended := &connection{Attack: a, honest: newLink(honest)}, newLink(own), make(chan struct{})
+	inner, ended := newLink(own), make(chan struct{})
+	c := &connection{Attack: a, honest: newLink(honest), own: inner}
 	var wg sync.WaitGroup
 	wg.Go(func() { c.inject(ended) })
 	wg.Go(func() {
