@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"sync"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -199,14 +197,9 @@ type KeystoreSigner struct {
 // OpenKeystore reads a key file without decrypting it. If address is zero, the file must contain its address,
 // as wallet key files do. If the caller and the file both specify an address, the two must match.
 func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*KeystoreSigner, error) {
-	file, err := os.Open(path)
+	data, err := keystore.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("open key file: %w", err)
-	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, keystore.MaxFileSize+1))
-	if err != nil {
-		return nil, fmt.Errorf("read key file: %w", err)
 	}
 	named, err := keystore.Address(data)
 	switch {

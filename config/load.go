@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"slices"
@@ -41,17 +40,9 @@ func load(path string) (Config, map[string]Source, error) {
 
 // readFile reads a file of at most MaxFileBytes and converts it to UTF-8.
 func readFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
+	data, err := textfile.Read(path, MaxFileBytes)
 	if err != nil {
 		return nil, fmt.Errorf("open config file: %w", err)
-	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, MaxFileBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("read config file: %w", err)
-	}
-	if len(data) > MaxFileBytes {
-		return nil, fmt.Errorf("config file %s: larger than %d bytes; is it a config file?", path, MaxFileBytes)
 	}
 	if data, err = textfile.Decode(data); err != nil {
 		return nil, fmt.Errorf("config file %s: %w", path, err)

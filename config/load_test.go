@@ -228,7 +228,7 @@ func TestFilesThatCannotBeRead(t *testing.T) {
 		t.Errorf("a directory: %v", err)
 	}
 	huge := fileOf(t, strings.Repeat("#", MaxFileBytes+1))
-	if _, err := Load(huge); err == nil || !strings.Contains(err.Error(), "larger than 65536 bytes") {
+	if _, err := Load(huge); err == nil || !strings.Contains(err.Error(), "larger than the limit of 65536 bytes") {
 		t.Errorf("a huge file: %v", err)
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/nonces"
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -52,7 +53,7 @@ func (f File) update(change func(nonces.Reservations)) error {
 	defer lock.Close()
 
 	reserved := nonces.Reservations{}
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, textfile.MaxBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -74,7 +74,7 @@ func (f *File) InUse(path string) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("lock %s: %w", path, err)
 	}
-	data, err := os.ReadFile(path) // the writer may have signed again just before it closed
+	data, err := textfile.Read(path, MaxBytes) // the writer may have signed again just before it closed
 	if err != nil {
 		return false, err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -251,7 +250,7 @@ func (p program) receive() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		data, err := os.ReadFile(files[0])
+		data, err := textfile.Read(files[0], textfile.MaxBytes)
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -183,7 +184,7 @@ func newAPIKeyList() *cobra.Command {
 		Example: "  tally apikey list /srv/tally/apikeys.toml",
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
-		text, err := os.ReadFile(arguments[0])
+		text, err := textfile.Read(arguments[0], apikey.MaxFileBytes)
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}

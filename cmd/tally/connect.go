@@ -289,7 +289,7 @@ func (f *accessFlags) options() (client.Options, error) {
 	var o client.Options
 	key := os.Getenv(apiKeyVariable)
 	if f.keyFile != "" {
-		text, err := os.ReadFile(f.keyFile)
+		text, err := textfile.Read(f.keyFile, textfile.MaxBytes)
 		if err == nil {
 			text, err = textfile.Secret(text)
 		}
@@ -307,7 +307,7 @@ func (f *accessFlags) options() (client.Options, error) {
 	if path == "" {
 		return o, nil
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path, textfile.MaxBytes)
 	if err != nil {
 		return o, exitError(exitConfig, fmt.Errorf("--rpc-ca: %w", err), "")
 	}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -94,7 +93,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 func writeNew(path string, data []byte) error {
 	err := atomicfile.WriteNew(path, 0o644, atomicfile.Bytes(data))
 	if errors.Is(err, os.ErrExist) {
-		if existing, err := os.ReadFile(path); err == nil && bytes.Equal(existing, data) {
+		if existing, err := textfile.Read(path, int64(len(data))); err == nil && bytes.Equal(existing, data) {
 			return nil
 		}
 		return fmt.Errorf("%s already exists with different content", path)
@@ -257,19 +256,11 @@ const maxStartFileBytes = 64 << 20
 
 // readStartFile reads a start file into f. Fields that the file omits are unchanged.
 func readStartFile(path string, f *genesis.Founding) error {
-	file, err := os.Open(path)
+	data, err := textfile.Read(path, maxStartFileBytes)
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, maxStartFileBytes+1))
-	if err == nil && len(data) > maxStartFileBytes {
-		err = fmt.Errorf("the file is larger than %d bytes", maxStartFileBytes)
-	}
-	if err == nil {
-		data, err = textfile.Decode(data)
-	}
-	if err != nil {
+	if data, err = textfile.Decode(data); err != nil {
 		return fmt.Errorf("--file %s: %w", path, err)
 	}
 	return f.ParseStartFile("--file "+path, data)

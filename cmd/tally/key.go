@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
+	"io/fs"
 	"slices"
 	"strings"
 	"unicode"
@@ -169,7 +168,7 @@ func newKeyImport() *cobra.Command {
 		if *count < 1 || *count > maxImported {
 			return exitError(exitUsage, fmt.Errorf("--count %d: must be from 1 to %d", *count, maxImported), "")
 		}
-		secret, err := readSecret(c.InOrStdin(), arguments[0])
+		secret, err := readSecret(c, arguments[0])
 		if err != nil {
 			return err
 		}
@@ -195,26 +194,15 @@ func newKeyImport() *cobra.Command {
 // minMnemonicWords is the length of the shortest mnemonic.
 const minMnemonicWords = 12
 
-// readSecret reads the named file, or the reader named in if the name is "-".
-func readSecret(in io.Reader, name string) (string, error) {
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
-			return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
-				"pass the name of a file that contains the secret, or pass - and type the secret")
-		}
-		if err != nil {
-			return "", exitError(exitConfig, err, "")
-		}
-		defer file.Close()
-		in = file
+// readSecret reads the named file, or standard input if the name is "-".
+func readSecret(c *cobra.Command, name string) (string, error) {
+	data, err := readBytes(c, name, maxSecretBytes)
+	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
+		return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
+			"pass the name of a file that contains the secret, or pass - and type the secret")
 	}
-	data, err := io.ReadAll(io.LimitReader(in, maxSecretBytes+1))
 	if err != nil {
-		return "", exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
-	}
-	if len(data) > maxSecretBytes {
-		return "", exitError(exitConfig, fmt.Errorf("%s is too large to be a key: the limit is %d bytes", name, maxSecretBytes), "")
+		return "", err
 	}
 	secret, err := textfile.Secret(data)
 	if err != nil {
@@ -314,7 +302,7 @@ func newKeyExport() *cobra.Command {
 			secret := fmt.Sprintf("0x%x", key.Bytes())
 			return show(c, map[string]any{"address": key.Address(), "privateKey": secret}, secret+"\n")
 		}
-		data, err := readKeyFile(k.File)
+		data, err := keystore.ReadFile(k.File)
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}

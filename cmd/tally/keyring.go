@@ -88,7 +88,7 @@ var nodeKeys = []string{
 
 // keyFileAt reads the address from a key file. The error includes the path.
 func keyFileAt(path string) (keyFile, error) {
-	data, err := readKeyFile(path)
+	data, err := keystore.ReadFile(path)
 	if err != nil {
 		return keyFile{}, err
 	}
@@ -97,16 +97,6 @@ func keyFileAt(path string) (keyFile, error) {
 		return keyFile{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return keyFile{address, path}, nil
-}
-
-// readKeyFile reads a key file. It stops one byte past the size limit, so that an oversized file is detectable.
-func readKeyFile(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, keystore.MaxFileSize+1))
 }
 
 // find returns the key file for name, which is an address or a path. An empty name selects the

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -23,6 +22,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -222,7 +222,7 @@ func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proo
 
 func (f *verifyFlags) trust() (t proof.Trust, err error) {
 	if f.genesis != "" {
-		document, err := os.ReadFile(f.genesis)
+		document, err := textfile.Read(f.genesis, genesis.MaxBytes)
 		if err != nil {
 			return t, exitError(exitConfig, err, "")
 		}

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,24 +32,13 @@ func readInput(c *cobra.Command, name string, limit int) ([]byte, error) {
 }
 
 // readBytes is like readInput, but does not decode the text.
-func readBytes(c *cobra.Command, name string, limit int) ([]byte, error) {
-	in := c.InOrStdin()
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return nil, exitError(exitConfig, err, "")
-		}
-		defer file.Close()
-		in = file
+func readBytes(c *cobra.Command, name string, limit int) (data []byte, err error) {
+	if name == "-" {
+		data, err = textfile.ReadFrom(c.InOrStdin(), "standard input", int64(limit))
+	} else {
+		data, err = textfile.Read(name, int64(limit))
 	}
-	data, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
-	if err == nil && len(data) > limit {
-		err = fmt.Errorf("the file exceeds the limit of %d bytes", limit)
-	}
-	if err != nil {
-		return nil, exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
-	}
-	return data, nil
+	return data, exitError(exitConfig, err, "")
 }
 
 const unreadableTxHint = "if this file was ever sent, it may have been paid: check `tally account history` before you build another"
@@ -120,7 +108,7 @@ func writeTx(c *cobra.Command, name string, t *txfile.File) error {
 // unsigned transaction. Unless the user chose the nonce, the draft gets the first nonce from body.Nonce
 // onwards that no other local draft or payment has reserved, and body is updated.
 func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) error {
-	old, err := os.ReadFile(name)
+	old, err := textfile.Read(name, txfile.MaxBytes)
 	if name != "-" && !errors.Is(err, fs.ErrNotExist) && (err != nil || !txfile.IsUnsigned(textfile.Plain(old))) {
 		return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", name), "choose another file, or remove this one")
 	}

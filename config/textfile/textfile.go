@@ -1,4 +1,5 @@
-// Package textfile decodes text that people typed, pasted or saved: settings, JSON, keys and secrets.
+// Package textfile reads files up to a size limit, and decodes text that people typed, pasted or saved: settings,
+// JSON, keys and secrets.
 //
 // Windows editors add a byte-order mark, and PowerShell's > operator writes UTF-16. Users cannot see these
 // differences, so the package converts both forms to plain UTF-8. Other encodings are rejected, because reading

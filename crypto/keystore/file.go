@@ -2,13 +2,14 @@ package keystore
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -51,9 +52,9 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 // Load decrypts the key file at path. Errors from Decrypt or the file system are wrapped. Load takes as long as
 // one Decrypt call.
 func Load(path, passphrase string) (*crypto.PrivateKey, error) {
-	data, err := read(path)
+	data, err := ReadFile(path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open key file: %w", err)
 	}
 	key, err := Decrypt(data, passphrase)
 	if err != nil {
@@ -62,16 +63,11 @@ func Load(path, passphrase string) (*crypto.PrivateKey, error) {
 	return key, nil
 }
 
-// read returns the contents of a file, up to MaxFileSize+1 bytes.
-func read(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, fmt.Errorf("open key file: %w", err)
+// ReadFile returns the contents of a key file. The error wraps ErrTooLarge if the file exceeds MaxFileSize.
+func ReadFile(path string) ([]byte, error) {
+	data, err := textfile.Read(path, MaxFileSize)
+	if errors.Is(err, textfile.ErrTooLarge) {
+		return nil, fmt.Errorf("%s: %w: the limit is %d bytes", path, ErrTooLarge, MaxFileSize)
 	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, MaxFileSize+1))
-	if err != nil {
-		return nil, fmt.Errorf("read key file: %w", err)
-	}
-	return data, nil
+	return data, err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -181,18 +181,9 @@ type fingerprint struct {
 
 // fingerprintOf returns zero if it cannot read the file.
 func fingerprintOf(path string) fingerprint {
-	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() { // opening a named pipe would block
-		return fingerprint{}
-	}
-	file, err := os.Open(path)
+	text, info, err := textfile.ReadRegular(path, apikey.MaxFileBytes)
 	if err != nil {
 		return fingerprint{}
 	}
-	defer file.Close()
-	hash := sha256.New()
-	if _, err := io.Copy(hash, io.LimitReader(file, apikey.MaxFileBytes+1)); err != nil {
-		return fingerprint{}
-	}
-	return fingerprint{[sha256.Size]byte(hash.Sum(nil)), info.Mode()}
+	return fingerprint{sha256.Sum256(text), info.Mode()}
 }

@@ -63,7 +63,7 @@ var (
 
 func (s *Store) openPostgres(ctx context.Context, where string) error {
 	s.d, s.name = &postgres, "at the given URL"
-	config, err := pgx.ParseConfig(where)
+	config, err := parsePostgresURL(where)
 	if err != nil {
 		return err // pgx redacts the password
 	}

@@ -46,7 +46,7 @@ var packages = []pkg{
 		"Ethereum's methods translate the native methods' results"},
 	{"rpc", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "rpc/feed", "rpc/jsonrpc", "rpc/native", "rpc/eth"},
 		"the server declares the interface that it needs, and node supplies it"},
-	{"explorer", []string{"ledger", "crypto", "crypto/smt", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "client"},
+	{"explorer", []string{"ledger", "crypto", "crypto/smt", "rpc/wire", "rpc/apikey", "rpc/visible", "rpc/ratelimit", "client", "config/textfile"},
 		"the explorer must also run standalone, as an ordinary client of a node"},
 	{"explorer/explorertest", []string{"explorer", "ledger", "ledger/ledgertest", "crypto", "crypto/smt", "rpc/wire"},
 		"its test chain is built with the ledger's rules alone, without a node"},

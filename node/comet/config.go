@@ -13,6 +13,7 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -58,6 +59,11 @@ func Config(c config.Config, home nodehome.Dir, log *slog.Logger) (*cometconfig.
 	}
 	if err := comet.ValidateBasic(); err != nil {
 		return nil, fmt.Errorf("comet: %w", err)
+	}
+	if rpc := comet.RPC; rpc.ListenAddress != "" && rpc.IsTLSEnabled() { // CometBFT reads these without a size limit
+		if err := errors.Join(textfile.CheckSize(rpc.CertFile()), textfile.CheckSize(rpc.KeyFile())); err != nil {
+			return nil, fmt.Errorf("comet.rpc: %w", err)
+		}
 	}
 	// Disable adaptive sync, because it bypasses double-sign protection: a validator could vote before peers have
 	// reported the validator's last signed message.

@@ -2,6 +2,7 @@ package comet
 
 import (
 	"bytes"
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // TestLargestFits: the configuration takes a bound of the pool exactly if the
@@ -165,5 +167,13 @@ func TestOwnedSettingsExist(t *testing.T) {
 				t.Errorf("%s is no setting of CometBFT", path)
 			}
 		}
+	}
+}
+
+func TestOversizedTLSFileIsRejected(t *testing.T) {
+	c := config.Default()
+	c.Comet = map[string]any{"rpc": map[string]any{"laddr": "tcp://127.0.0.1:0", "tls_cert_file": "/dev/zero", "tls_key_file": "key.pem"}}
+	if _, err := Config(c, nodehome.Dir(t.TempDir()), slog.Default()); !errors.Is(err, textfile.ErrTooLarge) {
+		t.Errorf("got %v, want a size error", err)
 	}
 }

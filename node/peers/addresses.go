@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // addresses resolves peers. It looks up a peer's name on every dial, and stores the last address that
@@ -35,7 +35,7 @@ const lookupTime = time.Second
 // loadAddresses reads the stored addresses. An unreadable file is ignored and later overwritten.
 func loadAddresses(file string, log *slog.Logger) *addresses {
 	a := &addresses{file: file, log: log}
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file, textfile.MaxBytes)
 	if err == nil {
 		err = jsonfile.Unmarshal(data, &a.last)
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -24,7 +25,7 @@ type cursorRecord struct {
 
 // read returns the cursor. ok is false if the file does not exist.
 func (f cursorFile) read() (c wire.Cursor, ok bool, err error) {
-	text, err := readFile(f.path, maxFileBytes)
+	text, err := textfile.Read(f.path, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, false, nil
 	}

@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"unicode"
@@ -66,7 +64,7 @@ var validName = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
 // Load strictly parses a file of [[webhook]] tables and reads their secrets. Relative secret paths start
 // at the file's directory. The error lists each invalid webhook on a separate line.
 func Load(path string) ([]Hook, error) {
-	text, err := readFile(path, maxFileBytes)
+	text, err := textfile.Read(path, maxFileBytes)
 	if err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
@@ -120,7 +118,7 @@ func (t *hookTable) hook(dir string) (h Hook, err error) {
 		return h, errors.New("secret_file is required; set it to the path of a file that contains the signing secret")
 	}
 	path := config.In(dir, t.SecretFile)
-	stored, err := readFile(path, maxSecretBytes)
+	stored, err := textfile.Read(path, maxSecretBytes)
 	if err != nil {
 		return h, fmt.Errorf("secret_file: %w", err)
 	}
@@ -192,18 +190,4 @@ func (h *Hook) initialCursor(newest ledger.Height) wire.Cursor {
 		return wire.Cursor{Height: uint64(*h.From), Index: wire.IndexBlockBegin}
 	}
 	return wire.Cursor{Height: uint64(newest), Index: wire.IndexBlockEnd}
-}
-
-// readFile reads a file of at most limit bytes.
-func readFile(path string, limit int64) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err == nil && int64(len(text)) > limit {
-		err = fmt.Errorf("%s: larger than %d bytes", path, limit)
-	}
-	return text, err
 }

@@ -24,6 +24,8 @@ import (
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 const (
@@ -80,13 +82,23 @@ func Each(data []byte, visit func(m *cmtcons.WALMessage, nested bool), damaged f
 	}
 }
 
+// maxFileBytes limits one file of the WAL. CometBFT starts a new file after 10 MiB, but checks the size only every
+// few seconds. It keeps 1 GiB in total.
+const maxFileBytes = 2 << 30
+
+// ReadFile returns the content of one file of the WAL.
+func ReadFile(path string) ([]byte, error) {
+	data, _, err := textfile.ReadRegular(path, maxFileBytes)
+	return data, err
+}
+
 // Precommitted returns the blocks for which this node logged its own precommit after the marker of a committed height.
 // The result may include earlier blocks.
 func Precommitted(head string, committed int64) (blocks []types.PartSetHeader, err error) {
 	files, err := Files(head)
 	for i, ended := 0, false; err == nil && !ended && i < len(files); i++ {
 		var data []byte
-		data, err = os.ReadFile(files[i])
+		data, err = ReadFile(files[i])
 		EachIntact(data, func(m *cmtcons.WALMessage) {
 			end, info := m.GetEndHeight().GetHeight(), m.GetMsgInfo()
 			ended = ended || 0 < end && end <= committed // each new head may begin with height 0

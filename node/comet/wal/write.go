@@ -60,7 +60,7 @@ func update(head string, f func(*consensus.BaseWAL) error) error {
 // open removes the damaged records from the WAL's current file, because CometBFT could not read the records after
 // them. It then opens the WAL.
 func open(head string) (*consensus.BaseWAL, error) {
-	data, err := os.ReadFile(head)
+	data, err := ReadFile(head)
 	if intact := withoutDamage(data); err == nil && len(intact) < len(data) {
 		err = atomicfile.WriteFile(head, 0o600, intact)
 	}

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,8 +35,8 @@ import (
 // so that a change can be split into steps that each move less than a third of the total power.
 const MinValidatorPower = 1_000_000
 
-// maxGenesisBytes limits the size of the genesis file, which is read into memory.
-const maxGenesisBytes = 256 << 20
+// MaxBytes limits the size of the genesis file, which is read into memory.
+const MaxBytes = 256 << 20
 
 // Evidence of double-signing is accepted until it is older than both a light client's trusting period and
 // evidenceBlocks blocks.
@@ -196,14 +195,7 @@ func Check(path string) (*ledger.Genesis, error) {
 // Read reads and validates the genesis document at path. It normalises the encoding and line endings, so
 // that all members compute the same hash.
 func Read(path string) (*Document, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, fmt.Errorf("read genesis document: %w", err)
-	}
-	if info.Size() > maxGenesisBytes {
-		return nil, fmt.Errorf("genesis document %s has %d bytes; the limit is %d", path, info.Size(), maxGenesisBytes)
-	}
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read genesis document: %w", err)
 	}

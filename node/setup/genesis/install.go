@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -17,16 +15,11 @@ import (
 
 // ReadCard reads a card from a file, and checks its signatures.
 func ReadCard(path string) (*card.Card, error) {
-	file, err := os.Open(path)
+	data, err := textfile.Read(path, 2*card.MaxBytes+2) // UTF-16 doubles the size, and adds a byte-order mark
 	if err != nil {
 		return nil, fmt.Errorf("read card: %w", err)
 	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, 2*card.MaxBytes+1)) // UTF-16 doubles the size
-	if err == nil {
-		data, err = textfile.Decode(data)
-	}
-	if err != nil {
+	if data, err = textfile.Decode(data); err != nil {
 		return nil, fmt.Errorf("read card %s: %w", path, err)
 	}
 	c, err := card.Parse(data)
@@ -177,7 +170,7 @@ func (g *Document) cardOf(id nodehome.Identity) (*card.Card, error) {
 
 // checkSameOrAbsent returns an error if the file exists with different content.
 func checkSameOrAbsent(path string, want []byte) error {
-	have, err := os.ReadFile(path)
+	have, err := textfile.Read(path, MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

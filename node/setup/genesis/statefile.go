@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -75,13 +76,16 @@ func cutRecord(data []byte) (record ledger.Change, rest []byte, ok bool) {
 	return record, data, true
 }
 
+// maxStateBytes limits a state file, which has already matched its hash, to hundreds of millions of accounts.
+const maxStateBytes = 64 << 30
+
 // readStateFile reads a successor's state file, and checks its hash and root.
 func (g *Document) readStateFile() (ledger.SortedState, error) {
 	if err := g.CheckStateFile(); err != nil { // before a wrong file of any size is read into memory
 		return nil, err
 	}
 	path := filepath.Join(g.dir, StateFileName)
-	data, err := os.ReadFile(path)
+	data, _, err := textfile.ReadRegular(path, maxStateBytes)
 	if err != nil {
 		return nil, err
 	}

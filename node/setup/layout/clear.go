@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -50,7 +51,7 @@ func (f *Files) created(home nodehome.Dir) bool {
 		return true
 	}
 	var record recordContent // homes of format 1 have no admin key
-	if text, err := os.ReadFile(filepath.Join(f.Dir, RecordFile)); err == nil && jsonfile.Unmarshal(text, &record) == nil {
+	if text, err := textfile.Read(filepath.Join(f.Dir, RecordFile), textfile.MaxBytes); err == nil && jsonfile.Unmarshal(text, &record) == nil {
 		for i := range min(record.Validators, MaxValidators) {
 			if f.Home(i) == home {
 				return true

@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
@@ -167,7 +168,7 @@ const (
 // WriteConfig writes a validator's configuration, and reports whether it overwrote manual edits.
 func (f *Files) WriteConfig(validator int, c config.Config) (changed bool, err error) {
 	path := f.Home(validator).ConfigFile()
-	before, err := os.ReadFile(path)
+	before, err := textfile.Read(path, textfile.MaxBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
@@ -176,7 +177,7 @@ func (f *Files) WriteConfig(validator int, c config.Config) (changed bool, err e
 	if err := config.Write(path, c); err != nil {
 		return changed, err
 	}
-	written, err := os.ReadFile(path)
+	written, err := textfile.Read(path, textfile.MaxBytes)
 	if err != nil {
 		return changed, err
 	}
@@ -200,7 +201,7 @@ func (f *Files) Unlock() {
 // read returns the content of devnet.json, or nil if the file does not exist.
 func (f *Files) read() (*recordContent, error) {
 	path := filepath.Join(f.Dir, RecordFile)
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -240,7 +240,7 @@ func readConsensusKey(home Dir) (cometcrypto.PubKey, error) {
 // ReadNodeKey reads and validates NodeKeyFile.
 func ReadNodeKey(home Dir) (*p2p.NodeKey, error) {
 	var key p2p.NodeKey
-	data, err := os.ReadFile(home.NodeKeyFile())
+	data, err := textfile.Read(home.NodeKeyFile(), textfile.MaxBytes)
 	if err == nil {
 		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
 	}
@@ -273,7 +273,7 @@ var ErrMoved = errors.New("the validator's key was moved to another machine and 
 // ReadValidatorKey reads the consensus key. It returns ErrMoved if the key has been moved.
 func ReadValidatorKey(home Dir) (privval.FilePVKey, error) {
 	key, err := readValidatorFile(home.ValidatorKeyFile())
-	moved, missing := os.ReadFile(home.MovedKeyFile())
+	moved, missing := textfile.Read(home.MovedKeyFile(), textfile.MaxBytes)
 	if errors.Is(missing, fs.ErrNotExist) {
 		return key, err
 	}
@@ -286,7 +286,7 @@ func ReadValidatorKey(home Dir) (privval.FilePVKey, error) {
 
 func readValidatorFile(path string) (privval.FilePVKey, error) {
 	var key privval.FilePVKey
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, textfile.MaxBytes)
 	if err == nil {
 		err = jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &key)
 	}
@@ -352,7 +352,7 @@ func (publicOnlyKey) Type() string                    { return ed25519.KeyType }
 func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, lost, err error) {
 	path := home.ValidatorStateFile()
 	validator = privval.NewFilePV(key, home.ValidatorKeyFile(), path)
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return validator, err, nil
 	}

@@ -4,7 +4,6 @@ import (
 	stdcrypto "crypto"
 	stded25519 "crypto/ed25519"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config"
@@ -37,7 +36,7 @@ func InitMember(home Dir, c config.Config, o Organisation, saveAdminKey func(dir
 
 // ReadOrganisation reads member.json. The error wraps fs.ErrNotExist if the file is missing.
 func ReadOrganisation(home Dir) (o Organisation, err error) {
-	data, err := os.ReadFile(home.MemberFile())
+	data, err := textfile.Read(home.MemberFile(), textfile.MaxBytes)
 	if err != nil {
 		return o, err
 	}

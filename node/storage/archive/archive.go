@@ -27,10 +27,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -99,10 +99,7 @@ func Open(dir string) (*Archive, error) {
 // OpenManifest reads only the manifest of the archive in dir. The manifest may be outdated.
 func OpenManifest(dir string) (*Archive, error) {
 	path := filepath.Join(dir, manifestName)
-	if info, err := os.Stat(path); err == nil && info.Size() > maxManifestBytes {
-		return nil, fmt.Errorf("%s has %d bytes, which is too large for a manifest: copy it again", path, info.Size())
-	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path, maxManifestBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w in %s: it has no %s", ErrNone, dir, manifestName)
 	}

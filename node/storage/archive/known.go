@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // Known is the path of a file that lists the directories in which a node has written archives.
@@ -26,7 +27,7 @@ type knownContent struct {
 }
 
 func (k Known) read() (c knownContent, err error) {
-	text, err := os.ReadFile(string(k))
+	text, err := textfile.Read(string(k), textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
 	}

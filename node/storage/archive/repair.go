@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // confirmedFor is how long a verified file counts as intact if its size and modification time are unchanged. A
@@ -130,7 +132,7 @@ func (w *Writer) repair(a *Archive, i int, damage error) error {
 
 // writeGenesis writes genesis.json and a successor's state file, if they are missing or damaged.
 func (w *Writer) writeGenesis(a *Archive) error {
-	if text, err := os.ReadFile(a.GenesisFile()); err != nil || !bytes.Equal(text, w.Genesis) {
+	if text, err := textfile.Read(a.GenesisFile(), genesis.MaxBytes); err != nil || !bytes.Equal(text, w.Genesis) {
 		if err := atomicfile.WriteFile(a.GenesisFile(), 0o640, w.Genesis); err != nil {
 			return err
 		}

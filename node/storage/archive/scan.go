@@ -6,12 +6,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"sort"
 
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
 // scanned describes the content of a block file, independently of the manifest.
@@ -60,7 +61,7 @@ func openWithoutManifest(dir string, none error) (*Archive, error) {
 		return nil, none
 	}
 	a := &Archive{Manifest: Manifest{Format: Format}, Dir: dir, NoManifest: true}
-	text, err := os.ReadFile(a.GenesisFile())
+	text, err := textfile.Read(a.GenesisFile(), genesis.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s has block files but no %s (%w): copy the manifest and the network's %s into the directory", dir, manifestName, err, genesisName)
 	}

@@ -20,8 +20,10 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
@@ -108,7 +110,7 @@ func (w *Writer) startIfAllowed() error {
 		return err
 	}
 	a := &Archive{Manifest: Manifest{Format: Format, Network: w.Network, Genesis: sha256.Sum256(w.Genesis), Ranges: []Range{}}, Dir: w.Dir}
-	text, err := os.ReadFile(a.GenesisFile()) // a 0.2.0 archive without blocks has only this file
+	text, err := textfile.Read(a.GenesisFile(), genesis.MaxBytes) // a 0.2.0 archive without blocks has only this file
 	switch {
 	case err == nil && !bytes.Equal(text, w.Genesis):
 		return fmt.Errorf("%s differs from the node's genesis document: use another directory for the archive", a.GenesisFile())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -31,7 +32,7 @@ var storedNamePattern = regexp.MustCompile(`^` + filesName + `/.+@-?[0-9]+$`)
 // readJournal returns the journal in dir, or an empty journal if dir has none.
 func readJournal(dir string) (j journal, err error) {
 	file := filepath.Join(dir, journalName)
-	text, err := os.ReadFile(file)
+	text, _, err := textfile.ReadRegular(file, maxListBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return j, nil
 	}

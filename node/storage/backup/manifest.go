@@ -30,12 +30,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"time"
 
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -86,10 +86,13 @@ type Backup struct {
 // ErrNone means that a directory contains no completed backup.
 var ErrNone = errors.New("there is no finished backup")
 
+// maxListBytes limits the manifest and the journal to several million files.
+const maxListBytes = 1 << 30
+
 // Open reads the manifest in dir and returns the current generation.
 func Open(dir string) (*Backup, error) {
 	file := filepath.Join(dir, manifestName)
-	text, err := os.ReadFile(file)
+	text, _, err := textfile.ReadRegular(file, maxListBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", dir, ErrNone)
 	}

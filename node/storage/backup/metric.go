@@ -1,13 +1,13 @@
 package backup
 
 import (
-	"os"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // LastSuccess is the path of a file with the time of a node's last successful backup. The backup command writes
@@ -28,7 +28,7 @@ func (LastSuccess) Describe(to chan<- *prometheus.Desc) { to <- lastSuccessMetri
 
 // Collect implements prometheus.Collector. It reports nothing if the file is missing or damaged.
 func (l LastSuccess) Collect(to chan<- prometheus.Metric) {
-	text, err := os.ReadFile(string(l))
+	text, err := textfile.Read(string(l), textfile.MaxBytes)
 	if err != nil {
 		return
 	}

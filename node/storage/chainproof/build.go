@@ -14,6 +14,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/comet"
 )
 
@@ -185,7 +186,7 @@ func (l Links) read(height int64) ([]*types.LightBlock, error) {
 }
 
 func readSigned(file string) (*types.LightBlock, error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file, textfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}

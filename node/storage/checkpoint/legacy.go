@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // A 0.2.0 node has no control socket, and polls the checkpoint directory for these files instead.
@@ -33,7 +35,7 @@ func (c *legacyClient) poll() (accepted, complete bool, err error) {
 		return false, false, file.Close()
 	}
 	if failure := filepath.Join(c.dir, legacyError); hasType(failure, 0) {
-		reason, _ := os.ReadFile(failure)
+		reason, _ := textfile.Read(failure, textfile.MaxBytes)
 		return true, false, fmt.Errorf("the node could not create a checkpoint: %s", reason)
 	}
 	return !hasType(request, 0), hasType(filepath.Join(c.dir, completeName), os.ModeDir), nil

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
@@ -29,7 +29,7 @@ func ReadGenesis(home nodehome.Dir) (*genesis.Document, error) {
 
 // recordedHash returns the hash of the chain's genesis document. Release 0.1.0 did not record this hash.
 func recordedHash(home nodehome.Dir) (string, error) {
-	hash, err := os.ReadFile(home.GenesisHashFile())
+	hash, err := textfile.Read(home.GenesisHashFile(), textfile.MaxBytes)
 	return string(bytes.TrimSpace(hash)), err
 }
 

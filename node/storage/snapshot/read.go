@@ -9,10 +9,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
 )
@@ -27,7 +27,7 @@ type Snapshot struct {
 
 // Open reads the manifest in dir.
 func Open(dir string) (*Snapshot, error) {
-	text, err := os.ReadFile(filepath.Join(dir, manifestName))
+	text, err := textfile.Read(filepath.Join(dir, manifestName), textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("there is no snapshot in %s: %w", dir, err)
 	}
@@ -63,7 +63,7 @@ func (s *Snapshot) Chunk(i int) ([]byte, error) {
 	if i < 0 || i >= s.Chunks() {
 		return nil, fmt.Errorf("snapshot %s has no chunk %d", s.Dir, i)
 	}
-	return os.ReadFile(filepath.Join(s.Dir, s.chunkName(i)))
+	return textfile.Read(filepath.Join(s.Dir, s.chunkName(i)), textfile.MaxBytes)
 }
 
 // Has reports whether chunk i exists and matches the manifest.

@@ -11,6 +11,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -71,9 +72,12 @@ func (a *auditor) save() error {
 	return os.RemoveAll(old)
 }
 
+// maxProgressBytes limits the progress file, whose report grows with the history.
+const maxProgressBytes = 1 << 30
+
 // resume restores the checkpoint of a matching audit, and reports whether one existed.
 func (a *auditor) resume() (bool, error) {
-	text, err := os.ReadFile(a.progressFile())
+	text, _, err := textfile.ReadRegular(a.progressFile(), maxProgressBytes)
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
 	}

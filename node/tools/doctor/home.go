@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -81,7 +82,7 @@ func genesisDocument(e *evidence) []Finding {
 			Cost:   "if the network is already running, the node must replay every block, which is slow; a validator cannot vote until it has caught up",
 			Remedy: "restore a backup with `tally restore`, or fetch a snapshot from other members with `tally join`; if the network is only starting now, start the node"}}
 	}
-	began, err := os.ReadFile(e.home.GenesisHashFile())
+	began, err := textfile.Read(e.home.GenesisHashFile(), textfile.MaxBytes)
 	if err != nil { // no blocks yet, or data from an earlier release
 		return nil
 	}

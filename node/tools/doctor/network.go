@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
@@ -108,7 +108,7 @@ func (e *evidence) stalled() bool {
 // file is ignored because the node rewrites it.
 func (e *evidence) pauseReason() string {
 	var hold signer.VoteHold
-	text, err := os.ReadFile(e.home.ValidatorPauseFile())
+	text, err := textfile.Read(e.home.ValidatorPauseFile(), textfile.MaxBytes)
 	if err != nil || json.Unmarshal(text, &hold) != nil || hold.Resumed >= hold.Height {
 		return ""
 	}

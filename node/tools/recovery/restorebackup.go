@@ -124,7 +124,7 @@ func installSettings(ctx context.Context, b *backup.Backup, home nodehome.Dir) e
 // removeZeroSignState removes the last-sign state that `tally init` writes, which claims that the
 // key has never signed. Any other file is kept, including one that cannot be parsed.
 func removeZeroSignState(home nodehome.Dir) error {
-	data, err := os.ReadFile(home.ValidatorStateFile())
+	data, err := textfile.Read(home.ValidatorStateFile(), textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
@@ -70,7 +69,7 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 			return nil, err
 		}
 		for _, file := range files {
-			data, err := os.ReadFile(file)
+			data, err := wal.ReadFile(file)
 			if err != nil {
 				return nil, fmt.Errorf("read the consensus WAL: %w", err)
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // maxConflicts bounds the stored evidence. The earliest files are kept.
@@ -56,7 +57,7 @@ func ReadConflicts(dir string) ([]Conflict, error) {
 	var conflicts []Conflict
 	for _, file := range files {
 		var c Conflict
-		data, err := os.ReadFile(file)
+		data, err := textfile.Read(file, textfile.MaxBytes)
 		if err == nil {
 			err = jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &c)
 		}

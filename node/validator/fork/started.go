@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/types"
@@ -52,7 +51,7 @@ func (m Marker) Write() error {
 }
 
 func (m Marker) read() ([]byte, error) {
-	text, err := os.ReadFile(m.file)
+	text, err := textfile.Read(m.file, textfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
@@ -83,7 +82,7 @@ func readWAL(head string, committed int64) ([]*walFile, error) {
 	}
 	var files []*walFile
 	for _, path := range paths {
-		data, err := os.ReadFile(path)
+		data, err := wal.ReadFile(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}

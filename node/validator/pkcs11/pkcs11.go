@@ -108,7 +108,7 @@ func openError(m remotesigner.Module, err error) error {
 
 // connect logs in to a token.
 func connect(m remotesigner.Module) (*key, error) {
-	pin, err := os.ReadFile(m.PINFile)
+	pin, err := textfile.Read(m.PINFile, textfile.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the PIN: %w", err)
 	}

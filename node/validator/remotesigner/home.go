@@ -224,7 +224,7 @@ func (h Home) removeTemporary() {
 }
 
 func (h Home) settings() (s settings, err error) {
-	data, err := os.ReadFile(h.file())
+	data, err := textfile.Read(h.file(), textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, fmt.Errorf("no signer found in %s: %w", h, err)
 	}
@@ -290,7 +290,7 @@ func (h Home) key(s settings, modules Modules) (crypto.Signer, error) {
 
 // readRecord reads the last-sign state. It returns ErrNoSignState if the file is missing, empty or damaged.
 func readRecord(file string) (last privval.FilePVLastSignState, err error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return last, fmt.Errorf("%w: %w", ErrNoSignState, err)
 	}

@@ -91,7 +91,7 @@ func invitationText(private *ecdh.PrivateKey) string {
 }
 
 func (h Home) invitation() (*ecdh.PrivateKey, error) {
-	text, err := os.ReadFile(h.invitationFile())
+	text, err := textfile.Read(h.invitationFile(), textfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 // checkNotReplaced returns nil only if the key file in home is missing or contains the sealed key.
 func checkNotReplaced(home nodehome.Dir, sealed *SealedKey) error {
 	var key privval.FilePVKey
-	data, err := os.ReadFile(home.ValidatorKeyFile())
+	data, err := textfile.Read(home.ValidatorKeyFile(), textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -184,7 +184,7 @@ func checkNotReplaced(home nodehome.Dir, sealed *SealedKey) error {
 }
 
 func readMoved(home nodehome.Dir) (*SealedKey, error) {
-	data, err := os.ReadFile(home.MovedKeyFile())
+	data, err := textfile.Read(home.MovedKeyFile(), textfile.MaxBytes)
 	if err != nil {
 		return nil, err
 	}

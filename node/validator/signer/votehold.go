@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // quietHeights is the number of blocks that must be committed without the validator after its latest
@@ -37,7 +38,7 @@ func (h *VoteHold) overridden() bool { return h.Resumed >= h.Height }
 
 // readHold returns the stored VoteHold, or nil if the file does not exist.
 func readHold(file string) (*VoteHold, error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/cometbft/cometbft/crypto"
@@ -32,7 +31,7 @@ func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ow
 	}
 	own, damaged := ownRecords{chainID: chainID, key: key, address: key.Address()}, false
 	for i, file := range files {
-		data, err := os.ReadFile(file)
+		data, err := wal.ReadFile(file)
 		if err != nil {
 			return h, fmt.Errorf("read the consensus WAL: %w", err)
 		}
@@ -54,7 +53,7 @@ func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ow
 func VotesInWAL(head string) (votes []*cmtproto.Vote, err error) {
 	files, err := wal.Files(head)
 	for _, file := range files {
-		data, failed := os.ReadFile(file)
+		data, failed := wal.ReadFile(file)
 		err = errors.Join(err, failed)
 		wal.EachIntact(data, func(message *cmtcons.WALMessage) {
 			if m := message.GetMsgInfo().GetMsg(); m.GetVote() != nil {

@@ -2,7 +2,6 @@ package signer
 
 import (
 	"fmt"
-	"os"
 	"slices"
 
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
@@ -46,7 +45,7 @@ func readDamage(files []string, own ownRecords) (d walDamage, err error) {
 		}
 	}
 	for _, file := range slices.Backward(files) {
-		data, err := os.ReadFile(file)
+		data, err := wal.ReadFile(file)
 		if err != nil {
 			return d, fmt.Errorf("read the consensus WAL: %w", err)
 		}

@@ -1,0 +1,26 @@
+package store
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/tallystick/tallystick/config/textfile"
+)
+
+// parsePostgresURL parses a URL. It first checks the TLS files that the URL or the environment names, because pgx
+// reads them without a size limit.
+func parsePostgresURL(where string) (*pgx.ConnConfig, error) {
+	_, query, _ := strings.Cut(where, "?")
+	values, _ := url.ParseQuery(query) // pgx reports an invalid URL
+	for _, name := range []string{"sslrootcert", "sslcert", "sslkey"} {
+		if err := textfile.CheckSize(cmp.Or(values.Get(name), os.Getenv("PG"+strings.ToUpper(name)))); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return pgx.ParseConfig(where)
+}
