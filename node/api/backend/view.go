@@ -136,12 +136,25 @@ func (v *stateView) asset(asset crypto.Address) (*wire.Asset, error) {
 	return newAsset(asset, &record), nil
 }
 
+// AssetBySymbol and Assets find assets in the index, but read them from the state, because only the state counts
+// open holds.
 func (v *stateView) AssetBySymbol(symbol string) (*wire.Asset, error) {
-	return v.past.AssetBySymbol(symbol)
+	indexed, err := v.past.AssetBySymbol(symbol)
+	if err != nil || indexed == nil {
+		return nil, err
+	}
+	return v.Asset(indexed.Asset)
 }
 
 func (v *stateView) Assets(after crypto.Address, limit int) ([]wire.Asset, error) {
-	return v.past.Assets(after, limit)
+	assets, err := v.past.Assets(after, limit)
+	for i := 0; err == nil && i < len(assets); i++ {
+		var current *wire.Asset
+		if current, err = v.Asset(assets[i].Asset); current != nil {
+			assets[i] = *current
+		}
+	}
+	return assets, err
 }
 
 // pastView reads the receipt index.
