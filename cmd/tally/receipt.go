@@ -52,6 +52,7 @@ func newReceiptProof() *cobra.Command {
 			var p any
 			if *full {
 				p, err = awaitProof(ctx, node, hash, node.FullReceiptProof)
+				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, which lists other accounts: omit --full, or ask the node's operator for the full proof")
 			} else {
 				p, err = awaitProof(ctx, node, hash, node.ReceiptProof)
 			}

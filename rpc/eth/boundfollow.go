@@ -18,7 +18,7 @@ func SubscriptionPolicies() map[string]apikey.Policy {
 // WebSocket when its key's binding changes.
 func (a *API) subscribeOwn(ctx context.Context, req *jsonrpc.Request, kind string) (any, error) {
 	if !SubscriptionPolicies()[kind].Admits() {
-		return nil, jsonrpc.KindBound.With("the subscription %s is not available to an API key that is bound to accounts", kind)
+		return nil, jsonrpc.KindUnavailableToBound.With("the subscription %s is not available to an API key that is bound to accounts", kind)
 	}
 	return a.startSubscription(ctx, req, kind, boundNotifier{a, req.Binding()})
 }

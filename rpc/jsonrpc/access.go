@@ -154,7 +154,7 @@ func (a *access) admit(id sender) (caller, *Error) {
 // caller.may returns an error if the method is denied to the caller's binding, or needs a scope that the caller lacks.
 func (c caller) may(m *Method) *Error {
 	if m.handlerFor(c.key.Binding) == nil {
-		return KindBound.With("%s is not available to an API key that is bound to accounts", m.Name)
+		return KindUnavailableToBound.With("%s is not available to an API key that is bound to accounts", m.Name)
 	}
 	if c.key.Scopes.Has(m.NeededScope()) {
 		return nil

@@ -99,6 +99,9 @@ var (
 	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node has pruned the transaction's block or the block after it", "use a node that retains all blocks"}
 )
 
+// KindUnavailableToBound replaces KindBound if naming another account cannot help.
+var KindUnavailableToBound = ErrorKind{KindBound.Name, KindBound.Code, KindBound.Meaning, "ask the node's operator for the result, or for a key that is not bound to accounts"}
+
 // KindWithheld replaces a rejection that could reveal another account's state to a bound key. It has no ledger
 // code, so that no client takes it as proof that the payment failed.
 var KindWithheld = ErrorKind{"reasonWithheld", wire.CodeRejected,

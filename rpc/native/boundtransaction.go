@@ -58,7 +58,7 @@ func (a *API) boundTransaction(ctx context.Context, req *jsonrpc.Request, hash c
 	if tx.Tx, tx.Partial = visible.Body(req.Binding(), &tx.Tx, events); tx.Partial {
 		tx.BodyHash, tx.Signatures, tx.Raw = crypto.Hash{}, []wire.Signature{}, wire.Bytes{}
 		if ledger.CheckBody(a.node.Network(), &tx.Tx) != ledger.Applied { // nothing is left, as with a vote to freeze the account
-			return nil, jsonrpc.KindBound.With("the API key cannot see this operation: ledger_getReceipt returns its effect on your accounts")
+			return nil, jsonrpc.KindUnavailableToBound.With("the API key cannot see this operation: ledger_getReceipt returns its effect on your accounts")
 		}
 	}
 	return tx, nil
@@ -113,7 +113,7 @@ func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash 
 		return nil, err
 	}
 	if !visible.Whole(req.Binding(), &tx.Tx, events) {
-		return nil, jsonrpc.KindBound.With("the proof would contain other accounts' parts of the transaction: ledger_getReceipt returns yours")
+		return nil, jsonrpc.KindUnavailableToBound.With("the proof would contain other accounts' parts of the transaction: ledger_getReceipt returns yours")
 	}
 	return a.receiptProof(hash)
 }
