@@ -142,6 +142,25 @@ func refusedKey(url string, keyed bool, err error) *Error {
 	return e
 }
 
+// CheckSubmitScope returns the error scopeMissing if no node lets its API key submit transactions, and otherwise nil.
+// It asks with a submission that contains no transaction. The same error in response to a real submission would leave
+// the outcome unknown, because a gateway may have retried the request.
+func (c *Client) CheckSubmitScope(ctx context.Context) error {
+	var denial *Error
+	for _, at := range c.order() {
+		n := c.nodes[at]
+		if n.key == "" || n.maySubmit.Load() {
+			return nil
+		}
+		denial, _ = errors.AsType[*Error](c.attempt(ctx, at, failoverWait, new(any), "ledger_sendRawTransaction"))
+		if denial == nil || denial.Name != "scopeMissing" {
+			n.maySubmit.Store(true)
+			return nil
+		}
+	}
+	return denial
+}
+
 // maxRateWait is the longest Retry-After delay that the client honours, and
 // rateRounds is the maximum number of times that it retries a rate-limited
 // read.

@@ -26,6 +26,7 @@ type node struct {
 	authorities *x509.CertPool
 
 	identified atomic.Bool // the node has confirmed that it belongs to the client's network
+	maySubmit  atomic.Bool // CheckSubmitScope has found no objection from the node
 
 	mu   sync.Mutex // guards the fields below
 	conn *rpc.Client

@@ -166,6 +166,37 @@ func TestPayNeverSignsAgainWithoutProof(t *testing.T) {
 	}
 }
 
+func TestPayWithReadOnlyKeySendsNothing(t *testing.T) {
+	const probe = "ledger_sendRawTransaction"
+	key, _ := crypto.PrivateKeyFromBytes(append(make([]byte, 31), 1))
+	readOnly, other := newFake(t, "net-a"), newFake(t, "net-a")
+	for _, n := range []*fakeNode{readOnly, other} {
+		n.returns("ledger_getAccount", wire.Account{})
+		n.returns("ledger_simulate", wire.Simulation{})
+		n.fails(sync_, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
+	}
+	readOnly.fails(probe, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
+	other.fails(probe, -32602, wire.ErrorData{Name: "invalidParams"})
+	c, err := Dial(t.Context(), readOnly.URL+"/key/a", other.URL+"/key/b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	op := signed(t, c).Op
+
+	_, err = c.At(0).Pay(t.Context(), key.Address(), op, PayOptions{}, NewLocalSigner(key))
+	if e := wants(t, err, "scopeMissing"); e.Outcome != wire.OutcomeFailed || e.Submitted != nil || readOnly.count(sync_) != 0 {
+		t.Errorf("with a read-only key: %#v", e)
+	}
+	// The other node denies the payment only once it has the bytes, which proves nothing.
+	for range 2 {
+		_, err = c.Pay(t.Context(), key.Address(), op, PayOptions{}, NewLocalSigner(key))
+		if e := wants(t, err, "scopeMissing"); e.Outcome != wire.OutcomeUnknown || other.count(probe) != 1 {
+			t.Errorf("after %d checks: %#v", other.count(probe), e)
+		}
+	}
+}
+
 func denial(name string) *fakeError {
 	return &fakeError{Code: wire.CodeInvalidInput, Message: name, Data: wire.ErrorData{Name: name}}
 }

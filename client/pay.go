@@ -69,6 +69,9 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 	if len(signers) == 0 {
 		return nil, notSent(Rejected(ledger.CodeUnauthorized))
 	}
+	if err := c.CheckSubmitScope(ctx); err != nil {
+		return nil, notSent(asError(ctx, "", err))
+	}
 	for {
 		receipt, e := p.attempt(ctx)
 		lostNonce := e != nil && e.Outcome == wire.OutcomeFailed && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)

@@ -25,13 +25,15 @@ import (
 func TestBoundKeys(t *testing.T) { runBoundScripts(t, "testdata/bound") }
 
 // runBoundScripts runs scripts against a devnet that requires API keys. $A to $J are the devnet's accounts, $AS_A
-// to $AS_J are URLs with a key that is bound to one of them, and $AS_STAFF has an unbound key. Each script uses
-// separate accounts.
+// to $AS_J are URLs with a key that is bound to one of them, $AS_STAFF has an unbound key, and $AS_READER a read-only
+// key. Each script uses separate accounts.
 func runBoundScripts(t *testing.T, scripts string, devnetFlags ...string) {
 	dir, keysFile := filepath.Join(t.TempDir(), "devnet"), filepath.Join(t.TempDir(), "apikeys.toml")
 	variables, secrets := map[string]string{}, map[string]string{"STAFF": apikey.NewSecret()}
 	staff := apikey.Key{Name: "staff", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(secrets["STAFF"])}
-	entries := staff.Entry()
+	secrets["READER"] = apikey.NewSecret()
+	reader := apikey.Key{Name: "reader", Scopes: apikey.Read, Hash: apikey.HashOf(secrets["READER"])}
+	entries := staff.Entry() + reader.Entry()
 	for i, name := range strings.Split("ABCDEFGHIJ", "") {
 		key, err := mnemonic.Derive(layout.Mnemonic, "", uint32(i))
 		if err != nil {

@@ -222,8 +222,14 @@ func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Cli
 
 // signingKeys returns the keys of --also-sign, plus the sender's own key. It omits the sender's key if the
 // sender's account exists and none of the accounts that must authorise the transaction lists that key. It also
-// omits surplus keys, such as the third of a 2-of-3 account.
+// omits surplus keys, such as the third of a 2-of-3 account. Except in a dry run, it fails if the API key cannot
+// submit transactions.
 func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) (keys []keyFile, err error) {
+	if dryRun, _ := f.command.Flags().GetBool("dry-run"); !dryRun {
+		if err := node.CheckSubmitScope(ctx); err != nil {
+			return nil, withHint(err, "scopeMissing", "this command sent nothing; ask the node's operator for a key with that scope")
+		}
+	}
 	progress, err := (&txfile.File{Body: body}).Progress(ctx, node.Authority)
 	if err != nil {
 		return nil, err
