@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,14 +18,29 @@ import (
 )
 
 // warnOfAllowances lists the sender's allowances if body replaces the sender's keys or revokes all its allowances.
-// node is nil if the command is offline.
+// It also checks the expiry of a grant. node is nil if the command is offline.
 func warnOfAllowances(ctx context.Context, c *cobra.Command, node *client.Client, body *ledger.Body) {
 	switch op := body.Op.(type) {
 	case *ledger.SetKeys:
 		warnOfSurvivingAllowances(ctx, c, node, body.Sender, op.Keys)
 	case *ledger.RevokeAllAllowances:
 		previewRevokeAll(ctx, c, node, body.Sender)
+	case *ledger.GrantAllowance:
+		if now := time.Now().UTC(); expiresInFirstPeriod(op, now) {
+			warn(c, "the allowance expires in %s, before its first period ends; in a duration, m means minutes, and a year is 365d",
+				clearsign.RoundDuration(time.Unix(int64(op.Expiry), 0).Sub(now)))
+		}
 	}
+}
+
+// expiresInFirstPeriod reports whether a periodic allowance that starts now, in UTC, would end without renewing.
+func expiresInFirstPeriod(op *ledger.GrantAllowance, now time.Time) bool {
+	start := ledger.UnixTime(now.Unix())
+	end := start + ledger.UnixTime(op.Period)
+	if op.Monthly {
+		end = ledger.UnixTime(time.Date(now.Year(), now.Month()+1, 1, 0, 0, 0, 0, time.UTC).Unix())
+	}
+	return start < op.Expiry && op.Expiry <= end
 }
 
 // warnOfSurvivingAllowances exists because a user who replaces a stolen key would otherwise assume that the thief has
