@@ -220,7 +220,7 @@ func TestExpiryText(t *testing.T) {
 		1_699_999_999:                          "2023-11-14 22:13:19 UTC, which has passed",
 		ledger.UnixTime(ledger.MaxJSONInteger): "Unix time 9007199254740991, which in practice means no expiry",
 	} {
-		if got := expiryText(until, now); got != want {
+		if got := ExpiryText(until, now); got != want {
 			t.Errorf("%d: %q, want %q", until, got, want)
 		}
 	}

@@ -27,7 +27,7 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 	}
 	var t strings.Builder
 	fmt.Fprintf(&t, "network     %s (chain %d)\nsender      %s, nonce %d\nvalid until %s\n",
-		network.ID, network.ChainID, body.Sender, body.Nonce, expiryText(body.ValidUntil, now))
+		network.ID, network.ChainID, body.Sender, body.Nonce, ExpiryText(body.ValidUntil, now))
 	if body.Memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(body.Memo))
 	}
@@ -42,8 +42,8 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 	return t.String()
 }
 
-// expiryText formats a validUntil in UTC and in now's time zone.
-func expiryText(until ledger.UnixTime, now time.Time) string {
+// ExpiryText formats a validUntil in UTC and in now's time zone.
+func ExpiryText(until ledger.UnixTime, now time.Time) string {
 	if until == 0 {
 		return "no expiry: the transaction can be included at any time until its nonce is spent"
 	}

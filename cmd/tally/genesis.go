@@ -73,10 +73,9 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if err != nil {
 		return exitError(exitConfig, err, "")
 	}
-	if f.output == "-" {
+	if isStream(f.output) {
 		warnOfFoundingPowers(c, cards)
-		_, err := c.OutOrStdout().Write(document)
-		return err
+		return writeStream(c, f.output, atomicfile.Bytes(document))
 	}
 	if err := writeNew(f.output, document); err != nil {
 		return exitError(exitConfig, err, "choose another --output, or remove that file")

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
@@ -121,9 +122,8 @@ func writeProof(c *cobra.Command, name string, p any) error {
 	if err := encoder.Encode(p); err != nil {
 		return err
 	}
-	if name == "-" {
-		_, err := c.OutOrStdout().Write(data.Bytes())
-		return err
+	if isStream(name) {
+		return writeStream(c, name, atomicfile.Bytes(data.Bytes()))
 	}
 	if err := writeNew(name, data.Bytes()); err != nil {
 		return exitError(exitConfig, err, "choose another --out, or remove the existing file")

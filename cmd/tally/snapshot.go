@@ -95,6 +95,9 @@ func newSnapshotExport() *cobra.Command {
 			return exitError(exitNotFound, errors.New("the node has no snapshot yet"), "take one with `tally snapshot create`")
 		}
 		newest, path := all[len(all)-1], arguments[0]
+		if path != "-" && isStream(path) { // for this command, - is a file name
+			return writeStream(c, path, newest.Export)
+		}
 		if err := newest.ExportFile(path); errors.Is(err, fs.ErrExist) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 			return exitError(exitConfig, err, "")
 		} else if err != nil {

@@ -6,12 +6,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/noncefile"
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -92,30 +95,41 @@ func checkNetwork(t *txfile.File, name string, node *client.Client) error {
 	return nil
 }
 
-// writeTx replaces a file atomically. The name - means standard output.
+// writeTx replaces a file atomically, or writes to a stream.
 func writeTx(c *cobra.Command, name string, t *txfile.File) error {
-	if name != "-" {
+	if !isStream(name) {
 		return exitError(exitFailed, t.Save(name), "")
 	}
 	data, err := t.Marshal()
-	if err == nil {
-		_, err = c.OutOrStdout().Write(data)
+	if err != nil {
+		return err
 	}
-	return err
+	return writeStream(c, name, atomicfile.Bytes(data))
+}
+
+// readForUpdate is like readDraft, for the file that the command then replaces.
+func readForUpdate(c *cobra.Command, name string) (*txfile.File, error) {
+	if name != "-" && (isStream(name) || isSameFile(name, os.Stdin)) {
+		return nil, exitError(exitUsage, fmt.Errorf("%s is a stream, so it cannot be updated", name), "use - to read standard input and write standard output")
+	}
+	return readDraft(c, name)
 }
 
 // writeDraft writes an unsigned transaction, and replaces an existing file only if the file also holds an
 // unsigned transaction. Unless the user chose the nonce, the draft gets the first nonce from body.Nonce
 // onwards that no other local draft or payment has reserved, and body is updated.
-func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) error {
-	old, err := textfile.Read(name, txfile.MaxBytes)
-	if name != "-" && !errors.Is(err, fs.ErrNotExist) && (err != nil || !txfile.IsUnsigned(textfile.Plain(old))) {
-		return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", name), "choose another file, or remove this one")
+func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *ledger.Body, explicitNonce bool) (err error) {
+	stream, replaces := isStream(name), false
+	if !stream {
+		old, err := textfile.Read(name, txfile.MaxBytes)
+		if replaces = !errors.Is(err, fs.ErrNotExist); replaces && (err != nil || !txfile.IsUnsigned(textfile.Plain(old))) {
+			return exitError(exitConfig, fmt.Errorf("%s already exists and is not an unsigned transaction", name), "choose another file, or remove this one")
+		}
 	}
 	if reserved := nonceFile(network, body.Sender); explicitNonce {
 		reserved.Claim(body)
 	} else {
-		if _, err := os.Stat(name); err == nil {
+		if replaces {
 			warn(c, "%s is replaced by a draft with a new nonce; copies of the old draft can still be signed and paid", name)
 		}
 		if body.Nonce, err = reserved.ReserveDraft(body.Nonce, body.ValidUntil); errors.Is(err, noncefile.ErrTooManyDrafts) {
@@ -124,12 +138,17 @@ func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *le
 			warn(c, "cannot reserve a nonce (%v); this draft has a random nonce, so check that no other draft uses it", err)
 		}
 	}
-	if err := writeTx(c, name, &txfile.File{Network: network, Body: *body}); err != nil || name == "-" {
+	if err := writeTx(c, name, &txfile.File{Network: network, Body: *body}); err != nil || stream && asJSON(c) {
 		return err
 	}
-	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(body)},
-		fmt.Sprintf("wrote %s (body hash %s)\nsign it with `tally tx sign %s` (add --rpc to see asset names), then send it with `tally tx send %s`\n",
-			name, network.BodyHash(body), shellWord(name), shellWord(name)))
+	expiry := "valid until " + clearsign.ExpiryText(body.ValidUntil, time.Now())
+	if stream {
+		fmt.Fprintln(c.ErrOrStderr(), expiry)
+		return nil
+	}
+	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(body), "validUntil": body.ValidUntil},
+		fmt.Sprintf("wrote %s (body hash %s)\n%s\nsign it with `tally tx sign %s` (add --rpc to see asset names), then send it with `tally tx send %s`\n",
+			name, network.BodyHash(body), expiry, shellWord(name), shellWord(name)))
 }
 
 // nonceFile returns the file of nonce reservations that all of this user's commands share.
@@ -143,8 +162,8 @@ func checkRecordUnused(w *txfile.RecordWriter) error {
 	if w.Path == "" || w.Written() {
 		return nil
 	}
-	if w.Path == "-" {
-		return exitError(exitUsage, errors.New("--record needs a file, not standard output"), "")
+	if isStream(w.Path) {
+		return exitError(exitUsage, errors.New("--record needs a file, not standard output, a pipe or a device"), "")
 	}
 	_, err := os.Lstat(w.Path)
 	switch {

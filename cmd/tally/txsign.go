@@ -38,7 +38,7 @@ func newTxSign() *cobra.Command {
 	c.Flags().Uint8Var(&f.scheme, "scheme", 0, "signature scheme `N`: 0 signs EIP-712 typed data, as wallets do; 1 signs the body hash")
 	c.Flags().BoolVar(&f.yes, "yes", false, "sign without asking for confirmation")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
-		t, err := readDraft(c, arguments[0])
+		t, err := readForUpdate(c, arguments[0])
 		if err != nil {
 			return err
 		}
@@ -201,7 +201,7 @@ func newTxJoin() *cobra.Command {
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		target := arguments[0]
-		t, err := readDraft(c, target)
+		t, err := readForUpdate(c, target)
 		if err != nil {
 			return err
 		}
