@@ -40,6 +40,12 @@ var Offline = Describer{
 	issuerBalance: func(*wire.Asset) *ledger.Amount { return nil },
 }
 
+// WithAssets returns a copy of d that looks up assets with find, which returns nil for an unknown asset.
+func (d Describer) WithAssets(find func(crypto.Address) *wire.Asset) Describer {
+	d.findAsset = find
+	return d
+}
+
 // Online reads details from a node. It falls back to Offline's text if a request fails
 // or returns a different object than was requested. The Describer is not safe for concurrent use.
 func Online(ctx context.Context, node *client.Client) Describer {

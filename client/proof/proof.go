@@ -42,6 +42,9 @@ type Proven struct {
 	// Tx is the transaction with its signers. It is nil if the bytes do not
 	// decode, in which case the transaction had no effect.
 	Tx *ledger.Tx
+	// Assets are the assets whose symbols and decimals the trusted genesis document
+	// proves, by address.
+	Assets map[crypto.Address]Asset
 
 	// Signers are the validators of the next block, whose header commits to the
 	// outcome, with their votes on that block.
@@ -151,6 +154,7 @@ func Verify(p *wire.ReceiptProof, trust Trust) (*Proven, error) {
 	if err := out.commit(p.Commit, p.Validators, next); err != nil {
 		return nil, err
 	}
+	out.Assets = trust.Assets
 	return out, trust.checkSigners(out)
 }
 

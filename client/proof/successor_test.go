@@ -70,3 +70,20 @@ func TestRefusalNamesAProofFromAfterTheExportedBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyATrustedGenesisProvesAssets(t *testing.T) {
+	old := newHistory(t, 4, 1)
+	for h, want := range map[*history]int{old: len(ledgertest.Genesis(ledger.PolicyOpen, "alice").Assets), successorOf(t, old, uint64(old.height)): 1} {
+		full := h.full(t, 0)
+		proven, err := proof.VerifyFull(full, h.hash())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if a := proven.Assets[h.network.Settlement]; len(proven.Assets) != want || a.Symbol == "" || a.Decimals != h.network.SettlementDecimals {
+			t.Errorf("%s: assets %v, want %d", h.network.ID, proven.Assets, want)
+		}
+		if proven, err = proof.Verify(&full.Receipt, proof.Trust{}); err != nil || len(proven.Assets) != 0 {
+			t.Errorf("%s, without a genesis: %+v, %v", h.network.ID, proven, err)
+		}
+	}
+}

@@ -37,6 +37,15 @@ type Trust struct {
 	// Predecessor is the network that Network continues, or nil. It only improves
 	// errors: a successor's genesis never verifies a proof of its predecessor.
 	Predecessor *ledger.Predecessor
+	// Assets are the assets that the genesis document defines, by address. A
+	// successor's document defines only its settlement asset.
+	Assets map[crypto.Address]Asset
+}
+
+// Asset holds the properties of an asset that never change.
+type Asset struct {
+	Symbol   string
+	Decimals uint8
 }
 
 // Validator is a validator's public key and voting power.
@@ -162,6 +171,10 @@ func Genesis(document []byte) (Trust, error) {
 		return Trust{}, fmt.Errorf("genesis document: chain_id is %q, but app_state.networkId is %q", fields.ChainID, net.ID)
 	}
 	trust.Network, trust.Predecessor = net, state.Predecessor
+	trust.Assets = map[crypto.Address]Asset{net.Settlement: {state.Settlement, net.SettlementDecimals}}
+	for i, a := range state.Assets {
+		trust.Assets[net.AssetAddress(crypto.Address{}, ledger.Nonce(i))] = Asset{a.Symbol, a.Decimals}
+	}
 	for _, m := range state.Members {
 		if m.Power > 0 {
 			trust.Validators = append(trust.Validators, Validator{m.ConsensusKey, m.Power})

@@ -333,13 +333,20 @@ func provenText(p *proof.Proven, t *proof.Trust) string {
 			fmt.Fprintf(&b, "memo     %s\n", safetext.Quote(p.Tx.Memo))
 		}
 	}
-	hasAmounts := false
+	hasAmounts, hasUnproven := false, false
+	d := clearsign.Offline.WithAssets(func(address crypto.Address) *wire.Asset {
+		if a := p.Assets[address]; ledger.ValidSymbol(a.Symbol) {
+			return &wire.Asset{Asset: address, Symbol: a.Symbol, Decimals: a.Decimals}
+		}
+		hasUnproven = true
+		return nil
+	})
 	for i := range p.Events {
-		fmt.Fprintf(&b, "effect   %s\n", clearsign.Offline.Event(&p.Events[i]))
+		fmt.Fprintf(&b, "effect   %s\n", d.Event(&p.Events[i]))
 		hasAmounts = hasAmounts || !p.Events[i].Amount.IsZero()
 	}
-	if hasAmounts {
-		b.WriteString("units    amounts are in the asset's smallest unit: with 2 decimals, 250 units are 2.50\n")
+	if hasAmounts && hasUnproven {
+		b.WriteString("units    the asset's decimals are not proven, so units are its smallest unit: with 2 decimals, 250 units are 2.50\n")
 	}
 	fmt.Fprintf(&b, "block    %s\n\nSigned by validators with %s of the voting power:\n", p.BlockHash, share(p.Signed, p.Power))
 	for _, v := range p.Signers {

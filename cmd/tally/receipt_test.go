@@ -60,7 +60,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 	}
 	genesis := filepath.Join(devnet, "node0", "genesis.json")
 	says(tally(exitOK, "receipt", "verify", path, "--genesis", genesis), receipt.Hash.String(), "and was applied, with 2 effects", `memo     "to be proved"`,
-		"paid 125 units of asset", "(100.0%) of the voting power", "These are the validators of the genesis document")
+		"paid 1.25 USD to", "(100.0%) of the voting power", "These are the validators of the genesis document")
 	var proven provenDocument
 	if err := json.Unmarshal([]byte(tally(exitOK, "receipt", "verify", path, "--genesis", genesis, "--json")), &proven); err != nil {
 		t.Fatal(err)
@@ -68,8 +68,8 @@ func testReceipt(t *testing.T, devnet, url string) {
 	if proven.Hash != receipt.Hash || proven.Status != "applied" || proven.Trust.By != "founders" || proven.Tx == nil || len(proven.Validators) != 1 || proven.Trust.FoundersSignedPower != proven.Power {
 		t.Errorf("proved is %+v", proven)
 	}
-	says(tally(exitOK, "receipt", "verify", path), "does not show that these are the network's validators")
-	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set given with --validators")
+	says(tally(exitOK, "receipt", "verify", path), "does not show that these are the network's validators", "paid 125 units of asset", "decimals are not proven")
+	says(tally(exitOK, "receipt", "verify", path, "--validators", proven.ValidatorsHash.String()), "the set given with --validators", "paid 125 units of asset")
 	says(tally(exitFailed, "receipt", "verify", path, "--validators", crypto.Hash{1}.String()), "not signed by trusted validators", "not from the validators that you trust")
 	tally(exitUsage, "receipt", "verify", path, "--validators", "0x12")
 	tally(exitUsage, "receipt", "verify", path, "--validators", crypto.Hash{}.String())
@@ -77,7 +77,7 @@ func testReceipt(t *testing.T, devnet, url string) {
 	full := filepath.Join(dir, "full.json")
 	says(tally(exitOK, "receipt", "proof", receipt.Hash.String(), "--full", "--out", full, "--rpc", url), "tally receipt verify "+full+" --genesis-hash")
 	hash := proven.Trust.GenesisHash
-	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(), "This set descends from the validators of the genesis document", hash)
+	says(tally(exitOK, "receipt", "verify", full, "--genesis-hash", hash), receipt.Hash.String(), "This set descends from the validators of the genesis document", hash, "paid 1.25 USD to")
 	says(tally(exitOK, "receipt", "verify", full, "--genesis", genesis, "--json"), `"by":"genesis"`)
 	says(tally(exitFailed, "receipt", "verify", full, "--genesis-hash", strings.Repeat("ab", 32)), "not signed by trusted validators", hash, "to run `tally genesis verify`")
 	says(tally(exitUsage, "receipt", "verify", full), "give only --genesis-hash")
