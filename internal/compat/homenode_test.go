@@ -155,7 +155,17 @@ var corrected = map[string]map[string]string{
 		`eth_getBlockByNumber["0x0",true]`: "block 0 had logs and not the transaction that made them: indexers stopped there",
 		`eth_getBlockReceipts["0x0"]`:      "the same",
 	},
+	"0.2.0": {
+		`ledger_getAsset["EUR"]`: uncountedHolds,
+		`ledger_listAssets[]`:    uncountedHolds,
+	},
+	"0.3.0": {
+		`ledger_getAsset["EUR"]`: uncountedHolds,
+		`ledger_listAssets[]`:    uncountedHolds,
+	},
 }
+
+const uncountedHolds = "an asset that was listed or found by its symbol always had 0 open holds"
 
 // ask asks again what was asked of the released program, and wants the same answers, but
 // where they were wrong.
