@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -18,11 +17,13 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -52,6 +53,7 @@ func newReceiptProof() *cobra.Command {
 			var p any
 			if *full {
 				p, err = awaitProof(ctx, node, hash, node.FullReceiptProof)
+				err = withHint(err, client.NameNotPermitted, "a full proof contains the genesis document, which lists other accounts: omit --full, or ask the node's operator for the full proof")
 			} else {
 				p, err = awaitProof(ctx, node, hash, node.ReceiptProof)
 			}
@@ -120,9 +122,8 @@ func writeProof(c *cobra.Command, name string, p any) error {
 	if err := encoder.Encode(p); err != nil {
 		return err
 	}
-	if name == "-" {
-		_, err := c.OutOrStdout().Write(data.Bytes())
-		return err
+	if isStream(name) {
+		return writeStream(c, name, atomicfile.Bytes(data.Bytes()))
 	}
 	if err := writeNew(name, data.Bytes()); err != nil {
 		return exitError(exitConfig, err, "choose another --out, or remove the existing file")
@@ -222,7 +223,7 @@ func showProven(c *cobra.Command, name string, proven *proof.Proven, trust *proo
 
 func (f *verifyFlags) trust() (t proof.Trust, err error) {
 	if f.genesis != "" {
-		document, err := os.ReadFile(f.genesis)
+		document, err := textfile.Read(f.genesis, genesis.MaxBytes)
 		if err != nil {
 			return t, exitError(exitConfig, err, "")
 		}
@@ -332,13 +333,20 @@ func provenText(p *proof.Proven, t *proof.Trust) string {
 			fmt.Fprintf(&b, "memo     %s\n", safetext.Quote(p.Tx.Memo))
 		}
 	}
-	hasAmounts := false
+	hasAmounts, hasUnproven := false, false
+	d := clearsign.Offline.WithAssets(func(address crypto.Address) *wire.Asset {
+		if a := p.Assets[address]; ledger.ValidSymbol(a.Symbol) {
+			return &wire.Asset{Asset: address, Symbol: a.Symbol, Decimals: a.Decimals}
+		}
+		hasUnproven = true
+		return nil
+	})
 	for i := range p.Events {
-		fmt.Fprintf(&b, "effect   %s\n", clearsign.Offline.Event(&p.Events[i]))
+		fmt.Fprintf(&b, "effect   %s\n", d.Event(&p.Events[i]))
 		hasAmounts = hasAmounts || !p.Events[i].Amount.IsZero()
 	}
-	if hasAmounts {
-		b.WriteString("units    amounts are in the asset's smallest unit: with 2 decimals, 250 units are 2.50\n")
+	if hasAmounts && hasUnproven {
+		b.WriteString("units    the asset's decimals are not proven, so units are its smallest unit: with 2 decimals, 250 units are 2.50\n")
 	}
 	fmt.Fprintf(&b, "block    %s\n\nSigned by validators with %s of the voting power:\n", p.BlockHash, share(p.Signed, p.Power))
 	for _, v := range p.Signers {
