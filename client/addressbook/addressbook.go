@@ -171,26 +171,6 @@ func (b *Book) Lookup(text string) []crypto.Address {
 	return slices.Clone(b.byName[foldName(text)])
 }
 
-// Search is like Lookup, but if nothing matches exactly, it returns the accounts whose names contain text, sorted by
-// name. It is for finding accounts, never for choosing a payee.
-func (b *Book) Search(text string) []crypto.Address {
-	found, part := b.Lookup(text), foldName(text)
-	if len(found) > 0 || b == nil || part == "" {
-		return found
-	}
-	var names []string
-	for name := range b.byName {
-		if strings.Contains(name, part) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		found = append(found, b.byName[name]...)
-	}
-	return found
-}
-
 // Resolve returns the account that text identifies. An address need not be in the book. An IBAN or a name must
 // belong to exactly one account in the book.
 func (b *Book) Resolve(text string) (crypto.Address, error) {

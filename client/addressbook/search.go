@@ -1,0 +1,44 @@
+package addressbook
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/tallystick/tallystick/crypto"
+)
+
+// Search is like Lookup, but if nothing matches exactly, it returns the accounts whose names contain text, sorted by
+// name. That comparison ignores accents. Search is for finding accounts, never for choosing a payee.
+func (b *Book) Search(text string) []crypto.Address {
+	found, part := b.Lookup(text), withoutAccents(foldName(text))
+	if len(found) > 0 || b == nil || part == "" {
+		return found
+	}
+	var names []string
+	for name := range b.byName {
+		if strings.Contains(withoutAccents(name), part) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		found = append(found, b.byName[name]...)
+	}
+	return found
+}
+
+// plainLetters replaces the letters that Unicode does not decompose into a base letter and an accent.
+var plainLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ı", "i")
+
+// withoutAccents converts a lower-case name such as "müller" to "muller".
+func withoutAccents(name string) string {
+	return plainLetters.Replace(strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return r
+	}, norm.NFD.String(name)))
+}
