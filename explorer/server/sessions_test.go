@@ -107,6 +107,16 @@ func TestSignInReplacesThePreviousSession(t *testing.T) {
 	})
 }
 
+func TestSignInNamesAChangedHostHeader(t *testing.T) {
+	p := newGate(t, Options{}, testKey("staff"))
+	w := p.post("http://bank.test/sign-in", url.Values{"key": {secretOf("staff")}}, "Origin", "http://bank.test:8081")
+	for _, want := range []string{"http://bank.test:8081", "Host header &#34;bank.test&#34;", "proxy"} {
+		if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), want) {
+			t.Errorf("status %d, or the page lacks %q", w.Code, want)
+		}
+	}
+}
+
 func TestFormsRejectOtherOrigins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newGate(t, Options{}, testKey("staff"))

@@ -108,7 +108,7 @@ func (s *SignIn) RejectKeyInURL(w http.ResponseWriter, r *http.Request) {
 func (s *SignIn) sameOrigin(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if origins.Check(r) != nil {
-			s.Reject(w, r, http.StatusForbidden, "The form was submitted from another site, so the explorer ignored it.")
+			s.Reject(w, r, http.StatusForbidden, crossOriginReason(r))
 			return
 		}
 		next(w, r)

@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -333,6 +334,17 @@ func themeOf(r *http.Request) string {
 // The `origins` check rejects cross-origin form submissions.
 var origins = http.NewCrossOriginProtection()
 
+// crossOriginReason explains why `origins` rejected a form. Browsers omit Sec-Fetch-Site over plain HTTP, and the check
+// then compares Origin with Host, which a proxy can have changed.
+func crossOriginReason(r *http.Request) string {
+	if r.Header.Get("Sec-Fetch-Site") != "" {
+		return "The form was submitted from another site, so the explorer ignored it."
+	}
+	return fmt.Sprintf("The explorer ignored the form, because its origin %q does not match the Host header %q. "+
+		"Either the form was submitted from another site, or a proxy changed that header. "+
+		"A proxy must forward the Host header with its port (nginx: proxy_set_header Host $http_host).", r.Header.Get("Origin"), r.Host)
+}
+
 // theme stores the user's theme and redirects back to the page.
 func (s *site) theme(w http.ResponseWriter, r *http.Request) {
 	const maxForm = 8 << 10
@@ -342,7 +354,7 @@ func (s *site) theme(w http.ResponseWriter, r *http.Request) {
 		s.write(w, r, code, v)
 	}
 	if err := origins.Check(r); err != nil {
-		reject(http.StatusForbidden, "The form was submitted from another site.")
+		reject(http.StatusForbidden, crossOriginReason(r))
 		return
 	}
 	if err := r.ParseForm(); err != nil {
