@@ -22,7 +22,7 @@ const (
 // newPaymentScan translates a filter into SQL conditions, and into the indexes that can find its candidates. The
 // indexes that are usually most selective come first.
 func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
-	s := &paymentScan{reading: q, page: p}
+	s := &paymentScan{reading: q, accounts: q.scope(f.Account), page: p}
 	s.ofType(f.Type)
 	if f.Payee != nil {
 		s.ofAccount(*f.Payee, f.Asset, "side = 1", sqlOf("m.payee = ?", f.Payee[:]))

@@ -50,7 +50,9 @@ type PaymentTotals struct {
 type PaymentSum struct {
 	AssetRef
 	Count  uint64 `json:"count"`
-	Amount string `json:"amount" pattern:"^[0-9]+$" doc:"An integer in the asset's smallest unit. A sum can exceed 2^128"`
+	Amount string `json:"amount" pattern:"^[0-9]+$" doc:"The sum regardless of direction, as an integer in the asset's smallest unit. A sum can exceed 2^128"`
+	In     string `json:"in,omitempty" pattern:"^[0-9]+$" doc:"The sum of the payments to 'account' or, without that filter, to a bound key's accounts; omitted if there is neither"`
+	Out    string `json:"out,omitempty" pattern:"^[0-9]+$" doc:"The sum of the payments from those accounts. A payment between them counts in both directions"`
 }
 
 // WholeUnits converts an amount from the asset's smallest unit to whole units.
@@ -109,7 +111,7 @@ func (r *Reader) Payments(ctx context.Context, f PaymentFilter, p Page) (*Paymen
 			out.Totals.Count = uint64(after[2].(int64) - 1)
 		} else {
 			found = s.scan(period, max(rows, inexactCount))
-			out.Totals = q.totalsOf(found)
+			out.Totals = s.totalsOf(found)
 		}
 		if after != nil {
 			rest := period.after(movementKey{after[0].(int64), after[1].(int64)}, p.Ascending)
@@ -146,26 +148,48 @@ func (t PaymentTotals) inCursor() int64 {
 }
 
 // totalsOf counts the matches, and adds them up if the scan was complete.
-func (q *reading) totalsOf(found scanResult) PaymentTotals {
+func (s *paymentScan) totalsOf(found scanResult) PaymentTotals {
 	totals := PaymentTotals{Count: uint64(len(found.matches)), Exact: found.stop == nil}
 	if !totals.Exact {
 		return totals
 	}
-	amounts, counts := map[crypto.Address]*big.Int{}, map[crypto.Address]uint64{}
-	var amount big.Int
+	byAsset := map[crypto.Address]*runningSum{}
 	for _, m := range found.matches {
-		if counts[m.asset]++; amounts[m.asset] == nil {
-			amounts[m.asset] = new(big.Int)
+		if byAsset[m.asset] == nil {
+			byAsset[m.asset] = &runningSum{}
 		}
-		amounts[m.asset].Add(amounts[m.asset], amount.SetBytes(m.amount[:]))
+		byAsset[m.asset].add(m)
 	}
 	sums := []PaymentSum{}
-	for asset, ref := range q.refs(slices.Collect(maps.Keys(amounts))...) {
-		sums = append(sums, PaymentSum{ref, counts[asset], amounts[asset].String()})
+	for asset, ref := range s.refs(slices.Collect(maps.Keys(byAsset))...) {
+		running := byAsset[asset]
+		sum := PaymentSum{AssetRef: ref, Count: running.count, Amount: running.all.String()}
+		if s.accounts != nil {
+			sum.In, sum.Out = running.in.String(), running.out.String()
+		}
+		sums = append(sums, sum)
 	}
 	slices.SortFunc(sums, func(a, b PaymentSum) int { return cmp.Compare(a.Symbol, b.Symbol) })
 	totals.Sums = &sums
 	return totals
+}
+
+// runningSum adds up the matches in one asset.
+type runningSum struct {
+	count        uint64
+	all, in, out big.Int
+}
+
+func (r *runningSum) add(m match) {
+	amount := new(big.Int).SetBytes(m.amount[:])
+	r.count++
+	r.all.Add(&r.all, amount)
+	if m.in {
+		r.in.Add(&r.in, amount)
+	}
+	if m.out {
+		r.out.Add(&r.out, amount)
+	}
 }
 
 // movementsOf reads the complete rows of the matches.

@@ -90,6 +90,26 @@ func (b *paymentModel) randomFilter(random *rand.Rand) (f PaymentFilter) {
 	return f
 }
 
+// inAndOut adds up the matching payments to and from the filter's account. Both are empty if it has none.
+func (b *paymentModel) inAndOut(f PaymentFilter, asset crypto.Address) (string, string) {
+	if f.Account == nil {
+		return "", ""
+	}
+	var in, out big.Int
+	for i, m := range b.moved {
+		if m.Asset != asset || !b.matches(f, i) {
+			continue
+		}
+		if m.To == *f.Account {
+			in.Add(&in, m.Amount.Uint256().ToBig())
+		}
+		if m.From == *f.Account {
+			out.Add(&out, m.Amount.Uint256().ToBig())
+		}
+	}
+	return in.String(), out.String()
+}
+
 // check compares every page of a list with the model, and returns the totals of the first page.
 func (b *paymentModel) check(t *testing.T, r *Reader, f PaymentFilter, p Page) (first PaymentTotals) {
 	t.Helper()
@@ -136,6 +156,9 @@ func (b *paymentModel) check(t *testing.T, r *Reader, f PaymentFilter, p Page) (
 		for _, sum := range *first.Sums {
 			if sum.Amount != sums[sum.Asset].String() {
 				t.Fatalf("%s: the sum is %s %s, want %s", what, sum.Amount, sum.Symbol, sums[sum.Asset])
+			}
+			if in, out := b.inAndOut(f, sum.Asset); sum.In != in || sum.Out != out {
+				t.Fatalf("%s: %s in and out are %q and %q, want %q and %q", what, sum.Symbol, sum.In, sum.Out, in, out)
 			}
 		}
 	}

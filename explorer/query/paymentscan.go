@@ -1,6 +1,7 @@
 package query
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -121,16 +122,18 @@ func (x paymentIndex) chronological() bool {
 // paymentScan finds the payments that match one filter.
 type paymentScan struct {
 	*reading
-	page       Page           // gives the direction
-	conditions []fragment     // on the movement m
-	indexes    []paymentIndex // at least one is chronological
+	page       Page             // gives the direction
+	accounts   []crypto.Address // sorted; payments are in or out from their point of view. Nil for the whole ledger
+	conditions []fragment       // on the movement m
+	indexes    []paymentIndex   // at least one is chronological
 }
 
 // A match is a payment that a scan found.
 type match struct {
 	movementKey
-	asset  crypto.Address
-	amount [amountSize]byte
+	asset   crypto.Address
+	amount  [amountSize]byte
+	in, out bool // whether the payee and the payer are among the scan's accounts
 }
 
 type scanResult struct {
@@ -149,13 +152,15 @@ func (s *paymentScan) scan(w window, limit int) (found scanResult) {
 		limit = s.scanLimit
 	}
 	query := joinSQL([]fragment{
-		candidates.inside("SELECT d.position, d.n, m.asset, m.amount FROM (", ") d "+s.db.JoinMovement()),
+		candidates.inside("SELECT d.position, d.n, m.asset, m.amount, m.payer, m.payee FROM (", ") d "+s.db.JoinMovement()),
 		joinSQL(s.conditions, " AND ").inside("", s.orderBy("d.")+" LIMIT ?", limit),
 	}, " WHERE d.wanted AND ")
 	var m match
-	into := []any{&m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:])}
+	var payer, payee []byte // nil for an issue and a redemption
+	into := []any{&m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:]), &payer, &payee}
 	s.each("payments", func(scan store.Scanner) error {
 		err := scan(into...)
+		m.in, m.out = s.covers(payee), s.covers(payer)
 		found.matches = append(found.matches, m)
 		return err
 	}, query.text, query.args...)
@@ -163,6 +168,12 @@ func (s *paymentScan) scan(w window, limit int) (found scanResult) {
 		found.stop = &m.movementKey
 	}
 	found.matches = slices.Compact(found.matches)
+	return found
+}
+
+// paymentScan.covers reports whether an account is among the scan's accounts.
+func (s *paymentScan) covers(account []byte) bool {
+	_, found := slices.BinarySearchFunc(s.accounts, account, func(a crypto.Address, b []byte) int { return bytes.Compare(a[:], b) })
 	return found
 }
 

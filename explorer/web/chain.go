@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 func (s *site) blocks(r *http.Request) (*view, error) {
@@ -148,16 +150,17 @@ func (s *site) transactions(r *http.Request) (*view, error) {
 
 type transactionData struct {
 	*query.TransactionDetail
-	Effects      []query.Event // all events; EventList has only the first query.MaxEvents
-	Encoding     string        // describes the envelope type
-	NonceUnspent bool          // the transaction did not spend its nonce
-	Provable     bool          // the next block, whose header commits to the result, is indexed
+	Effects      []query.Event   // all events; EventList has only the first query.MaxEvents
+	Encoding     string          // describes the envelope type
+	NonceUnspent bool            // the transaction did not spend its nonce
+	Provable     bool            // the next block, whose header commits to the result, is indexed
+	own          *apikey.Binding // the customer's accounts; nil for staff
 }
 
 // Total returns the sum of a transfer's legs. It returns nil for other transactions, and if the legs have different
-// assets or their sum overflows.
+// assets, their sum overflows, or they go in opposite directions.
 func (d *transactionData) Total() *ledger.Amount {
-	if d.First == nil {
+	if d.First == nil || d.bothWays() {
 		return nil
 	}
 	var total ledger.Amount
@@ -173,6 +176,25 @@ func (d *transactionData) Total() *ledger.Amount {
 	return &total
 }
 
+// bothWays reports whether an account pays in one leg and is paid in another. A customer's accounts count as one.
+func (d *transactionData) bothWays() bool {
+	party := func(account crypto.Address) crypto.Address {
+		if d.own != nil && d.own.Allows(account) {
+			return d.own.Accounts()[0]
+		}
+		return account
+	}
+	pays, paid := map[crypto.Address]bool{}, map[crypto.Address]bool{}
+	for _, e := range d.Effects {
+		if from, to := party(e.Event.From), party(e.Event.To); e.Event.Type == ledger.EventTransfer && from != to {
+			if pays[from], paid[to] = true, true; paid[from] || pays[to] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // maxRaw limits the raw bytes on a page. The API returns all of them.
 const maxRaw = 8 << 10
 
@@ -185,7 +207,7 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &transactionData{TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
+	d := &transactionData{own: apikey.BindingOf(r.Context()), TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
 	if d.Effects, err = s.q.AllEvents(r.Context(), t); err != nil {
 		return nil, err
 	}
