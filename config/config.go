@@ -106,6 +106,7 @@ type Explorer struct {
 	KeysFile           string
 	AddressBook        string
 	AddressBookViewers []string // see ParseNetwork
+	OperatorName       string
 }
 
 // Log configures logging to standard error.

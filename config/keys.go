@@ -132,14 +132,17 @@ var settings = []setting{
 		"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
 		"the file when it changes, but changing this setting requires a restart.", "the path of a file, or an empty string",
 		func(c *Config) *string { return &c.Explorer.KeysFile }, plainPath),
-	text("explorer.address_book", "", "A CSV file with the columns address, name and optionally iban. The pages show its names to\n"+
-		"explorer.address_book_viewers. The path is absolute or relative to the home directory.\n"+
-		"The explorer reloads the file when it changes.", "the path of a file, or an empty string",
+	text("explorer.address_book", "", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
+		"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
+		"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.", "the path of a file, or an empty string",
 		func(c *Config) *string { return &c.Explorer.AddressBook }, plainPath),
 	list("explorer.address_book_viewers", "The networks of the clients that may see the names in explorer.address_book.\n"+
 		"With explorer.keys_file, they also need an unbound key, and an empty list allows every network.\n"+
 		"List any reverse proxy in rpc.trusted_proxies, not here.", proxyForm,
 		func(c *Config) *[]string { return &c.Explorer.AddressBookViewers }, maxProxies, proxyKey),
+	text("explorer.operator_name", "", "The name of the bank or other operator, which appears at the top of printed statements.",
+		"one line of text, or an empty string",
+		func(c *Config) *string { return &c.Explorer.OperatorName }, plainPath),
 	text("log.format", "text", "The log format: \"text\" for people, \"json\" for programs.", `"text" or "json"`,
 		func(c *Config) *string { return &c.Log.Format }, among("text", "json")),
 	live(text("log.level", "info", "The minimum severity to log.",

@@ -49,6 +49,7 @@ func full() Config {
 	c.RPC.TLSCert, c.RPC.TLSKey, c.RPC.KeysFile = "tls/cert.pem", "/etc/tls/key.pem", "apikeys.toml"
 	c.RPC.AllowedOrigins = []string{"https://app.example", "http://localhost:3000"}
 	c.RPC.Rate, c.RPC.Burst, c.RPC.TrustedProxies = 100, 300, []string{"10.0.0.0/8"}
+	c.Explorer.OperatorName = "Bank Zürich"
 	c.Explorer.BasePath, c.Explorer.AddressBook, c.Explorer.AddressBookViewers = "/ledger", "names.csv", []string{"10.1.0.0/16"}
 	c.Explorer.KeysFile = "customers.toml"
 	c.Comet = map[string]any{

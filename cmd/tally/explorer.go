@@ -80,8 +80,8 @@ func newExplorer() *cobra.Command {
 
 // siteFlags are the flags that control how the explorer is published.
 type siteFlags struct {
-	basePath, keysFile, addressBook string
-	proxies, viewers                []string
+	basePath, keysFile, addressBook, operatorName string
+	proxies, viewers                              []string
 }
 
 func addSiteFlags(c *cobra.Command) *siteFlags {
@@ -89,8 +89,9 @@ func addSiteFlags(c *cobra.Command) *siteFlags {
 	c.Flags().StringSliceVar(&f.proxies, "trusted-proxies", nil, "`NETWORKS` (CIDR) of the proxies whose X-Forwarded-For header is trusted")
 	c.Flags().StringVar(&f.basePath, "base-path", "", "the `PATH` under which a reverse proxy publishes the explorer, such as /ledger")
 	c.Flags().StringVar(&f.keysFile, "keys-file", "", "require one of the API keys in this `FILE` (tally apikey new) for the pages and the API; defaults to $TALLY_EXPLORER_KEYS_FILE")
-	c.Flags().StringVar(&f.addressBook, "address-book", "", "show the names in this CSV `FILE` (address, name, iban) to --address-book-viewers, or to unbound keys")
+	c.Flags().StringVar(&f.addressBook, "address-book", "", "show the names in this CSV `FILE` (address, name, iban) to --address-book-viewers, or to unbound keys; a customer sees only its own name")
 	c.Flags().StringSliceVar(&f.viewers, "address-book-viewers", nil, "`NETWORKS` (CIDR) of the clients that may see the address book's names")
+	c.Flags().StringVar(&f.operatorName, "operator-name", "", "the `NAME` of the bank or other operator, for the top of printed statements")
 	return f
 }
 
@@ -103,7 +104,7 @@ func (f *siteFlags) options() (o server.Options, err error) {
 	f.keysFile = cmp.Or(f.keysFile, os.Getenv("TALLY_EXPLORER_KEYS_FILE")) // the variable that a node reads
 	o = server.Options{
 		TrustedProxies: func() []netip.Prefix { return proxies },
-		KeysFile:       f.keysFile, AddressBook: f.addressBook, Version: readBuild().Version,
+		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, Version: readBuild().Version,
 	}
 	var ok bool
 	if o.BasePath, ok = config.ParseBasePath(f.basePath); !ok {

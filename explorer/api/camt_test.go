@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,7 +52,7 @@ func (h *harness) camt(t *testing.T, parameters string) (d camtDocument) {
 
 func (d camtDocument) balances() (text string) {
 	for _, b := range d.Statement.Balances {
-		text += fmt.Sprintf("%s %s %s %s; ", b.Type, b.Amount.Value, b.Amount.Currency, b.Date.Day+b.Date.Time)
+		text += fmt.Sprintf("%s %s %s %s; ", b.Type, b.Amount.Value, b.Amount.Currency, b.Day)
 	}
 	return text
 }
@@ -72,7 +73,7 @@ func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
 		}
 		var got []string
 		for _, e := range s.Entries {
-			got = append(got, strings.Join([]string{e.Reference, e.Side, e.Amount.Value, e.Details.EndToEndID, e.Value.Day}, " "))
+			got = append(got, strings.Join([]string{e.Reference, e.Side, e.Amount.Value, e.Details.EndToEndID, e.Booked}, " "))
 		}
 		if want := []string{
 			"P3-1-0-in CRDT 2500.00 OCTOBER-FIRST 2025-10-01", "P5-1-0-heldOut DBIT 650.25 ORDER-7 2025-10-09",
@@ -83,11 +84,11 @@ func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
 		}; !slices.Equal(got, want) {
 			t.Errorf("the entries are\n%s", strings.Join(got, "\n"))
 		}
-		address, err := base32.StdEncoding.DecodeString(s.Account.ID)
+		address, err := base32.StdEncoding.DecodeString(s.Account.Other.ID)
 		if err != nil || string(address) != string(alice[:]) || !strings.HasSuffix(d.XMLName.Space, "camt.053.001."+version) {
-			t.Errorf("the account is %s (%v), and the namespace is %s", s.Account.ID, err, d.XMLName.Space)
+			t.Errorf("the account is %s (%v), and the namespace is %s", s.Account.Other.ID, err, d.XMLName.Space)
 		}
-		if again, other := h.camt(t, "EUR"+october), h.camt(t, "GOLD"+october); again.Statement.ID != s.ID || other.Statement.ID == s.ID {
+		if again, other := h.camt(t, "EUR"+october), h.camt(t, "GOLD&currency=XAU"+october); again.Statement.ID != s.ID || other.Statement.ID == s.ID {
 			t.Errorf("the IDs are %s, %s and, for another asset, %s", s.ID, again.Statement.ID, other.Statement.ID)
 		}
 	}
@@ -95,17 +96,20 @@ func TestCamtHasTheBookedEntriesOfAMonth(t *testing.T) {
 
 func TestCamtMapsOrRejects(t *testing.T) {
 	h := backOffice(t)
-	const newest = " 2025-11-30T11:00:00Z; "
+	const newest = " 2025-11-30; "
 	for parameters, want := range map[string]string{
-		"USDT18&firstDay=2025-11-01&lastDay=2025-11-30": "OPBD 0.00 XXX 2025-11-01; ITBD 1.23456 XXX" + newest + "ITAV 1.23456 XXX" + newest,
-		"USDT18&currency=USD" + october:                 "OPBD 0.00 USD 2025-10-01; CLBD 0.00 USD 2025-10-31; CLAV 0.00 USD 2025-10-31; ",
+		"USDT18&currency=XXX&firstDay=2025-11-01&lastDay=2025-11-30": "OPBD 0.00 XXX 2025-11-01; ITBD 1.23456 XXX" + newest + "ITAV 1.23456 XXX" + newest,
+		"USDT18&currency=USD" + october:                              "OPBD 0.00 USD 2025-10-01; CLBD 0.00 USD 2025-10-31; CLAV 0.00 USD 2025-10-31; ",
 	} {
 		if got := h.camt(t, parameters).balances(); got != want {
 			t.Errorf("%s: the balances are %s, want %s", parameters, got, want)
 		}
 	}
 	for parameters, want := range map[string]string{
-		"COIN":                              "the balance 0.0000000000001 COIN does not fit",
+		"USDT18":                            "is required, because USDT18 is not an ISO 4217 code",
+		"007":                               "is required",
+		"EUR&iban=DE00370400440532013000":   "check digits",
+		"COIN&currency=EUR":                 "the balance 0.0000000000001 COIN does not fit",
 		"EUR&firstDay=2999-01-01":           "the period has not begun",
 		"EUR&from=2025-10-01&to=2025-10-01": "must be later",
 		"EUR&currency=EURO":                 "currency",
@@ -129,6 +133,49 @@ func TestCamtMapsOrRejects(t *testing.T) {
 	}
 }
 
+// Importers reject an unknown currency, and round amounts to the decimals of a known one.
+func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
+	alice := ledgertest.Address("alice")
+	chain := explorertest.NewOf(t, 1, func(g *ledger.Genesis) {
+		for symbol, cents := range map[string]uint64{"GLD": 1200, "EURC": 1254, "JPY": 1254, "KRW": 1200, "KWD": 1254} {
+			g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: symbol, Name: symbol, Decimals: 2, Issuer: ledgertest.Address("issuer")})
+			g.Balances = append(g.Balances, ledger.GenesisBalance{Account: alice, Symbol: symbol, Amount: ledger.NewAmount(cents)})
+		}
+	})
+	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain)})}
+	for parameters, want := range map[string]string{
+		"GLD": "not an ISO 4217 code", "EURC": "not an ISO 4217 code", "JPY": "pass currency=JPY",
+		"KRW": `Ccy="KRW">12.00<`, "KWD": `Ccy="KWD">12.54<`, "EURC&currency=EUR": `Ccy="EUR">12.54<`,
+		"GLD&currency=GLD": `Ccy="GLD">12.00<`, "JPY&currency=JPY": `Ccy="JPY">12.54<`,
+	} {
+		w := h.get(aliceCamt + parameters)
+		if !strings.Contains(w.Body.String(), want) || (w.Code == http.StatusOK) != strings.HasPrefix(want, "Ccy") {
+			t.Errorf("%s: %d %.400s", parameters, w.Code, w.Body)
+		}
+	}
+}
+
+// The paths are those that genkgo/camt, Odoo's OCA parser and AqBanking read.
+func TestCamtHasTheElementsThatImportersRead(t *testing.T) {
+	h, carol := backOffice(t), "Account "+ledgertest.Address("carol").String()
+	for version, party := range map[string]string{"02": "<Nm>%s</Nm>", "08": "<Pty><Nm>%s</Nm></Pty>"} {
+		file := regexp.MustCompile(`>\s+<`).ReplaceAllString(h.get(aliceCamt+"EUR&timeZone=Europe/Berlin&version="+version).Body.String(), "><")
+		for _, want := range []string{
+			"<BookgDt><Dt>2025-10-01</Dt></BookgDt>", "<AccptncDtTm>2025-10-01T00:00:00+02:00<", `<TxAmt><Amt Ccy="EUR">2500.00<`,
+			"<Dbtr>" + fmt.Sprintf(party, carol), "<Dbtr>" + fmt.Sprintf(party, "EUR issuer"),
+			"<Ownr><Nm>Account " + ledgertest.Address("alice").String(), "<AddtlNtryInf>From " + carol + ": OCTOBER-FIRST<",
+			"<AddtlTxInf>From EUR issuer<",
+		} {
+			if !strings.Contains(file, want) {
+				t.Errorf("version %s lacks %s", version, want)
+			}
+		}
+		if strings.Contains(file, "<DtTm>") || strings.Count(file, "<AddtlTxInf>") != 1 {
+			t.Errorf("version %s has a time instead of a date, or AddtlTxInf hides a reference", version)
+		}
+	}
+}
+
 // The balances fit, and the only amounts that do not fit are on the statement's second page.
 func TestCamtIsRejectedBeforeItsFirstByte(t *testing.T) {
 	books, alice := backofficetest.New(t), ledgertest.Address("alice")
@@ -137,7 +184,7 @@ func TestCamtIsRejectedBeforeItsFirstByte(t *testing.T) {
 	legs[len(legs)-1].Amount = ledger.NewAmount(1e12)
 	books.Add("2025-12-01T00:00:00Z", ledger.Applied, books.Sign("alice", &ledger.Transfer{Legs: legs}, ""))
 	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), books.Chain)})}
-	w := h.get(aliceCamt + "USDT18")
+	w := h.get(aliceCamt + "USDT18&currency=USD")
 	if w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "payment P15-1-500 of 0.000001 USDT18 does not fit") {
 		t.Errorf("%d %.300s", w.Code, w.Body)
 	}

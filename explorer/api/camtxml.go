@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"encoding/xml"
 	"errors"
 	"io"
@@ -20,11 +21,20 @@ type (
 		Last  string `xml:"ToDtTm"`
 	}
 	camtAccount struct {
-		ID       string        `xml:"Id>Othr>Id"`
-		Scheme   string        `xml:"Id>Othr>SchmeNm>Prtry"`
-		Currency string        `xml:"Ccy,omitempty"`
-		Name     string        `xml:"Nm,omitempty"`
-		Servicer *camtServicer `xml:"Svcr"`
+		IBAN     string         `xml:"Id>IBAN,omitempty"`
+		Other    *camtAccountID `xml:"Id>Othr"` // if there is no IBAN
+		Currency string         `xml:"Ccy,omitempty"`
+		Name     string         `xml:"Nm,omitempty"`
+		Owner    *camtParty     `xml:"Ownr"`
+		Servicer *camtServicer  `xml:"Svcr"`
+	}
+	camtAccountID struct {
+		ID     string `xml:"Id"`
+		Scheme string `xml:"SchmeNm>Prtry"`
+	}
+	camtParty struct {
+		Name  string     `xml:"Nm,omitempty"`
+		Party *camtParty `xml:"Pty"` // contains the name of a payer or payee in version 08
 	}
 	camtServicer struct {
 		Name string `xml:"FinInstnId>Nm"`
@@ -34,15 +44,11 @@ type (
 		Type   string     `xml:"Tp>CdOrPrtry>Cd"`
 		Amount camtAmount `xml:"Amt"`
 		Side   string     `xml:"CdtDbtInd"`
-		Date   camtDate   `xml:"Dt"`
+		Day    string     `xml:"Dt>Dt"`
 	}
 	camtAmount struct {
 		Currency string `xml:"Ccy,attr"`
 		Value    string `xml:",chardata"`
-	}
-	camtDate struct { // one of the fields is set
-		Day  string `xml:"Dt,omitempty"`
-		Time string `xml:"DtTm,omitempty"`
 	}
 	camtSummary struct {
 		All     camtTotal `xml:"TtlNtries"`
@@ -58,11 +64,12 @@ type (
 		Amount            camtAmount  `xml:"Amt"`
 		Side              string      `xml:"CdtDbtInd"`
 		Status            camtStatus  `xml:"Sts"`
-		Booked            camtDate    `xml:"BookgDt"`
-		Value             camtDate    `xml:"ValDt"`
+		Booked            string      `xml:"BookgDt>Dt"`
+		Value             string      `xml:"ValDt>Dt"`
 		ServicerReference string      `xml:"AcctSvcrRef"`
 		Code              camtCode    `xml:"BkTxCd"`
 		Details           camtDetails `xml:"NtryDtls>TxDtls"`
+		Information       string      `xml:"AddtlNtryInf"`
 	}
 	camtStatus struct {
 		Text string `xml:",chardata"`    // version 02
@@ -79,15 +86,19 @@ type (
 		ServicerReference string          `xml:"Refs>AcctSvcrRef"`
 		EndToEndID        string          `xml:"Refs>EndToEndId"`
 		PaymentID         string          `xml:"Refs>TxId"`
+		UniqueType        string          `xml:"Refs>Prtry>Tp"` // the type that AqBanking reads as an entry's unique ID
+		UniqueID          string          `xml:"Refs>Prtry>Ref"`
 		Amount            *camtAmount     `xml:"Amt"`                 // version 08
 		Side              string          `xml:"CdtDbtInd,omitempty"` // version 08
-		Parties           camtParties     `xml:"RltdPties"`
+		Instructed        camtAmount      `xml:"AmtDtls>InstdAmt>Amt"`
+		Transferred       camtAmount      `xml:"AmtDtls>TxAmt>Amt"`
+		Payer             camtParty       `xml:"RltdPties>Dbtr"`
+		PayerAccount      *camtAccount    `xml:"RltdPties>DbtrAcct"`
+		Payee             camtParty       `xml:"RltdPties>Cdtr"`
+		PayeeAccount      *camtAccount    `xml:"RltdPties>CdtrAcct"`
 		Remittance        *camtRemittance `xml:"RmtInf"`
+		Time              string          `xml:"RltdDts>AccptncDtTm"`
 		Information       string          `xml:"AddtlTxInf,omitempty"`
-	}
-	camtParties struct {
-		Payer *camtAccount `xml:"DbtrAcct"`
-		Payee *camtAccount `xml:"CdtrAcct"`
 	}
 	camtRemittance struct {
 		Lines []string `xml:"Ustrd"`
@@ -95,7 +106,7 @@ type (
 )
 
 // camt.write streams the document.
-func (c *camt) write(w io.Writer, h camtHead, lines statementLines) error {
+func (c *camt) write(ctx context.Context, w io.Writer, h camtHead, lines statementLines) error {
 	out := xml.NewEncoder(w)
 	out.Indent("", " ")
 	element := func(name string) xml.StartElement { return xml.StartElement{Name: xml.Name{Local: name}} }
@@ -118,7 +129,7 @@ func (c *camt) write(w io.Writer, h camtHead, lines statementLines) error {
 		if !line.Credit() && !line.Debit() {
 			continue
 		}
-		entry, err := c.entry(line)
+		entry, err := c.entry(ctx, line)
 		if err != nil {
 			return err
 		}

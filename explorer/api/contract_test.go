@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"log/slog"
 	"maps"
@@ -159,6 +160,8 @@ func (h *harness) fill(path string, values map[string]string) string {
 			path = strings.ReplaceAll(path, "{"+p.Name+"}", url.PathEscape(values[p.Name]))
 		case p.Required && p.In == "query":
 			query.Set(p.Name, values[p.Name])
+		case p.Name == "currency": // required, because no asset of the chain is a currency
+			query.Set(p.Name, cmp.Or(values[p.Name], "XXX"))
 		}
 	}
 	if len(query) > 0 {

@@ -112,7 +112,7 @@ func TestExportIsTheStatement(t *testing.T) {
 					t.Fatal(err)
 				}
 				for i := range s.Items {
-					want := statementFile{Statement: &s}.movementRow(&s.Items[i], safetext.Cell)
+					want := statementFile{Statement: &s}.movementRow(t.Context(), &s.Items[i], safetext.Cell)
 					if len(rows) == 0 || !slices.Equal(rows[0], want) {
 						t.Fatalf("%s: a line of the export is %q, want %q", asset, rows[:min(1, len(rows))], want)
 					}

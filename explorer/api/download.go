@@ -13,6 +13,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
@@ -80,6 +81,23 @@ func (s *server) download(name, contentType string, at query.AsOf, write func(co
 			panic(http.ErrAbortHandler) // the status is already sent, so only an aborted connection can signal truncation
 		}
 	}}
+}
+
+type namesKey struct{}
+
+// WithNames returns a context whose exports and printable statements name accounts. `names` returns an account's name,
+// or "" if there is none that the client may see.
+func WithNames(ctx context.Context, names func(crypto.Address) string) context.Context {
+	return context.WithValue(ctx, namesKey{}, names)
+}
+
+// NameOf returns the name that the request may see for an account. It returns "" if there is none or account is nil.
+func NameOf(ctx context.Context, account *crypto.Address) string {
+	names, ok := ctx.Value(namesKey{}).(func(crypto.Address) string)
+	if !ok || account == nil {
+		return ""
+	}
+	return names(*account)
 }
 
 // fileResponse describes a download in the OpenAPI document.

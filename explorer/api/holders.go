@@ -90,7 +90,7 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 	}), nil
 }
 
-var holderColumns = []string{"account", "member", "available", "held", "total", "frozen", "frozen amount", "asset", "as of height"}
+var holderColumns = []string{"account", "member", "available", "held", "total", "frozen", "frozen amount", "asset", "as of height", "name"}
 
 // writeHolders writes the given page and all later pages. It fails if the holders do not add up to the supply.
 func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool, at query.Moment, part *query.HolderList) (err error) {
@@ -106,7 +106,7 @@ func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool
 			}
 			sum, _ = sum.Add(h.Total) // the comparison below detects an overflow
 			if err := out.Write([]string{h.Account.String(), member, decimal(h.Available), decimal(h.Held), decimal(h.Total),
-				strconv.FormatBool(h.Frozen), decimal(h.FrozenAmount), symbol, height}); err != nil {
+				strconv.FormatBool(h.Frozen), decimal(h.FrozenAmount), symbol, height, text(NameOf(ctx, &h.Account))}); err != nil {
 				return err
 			}
 		}
@@ -121,7 +121,7 @@ func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool
 		return fmt.Errorf("the holders add up to %s, but the supply is %s: reindex with --from 0", sum, part.Supply)
 	}
 	if spreadsheet {
-		out.Write([]string{"supply", "", "", "", decimal(sum), "", "", symbol, height})
+		out.Write([]string{"supply", "", "", "", decimal(sum), "", "", symbol, height, ""})
 	}
 	out.Flush()
 	return out.Error()

@@ -14,6 +14,7 @@ import (
 
 var paymentColumns = []string{
 	"payment id", "time", "type", "amount", "asset", "payer", "payee", "reference", "hold reference", "hold", "transaction", "as of height",
+	"payer name", "payee name",
 }
 
 // paymentsCSV streams all matching payments page by page, so that its memory use is constant.
@@ -35,7 +36,7 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 		out, text := newCSV(w, in.Spreadsheet, paymentColumns)
 		for {
 			for _, m := range part.Items {
-				out.Write(paymentRow(m, zone, part.AsOf, text)) // out.Error reports a failure
+				out.Write(paymentRow(ctx, m, zone, part.AsOf, text)) // out.Error reports a failure
 			}
 			if out.Flush(); out.Error() != nil || part.Next == nil {
 				return out.Error()
@@ -48,11 +49,11 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 	}), nil
 }
 
-func paymentRow(m query.Movement, zone Zone, at query.AsOf, text func(string) string) []string {
+func paymentRow(ctx context.Context, m query.Movement, zone Zone, at query.AsOf, text func(string) string) []string {
 	return []string{
 		m.ID, zone.rfc3339(m.Time), m.Type, describe.PlainDecimal(m.Amount, m.Decimals), text(m.Symbol),
 		orEmpty(m.From), orEmpty(m.To), text(m.ShownReference()), text(m.HoldReference), orEmpty(m.Hold), orEmpty(m.Hash),
-		strconv.FormatUint(at.Height, 10),
+		strconv.FormatUint(at.Height, 10), text(NameOf(ctx, m.From)), text(NameOf(ctx, m.To)),
 	}
 }
 

@@ -99,7 +99,7 @@ type statementLines = iter.Seq2[*query.StatementLine, error]
 // statementColumns are the columns of a CSV statement. New columns must be added at the end.
 var statementColumns = []string{
 	"time", "height", "index", "type", "in", "out", "set aside", "set free", "counterparty", "reference", "available", "held", "transaction",
-	"memo", "as of height", "entry id", "payment id", "asset",
+	"memo", "as of height", "entry id", "payment id", "asset", "counterparty name",
 }
 
 func (s *server) statementCSV(ctx context.Context, in *struct {
@@ -111,18 +111,18 @@ func (s *server) statementCSV(ctx context.Context, in *struct {
 		return nil, err
 	}
 	return s.download(f.name()+".csv", csvType, f.AsOf, func(ctx context.Context, w io.Writer) error {
-		return f.writeCSV(w, in.Spreadsheet, s.q.StatementLines(ctx, f.filter, f.Statement))
+		return f.writeCSV(ctx, w, in.Spreadsheet, s.q.StatementLines(ctx, f.filter, f.Statement))
 	}), nil
 }
 
-func (f statementFile) writeCSV(w io.Writer, spreadsheet bool, lines statementLines) error {
+func (f statementFile) writeCSV(ctx context.Context, w io.Writer, spreadsheet bool, lines statementLines) error {
 	out, text := newCSV(w, spreadsheet, statementColumns)
 	out.Write(f.balanceRow("opening balance", f.From, f.Opening, text))
 	for line, err := range lines {
 		if err != nil {
 			return err
 		}
-		if err := out.Write(f.movementRow(line, text)); err != nil {
+		if err := out.Write(f.movementRow(ctx, line, text)); err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (f statementFile) balanceRow(kind string, at uint64, b query.BalancePoint, 
 var amountColumns = map[string][]int{"in": {4}, "out": {5}, "hold": {6}, "unhold": {7}, "heldOut": {5, 7}}
 
 // movementRow returns the row of one movement. Amounts are unsigned; the column gives the direction.
-func (f statementFile) movementRow(l *query.StatementLine, text func(string) string) []string {
+func (f statementFile) movementRow(ctx context.Context, l *query.StatementLine, text func(string) string) []string {
 	row := f.balanceRow(l.Type, l.Time, query.BalancePoint{Available: l.Available, Held: l.Held}, text)
 	row[1] = strconv.FormatUint(l.Height, 10)
 	if l.Index != nil {
@@ -161,7 +161,7 @@ func (f statementFile) movementRow(l *query.StatementLine, text func(string) str
 		row[column] = describe.PlainDecimal(l.Amount, f.Decimals)
 	}
 	if l.Counterparty != nil {
-		row[8] = l.Counterparty.String()
+		row[8], row[18] = l.Counterparty.String(), text(NameOf(ctx, l.Counterparty))
 	}
 	if l.Hash != nil {
 		row[12] = l.Hash.String()

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -20,8 +21,8 @@ import (
 // bookInterval is how often the server checks whether the address book has changed.
 const bookInterval = 5 * time.Second
 
-// maySeeNames is the only place that decides who may see the address book's names. A bound key never sees them. If
-// viewers are configured, an unbound key must also come from their networks.
+// maySeeNames reports whether a request may see all names in the address book. A bound key never may. If viewers are
+// configured, an unbound key must also come from their networks.
 func (s *Server) maySeeNames(r *http.Request) bool {
 	if s.book.current.Load() == nil || apikey.BindingOf(r.Context()) != nil {
 		return false
@@ -31,6 +32,26 @@ func (s *Server) maySeeNames(r *http.Request) bool {
 	}
 	client, known := ratelimit.KnownClient(r, s.o.TrustedProxies())
 	return known && slices.ContainsFunc(s.o.AddressBookViewers, func(p netip.Prefix) bool { return p.Contains(client) })
+}
+
+// withNames adds the names that an export may contain to its request: all names for a viewer, and the names of its
+// own accounts for a bound key.
+func (s *Server) withNames(r *http.Request) *http.Request {
+	if s.book == nil {
+		return r
+	}
+	book, own := s.book.current.Load(), apikey.BindingOf(r.Context())
+	// The API allows any origin. Without keys, any site that a viewer visits could request an export.
+	fromOtherSite := s.keys == nil && r.Header.Get("Origin") != ""
+	if own == nil && (fromOtherSite || !s.maySeeNames(r)) {
+		return r
+	}
+	return r.WithContext(api.WithNames(r.Context(), func(account crypto.Address) (name string) {
+		if own.Allows(account) { // a nil binding allows every account
+			name, _ = book.Name(account)
+		}
+		return name
+	}))
 }
 
 // bookFile follows an address book's file, so that changing a name does not require restarting a validator. It

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -13,6 +14,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/backofficetest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
@@ -48,6 +52,9 @@ func TestNamesReachOnlyViewers(t *testing.T) {
 		labelled := regexp.MustCompile(`(?s)<span class="label"[^>]*><bdi>Zebra &lt;b&gt;</bdi> <small>local.{0,150}?` + alice)
 		for target, seen := range crawl(t, viewer, start...) {
 			page := seen.Body.String()
+			if seen.Header().Get("Content-Disposition") != "" && seen.Header().Get("Cache-Control") == "no-store" {
+				page = "" // a viewer's exports contain names
+			}
 			if strings.Contains(page, "Zebra") && (seen.Header().Get("Cache-Control") != "private, no-store" || strings.HasPrefix(target, "/api/")) {
 				t.Errorf("%s discloses the name, with the headers %v", target, seen.Header())
 			}
@@ -71,6 +78,40 @@ func TestNamesReachOnlyViewers(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestExportsHaveOnlyTheNamesThatTheClientMaySee(t *testing.T) {
+	o := withBook(t)
+	o.Queries, o.OperatorName = indextest.Indexed(t, explorertest.SQLite(t), backofficetest.New(t).Chain), "Example Bank"
+	writeBook(t, o.AddressBook, alice+",Zebra,\n"+ledgertest.Address("bob").String()+",=Yak,\n")
+	keyless, p := New(o), newProtected(t, o, testKey("staff"), testKey("alice", "alice"))
+	statement := "/accounts/" + alice + "/statement"
+	for path, names := range map[string]struct{ own, other string }{
+		statement + "?asset=EUR":                 {"Account holder: <strong><bdi>Zebra", "=Yak"},
+		"/api/v1" + statement + ".csv?asset=EUR": {",EUR,Zebra\r\n", ",EUR,'=Yak\r\n"},
+		"/api/v1" + statement + ".xml?asset=EUR": {"<Nm>Zebra</Nm>", "<Nm>=Yak</Nm>"},
+		"/api/v1/payments.csv?asset=EUR":         {",Zebra,", ",'=Yak\r\n"},
+	} {
+		for _, w := range []*httptest.ResponseRecorder{ask(keyless, http.MethodGet, path), p.expect(http.StatusOK, path, bearer("staff")...)} {
+			if file := w.Body.String(); !strings.Contains(file, names.own) || !strings.Contains(file, names.other) {
+				t.Errorf("%s lacks a name for a viewer", path)
+			}
+		}
+		if file := p.expect(http.StatusOK, path, bearer("alice")...).Body.String(); !strings.Contains(file, names.own) || strings.Contains(file, "Yak") {
+			t.Errorf("%s lacks the customer's name, or has another customer's", path)
+		}
+		for _, header := range [][]string{{"Origin", "https://a.example"}, {"X-Forwarded-For", "192.0.2.9"}} {
+			w := ask(keyless, http.MethodGet, path, header...)
+			if w.Code != http.StatusOK || strings.HasPrefix(path, "/api/") && strings.Contains(w.Body.String(), "Zebra") {
+				t.Errorf("%s with %q: status %d, or a name", path, header, w.Code)
+			}
+		}
+	}
+	for path, want := range map[string]string{statement + "?asset=EUR": "Example Bank", "/api/v1/assets/EUR/holders.csv": ",'=Yak\r\n"} {
+		if !strings.Contains(ask(keyless, http.MethodGet, path).Body.String(), want) {
+			t.Errorf("%s lacks %q", path, want)
+		}
+	}
 }
 
 func TestBadAddressBookCostsOnlyItsNames(t *testing.T) {

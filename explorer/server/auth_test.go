@@ -244,7 +244,7 @@ func TestKeyRateReplacesAddressRate(t *testing.T) {
 	})
 }
 
-func TestBoundKeysNeverSeeNames(t *testing.T) {
+func TestBoundKeysNeverSeeLabels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := withBook(t)
 		writeBook(t, o.AddressBook, alice+",Zebra,\n")

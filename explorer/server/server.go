@@ -46,11 +46,13 @@ type Options struct {
 	// KeysFile is the path of an optional API key file. If it is set, every request needs a key with the read scope.
 	// While the file is missing or invalid, the server logs the error and rejects every request.
 	KeysFile string
-	// AddressBook is the path of an optional address book. The pages show its names only to clients in the networks
-	// AddressBookViewers or, if that list is empty, to unbound keys. Bound keys never see the names. If the file is
-	// missing or invalid, the server logs the error and shows no names.
+	// AddressBook is the path of an optional address book. Pages and exports show its names only to clients in the
+	// networks AddressBookViewers or, if that list is empty, to unbound keys. A bound key sees only its own names, in
+	// statements and exports. If the file is missing or invalid, the server logs the error and shows no names.
 	AddressBook        string
 	AddressBookViewers []netip.Prefix
+	// OperatorName is the name at the top of a printable statement. It is optional.
+	OperatorName string
 	// Version is the release number.
 	Version string
 	Log     *slog.Logger
@@ -130,7 +132,7 @@ func New(o Options) *Server {
 		Address: s.addressOf, Refuse: api.Problem, Log: o.Log,
 	})
 	s.api = api.New(api.Options{Queries: o.Queries, Proofs: o.Proofs, Events: s.hub, Version: o.Version, BasePath: o.BasePath, Log: o.Log})
-	pages := web.Options{Queries: o.Queries, Proofs: o.Proofs, OpenAPI: s.api.OpenAPI(), BasePath: o.BasePath, Log: o.Log}
+	pages := web.Options{Queries: o.Queries, Proofs: o.Proofs, OpenAPI: s.api.OpenAPI(), BasePath: o.BasePath, OperatorName: o.OperatorName, Log: o.Log}
 	if o.AddressBook != "" {
 		s.book = &bookFile{path: o.AddressBook, log: o.Log}
 		s.book.reload()
@@ -256,7 +258,7 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, next http.Handle
 		return
 	}
 	defer release()
-	next.ServeHTTP(w, r)
+	next.ServeHTTP(w, s.withNames(r))
 }
 
 // addressOf returns the client's address, which is the key for the per-address limits.

@@ -15,10 +15,11 @@ func TestStatementsAreNotBuffered(t *testing.T) {
 	s := New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), explorertest.New(t, 1))})
 	account := "/accounts/" + ledgertest.Address("alice").String()
 	for path, buffered := range map[string]bool{
-		account: true, account + "/statement": false, "/api/v1" + account + "/statement": true, "/api/v1" + account + "/statement.xml": false,
+		account + "?": true, account + "/statement?": false, "/api/v1" + account + "/statement?": true,
+		"/api/v1" + account + "/statement.xml?currency=XAU&": false,
 	} {
 		w := httptest.NewRecorder()
-		s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"?asset=GOLD", nil))
+		s.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path+"asset=GOLD", nil))
 		if length := w.Header().Get("Content-Length"); w.Code != http.StatusOK || (length != "") != buffered {
 			t.Errorf("%s: status %d, Content-Length %q", path, w.Code, length)
 		}

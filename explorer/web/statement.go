@@ -73,13 +73,18 @@ func (v *statementView) Export(extension string, options ...string) string {
 	return withQuery(v.ExportPath(extension), options...)
 }
 
-// HasCurrencyCode reports whether camt.053 can use the asset's symbol as its currency.
-func (v *statementView) HasCurrencyCode() bool { return api.IsCurrencyCode(v.Symbol) }
+// IsCurrency reports whether the asset's symbol is an ISO 4217 code.
+func (v *statementView) IsCurrency() bool { return api.CurrencyDecimals(v.Symbol) >= 0 }
+
+// NeedsCurrency reports whether camt.053 can require the currency parameter for this asset.
+func (v *statementView) NeedsCurrency() bool { return api.CurrencyDecimals(v.Symbol) < int(v.Decimals) }
 
 // statementSheet is a printable statement. It reads its lines while it is sent, so its memory use is constant.
 type statementSheet struct {
 	*statementView
 	Name      string // the asset's name
+	Operator  string // optional
+	Holder    string // the account's name; empty if there is none that the user may see
 	Generated uint64 // the time of printing
 	Complete  bool   // set after the last line has been yielded
 	lines     iter.Seq2[*query.StatementLine, error]
@@ -125,7 +130,7 @@ func (s *site) statement(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	d := &statementSheet{statementView: v, Name: asset.Name, Generated: uint64(time.Now().Unix()), log: s.log,
-		lines: s.q.StatementLines(r.Context(), v.filter, v.Statement)}
+		Operator: s.operator, Holder: api.NameOf(r.Context(), &address), lines: s.q.StatementLines(r.Context(), v.filter, v.Statement)}
 	return &view{name: "statement", Title: asset.Symbol + " statement", Nav: "accounts", Data: d, streamed: true}, nil
 }
 

@@ -46,6 +46,8 @@ type Options struct {
 	OpenAPI *huma.OpenAPI
 	// BasePath is the path under which a reverse proxy publishes the pages, such as /ledger. It is empty by default.
 	BasePath string
+	// OperatorName is the name at the top of a printable statement. It is optional.
+	OperatorName string
 	// AddressBook supplies local labels, which are shown only if MaySeeNames accepts the request. Both are optional.
 	AddressBook AddressBook
 	MaySeeNames func(*http.Request) bool
@@ -54,14 +56,15 @@ type Options struct {
 
 // site implements the pages.
 type site struct {
-	q       *query.Reader
-	names   *names
-	pages   pageSet
-	files   *files
-	openAPI *huma.OpenAPI
-	proofs  explorer.Prover
-	root    string // Options.BasePath
-	log     *slog.Logger
+	q        *query.Reader
+	names    *names
+	pages    pageSet
+	files    *files
+	openAPI  *huma.OpenAPI
+	proofs   explorer.Prover
+	root     string // Options.BasePath
+	operator string // Options.OperatorName
+	log      *slog.Logger
 
 	book        AddressBook // use it only if showsLabels is true
 	maySeeNames func(*http.Request) bool
@@ -83,7 +86,7 @@ func newSite(o Options) *site {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &site{
 		q: o.Queries, names: newNames(o.Queries), files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
-		root: o.BasePath, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
+		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
 	}
 	s.pages = parsePages(s.functions())
 	s.unusedPages = sync.OnceValue(func() pageSet { return parsePages(s.functions()) })

@@ -103,7 +103,7 @@ func newChain(t *testing.T) *chain {
 			}
 		}
 	}
-	book := "address,name\n"
+	book := fmt.Sprintf("address,name\n%s,%s\n", address(customer), ownName)
 	for _, name := range strangers {
 		c.markers.addAddress("the address of "+name, address(name))
 	}
@@ -116,6 +116,9 @@ func newChain(t *testing.T) *chain {
 	c.eur, c.bond, c.points = asset(0), asset(1), asset(2)
 	return c
 }
+
+// ownName is the customer's name in the address book, which its statements show.
+const ownName = "Customer Limited"
 
 // bookName returns an account's name in the member's address book.
 func bookName(name string) string { return fmt.Sprintf("Müller & %x", address(name).String()[2:8]) }

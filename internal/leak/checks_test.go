@@ -87,6 +87,11 @@ func (s *survey) checkServed(t *testing.T) {
 			t.Errorf("%s never showed one of the customer's payments", entry)
 		}
 	}
+	for _, entry := range showsOwnName {
+		if !slices.ContainsFunc(groups[entry], func(a *answer) bool { return strings.Contains(a.body, ownName) }) {
+			t.Errorf("%s never showed the customer's name", entry)
+		}
+	}
 }
 
 func (s *survey) checkCaching(t *testing.T) {

@@ -51,6 +51,9 @@ var showsPayments = []string{
 	"GET /{$}", "GET /payments", "GET /transactions/{hash}", "GET /accounts/{account}/statement",
 }
 
+// showsOwnName lists entries that must show the customer's name from the address book.
+var showsOwnName = []string{"GET /api/v1/payments.csv", "GET /api/v1/accounts/{account}/statement.xml", "GET /accounts/{account}/statement"}
+
 // dependsOnClock lists the entries that report the node's progress, or sample the time up to the latest block.
 var dependsOnClock = map[string]bool{
 	"ledger_status": true, "eth_blockNumber": true, "GET /api/v1/status": true, "GET /api/v1/accounts/{account}/series": true,
