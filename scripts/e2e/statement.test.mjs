@@ -2,9 +2,9 @@
 // blocks are all dated now. Expected balances come from the ledger's state, not from the explorer.
 // Set TALLY_SCREENSHOTS=DIR to save screenshots.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import path from "node:path";
@@ -110,7 +110,7 @@ test("a month's statement ties to the ledger across a clock change, a hold and a
 
   const [header, ...file] = (await download("Download CSV")).trim().split("\r\n").map((row) => row.split(","));
   const column = (name) => file.map((row) => row[header.indexOf(name)]);
-  assert.deepEqual(header.slice(-2), ["payment id", "asset"]);
+  assert.deepEqual(header.slice(-3), ["payment id", "asset", "counterparty name"]);
   assert.deepEqual([sum(column("in").map(cents)), sum(column("out").map(cents))], [credits, debits]);
   assert.equal(new Set(column("entry id").filter(Boolean)).size, lines.length);
   assert.deepEqual([column("time").at(0), column("time").at(-1)], ["2025-10-01T00:00:00+02:00", "2025-10-31T23:59:59+01:00"]);
@@ -132,6 +132,95 @@ test("iso20022.js reads the ledger's balances from both versions of camt.053", a
     assert.equal(new Set(statement.entries.map((e) => e.referenceId)).size, statement.numOfEntries);
     assert.deepEqual([+statement.fromDate, +statement.toDate + 1000], [Date.parse(start), Date.parse(end)]);
   }
+});
+
+// octoberEntries returns the date in Berlin, cents, reference and counterparty of each of alice's payments. The address
+// book does not name carol.
+const octoberEntries = () => [
+  ["2025-10-01", 2500_00, "OCTOBER-FIRST", `Account ${chain.accounts.carol}`],
+  ["2025-10-09", -650_25, "ORDER-7", "Müller & Söhne"],
+  ["2025-10-20", -1000_00, "SALARY", "Dave Logistik AG"],
+  ["2025-10-20", -1000_00, "SALARY", "Dave Logistik AG"],
+  ["2025-10-20", -5_00, "SELF", "Alice GmbH"],
+  ["2025-10-20", 5_00, "SELF", "Alice GmbH"],
+  ["2025-10-26", -30_00, "SUMMER-TIME", "Müller & Söhne"],
+  ["2025-10-26", -40_00, "WINTER-TIME", "Müller & Söhne"],
+  ["2025-10-31", -77_70, "OCTOBER-LAST", "Müller & Söhne"],
+];
+
+async function octoberCamt(parameters) {
+  const response = await fetch(`${chain.url}/api/v1/accounts/${chain.accounts.alice}/statement.xml?asset=EUR` +
+    `&firstDay=2025-10-01&lastDay=2025-10-31&timeZone=Europe/Berlin&${parameters}`);
+  assert.equal(response.status, 200);
+  return response.text();
+}
+
+test("iso20022.js reads each entry's date, amount, reference and counterparty", async () => {
+  const addresses = { "Alice GmbH": chain.accounts.alice, "Müller & Söhne": chain.accounts.bob, "Dave Logistik AG": chain.accounts.dave };
+  for (const version of ["02", "08"]) {
+    const [{ entries }] = CashManagementEndOfDayReport.fromXML(await octoberCamt(`version=${version}`)).statements;
+    const read = entries.map(({ bookingDate, amount, creditDebitIndicator, transactions: [details] }) => {
+      const [sign, party] = creditDebitIndicator === "credit" ? [1, details.debtor] : [-1, details.creditor];
+      return [bookingDate.toISOString().slice(0, 10), sign * Math.round(amount), [details.remittanceInformation].flat()[0],
+        party.name, party.account.name];
+    });
+    // The library reads a party's name only from version 02.
+    assert.deepEqual(read, octoberEntries().map(([date, amount, reference, name]) =>
+      [date, amount, reference, version === "02" ? name : undefined, `Account ${addresses[name] ?? chain.accounts.carol}`]));
+  }
+});
+
+// aqbanking imports a camt.053 file, and returns a function that lists the result's groups of one kind, such as "balance".
+function aqbanking(xml) {
+  const [input, output] = [path.join(dir, "camt.xml"), path.join(dir, "camt.ctx")];
+  writeFileSync(input, xml);
+  rmSync(output, { force: true });
+  execFileSync("aqbanking-cli", ["-D", path.join(dir, "aqbanking"), "import", "--importer=xml", "--profile=camt_053_001_04",
+    "-f", input, "-c", output], { stdio: "pipe", timeout: patience });
+  const text = readFileSync(output, "utf8");
+  return (kind) => [...text.matchAll(new RegExp(` ${kind} \\{([^{}]*)`, "g"))].map(([, group]) =>
+    Object.fromEntries([...group.matchAll(/char (\w+)="(.*)"/g)].map(([, name, value]) => [name, decodeURIComponent(value)])));
+}
+
+test("AqBanking imports the account, and each entry's date, amount, reference and counterparty", async () => {
+  const iban = "DE89370400440532013000";
+  for (const version of ["02", "08"]) {
+    const groups = aqbanking(await octoberCamt(`version=${version}&iban=${iban}`));
+    assert.deepEqual(groups("accountInfo").map((a) => [a.iban, a.currency]), [[iban, "EUR"]]);
+    const closing = groups("balance").find((b) => b.type === "booked");
+    assert.deepEqual([closing.date, closing.value], ["20251031", `${inLedger("alice", end).total}/100:EUR`]);
+    const entries = groups("transaction");
+    assert.deepEqual(entries.map((e) => [e.date, e.value, e.endToEndReference, e.transactionText.replace(/ October$/, "")]),
+      octoberEntries().map(([date, amount, reference, name]) =>
+        [date.replaceAll("-", ""), `${amount}/100:EUR`, reference, `${amount > 0 ? "From" : "To"} ${name}: ${reference}`]));
+    assert.ok(entries.every((e) => e.purpose.includes(e.transactionText) && e.localName === "Alice GmbH"));
+    assert.equal(new Set(entries.map((e) => e.fiId)).size, entries.length);
+  }
+});
+
+test("a statement of 500 lines is compact on a phone, and both of its ends are one tap away", async (t) => {
+  const size = page.viewportSize();
+  t.after(() => page.setViewportSize(size));
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.goto(`${chain.url}/accounts/${chain.accounts.carol}/statement?asset=EUR&from=2025-12-01&to=2025-12-01`);
+  assert.equal(await page.locator("tbody tr").count(), 500);
+  assert.ok((await page.locator("tbody").boundingBox()).height < 500 * 100, "a line is at most 100 pixels high");
+  assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
+  const onScreen = (locator) => locator.evaluate((e) => e.getBoundingClientRect().top >= 0 && e.getBoundingClientRect().bottom <= innerHeight + 1);
+  for (const [link, target] of [["Newest", "End of statement"], ["Summary", "Opening balance"]]) {
+    await page.evaluate("scrollTo(0, 20000)");
+    assert.ok(await onScreen(page.getByRole("link", { name: link })), link);
+    await page.getByRole("link", { name: link }).click();
+    assert.ok(await onScreen(page.getByText(target)), target);
+  }
+});
+
+test("a long memo does not push the amounts off a printed statement", async (t) => {
+  t.after(() => page.emulateMedia({ media: null }));
+  await page.emulateMedia({ media: "print" });
+  await page.goto(`${chain.url}/accounts/${chain.accounts.alice}/statement?asset=EUR&from=2025-11-01&to=2025-11-30`);
+  assert.equal(await page.evaluate("document.documentElement.scrollWidth"), page.viewportSize().width);
+  assert.match(await page.locator(".pagehead").innerText(), /Example Bank[^]*Account holder: Alice GmbH/);
 });
 
 test("the page asks for the currency of an asset whose symbol is not a currency code", async () => {

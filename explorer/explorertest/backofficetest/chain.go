@@ -6,6 +6,7 @@
 package backofficetest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -116,6 +117,15 @@ func (b *Books) november() {
 		b.issue("USDT18", "alice", "1234560000000000000"), b.issue("007", "alice", "999999999999999999"),
 		b.Sign("issuer", &ledger.Clawback{Asset: b.Assets["BOND"], From: alice, To: issuer, Amount: ledger.NewAmount(7), Reason: 7}, ""))...)
 	b.Add("2025-11-30T12:00:00+01:00", ledger.Applied)
+}
+
+// AddBusyDay adds 500 payments from carol to dave, on 1 December 2025.
+func (b *Books) AddBusyDay() {
+	batch := &ledger.Transfer{}
+	for i := range uint64(500) {
+		batch.Legs = append(batch.Legs, b.leg("carol", "dave", 10_00+i, fmt.Sprint("INV-2025-", 1000+i)))
+	}
+	b.Add("2025-12-01T10:00:00+01:00", ledger.Applied, b.Sign("carol", batch, ""))
 }
 
 // AddInvoices pays the supplier about 1,200 in the week before `monday` and at `monday` itself, among payments

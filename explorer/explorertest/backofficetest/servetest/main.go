@@ -1,14 +1,16 @@
 // Servetest indexes the chain of package backofficetest in the directory that is its argument, and serves the explorer
 // on a free local port until its standard input is closed. It first prints one line of JSON with the URL, the
-// accounts, and their euro balances in the ledger's state after each block.
+// accounts, and their euro balances in the ledger's state after each block. The address book names alice, bob and dave.
 package main
 
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
@@ -47,6 +49,7 @@ func main() {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	check(err)
 	now, books := time.Now().In(berlin), backofficetest.New(standalone{})
+	books.AddBusyDay()
 	books.AddInvoices(time.Date(now.Year(), now.Month(), now.Day()-(int(now.Weekday())+6)%7, 0, 0, 0, 0, berlin))
 
 	ctx, stop := context.WithCancel(context.Background())
@@ -60,7 +63,13 @@ func main() {
 		io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()
-	check(server.New(server.Options{Queries: query.New(db, nil), Limits: server.Limits{Rate: -1}}).Serve(ctx, listener))
+	book := filepath.Join(os.Args[1], "names.csv")
+	check(os.WriteFile(book, fmt.Appendf(nil, "address,name\n%s,Alice GmbH\n%s,Müller & Söhne\n%s,Dave Logistik AG\n",
+		ledgertest.Address("alice"), ledgertest.Address("bob"), ledgertest.Address("dave")), 0o600))
+	check(server.New(server.Options{
+		Queries: query.New(db, nil), Limits: server.Limits{Rate: -1}, OperatorName: "Example Bank",
+		AddressBook: book, AddressBookViewers: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
+	}).Serve(ctx, listener))
 	check(db.Close())
 }
 
