@@ -17,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -45,6 +46,8 @@ type Options struct {
 	OpenAPI *huma.OpenAPI
 	// BasePath is the path under which a reverse proxy publishes the pages, such as /ledger. It is empty by default.
 	BasePath string
+	// OperatorName is the name at the top of a printable statement. It is optional.
+	OperatorName string
 	// AddressBook supplies local labels, which are shown only if MaySeeNames accepts the request. Both are optional.
 	AddressBook AddressBook
 	MaySeeNames func(*http.Request) bool
@@ -53,14 +56,15 @@ type Options struct {
 
 // site implements the pages.
 type site struct {
-	q       *query.Reader
-	names   *names
-	pages   pageSet
-	files   *files
-	openAPI *huma.OpenAPI
-	proofs  explorer.Prover
-	root    string // Options.BasePath
-	log     *slog.Logger
+	q        *query.Reader
+	names    *names
+	pages    pageSet
+	files    *files
+	openAPI  *huma.OpenAPI
+	proofs   explorer.Prover
+	root     string // Options.BasePath
+	operator string // Options.OperatorName
+	log      *slog.Logger
 
 	book        AddressBook // use it only if showsLabels is true
 	maySeeNames func(*http.Request) bool
@@ -82,7 +86,7 @@ func newSite(o Options) *site {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &site{
 		q: o.Queries, names: newNames(o.Queries), files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
-		root: o.BasePath, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
+		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
 	}
 	s.pages = parsePages(s.functions())
 	s.unusedPages = sync.OnceValue(func() pageSet { return parsePages(s.functions()) })
@@ -333,6 +337,17 @@ func themeOf(r *http.Request) string {
 // The `origins` check rejects cross-origin form submissions.
 var origins = http.NewCrossOriginProtection()
 
+// crossOriginReason explains why `origins` rejected a form. Browsers omit Sec-Fetch-Site over plain HTTP, and the check
+// then compares Origin with Host, which a proxy can have changed.
+func crossOriginReason(r *http.Request) string {
+	if r.Header.Get("Sec-Fetch-Site") != "" {
+		return "The form was submitted from another site, so the explorer ignored it."
+	}
+	return fmt.Sprintf("The explorer ignored the form, because its origin %q does not match the Host header %q. "+
+		"Either the form was submitted from another site, or a proxy changed that header. "+
+		"A proxy must forward the Host header with its port (nginx: proxy_set_header Host $http_host).", r.Header.Get("Origin"), r.Host)
+}
+
 // theme stores the user's theme and redirects back to the page.
 func (s *site) theme(w http.ResponseWriter, r *http.Request) {
 	const maxForm = 8 << 10
@@ -342,7 +357,7 @@ func (s *site) theme(w http.ResponseWriter, r *http.Request) {
 		s.write(w, r, code, v)
 	}
 	if err := origins.Check(r); err != nil {
-		reject(http.StatusForbidden, "The form was submitted from another site.")
+		reject(http.StatusForbidden, crossOriginReason(r))
 		return
 	}
 	if err := r.ParseForm(); err != nil {
