@@ -8,10 +8,10 @@ package csvfile
 
 import (
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
+
+	"github.com/tallystick/tallystick/config/textfile"
 )
 
 // These limits bound the memory that a table can use.
@@ -80,12 +80,7 @@ type Table struct {
 
 // Read parses the file at path. Errors other than I/O errors start with the path.
 func Read(path string, columns []Column, mapping Mapping) (*Table, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	data, err := io.ReadAll(io.LimitReader(file, MaxFileBytes+1))
+	data, err := textfile.Read(path, MaxFileBytes)
 	if err != nil {
 		return nil, err
 	}

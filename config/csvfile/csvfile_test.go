@@ -158,7 +158,7 @@ func TestReadRejectsLargeFiles(t *testing.T) {
 	if err := os.Truncate(path, MaxFileBytes+1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Read(path, testColumns, Mapping{}); err == nil || !strings.Contains(err.Error(), "large.csv: the file is larger than 32 MiB") {
+	if _, err := Read(path, testColumns, Mapping{}); err == nil || !strings.Contains(err.Error(), "large.csv: the file is larger than the limit") {
 		t.Error(err)
 	}
 }

@@ -22,10 +22,9 @@ var reviewedReads = map[string]string{
 
 	"client.openSocket":                    "it reads from memory",
 	"client/payfile.Read":                  "it streams up to MaxFileBytes",
-	"client/payrun.readJournal":            "it reads one entry at a time",
+	"client/payrun.readJournal":            "it reads one line of at most maxLineBytes at a time",
 	"cmd/tally.readPassphraseFile":         "it stops after one line of at most maxPassphraseBytes",
 	"config/atomicfile.SyncDir":            "it opens a directory",
-	"config/csvfile.Read":                  "it reads up to MaxFileBytes",
 	"explorer/store.parsePostgresURL":      "it checks the sizes first",
 	"node/comet/screen.checkParts":         "it reads from memory",
 	"node/control.withAddress":             "it opens a directory",
