@@ -187,7 +187,11 @@ func (r *reader) rowPayee(cells []string) (crypto.Address, error) {
 	if err := checkIBANField(cells[columnIBAN]); err != nil {
 		return crypto.Address{}, err
 	}
-	return r.payee(identifiers...)
+	to, err := r.payee(identifiers...)
+	if err != nil && cells[columnAddress] != "" && addressbook.KindOf(cells[columnAddress]) == addressbook.KindName && cells[columnPayee]+cells[columnName] != "" {
+		err = fmt.Errorf("%w; if the column has postal addresses, pass %s HEADER=ignore", err, r.Columns.Flag)
+	}
+	return to, err
 }
 
 func onlyNames(identifiers []string) bool {

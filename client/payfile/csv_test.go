@@ -77,6 +77,7 @@ func TestPayees(t *testing.T) {
 		"1," + alice[:41] + "\namount,wallet\n1,Bob":           "line 1: this row is above the header",
 		"12,Batch:\n7.77,Total amount\n2026,Payroll December\n" + payerIBAN + ",Debtor\namount,to\n1,Bob": "pays Bob 100 EUR",
 		"amount,name,address,wallet\n1,Bob,1 High St," + alice:                                            "different accounts",
+		"amount,name,address\n1,Bob,1 High St":                                                            "pass --column HEADER=ignore",
 		"amount,to,from\n1,Bob,Us\n2,Bob," + payer + "\n3,Bob,HQ":                                         "pays Bob 100 EUR, Bob 200 EUR, Bob 300 EUR",
 		"amount,to,from\n1,Bob," + alice:                                                                  "not the paying account",
 	} {

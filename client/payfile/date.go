@@ -52,8 +52,9 @@ func (r *reader) checkDate(text string, layouts []string) error {
 
 var (
 	// leadingDate captures the three parts of a date that anything may follow. A month's name is cut to three letters.
-	leadingDate = regexp.MustCompile(`^(?:(\d{1,4})[-./](\d\d?)[-./](\d{1,4})|(\d\d?)[-./ ]*([A-Za-z]{3})\pL*[-./ ]*(\d{2,4})|([A-Za-z]{3})[a-z]*\.? (\d\d?),? (\d{4})|(\d{8})\b)`)
-	looseDates  = []string{"2006 1 2", "2 1 2006", "1 2 2006", "2 1 06", "1 2 06", "2 Jan 2006", "2 Jan 06", "Jan 2 2006", "20060102", "02012006"}
+	leadingDate  = regexp.MustCompile(`^(?:(\d{1,4})[-./](\d\d?)[-./](\d{1,4})|(\d\d?)[-./ ]*([A-Za-z]{3})\pL*[-./ ]*(\d{2,4})|([A-Za-z]{3})[a-z]*\.? (\d\d?),? (\d{4})|(\d{8})\b)`)
+	dayMonthYear = regexp.MustCompile(`^\d\d?\.? \pL{3,10}\.? (20\d\d)\b`)
+	looseDates   = []string{"2006 1 2", "2 1 2006", "1 2 2006", "2 1 06", "1 2 06", "2 Jan 2006", "2 Jan 06", "Jan 2 2006", "20060102", "02012006"}
 	// serialEpoch is day 0 of the numbers that spreadsheets store for dates.
 	serialEpoch = time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
 )
@@ -66,6 +67,9 @@ type dateReading struct{ past, future bool }
 func (r *reader) readDate(text string, expected bool) dateReading {
 	if days, err := strconv.Atoi(text); err == nil && expected && len(text) == 5 {
 		text = serialEpoch.AddDate(0, 0, days).Format(time.DateOnly)
+	}
+	if m := dayMonthYear.FindStringSubmatch(text); m != nil && m[1] > r.Today.Format("2006") { // in any language
+		return dateReading{future: true}
 	}
 	parts := leadingDate.FindStringSubmatch(text)
 	if parts == nil {

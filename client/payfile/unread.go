@@ -20,7 +20,7 @@ var (
 	payerHeader   = regexp.MustCompile(`debtor|payer|debit|sender|source|^from|auftraggeber`)
 	accountHeader = regexp.MustCompile(`iban|wallet|bank(account|details)|^(acct|konto|acn[or])|acc(t|ount)?(number|no|nr)$|(payee|beneficiary|recipient|creditor)acc`)
 	assetHeader   = regexp.MustCompile(`currenc|ccy|^curr?$|token|crypto|^asset(id|code|symbol|address|name|type)|^coin|wahrung|devise|moneda`)
-	dateHeader    = regexp.MustCompile(`^date|date$|datum|termin$|schedul|ausfuhrung|fallig|(execute|pay|send)(on|at)$`)
+	dateHeader    = regexp.MustCompile(`^date|date$|datum|termin$|scheduled|ausfuhrung|fallig|(execute|pay|send)(on|at)$`)
 	pastHeader    = regexp.MustCompile(`^(invoice|bill|creat|issue|document|order|book|post|rechnung|beleg|buchung)[a-z]{0,4}(date|datum)?$|factur|update|mandate|birth`)
 	// invoiceHeader matches the headers of text that tells invoices apart.
 	invoiceHeader = regexp.MustCompile(`^((payment|invoice)?(description|memo|text|purpose|narrative|details)|remittance\w*|(invoice|bill)(no|number|id)?|` +
@@ -133,7 +133,7 @@ func (r *reader) otherAccount(column *unreadColumn, text string, identifiers []s
 
 // mayBeLater reports whether text may be a date in the future. An invoice's ambiguous date is in the past.
 func (r *reader) mayBeLater(column *unreadColumn, text string) bool {
-	if !strings.ContainsAny(text, "0123456789") {
+	if !column.date && !strings.ContainsAny(text, "0123456789") {
 		return false
 	}
 	date := r.readDate(text, column.date)

@@ -38,6 +38,8 @@ func TestAColumnThatCouldChangeAPaymentIsNotIgnored(t *testing.T) {
 		{"x", "15012027", "is not a date"},
 		{"Datum", "15. Mai 2026", "is not a date"},
 		{"Notes", "new wallet " + alice + " from May", "is not in the address book"},
+		{"When", "1. März 2027", "is not a date"},
+		{"Pay on", "next Friday", "is not a date"},
 		{"Konto-Nr.", "12345678", "is not in the address book"},
 		{"Alternative payee", "Carol", "is not in the address book"},
 		{"Unit", "Cash", "--asset is EUR, but"},

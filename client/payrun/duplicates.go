@@ -33,7 +33,7 @@ type search struct {
 	status  *wire.Status
 	review  *Review
 
-	wanted     map[ledger.Leg]bool // the rows' legs without references
+	wanted     map[ledger.Leg]bool // the rows' legs without references, and without amounts
 	identical  map[ledger.Leg]bool // the rows' normal legs
 	runs       []*otherRun
 	own        map[crypto.Hash]bool
@@ -45,7 +45,8 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 	s := &search{Run: r, options: o, status: status, review: review,
 		wanted: map[ledger.Leg]bool{}, identical: map[ledger.Leg]bool{}, own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
 	for _, row := range rows {
-		s.wanted[r.payment(row).withReference("")], s.identical[normal(r.leg(row))] = true, true
+		p := r.payment(row)
+		s.wanted[p.withReference("")], s.wanted[p.withoutAmount()], s.identical[normal(p.Leg)] = true, true, true
 	}
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
@@ -92,7 +93,8 @@ func (s *search) readNode(ctx context.Context) error {
 func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
 	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
 	for _, p := range payments {
-		if !s.wanted[p.withReference("")] || o.hash != nil && s.own[*o.hash] {
+		resembles := s.wanted[p.withReference("")] || o.unfinished() && s.wanted[p.withoutAmount()]
+		if !resembles || o.hash != nil && s.own[*o.hash] {
 			continue
 		}
 		if o.run != nil && s.identical[normal(p.Leg)] {

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"path/filepath"
@@ -63,7 +64,7 @@ func (s *search) classify(run *otherRun, h *header) {
 
 // noteRuns records the other runs that have not ended. The user can abandon only a run that overlaps this one.
 func (s *search) noteRuns() {
-	s.unfinished = nil
+	s.unfinished, s.review.Repeating = nil, s.resumed != nil && s.resumed.Repeats != 0
 	for _, run := range s.runs {
 		switch {
 		case run.state == abandoned && run.overlaps:
@@ -71,7 +72,7 @@ func (s *search) noteRuns() {
 		case run.state == unfinished:
 			s.unfinished = append(s.unfinished, run)
 			if run.overlaps && run.Started.After(s.review.Unfinished) {
-				s.review.Unfinished = run.Started
+				s.review.Unfinished, s.review.Repeating = run.Started, s.review.Repeating || run.Repeats != 0
 			}
 			// Release 0.3.0 never closed the journal of a run that another one completed, and did not record skipped payments.
 			if run.overlaps && run.Rows == nil && run.Started.Before(s.review.Since) && !s.isEarlier(run.network) {
@@ -82,20 +83,19 @@ func (s *search) noteRuns() {
 	s.review.Abandoned = slices.SortedFunc(maps.Values(s.abandoned), time.Time.Compare)
 }
 
-// forgetRepeated removes the payments that the user told an unfinished run to repeat. Otherwise its remaining rows would be
-// skipped because of them.
-func (s *search) forgetRepeated() {
-	repeated := map[string]uint64{} // the latest time of such a payment, by the digest of its leg
-	for _, run := range append(s.runs, &otherRun{header: s.resumed, state: unfinished}) {
-		if run.state == unfinished && run.header != nil && run.Repeats != 0 {
-			for _, row := range run.Rows {
-				repeated[row.Leg] = max(repeated[row.Leg], run.Repeats)
-			}
+// continuedSince returns the block time at which the run that this one continues began, or 0 if there is no such run. A
+// decision to repeat payments does not cover later ones.
+func (s *search) continuedSince() (since uint64) {
+	began := func(h *header) uint64 { return cmp.Or(h.Repeats, uint64(h.Started.Unix())) }
+	if s.resumed != nil && (s.resumed.Repeats != 0 || s.options.OnDuplicate == Continue) {
+		since = began(s.resumed)
+	}
+	for _, run := range s.unfinished {
+		if run.overlaps && (since == 0 || began(run.header) < since) {
+			since = began(run.header)
 		}
 	}
-	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool {
-		return len(repeated) > 0 && !c.pending() && !c.unfinished() && c.time <= repeated[legDigest(c.Leg)]
-	})
+	return since
 }
 
 // closedAt returns the time in the name of a closed journal. It is zero for other journals.

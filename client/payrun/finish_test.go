@@ -116,15 +116,50 @@ func TestAbandoningEndsOnlyTheRunsThatOverlap(t *testing.T) {
 	o.wantMatches(unrelated, 1)
 }
 
-func TestFinishingARepeatedRunSkipsOnlyItsOwnPayments(t *testing.T) {
+// repeatAndInterrupt pays a plan, and then pays its first row again in a run that remains unfinished.
+func (o *office) repeatAndInterrupt() Plan {
+	plan := o.plan("a", "late", "late 2")
+	o.pay(plan, Stop, map[Status]int{Paid: 3})
+	o.interrupt(plan, Repeat, map[Status]int{Paid: 1, Failed: 2})
+	return plan
+}
+
+func TestContinuingARepeatedRunSkipsOnlyItsOwnPayments(t *testing.T) {
 	o := newOffice(t)
-	o.pay(o.plan("a", "late", "late 2", "other"), Stop, map[Status]int{Paid: 4})
-	o.interrupt(o.plan("a", "late", "late 2"), Repeat, map[Status]int{Paid: 1, Failed: 2})
-	o.wantMatches(o.plan("a", "late", "late 2"), 0)
-	edited := o.plan("a", "late", "other")
-	o.pay(edited, Skip, map[Status]int{Skipped: 2, Paid: 1})
-	o.pay(edited, Skip, map[Status]int{Skipped: 3})
+	o.repeatAndInterrupt()
+	edited := o.plan("a", "late")
+	run, review := o.review(edited, Stop)
+	if run.Close(); review.Matches != 2 || !review.Repeating {
+		t.Errorf("%+v", review)
+	}
+	o.pay(edited, Continue, map[Status]int{Skipped: 1, Paid: 1})
+	run = must(Open(o, o.dir, edited))
+	defer run.Close()
+	if _, err := run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Continue, Progress: func(string) {}}); err != ErrNothingToContinue {
+		t.Errorf("the same command again: %v", err)
+	}
+	o.spent(5)
+}
+
+func TestARunRepeatsNoPaymentThatWasMadeAfterItBegan(t *testing.T) {
+	o := newOffice(t)
+	plan := o.repeatAndInterrupt()
+	passTime(must(o.Status(t.Context())).BlockTime)
+	transfer(o.signer, supplier, 1, "late")
+	o.pay(plan, Repeat, map[Status]int{Paid: 1, Duplicate: 1, Failed: 1})
+	o.pay(plan, Continue, map[Status]int{Paid: 2, Skipped: 1})
 	o.spent(6)
+}
+
+func TestAChangedAmountOfAPaidRowIsASuspect(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "late")
+	o.interrupt(plan, Stop, map[Status]int{Paid: 1, Failed: 1})
+	plan.Rows[0].Amount = ledger.NewAmount(2)
+	run, review := o.review(plan, Skip)
+	if run.Close(); len(review.Suspects) != 2 || !strings.Contains(review.Suspects[0].Reason, "another amount") {
+		t.Errorf("%+v", review)
+	}
 }
 
 func TestAnOldUnfinishedRunOfAnEarlierReleaseNeedsADecision(t *testing.T) {

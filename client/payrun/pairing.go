@@ -29,6 +29,12 @@ func (p payment) withReference(reference string) ledger.Leg {
 	return p.Leg
 }
 
+// withoutAmount returns the payee, asset and normal reference of a payment.
+func (p payment) withoutAmount() ledger.Leg {
+	p.Amount = ledger.Amount{}
+	return normal(p.Leg)
+}
+
 // origin describes the transaction of an earlier payment.
 type origin struct {
 	hash       *crypto.Hash // nil for a draft
@@ -62,7 +68,7 @@ func (o origin) String() string {
 	return text
 }
 
-// candidate is an earlier payment that has the payee, asset and amount of a row.
+// candidate is an earlier payment that resembles a row.
 type candidate struct {
 	payment
 	origin
@@ -77,12 +83,14 @@ const (
 	sameInvoice                   // and the same message ID
 	otherInvoice                  // but the same reference, so only the user can decide
 	sameAmount                    // and nothing else, so the row is only a suspect
+	otherAmount                   // but the same payee and reference in an unfinished run, which is a suspect too
 )
 
 // match is an earlier payment that a row may repeat.
 type match struct {
 	*candidate
 	evidence evidence
+	later    bool // the user's decision to repeat payments was made before this one
 }
 
 // describe returns a sentence about the payment that the given row may repeat.
@@ -96,6 +104,8 @@ func (m match) describe(row payment) string {
 		return "a payment with the same message ID and invoice text, and " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:
 		return "a payment with " + reference + " but another invoice text " + m.origin.String()
+	case m.evidence == otherAmount:
+		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and " + reference + ", but another amount, " + m.origin.String()
 	case m.evidence == sameAmount && m.unfinished():
 		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and amount, and " + reference + ", " + m.origin.String()
 	case m.evidence == sameAmount:
@@ -141,6 +151,10 @@ type pairing struct {
 
 // pair returns the match of each row that has one. Stronger evidence is used first, then earlier rows and later payments.
 func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
+	candidates = slices.Clone(candidates)
+	for _, c := range candidates {
+		c.paired = false
+	}
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.time, a.time) }) // pending ones last
 	p := &pairing{plan, slices.Clone(rows), candidates, map[int]match{}}
 	hasInvoice := func(p payment) bool { return p.invoice != "" }
@@ -155,16 +169,28 @@ func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
 	p.passSpellings(sameReference, false, textUnknown)
 	// Different texts without references are different invoices, unless the user has edited an interrupted run's file.
 	p.passSpellings(otherInvoice, false, func(c *candidate, _ payment) bool { return c.Reference != "" || c.unfinished() })
+	p.suspect(rows)
+	return p.matches
+}
+
+// suspect matches the remaining rows with payments that merely resemble them. Any of several equal rows could be the
+// duplicate, so they share one payment.
+func (p *pairing) suspect(rows []int) {
 	latest := map[ledger.Leg]*candidate{}
 	for _, c := range slices.Backward(p.candidates) {
-		latest[c.withReference("")] = c
-	}
-	for _, row := range p.rows { // any of several equal rows could be the duplicate, so they share one payment
-		if c := latest[plan.payment(row).withReference("")]; c != nil {
-			p.matches[row] = match{c, sameAmount}
+		if latest[c.withReference("")] = c; c.unfinished() && c.Reference != "" {
+			latest[c.withoutAmount()] = c
 		}
 	}
-	return p.matches
+	for _, index := range rows {
+		switch row := p.plan.payment(index); {
+		case p.matches[index].candidate != nil:
+		case latest[row.withoutAmount()] != nil:
+			p.matches[index] = match{candidate: latest[row.withoutAmount()], evidence: otherAmount}
+		case latest[row.withReference("")] != nil:
+			p.matches[index] = match{candidate: latest[row.withReference("")], evidence: sameAmount}
+		}
+	}
 }
 
 func (p *pairing) keepRowsWithCandidates() {
@@ -214,7 +240,7 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
 			if c := list[next[s]]; !c.paired && fits(c, row) {
-				c.paired, p.matches[index] = true, match{c, e}
+				c.paired, p.matches[index] = true, match{candidate: c, evidence: e}
 				return true
 			}
 		}

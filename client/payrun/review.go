@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ const (
 	Stop   OnDuplicate = iota // mark the row as Duplicate, which prevents Pay
 	Skip                      // do not pay the row
 	Repeat                    // pay the row again
+	// Continue finishes a run that was repeating payments. It repeats those from before that run, and skips the others.
+	Continue
 )
 
 // ReviewOptions configure Review.
@@ -45,7 +48,7 @@ func (o ReviewOptions) abandons(started time.Time) bool {
 	return o.AbandonAll || o.Abandon != nil && o.Abandon(started)
 }
 
-// Suspect is a row that has the payee, asset and amount of an earlier payment, but is not known to repeat it.
+// Suspect is a row that resembles an earlier payment, but is not known to repeat it.
 type Suspect struct {
 	Row    int
 	Hash   *crypto.Hash // of the earlier payment; nil for a draft
@@ -77,7 +80,11 @@ type Review struct {
 	Unresolved int
 	// Unfinished is the start of the latest unfinished run that has paid or signed a matching payment, or zero.
 	Unfinished time.Time
-	// Undecided is the start of such a run if it is older than the period, and its journal cannot show whether it has been
+	// Repeating reports that such a run, or the resumed one, was told to repeat payments.
+	Repeating bool
+	// Later is the number of matches that are not repeated, because they were made after that decision.
+	Later int
+	// Undecided is the start of an unfinished run if it is older than the period, and its journal cannot show whether it has been
 	// completed. The run must then not skip rows.
 	Undecided time.Time
 	// Abandoned has the start of each unfinished run that this run abandons when it pays or builds a draft.
@@ -199,6 +206,48 @@ func pruned(err error) bool {
 // fails would split the run into two transactions.
 var ErrUndecided = errors.New("an atomic run cannot skip rows while the outcome of a matching payment is unknown")
 
+// ErrNothingToContinue means that Continue has found no unfinished run, so it would pay every row again.
+var ErrNothingToContinue = errors.New("no unfinished run has paid or signed any of these rows")
+
+// match pairs rows with payments. It marks the matches that a decision to repeat payments does not cover.
+func (s *search) match(rows []int) (map[int]match, error) {
+	matches := pair(s.Plan, rows, s.candidates)
+	for _, m := range matches {
+		if m.run != nil && m.evidence < sameAmount {
+			m.run.overlaps = true
+		}
+	}
+	s.noteRuns()
+	on, since := s.options.OnDuplicate, s.continuedSince()
+	if on == Continue && since == 0 {
+		return nil, ErrNothingToContinue
+	} else if on != Continue && on != Repeat {
+		return matches, nil
+	}
+	if s.repeats = cmp.Or(since, s.status.BlockTime); since != 0 {
+		covered := func(c *candidate) bool { return !c.unfinished() && !c.pending() && c.time <= since }
+		for row, m := range pair(s.Plan, rows, slices.DeleteFunc(s.candidates, covered)) {
+			if m.later = m.evidence < sameAmount; m.later {
+				matches[row] = m
+			}
+		}
+	}
+	return matches, nil
+}
+
+// action returns what to do with a row that has a match.
+func (on OnDuplicate) action(m match) OnDuplicate {
+	switch repeats := on == Repeat || on == Continue; {
+	case repeats && !m.later:
+		return Repeat
+	case on == Repeat || m.evidence == otherInvoice:
+		return Stop
+	case on == Continue:
+		return Skip
+	}
+	return on
+}
+
 // markDuplicates pairs earlier payments with unpaid rows, one to one.
 func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewOptions, review *Review) error {
 	unsigned := r.Remaining()
@@ -210,36 +259,35 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err := s.run(ctx); err != nil {
 		return err
 	}
-	if o.OnDuplicate == Repeat {
-		r.repeats = status.BlockTime
-	} else {
-		s.forgetRepeated()
+	matches, err := s.match(rows)
+	if err != nil {
+		return err
 	}
-	defer s.noteRuns()
-	matches, withheld := pair(r.Plan, rows, s.candidates), map[int]bool{}
+	withheld := map[int]bool{}
 	for i, row := range rows {
 		m, found := matches[row]
 		if !found {
 			continue
 		}
 		reason := m.describe(r.payment(row))
-		if m.evidence == sameAmount {
+		if m.evidence >= sameAmount {
 			review.Suspects = append(review.Suspects, Suspect{row, m.hash, reason})
 			continue
 		}
-		if review.Matches++; m.evidence == otherInvoice {
+		action := o.OnDuplicate.action(m)
+		if review.Matches++; m.later {
+			review.Later++
+		}
+		if m.evidence == otherInvoice && action == Stop {
 			review.Conflicts++
 		}
-		if m.run != nil {
-			m.run.overlaps = true
-		}
 		switch signed := i >= len(unsigned); {
-		case o.OnDuplicate == Repeat:
-		case (o.OnDuplicate == Stop || m.evidence == otherInvoice) && !signed:
+		case action == Repeat:
+		case action == Stop && !signed:
 			r.Results[row] = Result{Duplicate, m.hash, reason}
-		case o.OnDuplicate == Skip && !signed && !m.pending():
+		case action == Skip && !signed && !m.pending():
 			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
-		case o.OnDuplicate == Skip && r.Atomic:
+		case action == Skip && r.Atomic:
 			return fmt.Errorf("line %d: %w", r.Rows[row].Line, ErrUndecided)
 		case signed: // the journaled transaction must expire before the row can be skipped
 			r.Results[row].Reason, withheld[row] = "not resent, because "+reason, true

@@ -38,11 +38,10 @@ func TestEveryFlagIsParsedStrictly(t *testing.T) {
 				t.Errorf("%s %q: error %v, want accepted = %t", command, arguments, err, want)
 			}
 		}
-		_, isList := f.Value.(pflag.SliceValue)
-		_, isAction := f.Value.(*actionFlag)
+		_, isList := f.Value.(interface{ Append(string) error })
 		accepts(matchesAny(flagRules.AllowEmpty, command), "")
 		accepts(matchesAny(flagRules.AllowEmpty, id), flag+"=")
-		accepts(isList || isAction || matchesAny(flagRules.AllowRepeat, id), flag+"=0", flag+"=1")
+		accepts(isList || matchesAny(flagRules.AllowRepeat, id), flag+"=0", flag+"=1")
 		accepts(true, flag+"=1", flag+"=1")
 		accepts(true, flag+"=--json")
 		accepts(f.Value.Type() == "bool", flag, "--json")

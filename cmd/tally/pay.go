@@ -68,13 +68,12 @@ func newPay() *cobra.Command {
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
 	flags.BoolVar(&f.skip, "skip-duplicates", false, "do not pay rows that match earlier payments, and pay the others")
-	flags.BoolVar(&f.repeat, "repeat-duplicates", false, "also pay rows that match earlier payments")
+	flags.BoolVar(&f.repeat, "repeat-duplicates", false, "also pay rows that match earlier payments; with --skip-duplicates, finish an interrupted run that had this flag")
 	flags.BoolVar(&f.resume, "resume", false, "finish an interrupted run of this file that is older than five days or --duplicate-period")
 	flags.BoolVar(&f.restart, "restart", false, "abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
 	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
 	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
 	flags.Lookup("record").Hidden = true
-	c.MarkFlagsMutuallyExclusive("skip-duplicates", "repeat-duplicates")
 	c.MarkFlagsMutuallyExclusive("resume", "restart")
 	c.MarkFlagsMutuallyExclusive("dry-run", "build")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
@@ -245,8 +244,10 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
-	o.AbandonAll = p.flags.restart && p.flags.repeat
-	if p.flags.skip {
+	o.AbandonAll = p.flags.restart && p.flags.repeat && !p.flags.skip
+	if p.flags.skip && p.flags.repeat {
+		o.OnDuplicate = payrun.Continue
+	} else if p.flags.skip {
 		o.OnDuplicate = payrun.Skip
 	} else if p.flags.repeat {
 		o.OnDuplicate = payrun.Repeat

@@ -34,20 +34,18 @@ func unfinishedRunFailure(run *payrun.Run) error {
 }
 
 // toSkip says how to change the command so that an edited file pays only the rows that are not paid yet.
-func (f *payFlags) toSkip() string {
-	var flags []string
-	if f.resume {
-		flags = append(flags, "--resume")
-	} else if f.restart {
-		flags = append(flags, "--restart")
+func (f *payFlags) toSkip(review *payrun.Review) string {
+	flags := "--skip-duplicates"
+	if review.Repeating && !f.repeat { // otherwise the payments that the run was repeating would be skipped too
+		flags += " --repeat-duplicates"
 	}
-	if f.repeat {
-		flags = append(flags, "--repeat-duplicates")
+	switch {
+	case f.resume:
+		return "replace --resume with " + flags
+	case f.restart:
+		return "replace --restart with " + flags
 	}
-	if flags == nil {
-		return "add --skip-duplicates"
-	}
-	return "replace " + strings.Join(flags, " and ") + " with --skip-duplicates"
+	return "add " + flags
 }
 
 // obstacle returns the finding of a review that prevents the run from paying, or nil.
@@ -58,7 +56,7 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		causes := append([]string{"the ledger would reject " + countOf(len(review.BadRows), "row")}, review.Problems...)
 		hint := "correct or delete each invalid row"
 		if p.run.Resumed {
-			hint += ", leave the other rows unchanged, and " + f.toSkip() + " to pay the rest of the interrupted run"
+			hint += ", leave the other rows unchanged, and " + f.toSkip(review) + " to pay the rest of the interrupted run"
 		}
 		return exitError(exitConfig, errors.New(strings.Join(causes, ", and ")+sentNothing), hint)
 	case !review.Undecided.IsZero():
@@ -67,7 +65,7 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			err: fmt.Errorf("a run that an earlier release began on %s has paid or signed some of these rows, and may be unfinished"+sentNothing,
 				describe.UTC(uint64(review.Undecided.Unix()))),
 			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
-	case review.Conflicts > 0 && !f.repeat:
+	case review.Conflicts > 0 && (f.skip || !f.repeat):
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, an earlier payment has the same reference but another invoice text"+sentNothing,
 			review.Conflicts, countOf(len(p.run.Rows), "row")),
 			"delete each such row that repeats that payment, and give the others new references; if no row repeats a payment, use --repeat-duplicates")
@@ -75,17 +73,20 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
 		if unfinished {
 			hint = "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
-				f.toSkip() + " to pay only the others"
+				f.toSkip(review) + " to pay only the others"
 		}
 		if unfinished && !f.recent(review.Unfinished) {
 			hint += ", or add --restart if the file is a new set of payments"
 		}
 		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")), hint)
-	case f.repeat && unfinished: // the user probably edited that run's file
+	case f.repeat && !f.skip && unfinished: // the user probably edited that run's file
 		return &failure{code: exitDuplicates, name: "unfinishedRun",
 			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
 				describe.UTC(uint64(review.Unfinished.Unix()))),
-			hint: "to pay only the other rows, " + f.toSkip() + "; to pay all rows again, add --restart"}
+			hint: "to pay only the other rows, " + f.toSkip(review) + "; to pay all rows again, add --restart"}
+	case review.Later > 0 && !f.skip:
+		return exitError(exitDuplicates, fmt.Errorf("a matching payment was made for %d of %s after this run began"+sentNothing,
+			review.Later, countOf(len(p.run.Rows), "row")), "add --skip-duplicates to pay only the other rows")
 	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
 		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
 	case len(review.Problems) > 0:
@@ -137,6 +138,9 @@ func runFailure(err error) error {
 	switch {
 	case errors.Is(err, payrun.ErrLocked):
 		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
+	case errors.Is(err, payrun.ErrNothingToContinue):
+		return &failure{code: exitDuplicates, name: "nothingToResume", err: fmt.Errorf("%w"+sentNothing, err),
+			hint: "--skip-duplicates with --repeat-duplicates only finishes an interrupted run; if that run has finished, nothing remains to do"}
 	case errors.Is(err, payrun.ErrUndecided):
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
 	case errors.Is(err, payrun.ErrOtherNetwork):

@@ -258,7 +258,7 @@ func (c *clerk) pay(interrupted bool) string {
 	return ""
 }
 
-var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+(?: and --\S+)?) with (--skip-duplicates)`)
+var changeFlags = regexp.MustCompile(`add (--resume|--skip-duplicates)|replace (--\S+) with (--skip-duplicates)`)
 
 // follow applies the first advice of a hint.
 func (c *clerk) follow(output, hint string) {
@@ -270,7 +270,7 @@ func (c *clerk) follow(output, hint string) {
 		c.results, followed = "", true
 	}
 	if m := changeFlags.FindStringSubmatch(hint); m != nil {
-		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return strings.Contains(m[2], flag) }), m[1]+m[3]), true
+		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return flag == m[2] }), m[1]+m[3]), true
 	}
 	if !followed {
 		c.t.Fatalf("the clerk cannot follow this:\n%s", output)

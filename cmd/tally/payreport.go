@@ -80,6 +80,8 @@ func (p *payCommand) duplicatesText(review *payrun.Review) string {
 		return "POSSIBLY " + countOf(len(review.Suspects), "row")
 	case review.Matches == 0:
 		return "none"
+	case p.flags.skip && p.flags.repeat:
+		return fmt.Sprintf("skipping %d, and PAYING AGAIN %s with a matching payment", review.Later, countOf(review.Matches-review.Later, "row"))
 	case p.flags.skip && review.Conflicts == 0:
 		return "skipping " + rows + " with a matching payment"
 	case p.flags.repeat:
@@ -119,12 +121,15 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, "The API key cannot read the payer's account, so its balance was not checked, and the duplicate check covered only this spender's payments and this machine's journals.")
 	}
 	if len(review.Suspects) > 0 {
-		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount. "+
+		notes = append(notes, fmt.Sprintf("POSSIBLE DUPLICATES: for %s, starting with line %d, an earlier payment has the same payee and amount or reference. "+
 			"Such rows are paid, even with --skip-duplicates.", countOf(len(review.Suspects), "row"), p.run.Rows[review.Suspects[0].Row].Line))
 	}
 	if p.flags.skip && !review.Unfinished.IsZero() && review.Unfinished.Before(review.Since) {
 		notes = append(notes, "ROWS ARE SKIPPED because of an unfinished run that began on "+describe.UTC(uint64(review.Unfinished.Unix()))+
 			", before the duplicate period. If the file is a new set of payments, it needs --restart.")
+	}
+	if p.flags.skip && !p.flags.repeat && review.Repeating {
+		notes = append(notes, "The interrupted run was repeating payments. Without --repeat-duplicates, its remaining rows are skipped too.")
 	}
 	for _, started := range review.Abandoned {
 		notes = append(notes, "--restart abandons the unfinished run that began on "+describe.UTC(uint64(started.Unix()))+
