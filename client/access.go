@@ -152,9 +152,14 @@ func (c *Client) CheckSubmitScope(ctx context.Context) error {
 		if n.key == "" || n.maySubmit.Load() {
 			return nil
 		}
-		denial, _ = errors.AsType[*Error](c.attempt(ctx, at, failoverWait, new(any), "ledger_sendRawTransaction"))
+		for round := 1; ; round++ {
+			err := c.attempt(ctx, at, failoverWait, new(any), "ledger_sendRawTransaction")
+			if denial, _ = errors.AsType[*Error](err); round > rateRounds || !waitRetryAfter(ctx, err) {
+				break
+			}
+		}
 		if denial == nil || denial.Name != "scopeMissing" {
-			n.maySubmit.Store(true)
+			n.maySubmit.Store(denial == nil || !denial.Temporary()) // otherwise the next payment asks again
 			return nil
 		}
 	}

@@ -175,7 +175,6 @@ func TestPayWithReadOnlyKeySendsNothing(t *testing.T) {
 		n.returns("ledger_simulate", wire.Simulation{})
 		n.fails(sync_, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
 	}
-	readOnly.fails(probe, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
 	other.fails(probe, -32602, wire.ErrorData{Name: "invalidParams"})
 	c, err := Dial(t.Context(), readOnly.URL+"/key/a", other.URL+"/key/b")
 	if err != nil {
@@ -184,6 +183,11 @@ func TestPayWithReadOnlyKeySendsNothing(t *testing.T) {
 	defer c.Close()
 	op := signed(t, c).Op
 
+	readOnly.fails(probe, wire.CodeUnavailable, wire.ErrorData{Name: "busy"})
+	if err := c.At(0).CheckSubmitScope(t.Context()); err != nil {
+		t.Errorf("without a definite answer: %v", err)
+	}
+	readOnly.fails(probe, wire.CodeInvalidInput, wire.ErrorData{Name: "scopeMissing"})
 	_, err = c.At(0).Pay(t.Context(), key.Address(), op, PayOptions{}, NewLocalSigner(key))
 	if e := wants(t, err, "scopeMissing"); e.Outcome != wire.OutcomeFailed || e.Submitted != nil || readOnly.count(sync_) != 0 {
 		t.Errorf("with a read-only key: %#v", e)
