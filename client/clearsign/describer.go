@@ -22,6 +22,7 @@ import (
 // Describer describes transactions and events. Use Offline or Online to get one.
 type Describer struct {
 	// Each lookup returns nil if the answer is not available.
+	padded        bool // amounts keep two decimals, and have thousands separators
 	findAsset     func(crypto.Address) *wire.Asset
 	findHold      func(crypto.Address) *wire.OpenHold
 	FindProposal  func(ledger.ProposalID) *wire.Proposal
@@ -40,9 +41,10 @@ var Offline = Describer{
 	issuerBalance: func(*wire.Asset) *ledger.Amount { return nil },
 }
 
-// WithAssets returns a copy of d that looks up assets with find, which returns nil for an unknown asset.
+// WithAssets returns a copy of d that looks up assets with find, which returns nil for an unknown asset. It
+// writes amounts as a statement does, such as 42.50.
 func (d Describer) WithAssets(find func(crypto.Address) *wire.Asset) Describer {
-	d.findAsset = find
+	d.findAsset, d.padded = find, true
 	return d
 }
 
@@ -144,7 +146,9 @@ func (d Describer) render(s describe.Sentence, detailed bool) string {
 // Money formats an amount as a decimal number followed by the asset's symbol. If the asset's details are not available,
 // Money returns the number of smallest units and the asset's address.
 func (d Describer) Money(amount ledger.Amount, address crypto.Address) string {
-	if asset := d.findAsset(address); asset != nil {
+	if asset := d.findAsset(address); asset != nil && d.padded {
+		return describe.Decimal(amount, asset.Decimals) + " " + asset.Symbol
+	} else if asset != nil {
 		return client.FormatDecimal(amount, asset.Decimals) + " " + asset.Symbol
 	}
 	return fmt.Sprintf("%s units of asset %s", amount, address)

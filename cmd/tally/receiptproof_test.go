@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/client/proof"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -30,6 +31,10 @@ func TestProvenUnits(t *testing.T) {
 	paid := &proof.Proven{Events: []ledger.Event{{Type: ledger.EventIssue, Amount: ledger.NewAmount(250)}}}
 	if text := provenText(paid, &proof.Trust{}); strings.Count(text, hint) != 1 {
 		t.Errorf("of an amount:\n%s", text)
+	}
+	paid.Assets = map[crypto.Address]proof.Asset{{}: {Symbol: "EUR", Decimals: 2}}
+	if text := provenText(paid, &proof.Trust{}); strings.Contains(text, hint) || !strings.Contains(text, "2.50 EUR") {
+		t.Errorf("of an amount of a proven asset:\n%s", text)
 	}
 	if text := provenText(&proof.Proven{}, &proof.Trust{}); strings.Contains(text, hint) {
 		t.Errorf("of no amount:\n%s", text)
