@@ -107,6 +107,14 @@ groups:
           description: "The chain has forked. Stop accepting payments, keep the evidence that `tally doctor` names, and contact the other operators."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/RECOVERY.md#conflicting-histories
 
+      - alert: TallystickFaultyMember
+        expr: tallystick_node_peer_faults_total unless (tallystick_node_peer_faults_total == tallystick_node_peer_faults_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has rejected faulty messages from {{ $labels.member }} in the last hour"
+          description: "The member's node is broken or dishonest. Contact its operator and the other members."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/SECURITY.md#faulty-members
+
       - alert: TallystickPeersDiverged
         expr: tallystick_diverged_peers > 0
         for: 5m

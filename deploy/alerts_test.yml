@@ -24,6 +24,8 @@ tests:
       - {series: 'tallystick_validator_missed_blocks{instance="signer", own="true"}', values: 0+6x1500}
       - {series: 'tallystick_node_commit_blocked_seconds{instance="stuck"}', values: 0+60x1500}
       - {series: 'tallystick_conflicting_history{instance="fork"}', values: 1x1500}
+      - {series: 'tallystick_node_peer_faults_total{instance="attacked", member="Bank B"}', values: 1+1x1500}
+      - {series: 'tallystick_node_peer_faults_total{instance="attacked long ago", member="Bank B"}', values: 1x1500}
       - {series: 'tallystick_diverged_peers{instance="diverged"}', values: 1x1500}
       - {series: 'tallystick_node_unsupported_upgrade_height{instance="upgrade"}', values: 2000000x1500}
       - {series: 'tallystick_archive_failing{instance="unmounted"}', values: 1x1500}
@@ -54,6 +56,7 @@ tests:
           - {labels: '{alertname="TallystickValidatorNotSigning", instance="signer"}', value: 1}
           - {labels: '{alertname="TallystickCommitStuck", instance="stuck"}', value: 1}
           - {labels: '{alertname="TallystickConflictingHistory", instance="fork"}', value: 1}
+          - {labels: '{alertname="TallystickFaultyMember", instance="attacked"}', value: 1}
           - {labels: '{alertname="TallystickPeersDiverged", instance="diverged"}', value: 1}
           - {labels: '{alertname="TallystickUpgradeUnsupported", instance="upgrade"}', value: 1}
           - {labels: '{alertname="TallystickArchiveFailing", instance="unmounted"}', value: 1}
