@@ -127,6 +127,8 @@ func (s *search) readJournals(ctx context.Context, network *ledger.Network) erro
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+	// A payment belongs to the first journal that records it, so those that are not closed come first.
+	slices.SortStableFunc(files, func(a, b os.DirEntry) int { return closedAt(a.Name()).Compare(closedAt(b.Name())) })
 	for _, file := range files {
 		path := filepath.Join(dir, file.Name())
 		if !strings.HasSuffix(path, journalSuffix) || path == s.journal.path && s.Resumed {

@@ -186,3 +186,22 @@ func TestADraftAbandonsARun(t *testing.T) {
 		t.Error("the run is still unfinished")
 	}
 }
+
+func TestAPaymentThatAFinishedRunSkippedStillBelongsToItsUnfinishedRun(t *testing.T) {
+	o := newOffice(t)
+	plan := o.plan("a", "b", "late")
+	for plan.id() < "a" { // the journal's name must sort after those of finished runs
+		plan.Memo += "x"
+	}
+	o.interrupt(plan, Stop, map[Status]int{Paid: 2, Failed: 1})
+	o.pay(o.plan("a", "c"), Skip, map[Status]int{Skipped: 1, Paid: 1})
+	run, review := o.review(o.plan("a2"), Stop)
+	defer run.Close()
+	s := newSearch(run, run.AllRows(), ReviewOptions{Progress: func(string) {}}, must(o.Status(t.Context())), review)
+	must(0, s.run(t.Context()))
+	for _, c := range s.candidates {
+		if c.unfinished() != (c.Reference != "c") {
+			t.Errorf("%q is in an unfinished run: %t", c.Reference, c.unfinished())
+		}
+	}
+}
