@@ -172,7 +172,11 @@ func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 	}
 	problems, after := problemsOf(t), s.ask(calls)
 	for i, a := range after {
-		if found := differences(before[i], a, progressFields); found != nil {
+		mayDiffer := progressFields
+		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // docs/SECURITY.md lists this count as public
+			mayDiffer = append(slices.Clone(mayDiffer), "holds")
+		}
+		if found := differences(before[i], a, mayDiffer); found != nil {
 			problems.add(a.call, "changed in %.600s", found)
 		}
 	}
