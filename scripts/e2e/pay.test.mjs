@@ -28,7 +28,7 @@ assert.equal(tally("key", "import", "--light", write("words.txt", `${"test ".rep
 
 function creditTransfers(version, amounts) {
   const file = new SEPA.Document(version);
-  Object.assign(file.grpHdr, { id: "RUN", created: new Date(), initiatorName: "Example payer" });
+  Object.assign(file.grpHdr, { id: `RUN-${version.slice(-2)}`, created: new Date(), initiatorName: "Example payer" });
   const batch = file.createPaymentInfo();
   Object.assign(batch, { requestedExecutionDate: new Date(2020, 0, 15), debtorIBAN: "DE87123456781234567890", debtorBIC: "XMPLDEM0XXX", debtorName: "Example payer" });
   file.addPaymentInfo(batch);
@@ -58,5 +58,11 @@ for (const version of ["pain.001.001.03", "pain.001.001.09"]) {
     const prefix = version.slice(-2);
     assert.deepEqual(paid, [[payee, "120000", `${prefix}-INV-0`], [payee, "7", `${prefix}-INV-1`]]);
     assert.equal(pay().status, 11);
+
+    // Another invoice at the start of the same message moves the references.
+    creditTransfers(version, [3, 1200, 0.07]);
+    assert.equal(pay().status, 11);
+    const again = tally("pay", file, "--address-book", book, "--yes", "--json", "--skip-duplicates");
+    assert.deepEqual(JSON.parse(again.stdout).rows.map((row) => [row.line, row.status]), [[1, "paid"], [2, "skipped"], [3, "skipped"]]);
   });
 }
