@@ -11,7 +11,6 @@ import (
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	cometstate "github.com/cometbft/cometbft/statesync"
-	"github.com/cometbft/cometbft/types"
 	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/comet"
@@ -135,8 +134,9 @@ func TestFalseHeightDoesNotKeepAValidatorInBlockSync(t *testing.T) {
 
 func TestUnrequestedBlockDisconnectsItsSender(t *testing.T) {
 	f := newFaultyPeer(t)
-	block, err := f.blockOf(make(types.Txs, 4<<20)).ToProto()
+	block, err := f.validBlock().ToProto()
 	f.must(err)
+	block.Data.Txs = make([][]byte, 4<<20)
 	f.send(cometsync.BlocksyncChannel, &bcproto.BlockResponse{Block: block})
 	f.until("the node disconnects the peer", func() bool { return !f.peer.IsRunning() })
 	f.wantBlamed(peerMember)
