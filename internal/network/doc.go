@@ -28,6 +28,11 @@
 // RecordHistory runs clients that all pay from one account, on every side of a partition. History.Check
 // verifies that their responses are consistent with a single ledger.
 //
+// # Power cuts
+//
+// A kill keeps the page cache, so it cannot reveal a missing sync. A Disk mounts a file system (powerfs) over a
+// directory, and cuts its power at a chosen write or sync. Unsynced data is then discarded, torn or reordered.
+//
 // # Faulty members
 //
 // Corrupt makes a member attack the others through the peer protocol, and returns a Relay that can partition the

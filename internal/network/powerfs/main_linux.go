@@ -1,0 +1,81 @@
+// Command powerfs is a FUSE file system that loses unsynced data when its power is cut. Tests control it through
+// network.Disk.
+//
+//	powerfs DIR
+//
+// It reads DIR into memory, mounts that copy over DIR, and prints "mounted". It then reads commands from its
+// standard input:
+//
+//	cut N           Allow N more changes or syncs. At the next one, or immediately if N is -1, cut the power and
+//	                print the total number of changes and syncs. All later ones block.
+//	save LOSS SEED  Unmount DIR, replace its content with the data that survived (see disk_linux.go), and exit.
+//
+// If the input ends, it unmounts DIR and exits, so a killed test leaves no mount behind. It is a separate process
+// because a Go program that serves its own file system can deadlock.
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fs"
+	"github.com/hanwen/go-fuse/v2/fuse"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: powerfs DIR")
+	}
+	signal.Ignore(syscall.SIGINT, syscall.SIGPIPE) // outlive an interrupted test, in order to unmount
+	syscall.Umask(0)
+	if err := run(os.Args[1]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(dir string) error {
+	root, err := load(dir)
+	if err != nil {
+		return err
+	}
+	s := &server{limit: -1}
+	cached := time.Hour // every change passes through the kernel
+	if _, err := fs.Mount(dir, &node{server: s, file: root}, &fs.Options{
+		EntryTimeout: &cached, AttrTimeout: &cached,
+		MountOptions: fuse.MountOptions{Name: "powerfs", DirectMountStrict: true, DisableXAttrs: true},
+	}); err != nil {
+		return fmt.Errorf("mount %s: %w", dir, err)
+	}
+	fmt.Println("mounted")
+	kind, seed, err := s.readCommands()
+	if err := errors.Join(err, syscall.Unmount(dir, syscall.MNT_DETACH)); err != nil || kind == "" {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	return s.disk.save(root, dir, kind, rand.New(rand.NewPCG(seed, 0)))
+}
+
+// readCommands returns the arguments of the save command, or zero values if the input ends first.
+func (s *server) readCommands() (kind loss, seed uint64, err error) {
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		var allowed int
+		if _, err := fmt.Sscanf(lines.Text(), "cut %d", &allowed); err != nil {
+			_, err := fmt.Sscanf(lines.Text(), "save %s %d", &kind, &seed)
+			return kind, seed, err
+		}
+		s.cutAfter(allowed)
+	}
+	return "", 0, lines.Err()
+}
