@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -41,7 +40,7 @@ func In(dir string, network *ledger.Network, sender crypto.Address) File {
 // update changes the reservations under a lock.
 func (f File) update(change func(nonces.Reservations)) error {
 	path := string(f)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lockTimeout)

@@ -180,7 +180,7 @@ func checkRecordUnused(w *txfile.RecordWriter) error {
 // It returns the path, or "" if the file cannot be written.
 func saveUnresolved(network *ledger.Network, tx *ledger.Tx, isRecord bool) string {
 	path := filepath.Join(nodehome.UserPath("payments"), tx.Hash.String()+".json")
-	if os.MkdirAll(filepath.Dir(path), 0o700) != nil || txfile.FromTx(network, tx, isRecord).Save(path) != nil {
+	if atomicfile.MkdirAll(filepath.Dir(path), 0o700) != nil || txfile.FromTx(network, tx, isRecord).Save(path) != nil {
 		return ""
 	}
 	return path

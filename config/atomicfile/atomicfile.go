@@ -123,6 +123,21 @@ func Rename(from, to string) error {
 	return SyncDir(filepath.Dir(from))
 }
 
+// MkdirAll is like os.MkdirAll, but makes each directory that it creates durable.
+func MkdirAll(dir string, mode fs.FileMode) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return os.MkdirAll(dir, mode) // succeeds only if dir is a directory
+	}
+	if err := MkdirAll(parent, mode); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, mode); err != nil {
+		return err
+	}
+	return SyncParent(dir)
+}
+
 // SyncDir makes the creation, renaming and removal of entries in dir durable.
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" { // Windows cannot sync a directory

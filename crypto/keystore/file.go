@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -39,7 +38,7 @@ func Store(dir string, key *crypto.PrivateKey, passphrase string, light bool) (s
 	if proof.Address() != key.Address() {
 		return "", fmt.Errorf("read back the key file of %s: %w", key.Address(), ErrAddress)
 	}
-	if err := os.MkdirAll(dir, directoryMode); err != nil {
+	if err := atomicfile.MkdirAll(dir, directoryMode); err != nil {
 		return "", fmt.Errorf("create key directory: %w", err)
 	}
 	path := filepath.Join(dir, FileName(key.Address(), time.Now()))

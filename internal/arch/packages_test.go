@@ -22,7 +22,7 @@ var packages = []pkg{
 		"the tree is pure, and a proof verifier must be able to use it alone"},
 	{"ledger", []string{"config/jsonfile", "crypto"},
 		"the rules depend on values alone, so that any program can run and check them"},
-	{"ledger/store", []string{"ledger", "crypto/smt"},
+	{"ledger/store", []string{"config/atomicfile", "ledger", "crypto/smt"},
 		"the store applies the ledger's changes and knows nothing of consensus or servers"},
 	{"ledger/ledgertest", []string{"ledger", "crypto"},
 		"the reference model must not share the store that it is compared with"},

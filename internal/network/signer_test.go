@@ -79,6 +79,19 @@ func (n *Network) keyApart(i int, home string, made signerIdentity, program []st
 	return s
 }
 
+// moveKeyToSigner gives the stopped validator i a remote signer, which is not started.
+func (n *Network) moveKeyToSigner(i int) *apart {
+	n.t.Helper()
+	var invited struct{ Invitation string }
+	if err := json.Unmarshal([]byte(n.tally(0, "signer", "invite", "--json", "--home", n.signerHome(i))), &invited); err != nil {
+		n.t.Fatal(err)
+	}
+	sealed := filepath.Join(n.t.TempDir(), "key.json")
+	write(n.t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(i)), "--to", invited.Invitation))
+	identity := n.readSigner([]byte(n.tally(0, "signer", "receive", "--json", "--home", n.signerHome(i), sealed)))
+	return n.keyApart(i, n.signerHome(i), identity, []string{Build(n.t), "signer"}, nil)
+}
+
 func (s *apart) start() {
 	s.n.t.Helper()
 	var err error
@@ -215,7 +228,15 @@ func TestSigner(t *testing.T) {
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 3
 	n.StartAll()
-	n.WaitHeight(who, 3)
+	n.Until("the validator has voted", func() error {
+		n.ReadVotes(who)
+		for vote := range n.votes {
+			if vote.validator == n.Identity(who).ValidatorAddress {
+				return nil
+			}
+		}
+		return errors.New("its WAL has no vote")
+	})
 	out := n.tally(0, "signer", "invite", "--json", "--home", n.signerHome(who))
 	var made struct{ Invitation string }
 	if err := json.Unmarshal([]byte(out), &made); err != nil {
@@ -225,6 +246,7 @@ func TestSigner(t *testing.T) {
 		t.Errorf("the key of a node that runs: %s", out)
 	}
 	n.Kill(who)
+	write(t, n.Home(who).ValidatorStateFile(), "{") // torn by a power cut, so the command must rebuild it from the WAL
 	sealed := filepath.Join(t.TempDir(), "key.json")
 	write(t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation))
 	n.Start(who)
@@ -289,15 +311,7 @@ func TestRotateKeyApart(t *testing.T) {
 	n := New(t, 4, Options{Config: slowBlocks})
 	const who = 2
 	program := []string{Build(t), "signer"}
-	invited := n.tally(0, "signer", "invite", "--json", "--home", n.signerHome(who))
-	var made struct{ Invitation string }
-	if err := json.Unmarshal([]byte(invited), &made); err != nil {
-		t.Fatalf("%v: %s", err, invited)
-	}
-	sealed := filepath.Join(t.TempDir(), "key.json")
-	write(t, sealed, n.tally(0, "signer", "send", "--home", string(n.Home(who)), "--to", made.Invitation))
-	before := n.readSigner([]byte(n.tally(0, "signer", "receive", "--json", "--home", n.signerHome(who), sealed)))
-	s := n.keyApart(who, n.signerHome(who), before, program, nil)
+	s := n.moveKeyToSigner(who)
 	s.start()
 	n.StartAll()
 	load := n.StartLoad(LoadOptions{})

@@ -10,6 +10,7 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 	"github.com/gofrs/flock"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
@@ -55,7 +56,7 @@ func open(dir string, o Options) (*Store, error) {
 	if o.CacheBytes < 0 || o.ProvableHeights < 0 || o.ProvablePeriod < 0 {
 		return nil, errors.New("options must not be negative")
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	if err := checkNames(dir); err != nil {

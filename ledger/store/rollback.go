@@ -3,11 +3,11 @@ package store
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	dbm "github.com/cosmos/cosmos-db"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -21,7 +21,7 @@ func (s *Store) Checkpoint(dir string) error {
 	if !can {
 		return fmt.Errorf("store %s: its database %T does not support checkpoints", s.dir, s.db)
 	}
-	err := os.MkdirAll(dir, 0o700)
+	err := atomicfile.MkdirAll(dir, 0o700)
 	if err == nil {
 		err = db.Checkpoint(filepath.Join(dir, dbName+dbm.DBFileSuffix))
 	}

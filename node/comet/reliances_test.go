@@ -54,6 +54,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 
 	// The WAL and signing.
 	{"wal.Files, wal.Trim", "libs/autofile/group.go", `fmt.Sprintf("%v.%03d", headPath, index)`},
+	{"signer.Signer.syncWALDir", "libs/autofile/group.go", `g.Head.Sync() … os.Rename(headPath, indexPath)`},
 	{"wal.EachIntact", "consensus/replay.go", `crc32.MakeTable(crc32.Castagnoli)`},
 	{"wal.EachIntact, wal.Split", "consensus/wal.go", `Format: 4 bytes CRC sum + 4 bytes length + arbitrary-length value`},
 	{"wal.maxPayloadBytes", "consensus/wal.go", `maxMsgSizeBytes = maxMsgSize + 24`},

@@ -38,7 +38,7 @@ func Add(ctx context.Context, path string, key Key) error {
 		if _, err := f.Write(after[len(before):]); err != nil {
 			return errors.Join(err, f.Truncate(int64(len(before)))) // a partial entry would invalidate the file
 		}
-		return f.Sync()
+		return errors.Join(f.Sync(), atomicfile.SyncParent(path))
 	})
 }
 

@@ -17,6 +17,8 @@ import (
 	"github.com/cockroachdb/pebble"
 	"github.com/cockroachdb/pebble/vfs"
 	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
 const (
@@ -134,6 +136,9 @@ func openWithCache(name, dir string, o *pebble.Options, cacheBytes uint64) (*DB,
 func open(name, dir string, o *pebble.Options) (*DB, error) {
 	dir = filepath.Join(dir, name+dbm.DBFileSuffix)
 	before, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) && !o.ReadOnly {
+		err = atomicfile.MkdirAll(dir, 0o755) // pebble does not sync the parent of a new database
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -88,11 +87,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		// Redirects are not followed, because the operator approved only the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
-		return nil, fmt.Errorf("webhooks: %w", err)
-	}
-	// Sync the parent directory, so that the cursor directory is as durable as the files in it.
-	if err := atomicfile.SyncDir(filepath.Dir(o.Dir)); err != nil {
+	if err := atomicfile.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
 	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless

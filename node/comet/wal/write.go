@@ -29,9 +29,6 @@ func AppendEndHeight(head string, height int64) error {
 // validator would have lost its earlier votes but could not sign them again, so a network that needs those
 // votes would halt permanently. A node that joined from a snapshot has no WAL, so this function creates one.
 func EnsureEndHeight(head string, height int64) error {
-	if height == 0 {
-		return nil
-	}
 	return update(head, func(w *consensus.BaseWAL) error {
 		reader, found, err := w.SearchForEndHeight(height, &consensus.WALSearchOptions{IgnoreDataCorruptionErrors: true})
 		if found {
@@ -48,7 +45,7 @@ func EnsureEndHeight(head string, height int64) error {
 func update(head string, f func(*consensus.BaseWAL) error) error {
 	w, err := open(head)
 	if err == nil {
-		err = errors.Join(f(w), w.Stop())
+		err = errors.Join(f(w), w.Stop(), atomicfile.SyncTree(filepath.Dir(head))) // CometBFT syncs no directory
 		w.Wait()
 	}
 	if err != nil {

@@ -142,7 +142,7 @@ func (f *Files) acquire() error {
 			return fmt.Errorf("the directory contains %s, which is not part of a devnet: choose another directory with --dir", e.Name())
 		}
 	}
-	if err := os.MkdirAll(f.Dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(f.Dir, 0o700); err != nil {
 		return err
 	}
 	f.lock = flock.New(filepath.Join(f.Dir, lockFile))

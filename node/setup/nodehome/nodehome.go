@@ -176,12 +176,11 @@ func initHome(home Dir, c config.Config, extra func() error) (Identity, error) {
 // makeHome writes the configuration last, so that its presence marks a complete home.
 func makeHome(home Dir, c config.Config, extra func() error) error {
 	for _, dir := range []string{string(home), home.DataDir(), home.KeysDir()} {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
+		if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
-	key := p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}
-	if err := key.SaveAs(home.NodeKeyFile()); err != nil {
+	if err := CreateNodeKey(home); err != nil {
 		return err
 	}
 	if err := saveValidator(home, c.Signer.ConsensusKey()); err != nil {
@@ -194,19 +193,26 @@ func makeHome(home Dir, c config.Config, extra func() error) error {
 }
 
 // saveValidator writes an empty last-sign state and, unless remoteKey is set, a new consensus key.
-// It recovers from panics, because CometBFT's privval panics if it cannot write.
-func saveValidator(home Dir, remoteKey []byte) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("write validator key: %v", r)
-		}
-	}()
-	if remoteKey != nil {
-		privval.NewFilePV(publicOnlyKey{ed25519.PubKey(remoteKey)}, "", home.ValidatorStateFile()).LastSignState.Save()
-		return nil
+func saveValidator(home Dir, remoteKey []byte) error {
+	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil || remoteKey != nil {
+		return err
 	}
-	privval.GenFilePV(home.ValidatorKeyFile(), home.ValidatorStateFile()).Save()
-	return nil
+	return WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key)
+}
+
+// CreateNodeKey writes a new key to NodeKeyFile.
+func CreateNodeKey(home Dir) error {
+	return WriteCometJSON(home.NodeKeyFile(), p2p.NodeKey{PrivKey: ed25519.GenPrivKey()})
+}
+
+// WriteCometJSON durably writes a key or a last-sign state in CometBFT's format. The files that CometBFT's own
+// functions write may not survive a power loss.
+func WriteCometJSON(path string, v any) error {
+	data, err := cometjson.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return atomicfile.WriteFile(path, 0o600, data)
 }
 
 // ReadIdentity reads the node's public keys.
@@ -352,21 +358,14 @@ func (publicOnlyKey) Type() string                    { return ed25519.KeyType }
 func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, lost, err error) {
 	path := home.ValidatorStateFile()
 	validator = privval.NewFilePV(key, home.ValidatorKeyFile(), path)
-	data, err := textfile.Read(path, textfile.MaxBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return validator, err, nil
-	}
+	record, lost, err := ReadLastSignState(path)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read validator state: %w", err)
-	}
-	var record privval.FilePVLastSignState
-	if err := jsonfile.UnmarshalWith(cometjson.Unmarshal, textfile.Plain(data), &record); err != nil {
-		return validator, fmt.Errorf("%s is damaged: %w", path, err), nil
+		return nil, nil, err
 	}
 	last := &validator.LastSignState
 	last.Height, last.Round, last.Step = record.Height, record.Round, record.Step
 	last.Signature, last.SignBytes = record.Signature, record.SignBytes
-	return validator, nil, nil
+	return validator, lost, nil
 }
 
 // WriteJSON atomically and durably replaces the file at path with v as indented JSON.

@@ -119,7 +119,7 @@ func (w *Writer) startIfAllowed() error {
 	case err != nil && !w.MayStart:
 		return Missing(w.Dir)
 	}
-	if err := os.MkdirAll(w.Dir, 0o750); err != nil {
+	if err := atomicfile.MkdirAll(w.Dir, 0o750); err != nil {
 		return err
 	}
 	return w.withLock(func() error {

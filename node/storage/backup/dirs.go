@@ -18,20 +18,6 @@ import (
 // syncDir is a variable so that tests can observe the order of syncs.
 var syncDir = atomicfile.SyncDir
 
-// createDir durably creates dir and any missing parents.
-func createDir(dir string) error {
-	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
-		return err
-	}
-	if err := createDir(filepath.Dir(dir)); err != nil {
-		return err
-	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	return syncDir(filepath.Dir(dir))
-}
-
 // checkDirs fails if an existing element of the relative path dir is not a real directory.
 func checkDirs(root, dir string) error {
 	for element := range strings.SplitSeq(dir, "/") {

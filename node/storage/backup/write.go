@@ -33,7 +33,7 @@ func NewWriter(dir string) (*Writer, error) {
 	if _, err := inspect(dir); err != nil { // before leaving a lock file in someone else's directory
 		return nil, err
 	}
-	if err := createDir(dir); err != nil {
+	if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	w := &Writer{dir: dir, lock: flock.New(filepath.Join(dir, lockName))}

@@ -139,7 +139,7 @@ func (l Links) write(file string, signed *types.LightBlock) error {
 	if err != nil {
 		return fmt.Errorf("store signed block %d: %w", signed.Height, err)
 	}
-	if err := os.MkdirAll(string(l), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(string(l), 0o700); err != nil {
 		return err
 	}
 	return atomicfile.WriteFile(file, 0o600, data)

@@ -10,11 +10,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
@@ -45,7 +45,7 @@ type Dir struct {
 // Open checks the disk, finishes an interrupted restore, and opens the committed state. On a pruned
 // node, it rebuilds a lost state from a snapshot.
 func Open(o Options) (*Dir, error) {
-	if err := os.MkdirAll(o.Home.DataDir(), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(o.Home.DataDir(), 0o700); err != nil {
 		return nil, disk.Advise(err, o.Home.DataDir())
 	}
 	if err := checkWritable(o.Home); err != nil {

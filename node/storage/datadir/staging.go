@@ -34,7 +34,7 @@ func ResetStaging(home nodehome.Dir) (nodehome.Dir, error) {
 	if err := RefuseLink(home.JoinDir()); err != nil {
 		return "", err
 	}
-	return staged, errors.Join(os.RemoveAll(string(staged)), os.MkdirAll(staged.DataDir(), 0o700))
+	return staged, errors.Join(os.RemoveAll(string(staged)), atomicfile.MkdirAll(staged.DataDir(), 0o700))
 }
 
 // RefuseLink fails if one of the node's working paths is a symbolic link, because cleaning up the link's target
@@ -63,7 +63,7 @@ func FinishRestore(home nodehome.Dir) error {
 	} else if err != nil {
 		return err
 	}
-	if err := errors.Join(RefuseLink(home.JoinDir()), os.MkdirAll(home.LedgerDir(), 0o700)); err != nil {
+	if err := errors.Join(RefuseLink(home.JoinDir()), atomicfile.MkdirAll(home.LedgerDir(), 0o700)); err != nil {
 		return err
 	}
 	unlock, err := store.Lock(home.LedgerDir())
@@ -134,7 +134,7 @@ func vacate(path, aside string) error {
 			return os.Remove(path)
 		}
 	}
-	if err := errors.Join(os.MkdirAll(aside, 0o700), atomicfile.SyncDir(filepath.Dir(aside))); err != nil {
+	if err := atomicfile.MkdirAll(aside, 0o700); err != nil {
 		return err
 	}
 	return atomicfile.Rename(path, filepath.Join(aside, filepath.Base(path)))

@@ -3,7 +3,6 @@ package index
 import (
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 
 	dbm "github.com/cosmos/cosmos-db"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
@@ -23,7 +23,7 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 	if err := removeDiscarded(dir); err != nil {
 		return nil, false, fmt.Errorf("remove the previous database: %w", err)
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return nil, false, err
 	}
 	if mayLackKeys, err = markUnchecked(dir); err != nil {

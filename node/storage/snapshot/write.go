@@ -44,10 +44,7 @@ func makeDir(dir string) error {
 	if info, err := os.Lstat(dir); err == nil && !info.IsDir() {
 		return &fs.PathError{Op: "create snapshot", Path: dir, Err: syscall.ENOTDIR}
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return atomicfile.SyncDir(filepath.Dir(dir))
+	return atomicfile.MkdirAll(dir, 0o700)
 }
 
 // State writes the keys and values of rows, which must be in ascending order.

@@ -23,7 +23,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -34,6 +33,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -122,7 +122,7 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 	a := &auditor{Options: o, punished: map[string]int64{}}
 	a.chain.executor = sm.NewBlockExecutor(nil, log.NewNopLogger(), nil, nil, sm.EmptyEvidencePool{}, nil)
 	a.SaveEvery = cmp.Or(a.SaveEvery, 30*time.Second)
-	if err := os.MkdirAll(a.Dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(a.Dir, 0o700); err != nil {
 		return nil, err
 	}
 	lock := flock.New(filepath.Join(a.Dir, "lock"))

@@ -3,10 +3,10 @@ package recovery
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -34,7 +34,7 @@ func restoreInto(c config.Config, home string, stage func(*emptyHome) (*Block, e
 	if h.genesis, err = genesis.Read(h.home.GenesisFile()); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(datadir.FinishRestore(h.home), os.MkdirAll(h.home.LedgerDir(), 0o700)); err != nil {
+	if err := errors.Join(datadir.FinishRestore(h.home), atomicfile.MkdirAll(h.home.LedgerDir(), 0o700)); err != nil {
 		return nil, disk.Advise(err, h.home.DataDir())
 	}
 	unlock, err := datadir.Lock(h.home)

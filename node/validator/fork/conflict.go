@@ -99,11 +99,8 @@ func SaveConflict(dir string, c Conflict) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := atomicfile.WriteFile(file, 0o644, append(data, '\n')); err != nil {
-		return err
-	}
-	return atomicfile.SyncDir(filepath.Dir(dir))
+	return atomicfile.WriteFile(file, 0o644, append(data, '\n'))
 }

@@ -1,10 +1,8 @@
 package remotesigner
 
 import (
-	"cmp"
 	"crypto"
 	stded25519 "crypto/ed25519"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,7 +11,6 @@ import (
 	"path/filepath"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
 
@@ -89,15 +86,14 @@ func (h Home) prepare() error {
 		return fmt.Errorf("%s is a node's directory: a signer needs a separate one", h)
 	}
 	for _, dir := range []string{string(h), h.dir().DataDir(), h.dir().KeysDir()} {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
+		if err := atomicfile.MkdirAll(dir, 0o700); err != nil {
 			return err
 		}
 	}
 	if _, err := os.Lstat(h.dir().NodeKeyFile()); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	key := p2p.NodeKey{PrivKey: ed25519.GenPrivKey()}
-	return key.SaveAs(h.dir().NodeKeyFile())
+	return nodehome.CreateNodeKey(h.dir())
 }
 
 // Unknown is the value of signedUpTo if the operator did not specify a height.
@@ -154,21 +150,14 @@ func (h Home) install(key crypto.Signer, m *Module, last privval.FilePVLastSignS
 	if !ok {
 		return Identity{}, errors.New("a validator's key must be an Ed25519 key")
 	}
-	if err := writeRecord(h.RecordFile(), last); err != nil {
+	if err := nodehome.WriteCometJSON(h.RecordFile(), last); err != nil {
 		return Identity{}, err
 	}
 	if private, is := key.(stded25519.PrivateKey); is && m == nil {
 		fileKey := privval.NewFilePV(ed25519.PrivKey(private), "", "").Key
-		data, err := cometjson.MarshalIndent(fileKey, "", "  ")
-		if err == nil {
-			err = atomicfile.WriteFile(h.dir().ValidatorKeyFile(), 0o600, data)
-		}
-		if err != nil {
+		if err := nodehome.WriteCometJSON(h.dir().ValidatorKeyFile(), fileKey); err != nil {
 			return Identity{}, err
 		}
-	}
-	if err := atomicfile.SyncDir(h.dir().KeysDir()); err != nil {
-		return Identity{}, err
 	}
 	if err := nodehome.WriteJSON(h.file(), 0o600, settings{fmt.Sprintf("0x%x", []byte(public)), m}); err != nil {
 		return Identity{}, err
@@ -199,7 +188,7 @@ func Open(h Home, modules Modules, signedUpTo int64) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(h.dir().DataDir(), 0o700); err != nil { // the directory may have been lost
+	if err := atomicfile.MkdirAll(h.dir().DataDir(), 0o700); err != nil { // the directory may have been lost
 		return nil, err
 	}
 	unlock, err := store.Lock(h.dir().DataDir())
@@ -289,21 +278,10 @@ func (h Home) key(s settings, modules Modules) (crypto.Signer, error) {
 }
 
 // readRecord reads the last-sign state. It returns ErrNoSignState if the file is missing, empty or damaged.
-func readRecord(file string) (last privval.FilePVLastSignState, err error) {
-	data, err := textfile.Read(file, textfile.MaxBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return last, fmt.Errorf("%w: %w", ErrNoSignState, err)
+func readRecord(file string) (privval.FilePVLastSignState, error) {
+	last, lost, err := nodehome.ReadLastSignState(file)
+	if lost != nil {
+		err = fmt.Errorf("%w: %w", ErrNoSignState, lost)
 	}
-	if err != nil {
-		return last, err
-	}
-	data = textfile.Plain(data)
-	var fields struct{ Height *json.RawMessage }
-	if err := cmp.Or(jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &last), jsonfile.Unmarshal(data, &fields)); err != nil {
-		return privval.FilePVLastSignState{}, fmt.Errorf("%w: %s is damaged: %w", ErrNoSignState, file, err)
-	}
-	if fields.Height == nil || last.Height < 0 {
-		return privval.FilePVLastSignState{}, fmt.Errorf("%w: %s has no valid height", ErrNoSignState, file)
-	}
-	return last, nil
+	return last, err
 }

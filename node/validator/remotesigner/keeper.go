@@ -8,12 +8,11 @@ import (
 	"sync"
 	"time"
 
-	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
@@ -147,19 +146,10 @@ func (k *Keeper) sign(at signer.HRS, message []byte, signature *[]byte, when *ti
 
 // save syncs a last-sign state to disk, and only then updates k.last. The caller must hold mu.
 func (k *Keeper) save(last privval.FilePVLastSignState) error {
-	if err := writeRecord(k.file, last); err != nil {
+	if err := nodehome.WriteCometJSON(k.file, last); err != nil {
 		k.failed = fmt.Errorf("save the last-sign state: %w; fix the cause and restart the signer", err)
 		return k.failed
 	}
 	k.last = last
 	return nil
-}
-
-// writeRecord writes a last-sign state in CometBFT's format.
-func writeRecord(file string, last privval.FilePVLastSignState) error {
-	data, err := cometjson.MarshalIndent(last, "", "  ")
-	if err != nil {
-		return err
-	}
-	return atomicfile.WriteFile(file, 0o600, data)
 }

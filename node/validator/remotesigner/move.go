@@ -243,9 +243,6 @@ func loadContent(home nodehome.Dir, log *slog.Logger) (*sealedContent, error) {
 	if err != nil {
 		return nil, err
 	}
-	if lost == nil {
-		_, lost = readRecord(home.ValidatorStateFile())
-	}
 	if lost, err = readLog(home, validator, lost, log); err != nil {
 		return nil, err
 	}
@@ -268,7 +265,7 @@ func readLog(home nodehome.Dir, validator *privval.FilePV, lost error, log *slog
 	if err != nil {
 		return lost, err
 	}
-	guard := signer.New(validator, signer.Options{ChainID: g.Doc.ChainID, Lost: lost != nil, Log: log})
+	guard := signer.New(validator, signer.Options{StateFile: home.ValidatorStateFile(), ChainID: g.Doc.ChainID, Lost: lost != nil, Log: log})
 	if err := guard.ReadWAL(home.ConsensusLogFile(), 0); err != nil {
 		return lost, err
 	}

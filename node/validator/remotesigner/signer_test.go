@@ -22,6 +22,8 @@ import (
 	cmtprivval "github.com/cometbft/cometbft/proto/tendermint/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 const chainID = "test"
@@ -70,7 +72,7 @@ func open(t testing.TB, key crypto.Signer, file string) *Keeper {
 func newKeeper(t testing.TB) (*Keeper, string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "record.json")
-	if err := writeRecord(file, privval.FilePVLastSignState{}); err != nil {
+	if err := nodehome.WriteCometJSON(file, privval.FilePVLastSignState{}); err != nil {
 		t.Fatal(err)
 	}
 	return open(t, newKey(), file), file

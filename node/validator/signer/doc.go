@@ -6,7 +6,7 @@
 //
 // # Last-sign state
 //
-// Signer keeps the last-sign state in the file signer's format (laststate.go). Before consensus starts,
+// Signer keeps the last-sign state in the file signer's format (see nodehome). Before consensus starts,
 // it advances that state to the validator's latest vote in the consensus WAL (wal.go), in the chain's commits and at connected peers
 // (peers.go). Every vote is synced to the WAL before it is sent, so the WAL alone is enough after a
 // crash. Peers cannot forge a vote, because it carries this validator's signature.

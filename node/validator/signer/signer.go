@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,8 @@ import (
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // ErrPaused means that the validator is deliberately not signing. Consensus continues without the vote.
@@ -74,6 +77,7 @@ type Signer struct {
 	hold   *VoteHold       // nil unless voting is paused
 	fatal  error           // why signing has stopped permanently, such as a duplicate key
 	missed *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
+	synced fs.FileInfo     // the WAL's current file when syncWALDir last synced, or nil
 }
 
 var _ types.PrivValidator = (*Signer)(nil)
@@ -284,7 +288,10 @@ func (s *Signer) raise(to signedVote) error {
 	record := &s.file.LastSignState
 	record.Height, record.Round, record.Step = to.at.Height, to.at.Round, to.at.Step
 	record.Signature, record.SignBytes = to.signature, to.bytes
-	return saveLastSignState(s.StateFile, record)
+	if err := s.syncWALDir(); err != nil {
+		return err
+	}
+	return nodehome.SaveLastSignState(s.StateFile, record)
 }
 
 // signedVote is a signature and its sign bytes.

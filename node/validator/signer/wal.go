@@ -5,13 +5,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/cometbft/cometbft/crypto"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
@@ -47,6 +52,21 @@ func readOwnHistory(head, chainID string, key crypto.PubKey, height int64) (h ow
 		h.damage, err = readDamage(files, own)
 	}
 	return h, err
+}
+
+// syncWALDir syncs the WAL's directory if CometBFT may have started a new file. A power loss could otherwise remove
+// that file, which has the messages that the next signature is based on. The caller must hold mu.
+func (s *Signer) syncWALDir() error {
+	head, err := os.Stat(s.walHead)
+	// After a long time, a new file can have the inode number of a deleted one.
+	if err == nil && os.SameFile(head, s.synced) && head.ModTime().Sub(s.synced.ModTime()) < time.Minute {
+		return nil
+	}
+	if err := atomicfile.SyncDir(filepath.Dir(s.walHead)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("sync the consensus WAL: %w", err)
+	}
+	s.synced = head
+	return nil
 }
 
 // VotesInWAL returns the votes of all validators in the WAL whose current file is `head`.

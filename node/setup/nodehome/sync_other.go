@@ -1,6 +1,6 @@
 //go:build !linux
 
-package signer
+package nodehome
 
 import "os"
 
