@@ -194,6 +194,6 @@ func newArchiveRestore() *cobra.Command {
 			return resumable(c, err)
 		}
 		return show(c, restored, fmt.Sprintf("Restored the node up to block %d, %s. Start it to fetch later blocks from its peers:\n\n  tally start --home %s\n",
-			restored.Height, restored.Hash, shellWord(n.home)))
+			restored.Height, restored.Hash, shellWord(n.home))+pauseNotice)
 	})
 }

@@ -120,8 +120,11 @@ func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions
 	if _, err := nodehome.ReadIdentity(nodehome.Dir(home)); err != nil {
 		text += fmt.Sprintf("  copy node_key.json and priv_validator_key.json into %s\n", nodehome.Dir(home).KeysDir())
 	}
-	return show(c, restored, text+fmt.Sprintf("  tally start --home %s\n\nA validator votes again once four blocks are committed without it.\nIf the chain needs its vote, see `tally resume-votes --help`.\n", shellWord(home)))
+	return show(c, restored, text+fmt.Sprintf("  tally start --home %s\n", shellWord(home))+pauseNotice)
 }
+
+// pauseNotice ends the output of each command that restores a node.
+const pauseNotice = "\nA validator votes again once four blocks are committed without it.\nIf the chain needs its vote, see `tally resume-votes --help`.\n"
 
 func isDir(path string) bool {
 	info, err := os.Stat(path)

@@ -121,7 +121,7 @@ func newSnapshotImport() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
-		return show(c, restored, checkHashText(restored)+fmt.Sprintf("Next:\n\n  tally start --home %s\n", shellWord(n.home)))
+		return show(c, restored, checkHashText(restored)+fmt.Sprintf("Next:\n\n  tally start --home %s\n", shellWord(n.home))+pauseNotice)
 	})
 }
 

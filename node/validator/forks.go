@@ -19,9 +19,11 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	if err != nil {
 		return err
 	}
-	if floor.Height > 0 {
-		v.engine.Consensus.SetPrivValidator(floor.Restrict(v.engine.Signer()))
+	key := v.engine.Signer()
+	if v.o.External {
+		key = fork.Restrict(key, v.signer.CheckPause)
 	}
+	v.engine.Consensus.SetPrivValidator(fork.Restrict(key, floor.Check))
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{
 		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,
@@ -44,6 +46,9 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 
 // Diverged reports whether a peer has been found to have a conflicting history.
 func (v *Validator) Diverged(nodeID string) bool { return v.guard.Refuses(nodeID) }
+
+// DivergedPeers counts the peers that were recently found to have a conflicting history.
+func (v *Validator) DivergedPeers() int { return v.guard.DivergedPeers() }
 
 // signingFloor finds the blocks that this node is known to have lost.
 func (v *Validator) signingFloor() (fork.Floor, error) {
@@ -87,14 +92,16 @@ func (v *Validator) markStarted() {
 // network is known to have committed that block already.
 func (v *Validator) missingBlocks() error {
 	next := v.engine.Chain.Height() + 1
-	missing := v.guard.Floor().Check(next)
-	if missing == nil {
-		return nil
+	if missing := v.guard.Floor().Check(next); missing != nil && v.validates(next) {
+		return missing
 	}
-	if validators, err := v.engine.Chain.LoadValidators(next); err == nil && !validators.HasAddress(v.engine.PubKey.Address()) {
-		return nil
-	}
-	return missing
+	return nil
+}
+
+// validates reports whether this node's key is in the validator set of a height. It returns true if the set is unknown.
+func (v *Validator) validates(height int64) bool {
+	validators, err := v.engine.Chain.LoadValidators(height)
+	return err != nil || validators.HasAddress(v.engine.PubKey.Address())
 }
 
 // reportMissingBlocks logs missing blocks, and stops a sole validator that has no peer to

@@ -42,7 +42,7 @@ type Options struct {
 	Stopping <-chan struct{} // closed when the node begins to stop
 	Fail     func(error)     // stops the node
 	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
-	// provides its own double-sign protection.
+	// provides its own double-sign protection, and the node only pauses voting after a restore.
 	External bool
 }
 
@@ -106,7 +106,7 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 	}
 	if v.o.External {
 		e.SetReactor(comet.ConsensusReactor, fork.Gate(e.Reactor, nil))
-		return nil
+		return v.signer.OpenExternal(e.Chain.BlockStore)
 	}
 	if err := v.signer.Open(e.Chain.BlockStore); err != nil {
 		return err
@@ -158,8 +158,14 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 			return
 		case height := <-v.committed:
 			markStarted()
+			if status.CatchingUp() {
+				continue
+			}
+			if err := v.signer.ExemptReplica(int64(height)+1, v.validates); err != nil {
+				v.o.Fail(err)
+			}
 			// The latest block's commit is included in the next block.
-			if last := int64(height) - 1; !v.o.External && !status.CatchingUp() {
+			if last := int64(height) - 1; !v.o.External {
 				v.signer.SeeCommits(max(checked, last-recentCommits)+1, last)
 				checked = last
 			}
@@ -179,6 +185,9 @@ func (v *Validator) Paused() string {
 	}
 	if v.remote != nil && !v.remote.Connected() {
 		return fmt.Sprintf("this validator cannot vote: its remote signer is disconnected; no signer that matches signer.key and signer.id has connected to signer.listen (%s)", v.remote.Address())
+	}
+	if err := v.signer.Blocked(); err != nil {
+		return "voting is paused: " + err.Error()
 	}
 	reason, height := v.signer.Paused()
 	if reason == "" {

@@ -7,8 +7,16 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/node/peers/retention"
+	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
+
+func TestLostVotesAreNotBlamedOnOthers(t *testing.T) {
+	e := &evidence{now: time.Now(), status: &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}}
+	if found := append(halted(e), pausedVoting(e)...); len(found) != 1 || found[0].Severity != Failure || found[0].Remedy != signer.LostVotesRemedy {
+		t.Errorf("found %+v", found)
+	}
+}
 
 func TestLastingHaltPointsToTheRunbook(t *testing.T) {
 	for name, c := range map[string]struct {

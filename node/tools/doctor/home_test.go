@@ -105,6 +105,9 @@ func TestHome(t *testing.T) {
 				t.Fatal(err)
 			}
 		}},
+		"a validator that has lost a block": {"votes", []string{"already precommitted block 7", "Continuing without lost blocks"}, func(t *testing.T, home nodehome.Dir) {
+			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 7, "precommitted": "0x01"}`)
+		}},
 		"a validator that has forgotten its votes": {"votes", []string{"has paused voting", "an old copy"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 0}`)
 		}},

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
@@ -68,7 +66,7 @@ func halted(e *evidence) []Finding {
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainReason(), Cost: stale,
 			Remedy: "wait while the height in `tally status` grows; if it does not, check the node's connections with `tally peers`"}}
-	case e.chainReason() == "":
+	case e.chainReason() == "" || strings.HasSuffix(s.Reason, signer.LostVotesRemedy): // reported by pausedVoting
 		return nil
 	case !e.stalled():
 		if e.pauseReason() != "" || e.rotatedKeyProblem() != "" {
@@ -107,10 +105,12 @@ func (e *evidence) stalled() bool {
 // pauseReason returns why this validator's voting is paused, or "" if voting is not paused. A damaged pause
 // file is ignored because the node rewrites it.
 func (e *evidence) pauseReason() string {
-	var hold signer.VoteHold
-	text, err := textfile.Read(e.home.ValidatorPauseFile(), textfile.MaxBytes)
-	if err != nil || json.Unmarshal(text, &hold) != nil || hold.Resumed >= hold.Height {
+	hold, _ := signer.ReadHold(e.home.ValidatorPauseFile())
+	if hold == nil || hold.Resumed >= hold.Height {
 		return ""
+	}
+	if err := hold.LostBlock(); err != nil && e.status == nil { // a running node reports this in its status
+		return err.Error()
 	}
 	return hold.Reason
 }
@@ -118,8 +118,14 @@ func (e *evidence) pauseReason() string {
 // pausedVoting finds a validator that has paused voting.
 func pausedVoting(e *evidence) []Finding {
 	reason := e.pauseReason()
+	if e.status != nil && strings.HasSuffix(e.status.Reason, signer.LostVotesRemedy) {
+		reason = e.status.Reason
+	}
 	if reason == "" || e.rotatedKeyProblem() != "" { // with a rotated key, the pause cannot end and does not matter
 		return nil
+	}
+	if problem, lost := strings.CutSuffix(reason, "; "+signer.LostVotesRemedy); lost {
+		return []Finding{{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
 	}
 	return []Finding{{Severity: Warning, Problem: "this validator has paused voting: " + reason, Cost: notVoting,
 		Remedy: "make sure that no other machine runs with this validator's key, then wait: voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice()}}

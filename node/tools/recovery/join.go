@@ -21,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // ErrNoSnapshot means that no peer has a valid snapshot.
@@ -40,7 +41,8 @@ type JoinReporter struct {
 }
 
 // Join fetches a snapshot from the peers of a node that has no blocks, verifies the snapshot against the genesis
-// document, and restores it. Join resumes after an interruption.
+// document, and restores it. Join resumes after an interruption. A validator then pauses voting, unless its key has
+// never signed: the chain may be waiting for a new validator, and the peers would report an old one's votes.
 func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, report JoinReporter) (*Block, error) {
 	return restoreInto(c, home, func(h *emptyHome) (*Block, error) {
 		var proven *snapshot.Proven
@@ -54,6 +56,13 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 			},
 			Restore: func(*snapshot.Snapshot) error {
 				report.Notify("Restoring the state.")
+				unused, err := hasZeroSignState(h.home)
+				if err == nil && !unused {
+					err = signer.PauseRestored(h.home.ValidatorPauseFile())
+				}
+				if err != nil {
+					return err
+				}
 				return datadir.StageSnapshot(h.home, proven, c.State)
 			},
 			Progress:     func(s *snapshot.Snapshot, downloaded int) { report.Chunks(downloaded, s.Chunks()) },

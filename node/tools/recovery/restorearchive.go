@@ -16,12 +16,13 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // RestoreArchives appends the archived blocks that the node in home lacks. The node may be empty or already
 // have blocks. Each block is verified, saved and executed as if a peer had sent it. Archives of a different
 // history are rejected. RestoreArchives resumes after an interruption, calls `progress` for each height, and
-// returns the node's last block. The node indexes the blocks at its next start.
+// returns the node's last block. The node indexes the blocks at its next start, and a validator pauses voting.
 func RestoreArchives(ctx context.Context, c config.Config, home string, archives []*archive.Archive, o Options, progress func(now, last ledger.Height)) (*Block, error) {
 	g, err := genesis.Read(nodehome.Dir(home).GenesisFile())
 	if err != nil {
@@ -63,6 +64,9 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 		return err
 	}
 	if err := r.checkHistory(); err != nil {
+		return err
+	}
+	if err := signer.PauseRestored(n.Home.ValidatorPauseFile()); err != nil {
 		return err
 	}
 	for next := r.next(); next <= r.last; next = r.next() {

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,12 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	cometjson "github.com/cometbft/cometbft/libs/json"
-	"github.com/cometbft/cometbft/privval"
-
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -23,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // RestoreOptions configure RestoreBackup.
@@ -40,9 +38,8 @@ var ErrArchiveUnusable = errors.New("the archive may have blocks after the backu
 
 // RestoreBackup restores the backup in dir into a home that has no blocks, replays any later blocks from the
 // configured archive, and returns the last block. Existing settings and an existing last-sign state are kept. A
-// last-sign state is never created; if the home has none, the validator pauses voting (package
-// node/validator/signer). If only the replay fails, RestoreBackup returns both the backup's last block and an
-// error.
+// last-sign state is never created, and a validator pauses voting. If only the replay fails, RestoreBackup returns
+// both the backup's last block and an error.
 func RestoreBackup(ctx context.Context, dir, home string, o RestoreOptions, progress backup.Progress) (*Block, error) {
 	open := backup.Open
 	if o.Previous {
@@ -97,7 +94,7 @@ func stageBackup(ctx context.Context, b *backup.Backup, home nodehome.Dir, progr
 		return errors.Join(err, os.RemoveAll(string(staged)))
 	}
 	// An index that is left in the home may be ahead of the backup, so it is always replaced.
-	if err := errors.Join(os.MkdirAll(staged.IndexDir(), 0o700), removeZeroSignState(home)); err != nil {
+	if err := errors.Join(os.MkdirAll(staged.IndexDir(), 0o700), removeZeroSignState(home), signer.PauseRestored(home.ValidatorPauseFile())); err != nil {
 		return err
 	}
 	return datadir.MarkReady(home)
@@ -121,15 +118,16 @@ func installSettings(ctx context.Context, b *backup.Backup, home nodehome.Dir) e
 	return b.Extract(ctx, string(home), missing, func(string) {})
 }
 
-// removeZeroSignState removes the last-sign state that `tally init` writes, which claims that the
-// key has never signed. Any other file is kept, including one that cannot be parsed.
+// hasZeroSignState reports whether home has the last-sign state that `tally init` writes, which claims that the
+// key has never signed.
+func hasZeroSignState(home nodehome.Dir) (bool, error) {
+	key, lost, err := nodehome.LoadLastSignState(home, make([]byte, ed25519.PublicKeySize))
+	return err == nil && lost == nil && key.LastSignState.Height == 0, err
+}
+
+// removeZeroSignState removes such a last-sign state. Any other file is kept, including one that cannot be parsed.
 func removeZeroSignState(home nodehome.Dir) error {
-	data, err := textfile.Read(home.ValidatorStateFile(), textfile.MaxBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	var state privval.FilePVLastSignState
-	if err != nil || cometjson.Unmarshal(textfile.Plain(data), &state) != nil || state.Height > 0 {
+	if zero, err := hasZeroSignState(home); !zero {
 		return err
 	}
 	if err := os.Remove(home.ValidatorStateFile()); err != nil {

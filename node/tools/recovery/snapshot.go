@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // ErrNotRunning means that a snapshot was requested from a stopped node.
@@ -41,7 +42,7 @@ func CreateSnapshot(ctx context.Context, home nodehome.Dir, timeout time.Duratio
 }
 
 // ImportSnapshot verifies an exported snapshot against the genesis document, and restores it into a
-// home that has no blocks.
+// home that has no blocks. A validator then pauses voting.
 func ImportSnapshot(c config.Config, home, file string) (*Block, error) {
 	return restoreInto(c, home, func(h *emptyHome) (*Block, error) {
 		from, err := os.Open(file)
@@ -57,6 +58,9 @@ func ImportSnapshot(c config.Config, home, file string) (*Block, error) {
 		s, err := snapshot.Extract(from, dir)
 		if err == nil {
 			proven, err = s.Prove(h.genesis)
+		}
+		if err == nil {
+			err = signer.PauseRestored(h.home.ValidatorPauseFile())
 		}
 		if err == nil {
 			err = datadir.StageSnapshot(h.home, proven, c.State)

@@ -88,10 +88,7 @@ func (g *Guard) Register(r prometheus.Registerer) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tallystick", Name: name, Help: help}, value))
 	}
 	gauge("diverged_peers", "Peers that had a different history when last compared, within the last five minutes.", func() float64 {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		maps.DeleteFunc(g.diverged, func(_ p2p.ID, d divergence) bool { return time.Since(d.at) > reportFor })
-		return float64(len(g.diverged))
+		return float64(g.DivergedPeers())
 	})
 	gauge("conflicting_history", "1 while evidence of a validly signed conflicting history is stored.", func() float64 {
 		if g.hasEvidence() {
@@ -99,6 +96,14 @@ func (g *Guard) Register(r prometheus.Registerer) {
 		}
 		return 0
 	})
+}
+
+// DivergedPeers counts the peers that had a different history when last compared, within reportFor.
+func (g *Guard) DivergedPeers() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.diverged, func(_ p2p.ID, d divergence) bool { return time.Since(d.at) > reportFor })
+	return len(g.diverged)
 }
 
 // hasEvidence reports whether evidence of a conflict is stored. It also returns true if the directory is

@@ -19,6 +19,7 @@
 // survives a restart. If paused validators halt the chain, their operators can agree to Resume.
 //
 // Voting is also paused if damage to the WAL may have removed a lock (waldamage.go). A torn tail does not pause it.
+// A restore always pauses voting, because the last-sign state may be as old as the restored data (restore.go).
 //
 // # Duplicate keys
 //

@@ -50,6 +50,15 @@ func ProposalHRS(p *cmtproto.Proposal) HRS { return HRS{p.Height, p.Round, StepP
 // RecordHRS returns the HRS of a last-sign state.
 func RecordHRS(r *privval.FilePVLastSignState) HRS { return HRS{r.Height, r.Round, r.Step} }
 
+// precommittedBlock returns the hash of the block that a last-sign state precommits, or "" for any other message.
+func precommittedBlock(r *privval.FilePVLastSignState) string {
+	var v cmtproto.CanonicalVote
+	if r.Step != StepPrecommit || protoio.UnmarshalDelimited(r.SignBytes, &v) != nil || v.BlockID == nil {
+		return ""
+	}
+	return fmt.Sprintf("%#x", v.BlockID.Hash)
+}
+
 // SignAgain handles a repeated signing request, whose HRS equals that of the last-sign state r. It returns
 // the stored signature and timestamp. It fails if message differs from the signed message in anything but its
 // timestamp.

@@ -18,8 +18,8 @@ func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
 	asked := *vote
 	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
 	err := s.signOnce(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
-	if s.missed = nil; errors.Is(err, ErrUnreachable) {
-		s.missed = &asked
+	if s.missed, s.refused = nil, err; errors.Is(err, ErrUnreachable) {
+		s.missed, s.refused = &asked, nil
 		return fmt.Errorf("%w: %w", ErrPaused, err) // the remote signer client has already logged this
 	}
 	return err

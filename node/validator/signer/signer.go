@@ -63,17 +63,20 @@ type Signer struct {
 	public   crypto.PubKey
 	walHead  string // current file of the consensus WAL; set by ReadWAL
 	unlogged int64  // highest height at which the WAL may have lost a lock, or 0; set by ReadWAL
+	walLost  bool   // the WAL ends before the last-sign state's height; set by ReadWAL
+	walLags  bool   // the WAL lacks the last-sign state's message; set by ReadWAL
 	chain    Chain  // set by Open
 
 	cast ownSignatures
 
 	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
 
-	mu     sync.Mutex      // guards the fields below; held during disk writes
-	file   *privval.FilePV // holds the key and the last-sign state; its methods are not used
-	hold   *VoteHold       // nil unless voting is paused
-	fatal  error           // why signing has stopped permanently, such as a duplicate key
-	missed *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
+	mu      sync.Mutex      // guards the fields below; held during disk writes
+	file    *privval.FilePV // holds the key and the last-sign state; its methods are not used
+	hold    *VoteHold       // nil unless voting is paused
+	fatal   error           // why signing has stopped permanently, such as a duplicate key
+	missed  *cmtproto.Vote  // the latest vote that failed with ErrUnreachable, or nil
+	refused error           // why a last-sign state or the remote signer refused the latest vote, or nil
 }
 
 var _ types.PrivValidator = (*Signer)(nil)
@@ -96,7 +99,8 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	}
 	logged := own.newest
 	last := RecordHRS(&s.file.LastSignState)
-	lostHeight := own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
+	s.walLags = logged == nil || logged.at.Compare(last) < 0
+	s.walLost = own.ended < last.Height-1 && (logged == nil || logged.at.Height < last.Height)
 	precommit := last // the latest precommit that the validator may have signed at its last height
 	if last.Step != StepPrecommit {
 		precommit.Round, precommit.Step = last.Round-1, StepPrecommit
@@ -104,7 +108,7 @@ func (s *Signer) ReadWAL(head string, height int64) error {
 	// Without a gap, a precommit that the WAL lacks is what a power loss leaves, and was never sent.
 	lostPrecommit := own.damage.gap && precommit.Round >= 0 && (logged == nil || logged.at.Compare(precommit) < 0)
 	s.unlogged = own.damage.incomplete
-	if lostHeight || lostPrecommit {
+	if s.walLost || lostPrecommit {
 		s.unlogged = max(s.unlogged, last.Height)
 	}
 	if logged == nil {
@@ -124,7 +128,7 @@ func (s *Signer) Open(chain Chain) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.chain = chain
-	s.hold, err = readHold(s.PauseFile)
+	s.hold, err = ReadHold(s.PauseFile)
 	if errors.Is(err, errDamaged) { // the height of the pause is unknown
 		s.Log.Warn("voting is paused again, because the record of an earlier pause is damaged", "reason", err)
 		s.Lost, err = true, nil
@@ -132,17 +136,41 @@ func (s *Signer) Open(chain Chain) (err error) {
 	if err != nil {
 		return err
 	}
-	s.Lost = s.Lost && s.hold == nil // an existing pause keeps its height
-	if record := &s.file.LastSignState; record.Height > 0 {
+	s.Lost = s.Lost && (s.hold == nil || s.restored()) // a pause that has begun keeps its height
+	record := &s.file.LastSignState
+	if record.Height > 0 {
 		s.cast.set(signed{RecordHRS(record), record.Signature})
+	}
+	// If a pause already covers the last-sign state, that vote may have come from a peer, which still has its round.
+	votesLost := s.restored() && s.walLags || s.walLost && (s.hold == nil || s.hold.Height < record.Height)
+	if votesLost {
+		s.unlogged = max(s.unlogged, record.Height)
 	}
 	// A precommit locks the validator for the later rounds of its height, and only the WAL records the
 	// lock.
 	if s.unlogged > chain.Height() {
 		s.holdFor(s.unlogged, fmt.Sprintf("it signed at height %d, but the consensus WAL with those votes is lost or damaged", s.unlogged))
+		if votesLost && s.hold.Height == record.Height && !s.hold.overridden() {
+			s.hold.Precommitted = precommittedBlock(record)
+			s.saveHold()
+		}
 	}
 	s.seeChain()
 	return nil
+}
+
+// OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself. The Signer then does not recognise
+// the validator's votes, and only enforces a stored pause, through CheckPause.
+func (s *Signer) OpenExternal(chain Chain) error {
+	s.address, s.Lost = nil, false
+	return s.Open(chain)
+}
+
+// CheckPause returns an error if voting is paused at a height.
+func (s *Signer) CheckPause(height int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.checkMaySign(HRS{Height: height})
 }
 
 // SeeChain checks the validator's latest signature in the chain's commits. Call it between block sync and
@@ -214,6 +242,7 @@ func (s *Signer) checkMaySign(at HRS) error {
 	if s.fatal != nil {
 		return s.fatal
 	}
+	s.beginRestoredPause(at.Height)
 	if at == RecordHRS(&s.file.LastSignState) {
 		return nil // signOnce returns the stored signature or refuses
 	}

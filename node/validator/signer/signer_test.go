@@ -357,7 +357,7 @@ func TestLostLog(t *testing.T) {
 // Where a round waits for a vote that nobody has any more, operators take the record away too.
 func TestResumeWithoutLogAndRecord(t *testing.T) {
 	v := newValidator(t)
-	v.must(precommit, 20, 0, 1)
+	v.must(precommit, 20, 0, 0)
 	if err := os.RemoveAll(v.path("cs.wal")); err != nil {
 		t.Fatal(err)
 	}

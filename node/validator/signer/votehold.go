@@ -28,6 +28,24 @@ type VoteHold struct {
 	Waiting int64 `json:"waiting"`
 	// Resumed is the height up to which the operators have overridden the pause with Resume, or 0.
 	Resumed int64 `json:"resumed,omitempty"`
+	// Restored means that the validator has not been asked to sign since its data was restored.
+	Restored bool `json:"restored,omitempty"`
+	// Precommitted is the hash of the block that the validator precommitted at Height, if only its last-sign state
+	// still records that vote.
+	Precommitted string `json:"precommitted,omitempty"`
+}
+
+// LostVotesRemedy is the advice for a validator whose own lost votes keep it from voting.
+const LostVotesRemedy = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
+	`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
+
+// LostBlock returns an error, which ends with LostVotesRemedy, if the validator waits at the height of Precommitted.
+func (h *VoteHold) LostBlock() error {
+	if h.Precommitted == "" || h.Waiting != h.Height {
+		return nil
+	}
+	return fmt.Errorf("this validator's last-sign state shows that it already precommitted block %d (%s), which was probably committed, "+
+		"but this node does not have it; %s", h.Height, h.Precommitted, LostVotesRemedy)
 }
 
 // errDamaged means that the VoteHold file is empty or corrupt, for example after a power loss.
@@ -36,8 +54,8 @@ var errDamaged = errors.New("the file is damaged: start the node to recreate it"
 // overridden reports whether the operators have ended the pause with Resume.
 func (h *VoteHold) overridden() bool { return h.Resumed >= h.Height }
 
-// readHold returns the stored VoteHold, or nil if the file does not exist.
-func readHold(file string) (*VoteHold, error) {
+// ReadHold returns the stored VoteHold, or nil if the file does not exist.
+func ReadHold(file string) (*VoteHold, error) {
 	data, err := textfile.Read(file, textfile.MaxBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -67,7 +85,7 @@ func (h *VoteHold) write(file string) error {
 
 // holdFor starts or extends a pause for an unknown vote at a height. The caller must hold mu.
 func (s *Signer) holdFor(height int64, reason string) {
-	h, logged := VoteHold{Height: height, Reason: reason}, false
+	h, logged := VoteHold{Height: height, Reason: reason, Restored: s.restored()}, false
 	if s.hold != nil {
 		if s.hold.Height >= height {
 			return
@@ -78,7 +96,12 @@ func (s *Signer) holdFor(height int64, reason string) {
 	if !logged && !h.overridden() {
 		s.Log.Warn("voting is paused until more blocks are committed without this validator (double-sign protection)", "reason", reason, "height", height)
 	}
-	if err := h.write(s.PauseFile); err != nil {
+	s.saveHold()
+}
+
+// saveHold stores the pause, or stops the node. The caller must hold mu.
+func (s *Signer) saveHold() {
+	if err := s.hold.write(s.PauseFile); err != nil {
 		s.Stop(err)
 	}
 }
@@ -109,9 +132,7 @@ func (s *Signer) checkHold(height int64) error {
 // waitsAt records the height at which a vote is withheld. The caller must hold mu.
 func (s *Signer) waitsAt(height int64) {
 	s.hold.Waiting = height
-	if err := s.hold.write(s.PauseFile); err != nil {
-		s.Stop(err)
-	}
+	s.saveHold()
 }
 
 // release ends the pause. The caller must hold mu.
@@ -136,15 +157,32 @@ func (s *Signer) Paused() (reason string, height int64) {
 	return s.hold.Reason, s.hold.Waiting
 }
 
+// Blocked returns an error, which ends with LostVotesRemedy, if the validator's lost votes keep it from voting on
+// the next block whether or not the operators Resume.
+func (s *Signer) Blocked() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.hold == nil || s.hold.Waiting <= s.chain.Height():
+		return nil
+	case s.hold.overridden() && s.refused != nil:
+		return fmt.Errorf("this validator's vote was refused (%w): if its last-sign state or its signer's has lost votes for block %d, "+
+			"that block may have been committed; %s", s.refused, s.hold.Waiting, LostVotesRemedy)
+	}
+	return s.hold.LostBlock()
+}
+
 // Resume lets a stopped validator vote at the given height, even though the record of its earlier votes is
 // lost. The `file` argument is the validator's Options.PauseFile. Resume succeeds only if voting is paused at
-// that height and the node's latest block is below that height.
+// that height, the node's latest block is below that height, and nothing shows that the height was committed.
 func Resume(file string, latest, height int64) error {
-	h, err := readHold(file)
+	h, err := ReadHold(file)
 	if err != nil {
 		return err
 	}
 	switch {
+	case h != nil && h.Restored:
+		return errors.New("this node has not been asked to vote since it was restored: start it, and use the height at which `tally status` then shows that voting is paused")
 	case h == nil || h.Waiting == 0:
 		return errors.New("voting is not paused: there is nothing to resume")
 	case h.Waiting <= latest:
@@ -154,7 +192,10 @@ func Resume(file string, latest, height int64) error {
 	case h.Waiting != height:
 		return fmt.Errorf("voting is paused at height %d, not %d", h.Waiting, height)
 	case h.Waiting < h.Height:
-		return fmt.Errorf("the network has reached height %d, but this node is at %d: connect it to the other nodes so that it can fetch their blocks", h.Height, h.Waiting)
+		return fmt.Errorf("the network has reached height %d, but this node is at %d: connect it to the other nodes so that it can fetch their blocks; "+
+			"if no node has them, see docs/RECOVERY.md", h.Height, h.Waiting)
+	case h.LostBlock() != nil:
+		return h.LostBlock()
 	}
 	h.Resumed = height
 	return h.write(file)

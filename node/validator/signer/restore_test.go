@@ -1,0 +1,115 @@
+package signer
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/cometbft/cometbft/types"
+)
+
+func (v *validator) check(err error) {
+	v.t.Helper()
+	if err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+func (v *validator) fails(err error, want string) {
+	v.t.Helper()
+	if err == nil || !strings.Contains(err.Error(), want) {
+		v.t.Fatalf("got %v, want an error with %q", err, want)
+	}
+}
+
+// restore pauses voting as a restore does, and starts the next process.
+func (v *validator) restore() {
+	v.t.Helper()
+	v.check(PauseRestored(v.path("hold")))
+	v.start()
+}
+
+func TestRestoreAlwaysPauses(t *testing.T) {
+	for name, earlier := range map[string]string{
+		"no earlier pause": "", "damaged": `{"hei`, "expired": `{"height": 2, "reason": "x", "waiting": 3}`,
+		"overridden": `{"height": 10, "reason": "x", "waiting": 11, "resumed": 11}`,
+	} {
+		for _, first := range []int64{11, 50} { // the node may fetch blocks before it is asked to vote
+			t.Run(name, func(t *testing.T) {
+				v := newValidator(t)
+				v.chain[10] = commitOf(v.must(precommit, 10, 0, 1))
+				if earlier != "" {
+					v.check(os.WriteFile(v.path("hold"), []byte(earlier), 0o600))
+				}
+				v.restore()
+				v.fails(Resume(v.path("hold"), 10, 11), "since it was restored: start it")
+				for range 2 {
+					v.start()
+					v.withholds(prevote, first, 0)
+				}
+				v.withholds(prevote, first+quietHeights-1, 0)
+				v.start()
+				v.must(prevote, first+quietHeights, 0, 1)
+			})
+		}
+	}
+}
+
+func TestRestoredReplicaVotesOnceItIsAValidator(t *testing.T) {
+	for _, validates := range []bool{false, true} {
+		v := newValidator(t)
+		v.restore()
+		v.check(v.ExemptReplica(11, func(int64) bool { return validates }))
+		v.start()
+		if _, err := v.vote(prevote, 12, 0, 1); errors.Is(err, ErrPaused) != validates {
+			t.Errorf("was a validator: %t; its vote: %v", validates, err)
+		}
+	}
+}
+
+func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
+	for _, restored := range []bool{false, true} {
+		v := newValidator(t)
+		last := v.must(precommit, 20, 0, 1)
+		if v.bare = !restored; restored {
+			v.restore()
+		}
+		for range 2 {
+			v.start()
+			v.withholds(prevote, 20, 0)
+			v.fails(v.Blocked(), "already precommitted block 20 (0x0101")
+			v.fails(Resume(v.path("hold"), 19, 20), "probably committed")
+			v.bare = false
+		}
+		v.chain[20] = commitOf(last)
+		v.check(v.Blocked())
+		v.restore()
+		v.withholds(prevote, 21, 0)
+		v.check(errors.Join(v.Blocked(), Resume(v.path("hold"), 20, 21)))
+		v.start()
+		v.must(prevote, 21, 0, 1)
+	}
+}
+
+func TestRefusalAfterResumeIsReported(t *testing.T) {
+	for _, remote := range []bool{false, true} {
+		v := newValidator(t)
+		if !remote {
+			v.must(prevote, 20, 0, 1)
+		}
+		v.restore()
+		v.withholds(prevote, 20, 1)
+		v.check(errors.Join(v.Blocked(), Resume(v.path("hold"), 19, 20)))
+		v.start()
+		if remote {
+			v.Remote = types.NewErroringMockPV()
+		}
+		_, err := v.vote(prevote, 20, 0, 2)
+		v.fails(err, "paused")
+		v.fails(v.Blocked(), "lost votes for block 20")
+		v.Remote = nil
+		v.must(prevote, 20, 1, 2)
+		v.check(v.Blocked())
+	}
+}
