@@ -240,6 +240,7 @@ func (n *Node) openMonitors() {
 	configured := peers.Configured(n.data.Config.P2P, n.id)
 	n.sync = syncstatus.New(syncstatus.Options{
 		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: len(configured), Log: n.log,
+		Diverged: n.validator.DivergedPeers,
 	})
 	n.monitor = monitor.New(monitor.Options{
 		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: configured, Paused: n.validator.Paused,

@@ -79,8 +79,10 @@ pause_after_restore
 resume 2>resume.out
 grep -q 'forks the chain and voids' resume.out
 start_validator
+tally archive restore --home srv/replica mnt/archive
 start_replica
 await reached $((LAST + 2)) --rpc $REPLICA_RPC
+await test ! -e srv/replica/data/priv_validator_hold.json # a replica has no voting to pause
 look_up | grep applied
 reindex >explorer.log 2>&1 & EXPLORER=$!
 await grep -q '^serving' explorer.log
@@ -104,6 +106,9 @@ start_replica
 await test -f "srv/tally/data/conflicts/$REPLICA_NODE.json"
 await grep -q "different history.*$REPLICA_NODE" validator.log
 await test -f "srv/replica/data/conflicts/$NODE.json"
+forked() { tally "$@" --home srv/replica 2>&1 | grep -q 'history differs'; }
+await forked status
+await forked health --ready
 stop $REPLICA
 grow 2
 stop $VALIDATOR $SIGNER

@@ -32,6 +32,7 @@ type view struct {
 	genesis   time.Time      // when the network starts
 	syncing   bool           // block sync is running
 	alone     bool           // no peer is connected
+	diverged  int            // peers that were disconnected because their history differs
 	height    ledger.Height  // of this node's latest block
 	blockTime time.Time      // of that block
 	quiet     time.Duration  // since this node committed that block, or since it started
@@ -79,6 +80,13 @@ func (o *observer) status(v *view) Status {
 	s := o.compare(v)
 	if v.gap != nil && (s.State == Behind || v.height <= 1) {
 		return Status{Behind, v.gap.String()}
+	}
+	if v.diverged > 0 && s.State == Behind { // also unverified, so it only explains the state
+		conflict := fmt.Sprintf(`this node's history differs from that of %d of its peers: see "Conflicting histories" in docs/RECOVERY.md`, v.diverged)
+		if v.alone {
+			return Status{Behind, conflict}
+		}
+		s.Reason += "; " + conflict
 	}
 	return s
 }

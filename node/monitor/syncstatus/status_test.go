@@ -51,6 +51,10 @@ func TestSyncStatus(t *testing.T) {
 		v.height, v.gap = height, &retention.Gap{Needed: height + 1, Earliest: 500}
 		return v
 	}
+	forked := func(v view) *view {
+		v.diverged = 1
+		return &v
+	}
 	newcomer := seen(time.Second, 900, 900, 900)
 	newcomer.height = 0
 	for name, c := range map[string]struct {
@@ -62,6 +66,9 @@ func TestSyncStatus(t *testing.T) {
 		"new, and its peer is pruned":       {pruned(seen(time.Second, 900), 0), Behind, "no peer retains block 1 "},
 		"restored, and peers are pruned":    {pruned(seen(time.Hour, 900, 900), 100), Behind, "no peer retains block 101 "},
 		"one falsely claims to be pruned":   {pruned(seen(time.Second, 900, 100, 100), 100), Current, ""},
+		"on an abandoned history":           {forked(*started), Behind, "history differs from that of 1 of its peers"},
+		"abandoned while it was running":    {forked(*seen(time.Hour)), Behind, "history differs"},
+		"a peer is on another history":      {forked(*seen(time.Second, 100, 100)), Current, ""},
 		"all is well":                       {seen(time.Second, 100, 101, 99), Current, ""},
 		"idle between two heartbeats":       {seen(20*time.Second, 100, 100, 100), Current, ""},
 		"blocks are fetched":                {syncing, Behind, "fetching"},

@@ -41,7 +41,8 @@ type Options struct {
 	Height      func() ledger.Height // the committed height
 	Voters      func() ([]app.Voter, error)
 	GenesisTime time.Time
-	Peers       int // the number of configured peers
+	Peers       int        // the number of configured peers
+	Diverged    func() int // the number of peers with a different history
 	Log         *slog.Logger
 }
 
@@ -98,8 +99,8 @@ func (t *Tracker) view() (*view, error) {
 		tolerance: timing.BlockTimeTolerance, fresh: freshHeartbeats*timing.CreateEmptyBlocksInterval + freshMargin,
 	}
 	v.gap = retention.FindGap(v.height+1, t.retainedByPeers(v.now))
+	v.alone, v.diverged = len(t.o.Engine.Peers()) == 0, t.o.Diverged()
 	if v.syncing {
-		v.alone = len(t.o.Engine.Peers()) == 0
 		return v, nil
 	}
 	if meta := t.o.Engine.Chain.LoadBlockMeta(int64(v.height)); meta != nil {
