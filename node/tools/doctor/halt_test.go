@@ -12,7 +12,8 @@ import (
 )
 
 func TestLostVotesAreNotBlamedOnOthers(t *testing.T) {
-	e := &evidence{now: time.Now(), status: &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}}
+	e := &evidence{now: time.Now()}
+	e.status = &wire.Status{Reason: "votes are missing from Bank B; it precommitted; " + signer.LostVotesRemedy}
 	if found := append(halted(e), pausedVoting(e)...); len(found) != 1 || found[0].Severity != Failure || found[0].Remedy != signer.LostVotesRemedy {
 		t.Errorf("found %+v", found)
 	}
