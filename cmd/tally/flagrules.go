@@ -37,7 +37,8 @@ var flagRules = strictflags.Rules{
 		"bench --accounts", "bench --legs", "bench --scheme", "bench --seed",
 	},
 	Conflicts: map[string][]string{
-		"tx build --body":  {"sender", "nonce", "memo", "valid-for"},
-		"bench --keystore": {"mnemonic-index"},
+		"tx build --body":    {"sender", "nonce", "memo", "valid-for"},
+		"init --member-from": {"name"},
+		"bench --keystore":   {"mnemonic-index"},
 	},
 }

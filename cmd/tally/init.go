@@ -1,17 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net"
 	"net/netip"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -20,6 +24,7 @@ import (
 // initFlags are the flags of `tally init`.
 type initFlags struct {
 	name, moniker, address string
+	memberFrom             string
 	rpcListen, metrics     string
 	signer                 config.Signer
 	keys                   keyFlags
@@ -39,6 +44,7 @@ func newInit() *cobra.Command {
 	home := homeFlag(c)
 	f := initFlags{}
 	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME` on the ledger; also creates its admin key")
+	c.Flags().StringVar(&f.memberFrom, "member-from", "", "instead of --name: copy the organisation's name and encrypted account keys from the node in `DIR`, as for a successor network")
 	c.Flags().StringVar(&f.moniker, "moniker", "", "the `NAME` that the node shows to its peers; defaults to --name, then the host name")
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; the node listens on that port")
 	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `HOST:PORT` on which to serve JSON-RPC")
@@ -52,6 +58,9 @@ func newInit() *cobra.Command {
 }
 
 func (f *initFlags) create(c *cobra.Command, home nodehome.Dir) error {
+	if f.memberFrom != "" {
+		return f.createFrom(c, home, nodehome.Dir(f.memberFrom))
+	}
 	settings, err := f.settings(c)
 	if err != nil {
 		return err
@@ -84,6 +93,42 @@ func (f *initFlags) create(c *cobra.Command, home nodehome.Dir) error {
 	})
 	if err != nil {
 		return initFailure(err)
+	}
+	return showOrganisation(c, home, identity, organisation, f.address, settings.Signer)
+}
+
+// createFrom creates a node for the organisation that owns the node in `old`. The node and consensus keys are new.
+func (f *initFlags) createFrom(c *cobra.Command, home, old nodehome.Dir) error {
+	organisation, err := nodehome.ReadOrganisation(old)
+	if err := cmp.Or(err, nodehome.CheckName(organisation.Name)); err != nil {
+		return exitError(exitConfig, fmt.Errorf("--member-from: %w", err), "give a home that was created with --name; or omit the flag, and pass --name and --admin to `tally member card`")
+	}
+	f.name, f.keys.dir = organisation.Name, old.KeysDir()
+	settings, err1 := f.settings(c)
+	keys, skipped, err2 := f.keys.list()
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	identity, err := nodehome.InitMember(home, settings, organisation, func(dir string) error {
+		for _, key := range keys {
+			data, err := keystore.ReadFile(key.File)
+			if err == nil {
+				err = atomicfile.WriteNew(filepath.Join(dir, filepath.Base(key.File)), 0o600, atomicfile.Bytes(data))
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return initFailure(err)
+	}
+	if !slices.ContainsFunc(keys, func(k keyFile) bool { return k.Address == organisation.Admin }) {
+		skipped = append(skipped, fmt.Errorf("%s has no key for %s; pass a current admin key to `tally member card` with --admin", old.KeysDir(), organisation.Admin))
+	}
+	for _, problem := range skipped {
+		c.PrintErrf("Warning: a key was not copied: %v.\n", problem)
 	}
 	return showOrganisation(c, home, identity, organisation, f.address, settings.Signer)
 }
