@@ -212,7 +212,7 @@ func newGenesisVerify() *cobra.Command {
 				return exitError(exitConfig, fmt.Errorf("%s and %s: %w", path, arguments[i], err), "do not use this document until the difference is explained")
 			}
 		}
-		if len(sources.Sources) > 0 {
+		if len(sources.Sources) > 0 || sources.LastBlock > 0 {
 			return verifySuccessor(c, path, *sources)
 		}
 		return show(c, report, genesisText(report))

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -30,7 +31,7 @@ func newGenesisExport() *cobra.Command {
 			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, verifies its state by re-execution, and changes nothing in those directories. " +
 			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
 			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
-		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
+		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z --last-block 811 --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
 		Args:    cobra.ArbitraryArgs,
 	}
 	var terms genesis.Succession
@@ -38,6 +39,7 @@ func newGenesisExport() *cobra.Command {
 	c.Flags().Uint64Var(&terms.ChainID, "chain-id", 0, "the successor's chain `ID` for Ethereum wallets; derived from the network ID if omitted")
 	at := c.Flags().String("time", "", "the `TIME` at which the successor starts, such as 2026-03-08T08:00:00Z; holds are extended up to this time; defaults to the time of the latest card")
 	sources := sourceFlags(c, "the home `DIR` of a stopped node, or an archive; repeat for every surviving copy")
+	abandoned := c.Flags().StringArray("abandon-member", nil, "remove the member with this admin `ADDRESS` although its keys were being recovered, which strands its balances and assets; can be repeated")
 	output := c.Flags().String("output", "successor", "the `DIR` to create")
 	return withAction(c, func(c *cobra.Command, files []string) (err error) {
 		switch {
@@ -51,6 +53,12 @@ func newGenesisExport() *cobra.Command {
 		}
 		if time.Until(terms.Time) > maxStartDelay {
 			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at), "check the date: the successor commits nothing before that time")
+		}
+		sources.AbandonMembers = make([]crypto.Address, len(*abandoned))
+		for i, text := range *abandoned {
+			if sources.AbandonMembers[i], err = crypto.ParseAddress(text); err != nil {
+				return exitError(exitUsage, fmt.Errorf("--abandon-member: %w", err), "")
+			}
 		}
 		if terms.Cards, err = readCards(files); err != nil {
 			return err
@@ -70,6 +78,8 @@ func sourceFlags(c *cobra.Command, fromUsage string) *successor.Options {
 	var o successor.Options
 	c.Flags().StringArrayVar(&o.Sources, "from", nil, fromUsage)
 	c.Flags().StringArrayVar(&o.Snapshots, "snapshot", nil, "a snapshot `FILE` of the old network, if the --from archives do not start at block 1")
+	c.Flags().Uint64Var((*uint64)(&o.LastBlock), "last-block", 0, "the old chain's last `HEIGHT`, as the members saw it; the --from copies must end there; required if they may be incomplete")
+	c.Flags().BoolVar(&o.AbandonBlocks, "abandon-blocks", false, "accept the loss of committed blocks that no --from copy has, and of their payments")
 	return &o
 }
 
@@ -154,6 +164,12 @@ func writeMemberChanges(b *strings.Builder, r *successor.Report) {
 		if m.Accounts > 0 {
 			fmt.Fprintf(b, "    %s cannot send until adopted: %s\n", english.Plural(m.Accounts, "customer account", ""), m.AccountsFile)
 		}
+		if len(m.Balances) > 0 {
+			fmt.Fprintf(b, "    its admin account holds %s, which only its current keys can spend, after adoption\n", strings.Join(m.Balances, "; "))
+		}
+		if m.Recovering {
+			b.WriteString("    Warning: its admin keys were being recovered, and can never be recovered on the successor\n")
+		}
 		if len(m.Assets) > 0 {
 			fmt.Fprintf(b, "    nobody can issue, redeem or unfreeze %s without the issuer's keys\n", strings.Join(m.Assets, ", "))
 		}
@@ -167,6 +183,9 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 		if !s.Compared {
 			b.WriteString("; too old to compare with the exported chain")
 		}
+		if !s.Final {
+			b.WriteString("; does not show where the chain ended")
+		}
 		if !s.HasVotes {
 			b.WriteString("; has no record of later votes")
 		}
@@ -175,8 +194,10 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 		}
 		b.WriteByte('\n')
 	}
-	if len(r.LaterBlocks) == 0 {
-		b.WriteString(noLaterBlocks(r))
+	if last := r.Predecessor.Height; uint64(r.LastCommitted) > last {
+		fmt.Fprintf(b, "\nWarning: blocks %d to %d were committed, but no source has them, so their payments are void.\n", last+1, r.LastCommitted)
+	} else if len(r.LaterBlocks) == 0 {
+		fmt.Fprintf(b, "These sources have no record of a later block, but a node that stopped early would have none either.\nEach survivor must check that its own nodes end at or before block %d.\n", last)
 	}
 	for _, later := range r.LaterBlocks {
 		content := "Its transactions are unknown."
@@ -190,14 +211,4 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 		fmt.Fprintf(b, "\nWarning: block %d (%s, round %d) is not included, but validators with %d of %d voting power precommitted it. %s %s\n",
 			later.Height, later.Hash, later.Round, later.Power, later.TotalPower, verdict, content)
 	}
-}
-
-// noLaterBlocks describes the votes after the exported block, if no consensus WAL has a precommit for a later block.
-func noLaterBlocks(r *successor.Report) string {
-	for _, s := range r.Sources {
-		if uint64(s.SignedAt) > r.Predecessor.Height+1 {
-			return fmt.Sprintf("\nWarning: a vote at height %d shows that the blocks up to %d were committed, but no source has them.\n", s.SignedAt, s.SignedAt-1)
-		}
-	}
-	return "These sources have no record of a precommit for a later block. Each survivor must check its own node.\n"
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -22,6 +23,8 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -69,6 +72,19 @@ func (n *opened) sources(names ...string) (o successor.Options) {
 	return o
 }
 
+// abandoning is like sources, and consents to the removal of each member whose recovery is pending.
+func (n *opened) abandoning(names ...string) successor.Options {
+	o := n.sources(names...)
+	check(n.t, store.Inspect(nodehome.Dir(n.home).LedgerDir(), func(state ledger.Reader) error {
+		pending, err := monitor.ReadRecoveries(state)
+		for _, r := range pending {
+			o.AbandonMembers = append(o.AbandonMembers, r.Admin)
+		}
+		return err
+	}))
+	return o
+}
+
 // digests hashes the files in a directory that are not empty. An offline command may create an empty lock file.
 func digests(t *testing.T, dir string) map[string][32]byte {
 	all := map[string][32]byte{}
@@ -88,7 +104,7 @@ func TestSuccessorOfARelease(t *testing.T) {
 		home, c := n.newNode("Bank A", n.adminKey())
 		terms, before := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, digests(t, n.dir)
 		output, again := filepath.Join(t.TempDir(), "out"), filepath.Join(t.TempDir(), "out")
-		report, err := successor.Export(t.Context(), n.sources(homes.Stopped, homes.Killed), terms, output)
+		report, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, homes.Killed), terms, output)
 		check(t, err)
 		if report.Predecessor.Height <= n.was.Height || report.Protocol != r.Protocol || report.Holds == 0 || len(report.DroppedProposals) == 0 || !report.Sources[1].Compared {
 			t.Errorf("unexpected report: %+v, %+v", report, report.Report)
@@ -99,7 +115,7 @@ func TestSuccessorOfARelease(t *testing.T) {
 		for range 2 {
 			n.tally("archive", "create", "--final", "--home", homes.Killed, "final")
 		}
-		fromArchive, err := successor.Export(t.Context(), n.sources(homes.Stopped, "final"), terms, again)
+		fromArchive, err := successor.Export(t.Context(), n.abandoning(homes.Stopped, "final"), terms, again)
 		if check(t, err); fromArchive.Hash != report.Hash {
 			t.Error("an archive of the same chain gives a different genesis")
 		}
@@ -197,7 +213,7 @@ func TestExportRejectsMistakes(t *testing.T) {
 		"must not change":                func(r *request) { r.output = filepath.Join(n.home, "data", "out") },
 		"truncated or corrupt": func(r *request) {
 			damaged := unpack(t, sinceSecond[0], homes.Stopped)
-			r.Options = damaged.sources(homes.Archive)
+			r.Sources, r.LastBlock = damaged.sources(homes.Archive).Sources, ledger.Height(n.was.Height-1)
 			files, _ := filepath.Glob(filepath.Join(r.Sources[0], "*.gz"))
 			data, err := os.ReadFile(files[0])
 			data[len(data)/2] ^= 1
@@ -223,7 +239,11 @@ func TestExportRejectsMistakes(t *testing.T) {
 	results := make([]error, 3)
 	var running sync.WaitGroup
 	for i := range results {
-		running.Go(func() { results[i] = export(func(r *request) { r.Options = n.sources(homes.Archive) }) })
+		running.Go(func() {
+			results[i] = export(func(r *request) {
+				r.Sources, r.LastBlock = n.sources(homes.Archive).Sources, ledger.Height(n.was.Height-1)
+			})
+		})
 	}
 	running.Wait()
 	if failed := errors.Join(results...); failed == nil || len(failed.(interface{ Unwrap() []error }).Unwrap()) != len(results)-1 {
@@ -242,4 +262,41 @@ func TestExportRejectsMistakes(t *testing.T) {
 			t.Errorf("compared with %s: %v", source, err)
 		}
 	}
+}
+
+// Each of these sources lacks committed blocks, or cannot show that it has them all.
+func TestSuccessorNeverDropsBlocksSilently(t *testing.T) {
+	t.Parallel()
+	n := unpack(t, sinceSecond[0], homes.Stopped)
+	_, c := n.newNode("Bank A", n.adminKey())
+	terms, last := genesis.Succession{NetworkID: "second", Cards: []*card.Card{c}}, ledger.Height(n.was.Height)
+	needsConsent := func(source, want string, stated ledger.Height, consent func(*successor.Options)) {
+		t.Helper()
+		o, output := n.sources(source), filepath.Join(t.TempDir(), "out")
+		o.LastBlock = stated
+		agreed := o
+		consent(&agreed)
+		_, exportErr := successor.Export(t.Context(), o, terms, output)
+		_, err := successor.Export(t.Context(), agreed, terms, output)
+		check(t, err)
+		g, err := genesis.Read(filepath.Join(output, successor.GenesisName))
+		check(t, err)
+		if _, err := successor.Verify(t.Context(), o, g); !strings.Contains(fmt.Sprint(exportErr), want) || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: the export gives %v, and the verification %v; want %q", source, exportErr, err, want)
+		}
+		_, err = successor.Verify(t.Context(), agreed, g)
+		check(t, err)
+	}
+	endsAt := func(h ledger.Height) func(*successor.Options) { return func(o *successor.Options) { o.LastBlock = h } }
+	needsConsent(homes.Archive, "without --final", 0, endsAt(last-1))
+	needsConsent(homes.Stopped, "--last-block is", last+1, endsAt(last))
+
+	n.tally("restore", "--home", "restored", "--ignore-archive", homes.Backup)
+	n.tally("archive", "create", "--final", "--home", "restored", "of-restored")
+	needsConsent("restored", "was restored", 0, endsAt(last))
+	needsConsent("of-restored", "from a restored node", 0, endsAt(last))
+
+	signed := fmt.Appendf(nil, `{"height": "%d", "round": 0, "step": 1}`, last+2)
+	check(t, os.WriteFile(nodehome.Dir(n.home).ValidatorStateFile(), signed, 0o600))
+	needsConsent(homes.Stopped, fmt.Sprintf("block %d was committed", last+1), last, func(o *successor.Options) { o.AbandonBlocks = true })
 }

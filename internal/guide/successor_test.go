@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/tools/successor"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -45,6 +47,10 @@ func TestSuccessor(t *testing.T) {
 	old.ShortenEvidenceAge()
 	old.StartAll()
 	past := useEveryOperation(t, old)
+	first := must(client.Dial(t.Context(), old.RPC(0).URL()))(t)
+	apply(t, first, &ledger.Transfer{Legs: []ledger.Leg{leg("alice", "validator3", first.Network().Settlement, 123)}}, "alice")
+	apply(t, first, &ledger.ProposeRecovery{Member: ledgertest.Address("validator2"), Threshold: 1, Keys: []ledger.Key{{Address: ledgertest.Address("officer"), Weight: 1}}, VotingPeriod: 3600}, "validator1")
+	first.Close()
 	old.Until("validator 0 has pruned", func() error {
 		status, err := old.RPC(0).Status(t.Context())
 		return errors.Join(err, unless(status.EarliestHeight > 1, "it has every block"))
@@ -63,14 +69,17 @@ func TestSuccessor(t *testing.T) {
 		newcomer.run(`tally init --light --home srv/tally-2 --name "$NAME" --address "$ADDRESS"; tally member card --home srv/tally-2 >"cards/$NAME.json"`)
 	}
 	s.start = time.Now().Add(time.Second)
-	printed := a.run("export_state")
-	b.run("export_state; verify; cmp successor/genesis.json ../validator0/successor/genesis.json; cp -r successor ../new2; cp -r successor ../new3")
-	for _, want := range []string{`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts", "unfreeze BOND without", "(open): resolution", "pending recovery"} {
+	s.last = must(archive.LastHeight(filepath.Join(b.dir, "mnt/archive")))(t)
+	consent := a.checkRecoveryNeedsConsent()
+	export := "export_state " + consent
+	printed := a.run(export)
+	b.run(export + "; verify; cmp successor/genesis.json ../validator0/successor/genesis.json; cp -r successor ../new2; cp -r successor ../new3")
+	for _, want := range []string{`"validator0" continues`, `"new2" is new`, `"validator2" has no card`, "2 customer accounts", "unfreeze BOND without", "(open): resolution", "pending recovery", "can never be recovered"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("the report lacks %q:\n%s", want, printed)
 		}
 	}
-	a.run(`tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json
+	a.run(`tally genesis export --network-id eu-clearing-2 --from srv/tally --output from-pruned cards/*.json ` + consent + `
 		tally snapshot export --home srv/tally old.snapshot; tally genesis verify from-pruned/genesis.json --from mnt/archive --snapshot old.snapshot`)
 	if alone, both := a.report("from-pruned"), a.report("successor"); alone.Sources[0].First <= 1 || alone.Predecessor.Height >= both.Predecessor.Height {
 		t.Errorf("Bank A should be pruned, and behind height %d: %+v", both.Predecessor.Height, alone.Sources[0])
@@ -99,6 +108,24 @@ func TestSuccessor(t *testing.T) {
 	s.checkReaders(nodes, past.bond)
 }
 
+// checkRecoveryNeedsConsent checks that members whose recovery is proposed or pending are neither dropped silently nor
+// taken over by the recovery's key. It returns the flags that abandon them.
+func (b *bank) checkRecoveryNeedsConsent() (flags string) {
+	proposed, pending := " --abandon-member "+ledgertest.Address("validator2").String(), " --abandon-member "+ledgertest.Address("validator3").String()
+	key := must(keystore.Store(b.t.TempDir(), ledgertest.Key("officer"), "trial", true))(b.t)
+	b.run("tally init --home srv/officer --address 127.0.0.1:1; tally member card --home srv/officer --name validator3 --admin " + key + " >officer.json")
+	for arguments, want := range map[string]string{
+		proposed:                            `balances \(0.0*123 \w+\).*` + pending,
+		pending:                             `assets \(BOND\).*` + proposed,
+		"officer.json" + proposed + pending: "unfinished recovery do not count",
+	} {
+		if out := b.run("! export_state " + arguments + " && test ! -e successor"); !regexp.MustCompile(want).MatchString(out) {
+			b.t.Errorf("with %s, the error lacks %q: %s", arguments, want, out)
+		}
+	}
+	return proposed + pending
+}
+
 func unless(condition bool, problem string) error {
 	if condition {
 		return nil
@@ -123,6 +150,7 @@ type succession struct {
 	functions string // one shell function for each code block of the runbook
 	banks     []*bank
 	start     time.Time
+	last      ledger.Height // of the old chain
 }
 
 // bank is a member's machine. Its directory stands for the root of the file system.
@@ -140,7 +168,7 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 	examples := strings.NewReplacer(
 		"/srv/", "srv/", "/mnt/bank-b-archive", "../validator1/mnt/archive", "/mnt/", "mnt/", "Bank A", "$NAME", "bank-a.json", "$NAME.json",
 		"node.bank-a.example:26656", "$ADDRESS", "2026-03-08T08:00:00Z", "$TIME", "0x5f3c…", "$TX", "0x90F7….txt", "$GONE.txt --yes",
-		"tally init", "tally init --light", "tally start", "exec tally start",
+		"811", "$LAST", "cards/*.json", `cards/*.json "$@"`, "tally init", "tally init --light", "tally start", "exec tally start",
 	)
 	s := &succession{t: t, old: old}
 	for i, block := range blocks {
@@ -165,7 +193,7 @@ func newSuccession(t *testing.T, old *network.Network) *succession {
 func (b *bank) command(script string) *exec.Cmd {
 	cmd := exec.CommandContext(b.t.Context(), "sh", "-euc", b.functions+script)
 	cmd.Dir, cmd.Env = b.dir, append(environment(), "HOME="+b.dir, "PATH="+filepath.Dir(network.Build(b.t))+":"+os.Getenv("PATH"),
-		"NAME="+b.name, "ADDRESS="+b.p2p, "TIME="+b.start.UTC().Format(time.RFC3339), "TALLY_PASSPHRASE=trial",
+		"NAME="+b.name, "ADDRESS="+b.p2p, "TIME="+b.start.UTC().Format(time.RFC3339), fmt.Sprint("LAST=", b.last), "TALLY_PASSPHRASE=trial",
 		"TALLY_RPC_LISTEN="+b.rpc, "TALLY_METRICS_LISTEN="+b.metrics, "TALLY_EXPLORER_LISTEN="+b.explorer, "TALLY_CONSENSUS_HEARTBEAT_INTERVAL=1s")
 	return cmd
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/internal/compat/homes"
@@ -18,8 +19,12 @@ func (m *maker) recordSuccessor() {
 	m.homeName = homes.SuccessorNode
 	m.tally("init", "--home", m.homeName, "--name", banks[0], "--light", "--address", local(p2pPort))
 	m.write("successor-card.json", m.tally("member", "card", "--home", m.homeName, "--network-id", id, "--admin", admin[0]))
-	m.tally("genesis", "export", "--network-id", id, "--time", time.Now().UTC().Format(time.RFC3339),
-		"--from", "predecessor", "--output", "successor", "successor-card.json")
+	export := []string{"genesis", "export", "--network-id", id, "--time", time.Now().UTC().Format(time.RFC3339),
+		"--from", "predecessor", "--output", "successor", "successor-card.json"}
+	if strings.Contains(m.tally("genesis", "export", "--help"), "--abandon-member") { // 0.3.0 lacks the flag
+		export = append(export, "--abandon-member", m.address("Bank D"))
+	}
+	m.tally(export...)
 	// The export's report is not saved, because it contains the absolute path of its source.
 	must(os.Remove(filepath.Join(m.dir, "successor", "report.json")))
 	must(os.CopyFS(filepath.Dir(m.output(homes.SuccessorGenesis)), os.DirFS(filepath.Join(m.dir, "successor"))))

@@ -113,6 +113,20 @@ func Precommitted(head string, committed int64) (blocks []types.PartSetHeader, e
 	return blocks, err
 }
 
+// HasBlockPart reports whether the WAL has a part of a block at the given height.
+func HasBlockPart(head string, height int64) (found bool, err error) {
+	files, err := Files(head)
+	for i := 0; err == nil && !found && i < len(files); i++ {
+		var data []byte
+		data, err = ReadFile(files[i])
+		EachIntact(data, func(m *cmtcons.WALMessage) {
+			message := m.GetMsgInfo().GetMsg()
+			found = found || message.GetBlockPart() != nil && message.GetBlockPart().Height == height
+		})
+	}
+	return found, err
+}
+
 // firstRecord returns the end offset of the first record in data, and whether the record's checksum matches.
 // The offset is 0 if the record's length is invalid.
 func firstRecord(data []byte) (end int, intact bool) {

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -53,4 +54,10 @@ func (r Range) fileName() string { return fmt.Sprintf(blockFileFormat, r.First, 
 
 func (r Range) validHeights() bool {
 	return r.First >= 1 && r.Last >= r.First && r.Last-r.First < RangeBlocks
+}
+
+// FinalFile returns the path of an empty file in the archive in dir. The file exists if the given block was the last
+// one that the archived node saw committed. It is not part of the manifest, which is the same on every node.
+func FinalFile(dir string, height ledger.Height) string {
+	return filepath.Join(dir, fmt.Sprintf("final-%012d", height))
 }

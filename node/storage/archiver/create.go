@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet"
@@ -140,7 +142,8 @@ func Handler(home nodehome.Dir, chain comet.Chain, log *slog.Logger) control.Han
 // stored in the next block.
 func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request control.Request, rest time.Duration, report control.Reporter) error {
 	last := chain.Height()
-	if _, final := chain.BlockStore.(finalBlocks); !final {
+	_, final := chain.BlockStore.(finalBlocks)
+	if !final {
 		last--
 	}
 	if last < 1 {
@@ -158,9 +161,25 @@ func extend(ctx context.Context, home nodehome.Dir, chain comet.Chain, request c
 	w.MayStart, w.Notify = !request.ExtendOnly, report.Notify
 	for began := time.Now(); ; {
 		_, err = w.ExtendAll(ledger.Height(last))
+		if err == nil {
+			err = markFinal(home, request.Dir, last, final, report)
+		}
 		if !errors.Is(err, archive.ErrBusy) || time.Since(began) >= lockWait || !awake.Sleep(ctx, control.PollInterval) {
 			return disk.Advise(err, request.Dir)
 		}
 		report.Progress(fmt.Sprintf("Waiting up to %s for another writer of the archive.", lockWait))
 	}
+}
+
+// markFinal records whether the chain ended at the last archived block, as far as the node knows.
+func markFinal(home nodehome.Dir, dir string, last int64, final bool, report control.Reporter) error {
+	file := archive.FinalFile(dir, ledger.Height(last))
+	if !final {
+		return errors.Join(os.RemoveAll(file), atomicfile.SyncDir(dir))
+	}
+	if witnessed, err := datadir.Witnessed(home, last); err != nil || !witnessed {
+		report.Notify(fmt.Sprintf("Warning: this node may have been restored or catching up, so the archive does not show that the chain ended at block %d.", last))
+		return err
+	}
+	return atomicfile.WriteFile(file, 0o640, nil)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/wal"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
@@ -62,6 +63,15 @@ func recoverDamage(dir string, err *error) {
 func HasBlockStore(home nodehome.Dir) bool {
 	_, err := os.Stat(comet.DBPath(home.DataDir(), comet.BlockDB))
 	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// Witnessed reports whether a stopped node received the block at a height through consensus, and its voting is not
+// paused. Otherwise its data may have been restored or partly synced, and says nothing about where the chain ended.
+func Witnessed(home nodehome.Dir, height int64) (bool, error) {
+	if _, err := os.Stat(home.ValidatorPauseFile()); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	return wal.HasBlockPart(home.ConsensusLogFile(), height)
 }
 
 // BlockRange returns the first and last stored heights, or zeros if there are no blocks. The caller

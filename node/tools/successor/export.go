@@ -9,7 +9,6 @@
 package successor
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -40,6 +39,10 @@ type Options struct {
 	Sources   []string                      // home directories of stopped nodes, and archives
 	Snapshots []string                      // snapshot files or directories, for sources that lack the first blocks
 	Progress  func(now, last ledger.Height) // called after each re-executed block
+
+	LastBlock      ledger.Height    // the height at which the members know the chain to end; optional if the sources are final
+	AbandonBlocks  bool             // consent to omit committed blocks that no source has
+	AbandonMembers []crypto.Address // for Export: consent to remove these members, whose admin keys were being recovered
 }
 
 // Export creates the directory `output` with the successor's genesis and a report. The directory must not exist. It
@@ -52,7 +55,7 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(terms.Check(old.genesis), old.checkOutput(output)); err != nil {
+	if err := errors.Join(terms.Check(old.genesis), old.checkOutput(output), old.checkEnd(o.LastBlock)); err != nil {
 		return nil, err
 	}
 	err = inWorkDir(output+".partial", func(work string) error {
@@ -61,6 +64,9 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 		}
 		staged := filepath.Join(work, stagedName)
 		if report, err = old.export(ctx, o, terms, work); err != nil {
+			return err
+		}
+		if err := report.checkAbandoned(o.AbandonMembers); err != nil {
 			return err
 		}
 		return atomicfile.Rename(staged, output)
@@ -84,6 +90,8 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 		return nil, fmt.Errorf("the given data belongs to network %q (genesis hash %x), but the predecessor is %q (%x)", old.genesis.Doc.ChainID, old.genesis.Hash, p.NetworkID, p.GenesisHash[:])
 	case last < p.Height:
 		return nil, fmt.Errorf("the given data ends at block %d, but the successor continues from block %d: use a copy that has that block; an archive has it only after `tally archive create --final`", last, p.Height)
+	case uint64(o.LastBlock) > p.Height:
+		return nil, fmt.Errorf("%w: it continues from block %d, but --last-block is %d", ErrDiffers, p.Height, o.LastBlock)
 	case last > p.Height:
 		return nil, fmt.Errorf("%w: it continues from block %d, but %s has blocks up to %d", ErrDiffers, p.Height, old.highest().Path, last)
 	}
@@ -103,7 +111,7 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 		return nil, fmt.Errorf("%w: the old chain's block %d has the hash %s and the state root %s, which give a document with the hash %s",
 			ErrDiffers, want.Height, want.BlockHash, want.StateRoot, report.Hash)
 	}
-	return report, nil
+	return report, old.checkEnd(o.LastBlock) // checked last, because a difference is the more definite result
 }
 
 // ErrDiffers means that a genesis document is not the result of exporting the given chain.
@@ -150,8 +158,13 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 	var report *Report
 	err := p.audit(ctx, o, work, func(last sm.State, state ledger.Reader) error {
 		later, err := laterBlocks(p.sources, last)
-		if err := cmp.Or(err, checkRecoverable(later)); err != nil {
+		if err != nil {
 			return err
+		}
+		committed := lastCommitted(p.sources, later)
+		if committed > p.highest().Height && !o.AbandonBlocks {
+			return fmt.Errorf("the sources end at block %d, but their votes show that block %d was committed: add a copy that has it, or run the survivors' old nodes together "+
+				"until they have it and repeat all of step 1 of docs/SUCCESSOR.md; if it is lost everywhere, --abandon-blocks voids the payments after block %[1]d", last.LastBlockHeight, committed)
 		}
 		block := genesis.LastBlock{
 			Height: ledger.Height(last.LastBlockHeight), Hash: crypto.Hash(last.LastBlockID.Hash), Time: ledger.UnixTime(last.LastBlockTime.Unix()), Root: crypto.Hash(last.AppHash),
@@ -163,7 +176,7 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 		if report, err = newReport(g, state); err != nil {
 			return err
 		}
-		report.Sources, report.LaterBlocks = p.sources, later
+		report.Sources, report.LaterBlocks, report.LastCommitted = p.sources, later, committed
 		return nil
 	})
 	if err != nil {

@@ -88,16 +88,17 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 	return blocks, nil
 }
 
-// checkRecoverable returns an error if a later block is committed and the sources have its content. The successor
-// would otherwise drop payments that the survivors can keep.
-func checkRecoverable(blocks []*LaterBlock) error {
-	for _, b := range blocks {
-		if b.Decided && b.Transactions != nil {
-			return fmt.Errorf("the votes in the nodes' consensus WALs commit block %d (%s), but no source has stored it: "+
-				"run the survivors' old nodes together until they have that block, and then repeat all of step 1 of docs/SUCCESSOR.md", b.Height, b.Hash)
+// lastCommitted returns the highest block that the sources have, or that their votes show to be committed.
+func lastCommitted(sources []*Source, later []*LaterBlock) (height ledger.Height) {
+	for _, s := range sources {
+		height = max(height, s.Height, max(s.SignedAt, 1)-1)
+	}
+	for _, b := range later {
+		if height = max(height, b.Height-1); b.Decided {
+			height = max(height, b.Height)
 		}
 	}
-	return nil
+	return height
 }
 
 // signedLater returns the height in a node's last-sign state if it shows that a block after the exported one may have

@@ -3,22 +3,27 @@ package successor
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 )
 
-// Report describes a successor's genesis, and what the successor changes or does not carry over. Sources and
-// LaterBlocks depend on the copies that were given; the other fields are the same for every survivor.
+// Report describes a successor's genesis, and what the successor changes or does not carry over. Sources, LaterBlocks
+// and LastCommitted depend on the copies that were given; the other fields are the same for every survivor.
 type Report struct {
 	*genesis.Report
 	Sources     []*Source     `json:"sources"`
 	LaterBlocks []*LaterBlock `json:"laterBlocks"`
+	// LastCommitted is the highest block that is known to be committed. It is the exported block unless blocks were abandoned.
+	LastCommitted ledger.Height `json:"lastCommitted"`
 
 	Holds             int `json:"holds"`             // each is extended by the outage
 	Allowances        int `json:"allowances"`        // not extended
@@ -54,6 +59,10 @@ type GoneMember struct {
 	// Assets are the symbols of the assets whose issuer the member sponsors. They stay transferable, but nobody can
 	// issue, redeem, freeze or unfreeze them unless the issuer is adopted and still has its keys.
 	Assets []string `json:"assets"`
+	// Balances are those of the admin account, including held funds, such as "1,000.00 EUR".
+	Balances []string `json:"balances"`
+	// Recovering reports whether a recovery of the admin keys was pending or proposed, so that the keys are probably lost.
+	Recovering bool `json:"recovering"`
 
 	list []byte // the content of AccountsFile
 }
@@ -104,7 +113,7 @@ func (r *Report) addMembers(g *genesis.Document, old ledger.Reader) error {
 			return err
 		}
 		if !slices.ContainsFunc(r.MemberChanges, func(c MemberChange) bool { return c.Admin == admin }) {
-			r.Gone = append(r.Gone, &GoneMember{Name: m.Name, Admin: admin, RemovedEarlier: m.Status == ledger.MemberRemoved, Assets: []string{}})
+			r.Gone = append(r.Gone, &GoneMember{Name: m.Name, Admin: admin, RemovedEarlier: m.Status == ledger.MemberRemoved, Assets: []string{}, Balances: []string{}})
 		}
 	}
 	return err
@@ -130,14 +139,23 @@ func memberChanges(before *ledger.Member, after *ledger.GenesisMember, keys []le
 	return changes
 }
 
-// addStranded finds the accounts and assets of the members that are gone.
+// addStranded finds the accounts, balances and assets of the members that are gone.
 func (r *Report) addStranded(old ledger.Reader) error {
 	gone := map[crypto.Address]*GoneMember{}
 	for _, m := range r.Gone {
 		gone[m.Admin] = m
 	}
 	issued := map[crypto.Address][]string{}
-	err := scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(_ []byte, a ledger.Asset) { issued[a.Issuer] = append(issued[a.Issuer], a.Symbol) })
+	assets := map[string]ledger.Asset{}
+	err := scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
+		assets[string(id)], issued[a.Issuer] = a, append(issued[a.Issuer], a.Symbol)
+	})
+	for _, m := range r.Gone {
+		err = cmp.Or(err, scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
+			total, _ := b.Available.Add(b.Held) // at most the asset's supply
+			m.Balances = append(m.Balances, describe.Decimal(total, assets[string(id)].Decimals)+" "+assets[string(id)].Symbol)
+		}))
+	}
 	return cmp.Or(err, scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
 		m, address := gone[a.Member], crypto.Address(id)
 		if m == nil {
@@ -159,6 +177,9 @@ func (r *Report) addDropped(old ledger.Reader) error {
 			dropped := DroppedProposal{ID: id, Status: p.Status.String()}
 			for _, action := range p.Actions {
 				dropped.Actions = append(dropped.Actions, action.ActionKind().String())
+				if recovery, ok := action.(*ledger.RecoverAdminAction); ok {
+					r.markRecovering(recovery.Member)
+				}
 			}
 			r.DroppedProposals = append(r.DroppedProposals, dropped)
 		}
@@ -169,7 +190,27 @@ func (r *Report) addDropped(old ledger.Reader) error {
 	}
 	return cmp.Or(err, err2, scan(old, tablePrefix(ledger.KeyRecovery(crypto.Address{})), ledger.DecodeRecovery, func(_ []byte, recovery ledger.Recovery) {
 		r.DroppedRecoveries = append(r.DroppedRecoveries, recovery.Member)
+		r.markRecovering(recovery.Member)
 	}))
+}
+
+func (r *Report) markRecovering(admin crypto.Address) {
+	for _, m := range r.Gone {
+		m.Recovering = m.Recovering || m.Admin == admin && !m.RemovedEarlier
+	}
+}
+
+// checkAbandoned requires consent for each member that is removed during its recovery. The recovery's new keys cannot
+// keep the member instead: their card would replace the member's nodes, through which it could cancel a hostile recovery.
+func (r *Report) checkAbandoned(consent []crypto.Address) (err error) {
+	for _, m := range r.Gone {
+		if m.Recovering && !slices.Contains(consent, m.Admin) {
+			err = errors.Join(err, fmt.Errorf("%q has no card, and its admin keys were being recovered; a removed member can never be recovered, which would strand its balances (%s) "+
+				"and the issuer's control of its assets (%s): add a card signed by any current key of its admin account, or accept the loss with --abandon-member %s",
+				m.Name, cmp.Or(strings.Join(m.Balances, "; "), "none"), cmp.Or(strings.Join(m.Assets, ", "), "none"), m.Admin))
+		}
+	}
+	return err
 }
 
 // addTimed counts the records that expire.

@@ -36,6 +36,8 @@ type Source struct {
 	// Compared reports whether the source's last block is known to be part of the exported chain. It is false if the
 	// sources that are further ahead have pruned that block.
 	Compared bool `json:"compared"`
+	// Final reports whether the source's node was following consensus when it stopped at Height.
+	Final bool `json:"final"`
 	// HasVotes reports whether the source has a consensus WAL, which shows the votes for later blocks.
 	HasVotes bool `json:"hasVotes"`
 	// SignedAt is the height of the validator's last signature, if it is a precommit for the block after the exported
@@ -89,16 +91,18 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return s, g, s.inspect(func(chain comet.Chain) error {
+		return s, g, s.inspect(func(chain comet.Chain) (err error) {
 			s.First, s.Height = ledger.Height(chain.Base()), ledger.Height(chain.Height())
-			return nil
+			s.Final, err = datadir.Witnessed(home, chain.Height())
+			return err
 		})
 	}
 	a, err := archive.Open(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s is neither the home of a node with blocks, nor a readable archive: %w", path, err)
 	}
-	s.Archive, s.archive, s.First, s.Height = true, a, a.First(), a.Last()
+	_, err = os.Stat(archive.FinalFile(path, a.Last()))
+	s.Archive, s.archive, s.First, s.Height, s.Final = true, a, a.First(), a.Last(), err == nil
 	g, err := genesis.Read(a.GenesisFile())
 	if err != nil {
 		return nil, nil, err
@@ -166,6 +170,27 @@ func (p *predecessor) compare(ctx context.Context) (err error) {
 			}
 			s.Compared = s.Compared || ahead.Compared
 		}
+	}
+	return nil
+}
+
+// checkEnd checks that the sources end at the height that the operator has stated. If that is 0, every source that
+// has the highest block must be final, because an ordinary archive has a block only if there is a later one.
+func (p *predecessor) checkEnd(stated ledger.Height) error {
+	last := p.highest().Height
+	if stated != 0 && stated != last {
+		return fmt.Errorf("--last-block is %d, but the sources end at block %d: check the height, and use a stopped node that has that block, or its `tally archive create --final`", stated, last)
+	}
+	for _, s := range p.sources {
+		if stated != 0 || s.Height < last || s.Final {
+			continue
+		}
+		why := "its node was restored, was catching up or has lost its consensus WAL"
+		if s.Archive {
+			why = "it was archived without --final, from a restored node or by release 0.3.0"
+		}
+		return fmt.Errorf("%s may lack the last committed blocks and their payments, because %s: use a node that ran until the chain halted, "+
+			"or its `tally archive create --final`; or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
 	}
 	return nil
 }

@@ -67,7 +67,7 @@ func TestLaterBlocksAreReported(t *testing.T) {
 	lost := &Source{Path: t.TempDir()}
 	blocks, err := laterBlocks([]*Source{first, lost}, state)
 	must(t, err)
-	if len(blocks) != 1 || blocks[0].Height != 8 || blocks[0].Power != 20 || blocks[0].Decided || blocks[0].Transactions != nil || !first.HasVotes || lost.HasVotes {
+	if len(blocks) != 1 || blocks[0].Height != 8 || blocks[0].Power != 20 || lastCommitted(nil, blocks) != 7 || blocks[0].Transactions != nil || !first.HasVotes || lost.HasVotes {
 		t.Fatalf("from one WAL: %+v", blocks)
 	}
 	blocks, err = laterBlocks([]*Source{first, homeWithWAL(t, precommit(1), precommit(2), part(1))}, state)
@@ -76,7 +76,7 @@ func TestLaterBlocksAreReported(t *testing.T) {
 	if len(blocks) != 1 || blocks[0].Power != 30 || !blocks[0].Decided || !slices.Equal(blocks[0].Transactions, want) {
 		t.Errorf("from two WALs: %+v", blocks[0])
 	}
-	if checkRecoverable(blocks) == nil {
+	if lastCommitted(nil, blocks) != 8 {
 		t.Error("the export would drop a committed block that the survivors have")
 	}
 }
@@ -121,4 +121,14 @@ func TestTooLittleDiskSpace(t *testing.T) {
 		t.Errorf("got the error %v", err)
 	}
 	must(t, checkSpace("dir", disk.Space{Free: 5 << 20, Reserve: 1 << 20}, 1<<20))
+}
+
+// An ordinary archive that ends at a block shows that a home with the same last block is behind.
+func TestEveryHighestSourceMustBeFinal(t *testing.T) {
+	for height, accepted := range map[ledger.Height]bool{6: true, 7: false} {
+		p := predecessor{sources: []*Source{{Height: 7, Final: true}, {Height: height, Archive: true}}}
+		if err := p.checkEnd(0); (err == nil) != accepted {
+			t.Errorf("with an archive up to block %d: %v", height, err)
+		}
+	}
 }
