@@ -18,7 +18,15 @@ secrets: ""
 # {persistentVolumeClaim: {claimName: opening-state}}.
 predecessorState: {}
 
-# The type of the Service that exposes port 26656 to peers.
+# An optional volume for backups and archives, in the same form. It is mounted at /backup.
+backupVolume: {}
+
+# A tally command to run instead of the node, such as "restore /backup/tally". The pod then idles
+# in a container named shell, whose image defaults to busybox.
+maintenance: ""
+maintenanceImage: ""
+
+# The type of the Service that exposes the port of p2p.listen to peers.
 service: LoadBalancer
 
 disk: 100Gi

@@ -17,6 +17,24 @@ Never force-delete the pod: Kubernetes would no longer know whether it is runnin
 {{- $policy = .spec.podManagementPolicy }}
 {{- $accessMode = first (first .spec.volumeClaimTemplates).spec.accessModes }}
 {{- end }}
+{{- if and (regexMatch `"predecessor"\s*:\s*\{` .Values.genesis) (not .Values.predecessorState) }}
+{{- fail "genesis belongs to a successor network: set predecessorState to a volume that contains predecessor.state" }}
+{{- end }}
+{{- $config := fromToml .Values.config }}
+{{- with $config.Error }}{{ fail (print "config must be the content of config.toml: " .) }}{{ end }}
+{{- if dig "signer" "listen" "" $config }}{{ fail "signer.listen must be empty, because the chart gives the node its consensus key" }}{{ end }}
+{{- /* The Services follow the listeners. A loopback listener serves only kubectl port-forward, which is not enough for peers. */}}
+{{- $ports := dict "metrics" 9464 }}
+{{- range $key, $default := dict "p2p" "0.0.0.0:26656" "rpc" "127.0.0.1:8545" "explorer" "" }}
+{{- with dig $key "listen" $default $config }}
+{{- $port := splitList ":" . | last | atoi }}
+{{- $reachable := or (regexMatch `^(0\.0\.0\.0|\[::\]):` .) (and (ne $key "p2p") (regexMatch `^(127\.[0-9.]+|localhost|\[::1\]):` .)) }}
+{{- if or (not $reachable) (lt $port 1) (gt $port 65535) (has $port (values $ports)) }}
+{{- fail (printf "%s.listen = %q cannot be exposed: use 0.0.0.0 and a fixed port that no other listener has; metrics use 9464" $key .) }}
+{{- end }}
+{{- $_ := set $ports $key $port }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata: {name: {{ $name }}, namespace: tallystick, labels: {{ $labels }}}
@@ -34,7 +52,7 @@ spec:
   selector: {{ $labels }}
   publishNotReadyAddresses: true # a node needs peers to become ready
   ports:
-    - {name: p2p, port: 26656}
+    - {name: p2p, port: {{ $ports.p2p }}}
 ---
 apiVersion: v1
 kind: Service
@@ -42,7 +60,10 @@ metadata: {name: {{ $name }}-rpc, namespace: tallystick, labels: {{ $labels }}}
 spec: # for clients in the cluster, while the node is ready
   selector: {{ $labels }}
   ports:
-    - {name: rpc, port: 8545}
+    - {name: rpc, port: {{ $ports.rpc }}}
+    {{- with $ports.explorer }}
+    - {name: explorer, port: {{ . }}}
+    {{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -66,17 +87,29 @@ spec:
       securityContext:
         {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
       containers:
+      {{- if .Values.maintenance }}
+        - name: shell
+          image: {{ .Values.maintenanceImage | default "busybox:1.37" }}
+          command: [sh, -c, "trap exit TERM; sleep 365d & wait"]
+          securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: data, mountPath: /data}]
+      initContainers: # the command runs until it has succeeded once
+      {{- end }}
         - name: tally
           image: {{ .Values.image }}
           env:
             - {name: TALLY_METRICS_LISTEN, value: "0.0.0.0:9464"}
+          {{- if .Values.maintenance }}
+          args: {{ splitList " " .Values.maintenance | compact | toJson }}
+          {{- else }}
           ports:
-            - {name: p2p, containerPort: 26656}
-            - {name: rpc, containerPort: 8545}
-            - {name: metrics, containerPort: 9464}
+            {{- range $key, $port := $ports }}
+            - {name: {{ $key }}, containerPort: {{ $port }}}
+            {{- end }}
           startupProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, failureThreshold: 360}
           livenessProbe: {httpGet: {path: /healthz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
           readinessProbe: {httpGet: {path: /readyz, port: metrics}, periodSeconds: 10, timeoutSeconds: 5}
+          {{- end }}
           resources: {{ .Values.resources | toJson }}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts:
@@ -92,7 +125,13 @@ spec:
             {{- if .Values.secrets }}
             - {name: secrets, mountPath: /data/secrets, readOnly: true}
             {{- end }}
+            {{- if .Values.backupVolume }}
+            - {name: backup, mountPath: /backup}
+            {{- end }}
       volumes:
+        {{- with .Values.backupVolume }}
+        - {{ merge (dict "name" "backup") . | toJson }}
+        {{- end }}
         - {name: tmp, emptyDir: {}}
         - {name: files, secret: {secretName: {{ $name }}, defaultMode: 0440}}
         {{- with .Values.predecessorState }}
