@@ -99,6 +99,14 @@ groups:
           description: "Check the node's disk and the kernel log, then restart the node."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#stuck-commit
 
+      - alert: TallystickStorageDamaged
+        expr: tallystick_storage_damaged_files > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} damaged files"
+          description: "Check the disk. `tally doctor` names each file and its remedy."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#corrupt-database
+
       - alert: TallystickConflictingHistory
         expr: tallystick_conflicting_history == 1
         labels: {severity: critical}

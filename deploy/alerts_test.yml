@@ -23,6 +23,8 @@ tests:
       - {series: 'tally_explorer_differences{instance="explorer"}', values: 1x1500}
       - {series: 'tallystick_validator_missed_blocks{instance="signer", own="true"}', values: 0+6x1500}
       - {series: 'tallystick_node_commit_blocked_seconds{instance="stuck"}', values: 0+60x1500}
+      - {series: 'tallystick_storage_damaged_files{instance="damaged"}', values: 1x1500}
+      - {series: 'tallystick_storage_damaged_files{instance="intact"}', values: 0x1500}
       - {series: 'tallystick_conflicting_history{instance="fork"}', values: 1x1500}
       - {series: 'tallystick_node_peer_faults_total{instance="attacked", member="Bank B"}', values: 1+1x1500}
       - {series: 'tallystick_node_peer_faults_total{instance="attacked long ago", member="Bank B"}', values: 1x1500}
@@ -55,6 +57,7 @@ tests:
           - {labels: '{alertname="TallystickExplorerWrong", instance="explorer"}', value: 1}
           - {labels: '{alertname="TallystickValidatorNotSigning", instance="signer"}', value: 1}
           - {labels: '{alertname="TallystickCommitStuck", instance="stuck"}', value: 1}
+          - {labels: '{alertname="TallystickStorageDamaged", instance="damaged"}', value: 1}
           - {labels: '{alertname="TallystickConflictingHistory", instance="fork"}', value: 1}
           - {labels: '{alertname="TallystickFaultyMember", instance="attacked"}', value: 1}
           - {labels: '{alertname="TallystickPeersDiverged", instance="diverged"}', value: 1}

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/prune"
+	"github.com/tallystick/tallystick/node/storage/scrub"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
@@ -51,6 +52,7 @@ func (n *Node) startServices() error {
 
 	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()))
 	n.startControl()
+	n.spawn(scrub.New(n.data, n.registry).Run)
 
 	n.spawnFallible(func(ctx context.Context) error { return diskspace.Watch(ctx, n.home.DataDir(), n.log) })
 	clocks := clock.Monitor{Self: n.ID(), Peers: n.engine.Peers, Owner: n.memberName, Tolerance: n.engine.Config.Consensus.BlockTimeTolerance, Log: n.log}

@@ -97,6 +97,7 @@ func TestOptionalServicesAreRemovable(t *testing.T) {
 		"the explorer":     {"node/api/explorerhost", "explorer"},
 		"webhooks":         {"node/api/webhook"},
 		"pruning":          {"node/storage/prune"},
+		"scrubbing":        {"node/storage/scrub"},
 		"the clock check":  {"node/monitor/clock"},
 		"the disk monitor": {"node/monitor/diskspace"},
 	} {

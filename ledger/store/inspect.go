@@ -36,3 +36,6 @@ func (t rawTable) Scan(prefix, after []byte, visit func(key, value []byte) bool)
 	}
 	return it.Error()
 }
+
+// Tables returns the paths of the database's tables. The store must be open.
+func (s *Store) Tables() []string { return pebbledb.Tables(s.db) }

@@ -124,6 +124,14 @@ func (d *Databases) Checkpoint(dir string) error {
 	return nil
 }
 
+// Tables returns the paths of the tables of a running engine's databases.
+func (d *Databases) Tables() (paths []string) {
+	for _, db := range d.open {
+		paths = append(paths, pebbledb.Tables(db.db)...)
+	}
+	return paths
+}
+
 // Close closes every database that was opened.
 func (d *Databases) Close() (err error) {
 	for _, db := range d.open {

@@ -3,7 +3,8 @@ package comet
 import (
 	"errors"
 	"fmt"
-	"runtime"
+	"runtime/debug"
+	"strings"
 	"sync"
 
 	cometdb "github.com/cometbft/cometbft-db"
@@ -21,9 +22,8 @@ import (
 //
 // DB stores block results under different keys than CometBFT does; see outcomesKey.
 type DB struct {
-	name    string
-	db      *pebbledb.DB
-	syncing func() bool // reports whether block sync is running; may be nil
+	name string
+	db   *pebbledb.DB
 
 	mu     sync.RWMutex // guards closed
 	closed bool
@@ -51,21 +51,20 @@ func (d *DB) leave() { d.users.Done() }
 func (d *DB) errClosed() error { return fmt.Errorf("%s: %w", d.name, errDatabaseClosed) }
 
 // write runs f unless the database is closed.
-//
-// Block sync turns a failed write into an unrecovered panic. If the database has failed, the node
-// has already reported that and is stopping, so write ends the calling goroutine instead.
 func (d *DB) write(f func() error) error {
 	if !d.enter() {
 		return d.errClosed()
 	}
 	defer d.leave()
-	err := f()
-	if _, failed := errors.AsType[*pebbledb.FailedError](err); failed && d.syncing != nil && d.syncing() {
-		runtime.Goexit()
-	}
-	return err
+	return f()
 }
 
+// gossipCreator appears in the stack traces of CometBFT's gossip routines.
+const gossipCreator = "created by github.com/cometbft/cometbft/consensus.(*Reactor).AddPeer"
+
+// Get returns the value of a key, or nil. CometBFT's stores panic on an error, and nothing can recover from that in its
+// gossip routines. For those routines only, an unreadable record is therefore missing, and they send nothing. If the
+// database is corrupt, it has already told the node to stop.
 func (d *DB) Get(key []byte) ([]byte, error) {
 	if !d.enter() {
 		return nil, nil
@@ -74,6 +73,9 @@ func (d *DB) Get(key []byte) ([]byte, error) {
 	value, err := d.db.Get(key)
 	if moved := outcomesKey(key); moved != nil && value == nil && err == nil {
 		return d.db.Get(moved)
+	}
+	if err != nil && strings.Contains(string(debug.Stack()), gossipCreator) {
+		return nil, nil
 	}
 	return value, err
 }

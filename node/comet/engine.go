@@ -104,14 +104,11 @@ func New(o Options) (_ *Engine, err error) {
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.installScreen()
-	e.installBlockSync(env.Mempool)
+	e.installBlockSync(env.Mempool, o.Databases.Failed)
 	e.limitSnapshotChannels()
 	e.SetReactor("PRESENCE", e.presence)
 	e.timeouts.absent, e.timeouts.proposing = e.presence.Absent, e.Reactor.StartRound
 	e.timeouts.install(e.Consensus, o.Registry)
-	for _, db := range o.Databases.open {
-		db.syncing = func() bool { return e.Running() && e.Syncing() }
-	}
 	e.signal = newMempoolSignal(env.Mempool)
 	o.App.SetSignal(e.signal)
 	return e, nil

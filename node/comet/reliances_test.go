@@ -32,6 +32,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.LoadValidatorsFast", "state/store.go", `func (store dbStore) LoadValidatorsFast(height int64) (*types.ValidatorSet, error)`},
 	{"comet.FirstHeader", "store/store.go", `func (bs *BlockStore) LoadBlockMeta(height int64) *types.BlockMeta { pbbm := new(cmtproto.BlockMeta) bz, err := bs.db.Get(`},
 	{"comet.OnDatabaseFailure", "store/store.go", `bs.db.Get(calcBlockMetaKey(height)) if err != nil { panic(err) }`},
+	{"comet.gossipCreator", "consensus/reactor.go", `func (conR *Reactor) AddPeer( … go conR.gossipDataRoutine(peer, peerState) go conR.gossipVotesRoutine(peer, peerState) go conR.queryMaj23Routine(`},
 	{"comet.Engine.StoredGenesis", "node/setup.go", `genDoc, err := loadGenesisDoc(stateDB) if err != nil { genDoc, err = genesisDocProvider()`},
 	{"chainproof.Proof.Bootstrap", "store/store.go", `if bs.base == 0 { bs.base = block.Height }`},
 	{"chainproof.Proof.Bootstrap", "state/store.go", `func (store dbStore) Bootstrap( … saveValidatorsInfo(height+1, height+1, state.NextValidators`},

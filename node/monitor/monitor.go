@@ -71,7 +71,8 @@ type condition struct {
 // New creates a monitor and registers its metrics. The receipt index must be open.
 func New(o Options) *Monitor {
 	m := &Monitor{Options: o, StuckAfter: 30 * time.Second, signing: liveness.NewTracker(o.Engine.PubKey.Address(), time.Now())}
-	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() condition {
+	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() (c condition) {
+		defer comet.OnDatabaseFailure(func(err error) { c.unready = []string{err.Error()} })
 		now, paused := o.Sync.Status(), o.Paused()
 		return condition{m.notServing(now, paused), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
 	})

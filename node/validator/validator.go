@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -112,6 +113,7 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 		return err
 	}
 	peers := signer.NewPeers(e.PubKey.Address(), v.signer.See, func(a types.Address) *types.Vote {
+		defer comet.OnDatabaseFailure(func(error) { runtime.Goexit() }) // the node is stopping, and nil would mean that there is no vote
 		return signer.Newest(e.Consensus.GetRoundState(), e.Chain.BlockStore, a)
 	})
 	peers.SetLogger(e.Log)

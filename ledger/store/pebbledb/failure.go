@@ -3,10 +3,12 @@ package pebbledb
 import (
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"regexp"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble"
@@ -74,9 +76,12 @@ func watchForFailure(dir string, o *pebble.Options) *failure {
 	return f
 }
 
+// isCorruption also recognises a table that was truncated while it was open.
+func isCorruption(err error) bool { return pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) }
+
 // describe wraps a pebble error with the names of the affected database and file.
 func describe(dir string, err error) *FailedError {
-	e := &FailedError{Dir: dir, Corrupt: pebble.IsCorruptionError(err), Err: err}
+	e := &FailedError{Dir: dir, Corrupt: isCorruption(err), Err: err}
 	if match := tableNumber.FindStringSubmatch(err.Error()); match != nil {
 		e.File = filepath.Join(dir, match[1]+".sst")
 	}
@@ -114,9 +119,9 @@ func (f *failure) report() error {
 	return f.err
 }
 
-// checkRead returns the error of a read, and marks the database as failed if that error is corruption.
+// checkRead returns the error of a read, and marks the database as failed after corruption or an I/O error.
 func (f *failure) checkRead(err error) error {
-	if err == nil || !pebble.IsCorruptionError(err) {
+	if err == nil || !isCorruption(err) && !errors.Is(err, syscall.EIO) {
 		return err
 	}
 	f.set(err)

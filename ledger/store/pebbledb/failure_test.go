@@ -3,9 +3,11 @@ package pebbledb
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble"
@@ -134,6 +136,15 @@ func TestReadOfCorruptTableNamesItAndFailsWrites(t *testing.T) {
 		wantCorrupt(t, "write after "+name, db.SetSync([]byte("k"), []byte("v")), table)
 		if err := db.Close(); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestUnreadableTableFailsTheDatabase(t *testing.T) {
+	for cause, fails := range map[error]bool{io.EOF: true, syscall.EIO: true, syscall.EMFILE: false} {
+		f := watchForFailure("x", options(DefaultBufferBytes))
+		if _, failed := errors.AsType[*FailedError](f.checkRead(cause)); failed != fails || f.failed() != fails {
+			t.Errorf("%v: failed is %t", cause, failed)
 		}
 	}
 }

@@ -142,32 +142,30 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil {
 		return nil, failure.checkRead(err)
 	}
-	dropped, err := hasOrphans(p, before)
-	if err != nil {
-		return nil, errors.Join(err, p.Close())
-	}
-	return &DB{pebble: p, dropped: dropped, failure: failure}, nil
+	db := &DB{pebble: p, failure: failure}
+	known := Tables(db)
+	db.dropped = slices.ContainsFunc(before, func(f fs.DirEntry) bool {
+		_, found := slices.BinarySearch(known, filepath.Join(dir, f.Name()))
+		return filepath.Ext(f.Name()) == ".sst" && !found
+	})
+	return db, nil
 }
 
 // Dropped reports whether Open removed tables that were not in the manifest. Such tables are either harmless
 // leftovers of an interrupted compaction, or data lost because the manifest is corrupt.
 func (d *DB) Dropped() bool { return d.dropped }
 
-// hasOrphans reports whether the directory listing includes a table that is not in the database's manifest.
-func hasOrphans(p *pebble.DB, files []fs.DirEntry) (bool, error) {
-	levels, err := p.SSTables()
-	if err != nil {
-		return false, err
-	}
-	known := map[string]bool{}
-	for _, tables := range levels {
-		for _, t := range tables {
-			known[t.BackingSSTNum.String()+".sst"] = true
+// Tables returns the sorted paths of the tables in an open database's manifest, or nil if it is not a *DB. These files
+// are complete and never change, but a compaction can delete them at any time.
+func Tables(db dbm.DB) (paths []string) {
+	if d, ok := db.(*DB); ok {
+		levels, _ := d.pebble.SSTables() // fails only with options
+		for _, t := range slices.Concat(levels...) {
+			paths = append(paths, filepath.Join(d.failure.dir, t.BackingSSTNum.String()+".sst"))
 		}
 	}
-	return slices.ContainsFunc(files, func(f fs.DirEntry) bool {
-		return filepath.Ext(f.Name()) == ".sst" && !known[f.Name()]
-	}), nil
+	slices.Sort(paths)
+	return paths
 }
 
 // Get returns a copy of the value at key, or nil if there is none.

@@ -48,6 +48,8 @@ type Options struct {
 	// MaxBlockSize bounds the encoded size of the next block. BlockSizeCeiling bounds that of any block.
 	MaxBlockSize     func() int64
 	BlockSizeCeiling int64
+	// Fail stops the node, if a block cannot be read, stored or executed.
+	Fail func(error)
 	// Blame reports a node's fault.
 	Blame   func(node p2p.ID, fault error)
 	Metrics *cometsync.Metrics

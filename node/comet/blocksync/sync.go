@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -41,6 +42,14 @@ type run struct {
 
 // sync executes blocks until the node has caught up, and then starts consensus.
 func (r *Reactor) sync() {
+	defer func() { // CometBFT panics if a store fails
+		reason := recover()
+		if _, bug := reason.(runtime.Error); bug {
+			panic(reason)
+		} else if reason != nil {
+			r.o.Fail(fmt.Errorf("block sync stopped: %v", reason))
+		}
+	}()
 	r.o.Metrics.Syncing.Set(1)
 	s := &run{Reactor: r, state: r.o.State, started: time.Now()}
 	for reviews := time.Tick(reviewInterval); ; {

@@ -156,16 +156,20 @@ func (d *Dir) Damaged(cause error) error {
 // Advise adds a remedy to an error caused by a corrupt database or by the disk.
 func Advise(err error, home nodehome.Dir) error {
 	if failed, ok := errors.AsType[*pebbledb.FailedError](err); ok && failed.Corrupt {
-		advice := rejoinAdvice(home) + ", or `tally restore` to restore a backup"
-		switch dir := filepath.Dir(failed.Dir); {
-		case dir == home.LedgerDir(), dir == home.IndexDir():
-			advice = "move " + dir + " aside and start the node, which rebuilds it from the blocks"
-		case failed.Dir == comet.DBPath(home.DataDir(), comet.EvidenceDB):
-			advice = "move " + failed.Dir + " aside and start the node, which creates a new one"
-		}
-		err = fmt.Errorf("%w; check the disk, then %s", err, advice)
+		err = fmt.Errorf("%w; check the disk, then %s", err, Remedy(home, failed.Dir))
 	}
 	return disk.Advise(err, home.DataDir())
+}
+
+// Remedy tells the operator of a stopped node how to replace the corrupt database in a directory.
+func Remedy(home nodehome.Dir, database string) string {
+	switch dir := filepath.Dir(database); {
+	case dir == home.LedgerDir(), dir == home.IndexDir():
+		return "move " + dir + " aside and start the node, which rebuilds it from the blocks"
+	case database == comet.DBPath(home.DataDir(), comet.EvidenceDB):
+		return "move " + database + " aside and start the node, which creates a new one"
+	}
+	return rejoinAdvice(home) + ", or `tally restore` to restore a backup"
 }
 
 func rejoinAdvice(home nodehome.Dir) string {

@@ -35,6 +35,9 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 	return db, mayLackKeys || db.Dropped(), nil
 }
 
+// Tables returns the paths of the database's tables. It is safe to call during Run.
+func (x *Index) Tables() []string { return pebbledb.Tables(x.db) }
+
 // damageError describes corruption of the index.
 type damageError struct{ what string }
 

@@ -4,14 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/scrub"
 )
 
 // damage is a database that cannot be read.
@@ -20,26 +24,16 @@ type damage struct {
 	err error
 }
 
-// database describes one of a node's databases and how to recover it.
+// database is one of a node's databases.
 type database struct {
 	path   string // relative to the data directory
 	needed bool   // the node cannot rebuild it if it is missing
-	remedy string
 }
 
-const (
-	recoverData = "move everything in data/ aside except priv_validator_*.json, then run `tally join` to recover from peers or `tally restore` to restore a backup"
-	// scanLimit limits the time spent reading each database, so a large database is only partly checked.
-	scanLimit = 5 * time.Second
-)
+// scanLimit limits the time spent reading each database, so a large database is only partly checked.
+const scanLimit = 5 * time.Second
 
-var databases = []database{
-	{"blockstore.db", true, recoverData},
-	{"state.db", true, recoverData},
-	{"evidence.db", false, "move data/evidence.db aside and start the node, which creates a new one"},
-	{"ledger/state.db", false, "move data/ledger aside and start the node, which rebuilds the state from its blocks"},
-	{"index/index.db", false, "move data/index aside and start the node, which rebuilds the index from its blocks"},
-}
+var databases = []database{{"blockstore.db", true}, {"state.db", true}, {"evidence.db", false}, {"ledger/state.db", false}, {"index/index.db", false}}
 
 // inspectStores returns the damaged databases of a stopped node. The node could start at any time and
 // delete files, so a failed read is repeated under the directory's lock. The error is store.ErrLocked if
@@ -85,11 +79,19 @@ func (db database) read(home nodehome.Dir) error {
 	})
 }
 
-// damagedStores finds databases that cannot be read.
+// damagedStores finds databases that cannot be read, and the files that failed the node's background verification.
 func damagedStores(e *evidence) (out []Finding) {
 	for _, d := range e.stores {
 		out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("%s cannot be read: %v", filepath.Join(e.home.DataDir(), d.path), d.err),
-			Cost: "the node cannot start, or stops when it reads the damaged part", Remedy: d.remedy})
+			Cost: "the node cannot start, or stops when it reads the damaged part", Remedy: datadir.Remedy(e.home, filepath.Join(e.home.DataDir(), d.path))})
+	}
+	found := scrub.Load(e.home).Damaged
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		file := filepath.Join(e.home.DataDir(), name)
+		if _, err := os.Stat(file); e.running || !errors.Is(err, fs.ErrNotExist) { // otherwise it has been moved aside
+			out = append(out, Finding{Severity: Failure, Problem: fmt.Sprintf("the node has found that %s is damaged: %s", file, found[name]),
+				Cost: "the node, a backup or a joining peer fails when it needs the damaged part", Remedy: scrub.Remedy(e.home, name)})
+		}
 	}
 	return out
 }

@@ -1,0 +1,93 @@
+//go:build long
+
+package node
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/p2p/mock"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/storage/scrub"
+	"github.com/tallystick/tallystick/node/tools/doctor"
+)
+
+func TestColdDamageIsReportedUntilItIsRepaired(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	home := net.files.Home(0)
+	name, err := net.nodes[0].snapshots.TakeNow(t.Context(), quietly)
+	noErrors(t, err)
+	_, err = net.nodes[0].snapshots.TakeNow(t.Context(), quietly) // this one stays intact
+	net.stop()
+	snapshot := filepath.Join(home.SnapshotsDir(), name)
+	chunks, _ := filepath.Glob(snapshot + "/state-*")
+	noErrors(t, err, os.Truncate(chunks[0], 30))
+	remedies := map[string]string{snapshot: "delete " + snapshot}
+	for database, remedy := range map[string]string{"blockstore": "`tally join`", "state": "`tally join`", "evidence": "evidence.db aside", "ledger/state": "ledger aside", "index/index": "index aside"} {
+		remedies[corruptUnreadTable(t, filepath.Join(home.DataDir(), database), 1)] = remedy
+	}
+	net.startAll()
+	net.exports(0, "tallystick_storage_damaged_files 6\n")
+	net.commit(0, 0)
+	report, err := doctor.Examine(t.Context(), home, doctor.Options{})
+	noErrors(t, err)
+	for file, remedy := range remedies {
+		if !slices.ContainsFunc(report.Findings, func(f doctor.Finding) bool {
+			return strings.Contains(f.Problem, file) && strings.Contains(f.Remedy, remedy)
+		}) {
+			t.Errorf("no finding names %s and %q:\n%s", file, remedy, report.Text())
+		}
+	}
+
+	net.stop()
+	for _, dir := range []string{snapshot, home.LedgerDir(), home.IndexDir(), comet.DBPath(home.DataDir(), comet.EvidenceDB)} {
+		noErrors(t, os.RemoveAll(dir))
+	}
+	net.startAll()
+	net.until("only the unrepaired files are reported", func() bool { return len(scrub.Load(home).Damaged) <= 2 })
+}
+
+// CometBFT's gossip routines read old blocks for a peer that is behind.
+func TestCorruptBlockThatAPeerNeedsDoesNotPanic(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	net.reach(0, 4)
+	net.stop()
+	table := corruptBlockTwo(t, net.files.Home(0).DataDir())
+	n, peer := net.start(0), mock.NewPeer(nil)
+	defer peer.Stop()
+	reactor := n.engine.Reactor.Reactor
+	state := reactor.InitPeer(peer).Get(types.PeerStateKey).(*consensus.PeerState)
+	state.ApplyNewRoundStepMessage(&consensus.NewRoundStepMessage{Height: 2, Step: cstypes.RoundStepPropose})
+	reactor.AddPeer(peer)
+	net.until("the node fails", func() bool { return n.failureOr(nil) != nil })
+	errorContains(t, n.Wait(), table+" is corrupt")
+}
+
+// corruptBlockTwo makes only the content of block 2 unreadable, and returns the damaged table. The record gets two
+// intact neighbours, at which the searches for other keys end.
+func corruptBlockTwo(t *testing.T, dir string) (table string) {
+	db, err := pebbledb.OpenAtRest(comet.BlockDB, dir)
+	noErrors(t, err)
+	value := make([]byte, 8<<10)
+	rand.Read(value)
+	noErrors(t, db.Set([]byte("P:2:"), value), db.Set([]byte("P:2:0"), value), db.Set([]byte("P:2:z"), value), db.Checkpoint(filepath.Join(t.TempDir(), "flushed")))
+	table = slices.Max(pebbledb.Tables(db))
+	data, err := os.ReadFile(table)
+	noErrors(t, err, db.Close())
+	data[len(data)/2] ^= 1
+	noErrors(t, os.WriteFile(table, data, 0o600))
+	return table
+}

@@ -1,0 +1,48 @@
+package backupcheck
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/cockroachdb/pebble/sstable"
+)
+
+// Table verifies the footer and every checksum of a Pebble table, without its database or any cache. It calls `pace`
+// before each read, and stops if that fails.
+func Table(path string, pace func(bytes int) error) (err error) {
+	defer func() {
+		if r := recover(); r != nil { // Pebble panics on some kinds of corruption
+			err = fmt.Errorf("its structure is corrupt: %v", r)
+		}
+	}()
+	if err := checkFooter(path); err != nil {
+		return err
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // unless the reader has closed it
+	readable, err := sstable.NewSimpleReadable(pacedFile{file, pace})
+	if err != nil {
+		return err
+	}
+	table, err := sstable.NewReader(readable, sstable.ReaderOptions{})
+	if err != nil {
+		return err
+	}
+	return errors.Join(table.ValidateBlockChecksums(), table.Close())
+}
+
+type pacedFile struct {
+	*os.File
+	pace func(bytes int) error
+}
+
+func (f pacedFile) ReadAt(p []byte, offset int64) (int, error) {
+	if err := f.pace(len(p)); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(p, offset)
+}

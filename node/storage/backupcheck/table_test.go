@@ -1,0 +1,36 @@
+package backupcheck
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+)
+
+func TestTableDetectsDamageToAnyByte(t *testing.T) {
+	db, err := pebbledb.OpenAtRest("x", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = errors.Join(db.Set([]byte("key"), []byte("value")), db.Checkpoint(t.TempDir()+"/flushed"))
+	table := pebbledb.Tables(db)[0]
+	intact, err2 := os.ReadFile(table)
+	unpaced := func(int) error { return nil }
+	if err := errors.Join(err, err2, db.Close(), Table(table, unpaced)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range intact {
+		flipped := slices.Clone(intact)
+		flipped[i] ^= 1 << (i % 8)
+		for what, damaged := range map[string][]byte{"a flipped bit": flipped, "truncation": intact[:i]} {
+			if err := errors.Join(os.Remove(table), os.WriteFile(table, damaged, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			if Table(table, unpaced) == nil {
+				t.Errorf("%s at byte %d of %d is not detected", what, i, len(intact))
+			}
+		}
+	}
+}

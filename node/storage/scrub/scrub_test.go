@@ -1,0 +1,90 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/index"
+)
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// withDamaged returns a data directory that has only damaged snapshots with the given names.
+func withDamaged(t *testing.T, names ...string) *datadir.Dir {
+	home := nodehome.Dir(t.TempDir())
+	for _, name := range names {
+		dir := filepath.Join(home.DataDir(), name)
+		must(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "manifest.json"), nil, 0o600))
+	}
+	return &datadir.Dir{Options: datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)}, Ledger: new(store.Store), Databases: new(comet.Databases), Index: new(index.Index)}
+}
+
+// runFor runs a new scrubber, and checks the state that it leaves.
+func runFor(t *testing.T, data *datadir.Dir, d time.Duration, after string, damaged ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	New(data, prometheus.NewRegistry()).Run(ctx)
+	if got := Load(data.Home); got.After != after || !slices.Equal(slices.Sorted(maps.Keys(got.Damaged)), damaged) {
+		t.Fatalf("got %+v, want the position %q and the damaged files %q", got, after, damaged)
+	}
+}
+
+func TestPassContinuesAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		data := withDamaged(t, "snapshots/2", "snapshots/3", "snapshots/partial")
+		runFor(t, data, confirmAfter*3/2, "snapshots/2", "snapshots/2")
+		must(t, os.Rename(filepath.Join(data.Home.SnapshotsDir(), "2"), filepath.Join(data.Home.SnapshotsDir(), "1")))
+		runFor(t, data, time.Minute, "", "snapshots/3")
+		runFor(t, data, time.Minute, "", "snapshots/1", "snapshots/3")
+	})
+}
+
+func TestFileThatIsBeingDeletedIsNotDamaged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		data := withDamaged(t, "snapshots/1")
+		time.AfterFunc(confirmAfter/2, func() { _ = os.RemoveAll(data.Home.SnapshotsDir()) })
+		runFor(t, data, time.Minute, "")
+	})
+}
+
+func TestBadStateOnlyDelaysVerification(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, text := range []string{"", "null", `{"after": 1`, `{"after": "z", "damaged": {"unknown": "x"}}`} {
+			data := withDamaged(t, "snapshots/1")
+			must(t, os.WriteFile(stateFile(data.Home), []byte(text), 0o600))
+			runFor(t, data, passInterval+time.Minute, "", "snapshots/1")
+		}
+	})
+}
+
+func TestReadingIsPaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, began := new(Scrubber), time.Now()
+		for range 1024 {
+			must(t, s.pace(t.Context(), bytesPerSecond/1024))
+		}
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("a second's worth of reading took %s", took)
+		}
+	})
+}
