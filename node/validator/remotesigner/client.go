@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,7 +31,9 @@ const (
 	reconnectTimeout = 3 * time.Second
 	// pingInterval must be below the 5 s after which some signers close an idle connection.
 	pingInterval = 2 * time.Second
-	// maxHandshakes limits the number of unauthenticated connections.
+	// rejectDelay is how long a rejected connection stays open. Horcrux redials as soon as it is closed.
+	rejectDelay = time.Second
+	// maxHandshakes limits the connections other than the active one: unauthenticated, rejected and standby.
 	maxHandshakes = 16
 )
 
@@ -78,6 +81,7 @@ type Client struct {
 	active         *connection   // nil if no signer is connected
 	disconnectedAt time.Time     // when the last signer disconnected
 	refused        error         // why the last connection was rejected
+	logged         []string      // the latest reasons for rejection since `active` changed
 	changed        chan struct{} // closed and replaced when any of these fields changes
 }
 
@@ -160,7 +164,7 @@ func (c *Client) pause(d time.Duration) bool {
 }
 
 // admit authenticates a new connection, and makes it the active connection if it comes from the validator's
-// signer.
+// signer. If another connection is active, admit waits for that connection to end.
 func (c *Client) admit(raw net.Conn) {
 	stop := make(chan struct{})
 	defer close(stop)
@@ -176,38 +180,62 @@ func (c *Client) admit(raw net.Conn) {
 		c.Log.Debug("remote signer handshake failed", "from", raw.RemoteAddr().String(), "err", err)
 		return
 	}
-	if err = c.check(link); err == nil {
-		err = c.use(link)
-	}
-	if err != nil {
+	if err := c.check(link); err != nil {
 		c.reject(link, err)
+		_, _ = link.receive(rejectDelay) // returns early if either side closes the connection
 		_ = link.Close()
 		return
+	}
+	if c.alive() || c.use(link) != nil {
+		c.Log.Warn("another signer is active, so this one is on standby; unless they form a cluster, such as Horcrux, stop one of them",
+			"signer", link.other, "from", link.RemoteAddr().String())
+		if !c.standBy(link) {
+			_ = link.Close()
+			return
+		}
 	}
 	c.Log.Info("remote signer connected", "signer", link.other, "from", link.RemoteAddr().String())
 	c.OnConnect()
 }
 
-// use makes a checked connection the active one, unless another connection is already active.
-func (c *Client) use(link *connection) error {
+// use makes a checked connection the active one, and returns nil. If another connection is active, it instead
+// returns a channel that is closed when that may have changed.
+func (c *Client) use(link *connection) (busy <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.active != nil {
-		return errSecond(link)
+		return c.changed
 	}
-	c.active, c.refused = link, nil
+	c.active, c.refused, c.logged = link, nil, nil
 	c.change()
 	return nil
 }
 
-func errSecond(link *connection) error {
-	return fmt.Errorf("%w: %s connected while another signer is active; a validator must have only one", ErrWrongSigner, link.signer())
+// standBy keeps a checked connection open until it becomes the active one, and returns false if it ends first.
+// Each attempt to take over follows a ping, so a hung standby cannot displace a working one.
+func (c *Client) standBy(link *connection) bool {
+	for busy := c.use(link); busy != nil; busy = c.use(link) {
+		select {
+		case <-c.quit:
+			return false
+		case <-busy:
+		case <-time.After(pingInterval):
+		}
+		if _, err := link.ask(pingMessage, responseTimeout); err != nil {
+			c.Log.Warn("standby signer disconnected", "signer", link.other, "reason", err)
+			return false
+		}
+	}
+	return true
 }
 
 // reject records why a signer was rejected, and logs the reason unless it is a repeat.
 func (c *Client) reject(link *connection, cause error) {
 	c.mu.Lock()
-	logged := c.refused != nil && c.refused.Error() == cause.Error()
+	logged := slices.Contains(c.logged, cause.Error())
+	if !logged {
+		c.logged = append(c.logged[max(0, len(c.logged)-maxHandshakes):], cause.Error())
+	}
 	c.refused = cause
 	c.change()
 	c.mu.Unlock()
@@ -222,9 +250,6 @@ func (c *Client) check(link *connection) error {
 	if c.Signer != "" && link.other != c.Signer {
 		return fmt.Errorf("%w: %s does not match signer.id, %s; if your signer's ID changes at every start, as Horcrux's does, "+
 			"leave signer.id empty and restrict signer.listen with a firewall", errUnknownSigner, who, c.Signer)
-	}
-	if c.alive() {
-		return errSecond(link)
 	}
 	m, err := link.ask(cmtprivval.Message{Sum: &cmtprivval.Message_PubKeyRequest{PubKeyRequest: &cmtprivval.PubKeyRequest{ChainId: c.ChainID}}}, responseTimeout)
 	if err != nil {
@@ -294,7 +319,7 @@ func (c *Client) drop(link *connection, cause error) {
 	default:
 		c.Log.Warn("remote signer disconnected", "signer", c.active.other, "reason", cause)
 	}
-	c.active, c.refused, c.disconnectedAt = nil, nil, time.Now()
+	c.active, c.refused, c.logged, c.disconnectedAt = nil, nil, nil, time.Now()
 	c.change()
 }
 

@@ -10,7 +10,7 @@
 // Unlike CometBFT's listener, the node (Client) authenticates with its node key, so the signer (Server)
 // can restrict itself to known node IDs. The node accepts only the configured signer ID. If none is
 // configured, it accepts the first signer that reports the validator's public key, and disconnects it
-// if a signature is invalid.
+// if a signature is invalid. Further signers wait on standby, and one takes over when the first disconnects.
 //
 // Tallystick adds one request to the protocol, to sign a member's identity card (card.go). Other signers
 // reject it.

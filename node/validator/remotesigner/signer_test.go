@@ -311,37 +311,7 @@ func TestTwoNodes(t *testing.T) {
 	}
 }
 
-// A second signer with the same key is not asked while there is one.
-func TestTwoSigners(t *testing.T) {
-	k, file := newKeeper(t)
-	e := newNode(t, k.Public(), "")
-	serve(t, k, ed25519.GenPrivKey(), chainID, e.addressed())
-	if err := e.client.WaitReady(soon(t)); err != nil {
-		t.Fatal(err)
-	}
-	copied := open(t, k.key, file)
-	s := &Server{Keeper: copied, Key: ed25519.GenPrivKey(), ChainID: chainID, Log: slog.New(slog.DiscardHandler)}
-	for range 3 {
-		one, err := s.dial(t.Context(), e.addressed())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.serve(t.Context(), one); err == nil {
-			t.Error("it is served")
-		}
-	}
-	if err := e.client.SignVote(chainID, vote(cmtproto.PrevoteType, 1, 0, 1, 1)); err != nil || copied.Last() != 0 {
-		t.Errorf("%v; the copy has signed at height %d", err, copied.Last())
-	}
-	if err := e.client.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if told := strings.Count(e.log.String(), "another signer is active"); told != 1 {
-		t.Errorf("the node tells it %d times", told)
-	}
-}
-
-// Of two signers that connect at one moment one is taken, and the other one hung up on.
+// Of two signers that connect at one moment one is active, and the other one on standby.
 func TestTwoSignersAtOnce(t *testing.T) {
 	k, _ := newKeeper(t)
 	e := newNode(t, k.Public(), "")
@@ -360,7 +330,7 @@ func TestTwoSignersAtOnce(t *testing.T) {
 		}
 		key, _ = s.answer(both[0], question)
 	}
-	next := make(chan error)
+	next := make(chan error, len(both))
 	for _, one := range both {
 		if err := one.send(key, patience); err != nil {
 			t.Fatal(err)
@@ -368,10 +338,16 @@ func TestTwoSignersAtOnce(t *testing.T) {
 		go func() {
 			_, err := one.receive(patience)
 			next <- err
+			for err == nil && one.send(key, patience) == nil { // any response satisfies a ping
+				_, err = one.receive(patience)
+			}
 		}()
 	}
-	if first, second := <-next, <-next; (first == nil) == (second == nil) || !errors.Is(errors.Join(first, second), io.EOF) {
-		t.Errorf("the one ends with %v, and the other one with %v", first, second)
+	if err := errors.Join(<-next, <-next, e.client.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if log := e.log.String(); strings.Count(log, "remote signer connected") != 1 || strings.Count(log, "is on standby") != 1 {
+		t.Errorf("want one active signer and one standby:\n%s", log)
 	}
 }
 
