@@ -27,7 +27,13 @@ func testFaultyWithOldValidators(t *testing.T, old string) {
 	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyPadsBlocks: true}, 1)
 	m.useRelease(0, old)
 	m.useRelease(1, old)
-	m.StartAll()
+	for i := range faulty {
+		m.Start(i)
+	}
+	m.StartFaulty(faulty)
+	for _, i := range m.All() {
+		m.WaitHeight(i, 1)
+	}
 	load := m.StartLoad(network.LoadOptions{To: []int{0, 1, current}})
 	load.WaitReceipts(16)
 	relay.Start(0)

@@ -68,6 +68,25 @@ func TestFaultyMember(t *testing.T) {
 	}
 }
 
+// The faulty node starts although its signer misses CometBFT's deadline once, and the signer returns after a disconnection.
+func TestFaultyNodeOutlastsALateSigner(t *testing.T) {
+	t.Parallel()
+	n := New(t, 1, Options{})
+	n.Corrupt(0, 1, byzantine.Member{}, 1)
+	file := n.Home(0).ConfigFile()
+	c, err := config.Load(file)
+	n.must(err)
+	n.must(os.Rename(file, file+".next"))
+	c.Comet["priv_validator_laddr"] = "tcp://127.0.0.1:0" // the first start waits in vain
+	n.must(config.Write(file, c))
+	n.Replace(0, "sh", "-c", `[ -e "$0.next" ] || exec "$@"; "$@"; mv "$0.next" "$0"`, file, Build(t), "start")
+	n.StartFaulty(0)
+	n.WaitHeight(0, 1)
+	n.Kill(0)
+	n.StartFaulty(0)
+	n.WaitCaughtUp(0)
+}
+
 func runFaultyMember(t *testing.T, role faultyRole, seed uint64) (deeds map[byzantine.Deed]int, extra int64) {
 	random, honest := rand.New(rand.NewPCG(seed, 1)), []int{0, 1, 2}
 	n := New(t, 6, Options{
@@ -83,7 +102,7 @@ func runFaultyMember(t *testing.T, role faultyRole, seed uint64) (deeds map[byza
 		n.Start(i, leanHeap)
 	}
 	for _, i := range relay.Copies {
-		n.Start(i)
+		n.StartFaulty(i)
 	}
 	load := n.StartLoad(LoadOptions{To: honest, Seed: seed})
 	load.WaitReceipts(16)

@@ -4,15 +4,17 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	cometlog "github.com/cometbft/cometbft/libs/log"
+	"github.com/cometbft/cometbft/libs/protoio"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/conn"
 	"github.com/cometbft/cometbft/privval"
+	cmtprivval "github.com/cometbft/cometbft/proto/tendermint/privval"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
@@ -99,12 +101,47 @@ func (n *Network) signAnything(i int, key crypto.PrivKey) {
 	n.must(err)
 	c.Comet = map[string]any{"priv_validator_laddr": "tcp://" + address}
 	n.must(config.Write(n.Home(i).ConfigFile(), c))
-	const redial = 100 * time.Millisecond
-	endpoint := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, stallTimeout, ed25519.GenPrivKey()),
-		privval.SignerDialerEndpointRetryWaitInterval(redial), privval.SignerDialerEndpointConnRetries(int(stallTimeout/redial)))
-	server := privval.NewSignerServer(endpoint, n.Ledger.ID, types.NewMockPVWithParams(key, false, false))
-	n.must(server.Start())
-	n.t.Cleanup(func() { _ = server.Stop() }) // fails only if it has already stopped
+	ctx, signer := n.t.Context(), types.NewMockPVWithParams(key, false, false)
+	go func() {
+		for ; ctx.Err() == nil; time.Sleep(pollInterval) {
+			serveSigner(address, n.Ledger.ID, signer)
+		}
+	}()
+}
+
+// serveSigner answers a node's requests until the connection ends. CometBFT's SignerServer is unsuitable: after
+// the node disconnects, it spins on the closed connection and never redials.
+func serveSigner(address, chainID string, signer types.PrivValidator) {
+	raw, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer raw.Close()
+	c, err := conn.MakeSecretConnection(raw, ed25519.GenPrivKey())
+	for err == nil {
+		var request cmtprivval.Message
+		if _, err = protoio.NewDelimitedReader(c, 1<<20).ReadMsg(&request); err == nil {
+			response, _ := privval.DefaultValidationRequestHandler(signer, request, chainID) // the response has the error
+			_, err = protoio.NewDelimitedWriter(c).WriteMsg(&response)
+		}
+	}
+}
+
+// StartFaulty starts a node of the faulty member, and waits until it responds. CometBFT gives an external signer
+// only 3 s to connect, so the node is restarted if it exits for that reason.
+func (n *Network) StartFaulty(i int) {
+	n.t.Helper()
+	n.Start(i)
+	n.Until("the faulty node has started", func() error {
+		if !n.Running(i) {
+			if !strings.Contains(n.Log(i), "can't get pubkey") {
+				n.t.Fatalf("the faulty node has exited:\n%s", n.Log(i))
+			}
+			n.Start(i)
+		}
+		_, err := n.RPC(i).Status(n.t.Context())
+		return err
+	})
 }
 
 // Partition ends the connections between different sides, and refuses new ones. A node that is on no side is isolated.
