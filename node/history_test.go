@@ -149,9 +149,13 @@ func TestPeersOnANode(t *testing.T) {
 		var peers wire.Peers
 		n.until("the peer says how far it is", func() bool {
 			n.ask(i, &peers, "ledger_peers")
-			return len(peers.Items) == 1 && peers.Items[0].Height != nil && *peers.Items[0].Height >= uint64(height)
+			return len(peers.Items) == 1 && peers.Items[0].Height != nil && *peers.Items[0].Height >= uint64(height) && peers.Items[0].ValidatorAddress != nil
 		})
 		p := peers.Items[0]
+		if p.Release == nil || p.Release.Inferred || !slices.Equal(p.Release.Protocols, ledger.Protocols()) ||
+			string(*p.ValidatorAddress) != string(n.nodes[other].engine.PubKey.Address()) {
+			t.Errorf("validator %d shows the release %+v and the validator %x", i, p.Release, *p.ValidatorAddress)
+		}
 		if peers.NodeID != n.nodes[i].ID() || p.NodeID != n.nodes[other].ID() || p.Moniker != n.configuration(other).Moniker ||
 			!strings.HasPrefix(p.Address, "127.0.0.1:") || p.Member == nil || *p.Member != n.admin(other).Address() || p.MemberName == "" {
 			t.Errorf("validator %d shows %+v", i, p)

@@ -216,7 +216,7 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 		CatchingUp: func() bool { return n.data.Ledger.Height() == 0 || n.CatchingUp() },
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
-		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry,
+		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
 		Log: comet.Logger{Log: n.log, Quiet: n.quiet.Load, Reported: signer.ErrPaused},
 	}); err != nil {
 		return err
@@ -263,7 +263,7 @@ func (n *Node) openAPI() error {
 			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 		}},
 		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,
-		Committed: n.sync.LastCommit, Connected: n.engine.Peers,
+		Committed: n.sync.LastCommit, Connected: n.engine.Peers, ValidatorOf: n.engine.ValidatorOf,
 		Version: n.options.Version, NodeID: n.ID(), Validator: n.engine.PubKey.Address(),
 	}
 	return n.api.SetBackend(n.backend)

@@ -68,14 +68,11 @@ func (c Chain) Warning(u *ledger.ScheduleUpgradeAction) string {
 	left := time.Duration(math.Min(float64(u.Height-min(c.Height, u.Height))*float64(c.Interval), math.MaxInt64/2))
 	text := fmt.Sprintf("upgrade     height %d will be reached in about %s at one block every %s, or sooner if blocks speed up\n",
 		u.Height, clearsign.RoundDuration(left), c.Interval.Round(time.Millisecond))
-	if len(c.Protocols) == 0 {
-		c.Protocols = []uint64{ledger.FirstProtocol}
-	}
 	var outdated []string
 	if !slices.Contains(ledger.Protocols(), u.Version) {
 		outdated = append(outdated, "this binary")
 	}
-	if !slices.Contains(c.Protocols, u.Version) {
+	if !slices.Contains(orFirst(c.Protocols), u.Version) {
 		outdated = append(outdated, "the connected node")
 	}
 	if len(outdated) == 0 {
@@ -84,4 +81,12 @@ func (c Chain) Warning(u *ledger.ScheduleUpgradeAction) string {
 	return text + fmt.Sprintf("warning     protocol version %d is not supported by %s. Approve the upgrade only if\n"+
 		"            release %s is available, and install it on every node before that height, or the network will halt\n",
 		u.Version, strings.Join(outdated, " or "), safetext.Quote(u.Name))
+}
+
+// orFirst returns the protocol versions in a node's status. A node that lists none supports only the first.
+func orFirst(protocols []uint64) []uint64 {
+	if len(protocols) == 0 {
+		return []uint64{ledger.FirstProtocol}
+	}
+	return protocols
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/client/upgrade"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -190,12 +191,34 @@ func elapsedText(ms uint64) string {
 func newPeers() *cobra.Command {
 	return readCommand(&cobra.Command{
 		Use:     "peers",
-		Short:   "List a node's connected peers",
+		Short:   "List a node's connected peers and the validators' releases",
 		Example: "  tally peers\n  tally peers --rpc http://node1:8545 --json",
-	}, (*client.Client).Peers, peersText)
+	}, readPeers, peersText)
 }
 
-func peersText(peers *wire.Peers) string {
+// peerList is the output of `tally peers`.
+type peerList struct {
+	*wire.Peers
+	Support    *upgrade.Support `json:"support,omitempty"`
+	supportErr error            // a node that has no state yet still lists its peers
+}
+
+func readPeers(node *client.Client, ctx context.Context) (list peerList, err error) {
+	if list.Peers, err = node.Peers(ctx); err == nil {
+		list.Support, list.supportErr = upgrade.ReadSupport(ctx, node, 0)
+	}
+	return list, err
+}
+
+// supportText describes the result of upgrade.ReadSupport.
+func supportText(s *upgrade.Support, err error) string {
+	if err != nil {
+		return fmt.Sprintf("support     the validators' releases are unknown: %v\n", err)
+	}
+	return s.Text()
+}
+
+func peersText(peers peerList) string {
 	var t strings.Builder
 	for _, p := range peers.Items {
 		height, owner := "height unknown", "not a member node"
@@ -205,7 +228,7 @@ func peersText(peers *wire.Peers) string {
 		if p.Member != nil {
 			owner = p.MemberName
 		}
-		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address, p.Direction, height, elapsedText(p.ConnectedMs), owner)
+		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address, p.Direction, height, upgrade.ReleaseText(p.Release), elapsedText(p.ConnectedMs), owner)
 	}
-	return cmp.Or(t.String(), "no peers\n")
+	return cmp.Or(t.String(), "no peers\n") + "\n" + supportText(peers.Support, peers.supportErr)
 }

@@ -262,7 +262,7 @@ func warnOfActions(ctx context.Context, c *cobra.Command, node *client.Client, t
 			return err
 		}
 		if !asJSON(c) {
-			fmt.Fprint(c.ErrOrStderr(), safetext.Escape(chain.Warning(u)))
+			fmt.Fprint(c.ErrOrStderr(), safetext.Escape(chain.Warning(u)+supportText(upgrade.ReadSupport(ctx, node, u.Version))))
 		}
 	}
 	if asJSON(c) {

@@ -90,6 +90,7 @@ func testMixed(t *testing.T, old []released.Release, binaries map[released.Relea
 	load.Verify(m.All()...)
 	m.SameChain(m.All()...)
 	m.connected()
+	m.showsReleases(old...)
 
 	m.install(0)
 	m.WaitCaughtUp(0)

@@ -41,6 +41,7 @@ func testUpgradeFrom020(t *testing.T, old string) {
 	}
 
 	height := m.vote(ledger.ProtocolAllowances, "with allowances")
+	m.prints(`(?s)release 0\.2\.0 \(inferred\): would halt at protocol version 3.*WARNING \(versions\): [^\n]*would halt the chain`, "doctor", "--home", string(m.Home(3)))
 	load := m.StartLoad(network.LoadOptions{})
 	load.WaitReceipts(20)
 	m.install(1)
@@ -87,6 +88,7 @@ func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	m.gossip(1, 0)
 	m.collectDirectDebit()
 	load.Stop()
+	m.showsReleases(r)
 
 	m.install(0)
 	m.mustSend(0, payer, m.payment())

@@ -47,6 +47,7 @@ type Options struct {
 	NodeKey  *p2p.NodeKey
 	Signer   types.PrivValidator
 	Registry *prometheus.Registry
+	Version  string // the release to announce to peers
 }
 
 // Engine is a CometBFT node. Its exported fields do not change after New.
@@ -92,6 +93,10 @@ func New(o Options) (_ *Engine, err error) {
 		}
 		return db, err
 	}
+	// NewNode only copies the RPC address into the handshake. Start reads the address again to listen on it.
+	listen := o.Config.RPC.ListenAddress
+	o.Config.RPC.ListenAddress = Release{Version: o.Version, Protocols: o.App.Protocols()}.announcement()
+	defer func() { o.Config.RPC.ListenAddress = listen }()
 	if e.node, err = cometnode.NewNode(o.Config, o.Signer, o.NodeKey, e.screen.Client(o.Client), genesis, provide, e.metricsIn(o.Registry), e.Log); err != nil {
 		return nil, classifyHandshakeError(err)
 	}

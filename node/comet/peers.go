@@ -35,6 +35,9 @@ func (e *Engine) Switch() p2p.Switcher { return e.node.Switch() }
 // Peers returns the connected peers, in no particular order.
 func (e *Engine) Peers() []p2p.Peer { return e.node.Switch().Peers().Copy() }
 
+// ValidatorOf returns the consensus address with which a peer claims to vote, or nil.
+func (e *Engine) ValidatorOf(id p2p.ID) []byte { return e.presence.ValidatorOf(id) }
+
 // HasChannel reports whether a peer announced a channel when it connected.
 func HasChannel(p p2p.Peer, channel byte) bool {
 	info, _ := p.NodeInfo().(p2p.DefaultNodeInfo)

@@ -40,6 +40,9 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"backupcheck.Blocks", "consensus/replay.go", `case storeBlockHeight > stateBlockHeight+1:`},
 	{"headers.Reactor.Fetch", "evidence/verify.go", `evpool.blockStore.LoadBlockMeta(evidence.Height()) … evpool.stateDB.LoadValidators(evidence.Height())`},
 
+	// The handshake.
+	{"comet.Release", "node/node.go", `func (n *Node) OnStart() … if n.config.RPC.ListenAddress != "" { … func makeNodeInfo( … RPCAddress: config.RPC.ListenAddress,`},
+
 	// Errors, logs and metrics.
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},

@@ -128,6 +128,16 @@ type Peer struct {
 	Height      *uint64         `json:"height"` // the latest block it is known to have; null if it has not reported one
 	Member      *crypto.Address `json:"member"` // the member that registered the node; null if none
 	MemberName  string          `json:"memberName"`
+
+	Release          *Release `json:"release,omitempty"`          // omitted if unknown
+	ValidatorAddress *Bytes   `json:"validatorAddress,omitempty"` // the consensus address with which it claims to vote, if any
+}
+
+// Release is the software that a node claims to run.
+type Release struct {
+	Version   string   `json:"version"`
+	Protocols []uint64 `json:"protocols"`          // the protocol versions that it supports
+	Inferred  bool     `json:"inferred,omitempty"` // the node announces no release, and was recognised by its peer channels
 }
 
 // Peers is the result of ledger_peers, sorted by node ID.

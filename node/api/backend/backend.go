@@ -43,6 +43,7 @@ type Backend struct {
 	StatusReason func() string    // the human-readable status reason
 	Committed    func() time.Time // when the last block was committed
 	Connected    func() []p2p.Peer
+	ValidatorOf  func(p2p.ID) []byte
 	Version      string
 	NodeID       string
 	Validator    []byte // consensus address

@@ -8,13 +8,14 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 	cmttypes "github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 func (b *Backend) Peers() ([]wire.Peer, error) {
 	out := []wire.Peer{}
 	for _, p := range b.Connected() {
-		out = append(out, peerOf(p))
+		out = append(out, b.peerOf(p))
 	}
 	slices.SortFunc(out, func(x, y wire.Peer) int { return strings.Compare(x.NodeID, y.NodeID) })
 	return out, nil
@@ -23,7 +24,7 @@ func (b *Backend) Peers() ([]wire.Peer, error) {
 // maxMoniker is the length in bytes to which a peer's self-reported name is truncated.
 const maxMoniker = 64
 
-func peerOf(p p2p.Peer) wire.Peer {
+func (b *Backend) peerOf(p p2p.Peer) wire.Peer {
 	out := wire.Peer{
 		NodeID: string(p.ID()), Address: p.RemoteAddr().String(), Direction: "in",
 		ConnectedMs: uint64(p.Status().Duration.Milliseconds()),
@@ -33,6 +34,10 @@ func peerOf(p p2p.Peer) wire.Peer {
 	}
 	if info, ok := p.NodeInfo().(p2p.DefaultNodeInfo); ok { // CometBFT has checked that the moniker is ASCII
 		out.Moniker = info.Moniker[:min(len(info.Moniker), maxMoniker)]
+		out.Release = (*wire.Release)(comet.ReleaseOf(info))
+	}
+	if address := b.ValidatorOf(p.ID()); address != nil {
+		out.ValidatorAddress = new(wire.Bytes(address))
 	}
 	// A peer reports the height on which it is running consensus, which is one above its last block.
 	if state, ok := p.Get(cmttypes.PeerStateKey).(*consensus.PeerState); ok && state.GetHeight() > 0 {

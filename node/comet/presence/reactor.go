@@ -4,7 +4,7 @@
 // it can vote, and the validators in its peers' reports, each with its distance. A validator is therefore seen
 // through sentries, and however late its votes arrive.
 //
-// Reports are not signed, so they are used only to avoid waiting and duplicate messages. A peer that falsely
+// Reports are not signed, so consensus uses them only to avoid waiting and duplicate messages. A peer that falsely
 // reports a validator restores the configured timeouts, or delays relayed votes until a block is late. A peer
 // cannot hide a validator that is reachable by another path. See docs/decisions/0048-presence.md.
 package presence
@@ -79,6 +79,20 @@ func (r *Reactor) Absent(validator Address) bool {
 // Meshed reports whether this node and a peer are both connected directly to every validator that either can
 // reach. Neither then needs the other to relay votes. It does not block.
 func (r *Reactor) Meshed(id p2p.ID) bool { return r.view.Load().meshed[id] }
+
+// ValidatorOf returns an address that a peer reports as its own, or nil.
+func (r *Reactor) ValidatorOf(id p2p.ID) []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.peers[id]; p != nil {
+		for a, hops := range p.report {
+			if hops == 0 && a != unreported {
+				return a[:]
+			}
+		}
+	}
+	return nil
+}
 
 // Run keeps this node's report up to date until ctx ends.
 func (r *Reactor) Run(ctx context.Context, local func() Local) {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/upgrade"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/api"
@@ -66,6 +67,8 @@ type Report struct {
 	Height   uint64    `json:"height"`   // 0 unless the node is running and responds
 	DiskDays *float64  `json:"diskDays"` // estimated days until the disk is full; null if unknown
 	Findings []Finding `json:"findings"` // most severe first; empty for a healthy node
+
+	Support *upgrade.Support `json:"support,omitempty"` // omitted unless the node is running and responds
 }
 
 // Options configure Examine. The zero value is valid.
@@ -126,6 +129,7 @@ var checks = []struct {
 	{"powers", exposedPowers},
 	{"clocks", clocks},
 	{"versions", versions},
+	{"versions", upgradeSupport},
 	{"webhooks", stuckWebhooks},
 	{"readiness", readiness},
 }
@@ -147,7 +151,7 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	}
 	space, known := disk.SpaceOf(home.DataDir())
 	e.spareBytes, e.spareKnown = space.Spare(), known
-	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}}
+	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support}
 	if e.status != nil {
 		r.Height = e.status.Height
 	}
@@ -198,6 +202,9 @@ func (r *Report) Text() string {
 	fmt.Fprintf(&t, "The node in %s %s.\n", r.Home, state)
 	if r.DiskDays != nil {
 		fmt.Fprintf(&t, "At the recent growth rate, its disk will be full in %s.\n", formatDays(*r.DiskDays))
+	}
+	if r.Support != nil {
+		t.WriteString(r.Support.Text())
 	}
 	for _, f := range r.Findings {
 		fmt.Fprintf(&t, "\n%s (%s): %s\n  impact: %s\n  remedy: %s\n", strings.ToUpper(string(f.Severity)), f.Check, f.Problem, f.Cost, f.Remedy)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/upgrade"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
@@ -360,6 +361,21 @@ func versions(e *evidence) (out []Finding) {
 			Cost: "the node will halt before that block", Remedy: "before that block, install a release that supports the protocol version and restart the node"})
 	}
 	return out
+}
+
+// upgradeSupport reports a scheduled upgrade that would halt a validator, or is not known to have enough support.
+func upgradeSupport(e *evidence) []Finding {
+	u, s := e.upgrade, e.support
+	if u == nil || s == nil || s.Outcome == upgrade.Enough && s.Unsupported == 0 || slices.Contains(e.settings.Consensus.SkipUpgrades, u.Height) {
+		return nil
+	}
+	severity := Warning
+	if s.Unsupported == 0 {
+		severity = Unknown
+	}
+	return []Finding{{Severity: severity, Problem: fmt.Sprintf("not every validator is known to be ready for the upgrade at block %d; %s", u.Height, s.Summary()),
+		Cost:   "outdated validators halt before that block, and so does the chain if they have a third of the voting power",
+		Remedy: fmt.Sprintf("ask the operators of validators with an outdated or unknown release to install release %q, or cancel the upgrade before that block", u.Name)}}
 }
 
 // readiness reports the problems listed by /readyz that no other check has reported.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/upgrade"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -77,6 +78,15 @@ func TestAnswers(t *testing.T) {
 			e.status.Halted = "the rules of version 7 begin"
 			e.ready = &monitor.Health{Reasons: []string{e.status.Halted}}
 		}},
+		"too few validators support the upgrade": {"versions", "would halt the chain", scheduled(upgrade.NotEnough, 10)},
+		"one validator is outdated":              {"versions", "2 unsupported", scheduled(upgrade.Enough, 2)},
+		"support for the upgrade is unknown":     {"versions", "unknown whether", scheduled(upgrade.Unknown, 0)},
+		"enough validators support the upgrade":  {"", "", scheduled(upgrade.Enough, 0)},
+		"the unsupported upgrade is skipped": {"", "", func(e *evidence) {
+			scheduled(upgrade.NotEnough, 10)(e)
+			e.settings.Consensus.SkipUpgrades = []uint64{900}
+		}},
+		"old validators without an upgrade": {"", "", func(e *evidence) { e.support = &upgrade.Support{Outcome: upgrade.NotEnough, Unsupported: 10} }},
 		"an upgrade that it does not know": {"versions", "protocol version 7 (v2.0.0) is scheduled for block 900", func(e *evidence) {
 			e.upgrade = &wire.Upgrade{Version: 7, Height: 900, Name: "v2.0.0"}
 		}},
@@ -167,6 +177,13 @@ func TestAnswers(t *testing.T) {
 			}
 			t.Errorf("want a finding of %q with %q:\n%s", c.check, c.words, r.Text())
 		})
+	}
+}
+
+// scheduled schedules an upgrade that the node itself supports.
+func scheduled(outcome upgrade.Outcome, unsupported uint64) func(*evidence) {
+	return func(e *evidence) {
+		e.upgrade, e.support = &wire.Upgrade{Version: 1, Height: 900}, &upgrade.Support{Protocol: 1, Outcome: outcome, Unsupported: unsupported, Total: 20}
 	}
 }
 

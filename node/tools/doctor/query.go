@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/upgrade"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
@@ -41,6 +42,7 @@ type responses struct {
 	peers          []wire.Peer
 	protocol       uint64 // the active version
 	upgrade        *wire.Upgrade
+	support        *upgrade.Support
 	signed         map[uint64]time.Time // by height, for the last block that each missing validator signed
 	voters         map[string]bool      // addresses of the validators longWindow blocks ago; loaded only if a validator is not signing
 	serverErrors   []serverError
@@ -175,6 +177,7 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 		return err
 	}
 	e.protocol, e.upgrade, e.peers, e.members, e.validators = params.Protocol, params.Upgrade, peers.Items, members, validators
+	e.support = upgrade.NewSupport(upgrade.NextProtocol(params), status, peers.Items, members, validators)
 	e.queryLastSigned(ctx, c)
 	return nil
 }
