@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,6 +32,9 @@ type apiKey struct {
 	Secret   string           `json:"secret,omitempty"` // shown once
 	Entry    string           `json:"entry,omitempty"`  // TOML for the keys file
 	File     string           `json:"file,omitempty"`   // the file that the entry was added to or removed from
+
+	Operations []string `json:"operations,omitempty"` // omitted if the key has no list
+	apikey.Limits
 }
 
 // apiKeyFlags describe a new key.
@@ -38,6 +42,8 @@ type apiKeyFlags struct {
 	name, expires    string
 	scopes, accounts []string
 	rate, burst      int
+	operations       []string
+	limits           apikey.Limits
 }
 
 func newAPIKeyNew() *cobra.Command {
@@ -46,10 +52,11 @@ func newAPIKeyNew() *cobra.Command {
 		Short: "Generate an API key for a client of the node",
 		Long: "Generate a random API key and show it once, together with its entry for the file named by rpc.keys_file. " +
 			"The entry contains only the key's hash. With --file, the entry is appended to that file. The node reloads the file on SIGHUP.\n\n" +
-			"A key for a customer needs --account. Without it, the key is unbound and can read every account.",
+			"A key for a customer needs --account. Without it, the key is unbound and can read every account. " +
+			"If it has the submit scope, it also needs --operations customer, or it may be able to create assets.",
 		Example: "  tally apikey new --name bank-a-backoffice --scope read,submit\n" +
 			"  tally apikey new --name auditor --scope read --rate 20 --file /srv/tally/apikeys.toml\n" +
-			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --expires 90d",
+			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --operations customer --expires 90d",
 	}
 	var f apiKeyFlags
 	c.Flags().StringVar(&f.name, "name", "", "the key's `NAME` in the keys file and the log")
@@ -59,6 +66,11 @@ func newAPIKeyNew() *cobra.Command {
 	c.Flags().StringVar(&f.expires, "expires", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z; a date, which means the end of that day (UTC); or a duration, such as 90d")
 	c.Flags().IntVar(&f.rate, "rate", 0, "the `NUMBER` of calls per second allowed for the key, from all addresses together; if omitted, calls count towards the limit of the client's IP address")
 	c.Flags().IntVar(&f.burst, "burst", 0, "the `NUMBER` of calls allowed in a burst; defaults to --rate")
+	c.Flags().StringSliceVar(&f.operations, "operations", nil, "comma-separated `OPERATIONS` that the key can submit, such as transfer; customer stands for payments, holds, allowances and setKeys; defaults to all")
+	c.Flags().IntVar(&f.limits.LegRate, "leg-rate", 0, "the `NUMBER` of legs and holds per second that the key can submit")
+	c.Flags().IntVar(&f.limits.MaxConnections, "max-connections", 0, "the `NUMBER` of WebSockets and HTTP requests that the key can have open at once")
+	c.Flags().IntVar(&f.limits.MaxSubscriptions, "max-subscriptions", 0, "the `NUMBER` of subscriptions that the key can have at once")
+	c.Flags().IntVar(&f.limits.MaxWaiting, "max-waiting", 0, "the `NUMBER` of the key's calls that can wait for receipts at once")
 	path := c.Flags().String("file", "", "the keys `FILE` to append the entry to; created if missing")
 	required(c, "name")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
@@ -86,7 +98,7 @@ func newAPIKeyNew() *cobra.Command {
 // generate returns a new key and its secret, after validating the entry as the node will.
 func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string, err error) {
 	secret = apikey.NewSecret()
-	key = apikey.Key{Name: f.name, Hash: apikey.HashOf(secret), Rate: f.rate, Burst: cmp.Or(f.burst, f.rate)}
+	key = apikey.Key{Name: f.name, Hash: apikey.HashOf(secret), Rate: f.rate, Burst: cmp.Or(f.burst, f.rate), Limits: f.limits}
 	if key.Scopes, err = apikey.ParseScopes(f.scopes); err != nil {
 		return key, "", fmt.Errorf("--scope: %w", err)
 	}
@@ -104,6 +116,19 @@ func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string,
 	if c.Flags().Changed("expires") {
 		if key.Expires, err = parseKeyExpiry(f.expires, time.Now()); err != nil {
 			return key, "", fmt.Errorf("--expires: %w", err)
+		}
+	}
+	if c.Flags().Changed("operations") {
+		if i := slices.Index(f.operations, "customer"); i >= 0 {
+			f.operations = slices.Replace(f.operations, i, i+1, apikey.CustomerOperations...)
+		}
+		if key.Operations, err = apikey.ParseOperations(f.operations); err != nil {
+			return key, "", fmt.Errorf("--operations: %w", err)
+		}
+	}
+	for _, name := range []string{"leg-rate", "max-connections", "max-subscriptions", "max-waiting"} {
+		if n, _ := c.Flags().GetInt(name); n < 1 && c.Flags().Changed(name) {
+			return key, "", fmt.Errorf("--%s %d: want at least 1, or omit the flag for no limit", name, n)
 		}
 	}
 	return key, secret, key.Validate()
@@ -203,7 +228,8 @@ func newAPIKeyList() *cobra.Command {
 			case k.Rate != 0:
 				limit = fmt.Sprintf("%d per second, burst %d", k.Rate, k.Burst)
 			}
-			fmt.Fprintf(&table, "%-32s %-18s %-28s %s\n", k.Name, k.Scopes, limit, summary.accessText())
+			access := append([]string{summary.accessText()}, k.Restrictions()...)
+			fmt.Fprintf(&table, "%-32s %-18s %-28s %s\n", k.Name, k.Scopes, limit, strings.Join(access, "; "))
 		}
 		return show(c, list, table.String())
 	})
@@ -213,6 +239,7 @@ func summarizeAPIKey(k apikey.Key) apiKey {
 	return apiKey{
 		Name: k.Name, Scopes: k.Scopes.Names(), SHA256: k.Hash.String(), Rate: k.Rate, Burst: k.Burst,
 		Accounts: k.Binding.Accounts(), Expires: k.Expires, Expired: k.Expired(time.Now()),
+		Operations: k.Operations.Names(), Limits: k.Limits,
 	}
 }
 

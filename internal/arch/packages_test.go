@@ -30,7 +30,7 @@ var packages = []pkg{
 		"the ABCI adapter serves consensus; node supplies anything else through interfaces"},
 	{"rpc/wire", []string{"ledger", "crypto"},
 		"server and clients share one definition of the JSON, and a client must not link the server"},
-	{"rpc/apikey", []string{"config/atomicfile", "config/textfile", "config/tomlfile", "crypto"},
+	{"rpc/apikey", []string{"config/atomicfile", "config/textfile", "config/tomlfile", "crypto", "ledger"},
 		"tools that create or read API keys must not link the server"},
 	{"rpc/visible", []string{"ledger", "crypto", "rpc/wire", "rpc/apikey"},
 		"JSON-RPC and the explorer share one rule for what a customer can see, and neither may link the other"},

@@ -35,6 +35,11 @@
 // The accounts field binds the key to a customer's accounts; see Binding and Policy. The expires field is the
 // instant from which the key is rejected, and must include a UTC offset. A release that does not know these
 // fields rejects the whole file, so it never treats a bound key as unbound.
+//
+// # Operations and limits
+//
+// The optional fields operations, leg_rate, max_connections, max_subscriptions and max_waiting restrict a key
+// further; see Operations and Limits. Earlier releases reject a file with these fields too.
 package apikey
 
 import (
@@ -139,11 +144,16 @@ type Key struct {
 	// Binding restricts the key to accounts. It is nil for an unbound key.
 	Binding *Binding
 	// Expires is the first instant at which the key is rejected, or zero if the key never expires.
-	Expires time.Time
+	Expires    time.Time
+	Operations Operations
+	Limits
 }
 
 // Expired reports whether the key has expired at the given time.
 func (k Key) Expired(now time.Time) bool { return !k.Expires.IsZero() && !now.Before(k.Expires) }
+
+// Staff reports whether the key is exempt from the quotas on connections, and can therefore keep idle ones.
+func (k *Key) Staff() bool { return k.Binding == nil && k.MaxConnections == 0 }
 
 // Equal reports whether two keys have the same fields. Use it instead of ==, which compares bindings by address.
 func (k Key) Equal(other Key) bool {

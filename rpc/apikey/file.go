@@ -34,6 +34,26 @@ type entry struct {
 
 	Accounts *[]string `toml:"accounts,omitempty"`
 	Expires  any       `toml:"expires,omitempty"` // a time.Time field would accept a time without an offset
+
+	Operations       *[]string `toml:"operations,omitempty"`
+	LegRate          *int64    `toml:"leg_rate,omitempty"`
+	MaxConnections   *int64    `toml:"max_connections,omitempty"`
+	MaxSubscriptions *int64    `toml:"max_subscriptions,omitempty"`
+	MaxWaiting       *int64    `toml:"max_waiting,omitempty"`
+}
+
+// limitField connects a field of an entry to a field of Limits.
+type limitField struct {
+	name  string
+	given *int64
+	value *int
+}
+
+func (e entry) limits(l *Limits) []limitField {
+	return []limitField{
+		{"leg_rate", e.LegRate, &l.LegRate}, {"max_connections", e.MaxConnections, &l.MaxConnections},
+		{"max_subscriptions", e.MaxSubscriptions, &l.MaxSubscriptions}, {"max_waiting", e.MaxWaiting, &l.MaxWaiting},
+	}
 }
 
 type file struct {
@@ -112,7 +132,8 @@ func decode(text []byte) ([]entry, error) {
 			}
 		}
 	}
-	const want = "[[key]] with name, scopes, sha256, rate, burst, accounts and expires"
+	const want = "[[key]] with name, scopes, sha256, rate, burst, accounts, expires, operations, leg_rate, " +
+		"max_connections, max_subscriptions and max_waiting"
 	var entries []entry
 	start := 0
 	for _, end := range append(ends, len(text)) {
@@ -160,6 +181,16 @@ func (e entry) key() (Key, error) {
 	}
 	if k.Expires, err = parseExpiry(e.Expires); err != nil {
 		return Key{}, fmt.Errorf("expires: %w", err)
+	}
+	if e.Operations != nil {
+		if k.Operations, err = ParseOperations(*e.Operations); err != nil {
+			return Key{}, fmt.Errorf("operations: %w", err)
+		}
+	}
+	for _, f := range e.limits(&k.Limits) {
+		if *f.value, err = number(f.name, f.given); err != nil {
+			return Key{}, err
+		}
 	}
 	return k, nil
 }
@@ -213,7 +244,7 @@ func number(name string, given *int64) (int, error) {
 		return 0, nil
 	}
 	if *given < 1 || *given > maxRate {
-		return 0, fmt.Errorf("%s = %d: want a whole number of calls from 1 to %d, or omit it", name, *given, maxRate)
+		return 0, fmt.Errorf("%s = %d: want a whole number from 1 to %d, or omit it", name, *given, maxRate)
 	}
 	return int(*given), nil
 }
@@ -227,7 +258,7 @@ func (k Key) Validate() error {
 	return err
 }
 
-// Entry formats the key as an entry of the file. The accounts and the expiry precede the mandatory hash, so that
+// Entry formats the key as an entry of the file. The accounts, expiry and restrictions precede the mandatory hash, so that
 // an entry that is only partly written or pasted is invalid instead of unrestricted.
 func (k Key) Entry() string {
 	var b strings.Builder
@@ -241,6 +272,9 @@ func (k Key) Entry() string {
 	}
 	if !k.Expires.IsZero() {
 		fmt.Fprintf(&b, "expires = %s\n", k.Expires.UTC().Format(time.RFC3339Nano))
+	}
+	for _, line := range k.Restrictions() {
+		fmt.Fprintln(&b, line)
 	}
 	fmt.Fprintf(&b, "sha256 = %q\n", k.Hash)
 	if k.Rate != 0 {
