@@ -45,14 +45,15 @@ type access struct {
 	now       func() time.Time
 }
 
-// keyHolder is an API key with its rate limiter.
+// keyHolder is an API key with its rate limiters.
 type keyHolder struct {
 	apikey.Key
 	limit *rate.Limiter // nil: calls count against the address's limit
+	legs  *rate.Limiter // nil: no leg rate
 }
 
 // SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
-// key's accounts have changed, its WebSockets are closed (status 1008) and its running calls return no result.
+// key's accounts or operations have changed, its WebSockets are closed (status 1008) and its running calls return no result.
 // Rate limiters whose settings are unchanged keep their state.
 func (s *Server) SetAccess(a Access) {
 	before := s.access.Load()
@@ -77,18 +78,22 @@ func (s *Server) SetAccess(a Access) {
 }
 
 func newHolder(k apikey.Key, before *access) *keyHolder {
-	h := &keyHolder{Key: k}
-	if k.Rate == 0 {
-		return h
+	var was keyHolder
+	if before != nil && before.keys[k.Hash] != nil {
+		was = *before.keys[k.Hash]
 	}
-	if before != nil {
-		if was := before.keys[k.Hash]; was != nil && was.limit != nil && was.Rate == k.Rate && was.Burst == k.Burst {
-			h.limit = was.limit
-			return h
-		}
+	return &keyHolder{Key: k, limit: renewLimiter(was.limit, k.Rate, k.Burst), legs: renewLimiter(was.legs, k.LegRate, k.LegRate)}
+}
+
+// renewLimiter returns the old limiter if it has the given settings, and nil if perSecond is 0.
+func renewLimiter(old *rate.Limiter, perSecond, burst int) *rate.Limiter {
+	switch {
+	case perSecond == 0:
+		return nil
+	case old != nil && old.Limit() == rate.Limit(perSecond) && old.Burst() == burst:
+		return old
 	}
-	h.limit = ratelimit.NewLimiter(k.Rate, k.Burst)
-	return h
+	return ratelimit.NewLimiter(perSecond, burst)
 }
 
 // sender is the identity that a request presents.
@@ -132,6 +137,11 @@ func (a *access) admit(id sender) (caller, *Error) {
 	if !id.given {
 		return caller{}, KindNoKey.Plain()
 	}
+	if len(a.keys) == 0 {
+		e := KindUnknownKey.With("this node does not know the API key, because it has no keys loaded")
+		e.Data.Hint = "ask the node's operator to check rpc.keys_file"
+		return caller{}, e
+	}
 	h := a.keys[id.hash]
 	if h == nil {
 		return caller{}, KindUnknownKey.Plain()
@@ -141,7 +151,7 @@ func (a *access) admit(id sender) (caller, *Error) {
 		e.Data.Hint = "ask the node's operator for a new key"
 		return caller{}, e
 	}
-	who.key, who.limit = &h.Key, h.limit
+	who.key, who.limit, who.legs = &h.Key, h.limit, h.legs
 	if h.limit != nil || h.Scopes.Has(apikey.Admin) {
 		who.shared = nil
 	}
@@ -183,6 +193,19 @@ func (c caller) charge(calls int) *Error {
 	return e
 }
 
+// ChargeLegs counts a transaction's legs against the leg rate, which the caller's key must have.
+func (req *Request) ChargeLegs(legs int) error {
+	m := req.message
+	wait := ratelimit.TakeAll(m.grant.legs, legs, req.server.options.Now())
+	if wait == 0 {
+		return nil
+	}
+	e := KindRate.With("rate limit exceeded for this API key: the limit is %d legs and holds per second", req.caller.LegRate)
+	e.Data.RetryAfterMs = uint64((wait + time.Millisecond - 1) / time.Millisecond)
+	m.rateLimited = !m.batch && IsEthereum(req.method.Name) // other calls of a batch may have succeeded
+	return e.forMethod(req.method.Name)
+}
+
 // refuse rejects a message that is not a valid call. It still counts as one
 // call, so that invalid messages cannot bypass the rate limit.
 func (c caller) refuse(e *Error) *message {
@@ -204,10 +227,16 @@ func (e *Error) forMethod(method string) *Error {
 // status 401, which no client retries.
 func (s *Server) refuseKey(w http.ResponseWriter, r *http.Request, problem *Error) {
 	w.Header().Set("WWW-Authenticate", "Bearer")
+	s.refuseAndClose(w, r, http.StatusUnauthorized, problem)
+}
+
+// refuseAndClose responds with an error, and then closes the connection.
+func (s *Server) refuseAndClose(w http.ResponseWriter, r *http.Request, status int, problem *Error) {
+	w.Header().Set("Connection", "close")
 	// Set a read deadline, because http.Server drains the unread body. This fails only for the ResponseWriters
 	// that tests use.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(s.options.ReadTimeout))
-	s.refuseHTTP(w, r, http.StatusUnauthorized, problem)
+	s.refuseHTTP(w, r, status, problem)
 }
 
 // keyPath is the path prefix for clients that cannot send headers, such as a

@@ -36,5 +36,8 @@ func (m *Method) handlerFor(binding *apikey.Binding) Handler {
 // Binding returns the accounts that the caller's key is bound to, or nil if the caller can see every account.
 func (req *Request) Binding() *apikey.Binding { return req.caller.Binding }
 
+// Key returns the caller's key. If the server requires none, it is a key without restrictions.
+func (req *Request) Key() *apikey.Key { return req.caller }
+
 // KeyHash identifies the caller's key. It is zero if the server requires no key.
 func (req *Request) KeyHash() apikey.Hash { return req.caller.Hash }

@@ -78,6 +78,7 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage
 	if e == nil {
 		result, e = s.produce(m, c.method, func() (any, error) { return s.handle(ctx, m, c) })
 		if m.suspended != nil {
+			m.leave = leave
 			return nil, nil
 		}
 		leave()
@@ -148,10 +149,11 @@ func (req *Request) Began() time.Time { return req.message.began }
 // expensive. Call leave when the work is done.
 func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error) {
 	s := req.server
-	if !s.Searches.AcquireWithin(ctx, s.options.Timeouts.Queue) {
-		return nil, KindBusy.With(tooManySearches)
+	leave, e := acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, req.caller, 0, tooManySearches)
+	if e != nil {
+		return nil, e
 	}
-	return s.Searches.Release, nil
+	return leave, nil
 }
 
 const tooManySearches = "the node is running too many history searches"
@@ -162,22 +164,32 @@ const tooManySearches = "the node is running too many history searches"
 // The few admission slots already limit such calls. Requiring an ordinary slot too could deadlock, because all
 // ordinary slots may be held by calls that are waiting for admission slots.
 func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave func(), e *Error) {
-	switch {
+	switch key := m.grant.key; {
 	case method.Waits:
-		if !s.WaitingCalls.TryAcquire() {
-			return nil, KindBusy.With("the node has too many calls waiting for receipts")
-		}
-		return s.WaitingCalls.Release, nil
+		return acquireSlot(ctx, s.WaitingCalls, 0, s.waitingQuota, key, key.MaxWaiting, "the node has too many calls waiting for receipts")
 	case m.admitting:
 		return func() {}, nil
-	case method.Heavy && !s.Searches.AcquireWithin(ctx, s.options.Timeouts.Queue):
-		return nil, KindBusy.With(tooManySearches)
 	case method.Heavy:
-		return s.Searches.Release, nil
-	case !s.RunningCalls.AcquireWithin(ctx, s.options.Timeouts.Queue):
-		return nil, KindBusy.Plain()
+		return acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, key, 0, tooManySearches)
+	default:
+		return acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, key, 0, KindBusy.Meaning)
 	}
-	return s.RunningCalls.Release, nil
+}
+
+// acquireSlot acquires a slot of a pool within the key's quota. `full` is the error message if the pool stays full.
+func acquireSlot(ctx context.Context, pool Semaphore, wait time.Duration, quota *apikey.Quota, key *apikey.Key, limit int, full string) (leave func(), e *Error) {
+	release, err := quota.Acquire(key, limit)
+	if err != nil {
+		return nil, KindBusy.With("%s", err)
+	}
+	if !pool.AcquireWithin(ctx, wait) {
+		release()
+		return nil, KindBusy.With("%s", full)
+	}
+	return func() {
+		pool.Release()
+		release()
+	}, nil
 }
 
 func render(value any) (json.RawMessage, error) {

@@ -76,7 +76,7 @@ var (
 	KindBound         = ErrorKind{"notPermitted", wire.CodeInvalidInput, "the API key is bound to accounts, and the call concerns other accounts or the whole ledger", "use one of the key's accounts, or ask the node's operator for another key"}
 	KindRate          = ErrorKind{"rateLimited", wire.CodeUnavailable, "the rate limit for this API key or address was exceeded; the call was not processed", "retry after data.retryAfterMs milliseconds, and send calls more slowly"}
 	KindWebSocketOnly = ErrorKind{"webSocketOnly", wire.CodeInvalidInput, "subscriptions require a WebSocket and cannot be part of a batch", "open a WebSocket to the same address (ws:// or wss://) and send the call outside a batch"}
-	KindSubscriptions = ErrorKind{"tooManySubscriptions", wire.CodeUnavailable, "the connection or the node has reached its subscription limit", "end some subscriptions, use fewer with broader filters, or try another node"}
+	KindSubscriptions = ErrorKind{"tooManySubscriptions", wire.CodeUnavailable, "the connection, the API key or the node has reached its subscription limit", "end some subscriptions, use fewer with broader filters, or try another node"}
 	KindLagging       = ErrorKind{"lagging", wire.CodeUnavailable, "the subscription fell too far behind and was ended", "subscribe again from the cursor"}
 	KindNotKept       = ErrorKind{"notKept", wire.CodeNotFound, "the node does not retain the requested blocks, or the blocks after this cursor", "use a node that retains them, or start from a later block"}
 	KindUnknownHeight = ErrorKind{"unknownHeight", wire.CodeNotFound, "the height is above the latest block, or its state or block has been pruned", "ledger_status returns the latest height; omit the height to read the latest state"}
@@ -98,6 +98,9 @@ var (
 	KindNotProvable = ErrorKind{"notYetProvable", wire.CodeUnavailable, "the receipt exists, but its proof needs the header of the next block", "try again after the next block; an idle network produces one every heartbeat interval"}
 	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node has pruned the transaction's block or the block after it", "use a node that retains all blocks"}
 )
+
+// KindOperation replaces KindBound if the key's list of operations does not allow a transaction.
+var KindOperation = ErrorKind{KindBound.Name, KindBound.Code, KindBound.Meaning, "ask the node's operator for a key that allows the operation"}
 
 // KindUnavailableToBound replaces KindBound if naming another account cannot help.
 var KindUnavailableToBound = ErrorKind{KindBound.Name, KindBound.Code, KindBound.Meaning, "ask the node's operator for the result, or for a key that is not bound to accounts"}

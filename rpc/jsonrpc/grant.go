@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+	"golang.org/x/time/rate"
 
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -13,19 +14,21 @@ import (
 // long-lived WebSockets do not retain the keys of every earlier reload.
 type grant struct {
 	peer    sender
-	key     *apikey.Key // noKey if the server requires none
-	version uint64      // of the rules that admitted peer
+	key     *apikey.Key   // noKey if the server requires none
+	legs    *rate.Limiter // nil if the key has no leg rate
+	version uint64        // of the rules that admitted peer
 }
 
 // current returns the peer's key under the rules in effect. It returns nil if the key was revoked, has expired or
-// has lost a scope, or if the origin is no longer allowed. It also returns nil if the key's accounts have changed
-// in any way, because work that started under the old binding would show too much or too little.
+// has lost a scope, or if the origin is no longer allowed. It also returns nil if the key's accounts or operations
+// have changed in any way, because work that started under the old ones would allow too much or too little.
 func (g *grant) current(a *access) *apikey.Key {
 	if a.version == g.version && !a.expired(g.key) {
 		return g.key
 	}
 	who, problem := a.admit(g.peer)
-	if problem != nil || !who.key.Scopes.Has(g.key.Scopes) || !who.key.Binding.Equal(g.key.Binding) || !a.origins.allow(g.peer.origin) {
+	if problem != nil || !who.key.Scopes.Has(g.key.Scopes) || !who.key.Binding.Equal(g.key.Binding) ||
+		who.key.Operations != g.key.Operations || !a.origins.allow(g.peer.origin) {
 		return nil
 	}
 	return who.key

@@ -125,6 +125,7 @@ var endings = map[string]struct {
 	"narrowed":         {twoAccounts, func(s *keyedServer) { s.bind(oneAccount) }},
 	"widened":          {oneAccount, func(s *keyedServer) { s.bind(twoAccounts) }},
 	"newly bound":      {nil, func(s *keyedServer) { s.bind(oneAccount) }},
+	"restricted":       {oneAccount, func(s *keyedServer) { s.key.Operations = 2; s.reload() }},
 }
 
 func TestEndedGrantClosesIdleWebSocket(t *testing.T) {

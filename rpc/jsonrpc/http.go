@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 const greeting = `Tallystick JSON-RPC 2.0.
@@ -40,9 +42,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case websocket.IsWebSocketUpgrade(r):
-		s.serveWebSocket(w, r, access)
+		s.serveCaller(w, r, access, http.StatusServiceUnavailable, s.serveWebSocket)
 	case r.Method == http.MethodPost:
-		s.servePost(w, r, access)
+		s.serveCaller(w, r, access, http.StatusOK, s.servePost)
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		io.WriteString(w, greeting)
@@ -57,16 +59,38 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 const allowedMethods = "POST, GET, HEAD, OPTIONS"
 
-func (s *Server) servePost(w http.ResponseWriter, r *http.Request, access *access) {
-	id := access.identify(r)
-	if _, problem := access.admit(id); problem != nil {
+// serveCaller authenticates a request, and counts its connection against the key while `serve` runs. An idle
+// connection belongs to no key, because a proxy reuses it for other clients.
+func (s *Server) serveCaller(w http.ResponseWriter, r *http.Request, access *access, busyStatus int, serve func(http.ResponseWriter, *http.Request, caller)) {
+	who, problem := access.admit(access.identify(r))
+	if problem != nil {
 		s.refuseKey(w, r, problem)
 		return
 	}
+	release, err := s.connectionQuota.Acquire(who.key, who.key.MaxConnections)
+	if err != nil {
+		s.refuseAndClose(w, r, busyStatus, KindBusy.With("%s", err))
+		return
+	}
+	defer release()
+	ratelimit.Pin(r.Context())
+	if !who.key.Staff() {
+		defer ratelimit.Unpin(r.Context())
+	}
+	serve(w, r, who)
+}
+
+func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 	if problem := checkMediaType(r.Header); problem != nil {
 		s.refuseHTTP(w, r, http.StatusUnsupportedMediaType, problem)
 		return
 	}
+	release, err := s.requestQuota.Acquire(who.key, 0)
+	if err != nil {
+		s.refuseAndClose(w, r, http.StatusOK, KindBusy.With("%s", err))
+		return
+	}
+	defer release()
 	if !s.requests.TryAcquire() {
 		s.refuseHTTP(w, r, http.StatusOK, KindBusy.Plain())
 		return
@@ -79,7 +103,7 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, access *acces
 		return
 	}
 	// The sender may have lost permissions while the body was being read.
-	who, problem := s.access.Load().admit(id)
+	who, problem = s.access.Load().admit(who.peer)
 	if problem != nil {
 		s.refuseKey(w, r, problem)
 		return

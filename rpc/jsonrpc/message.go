@@ -26,6 +26,7 @@ type message struct {
 	unsent    int64      // bytes of unsent results, as counted in Server.unsent
 	admitting bool       // it holds an admission slot
 
+	leave                    func()         // releases the concurrency slot of the suspended call
 	suspended                *suspendedCall // set while the message's only call is suspended
 	subscribed, unsubscribed *Subscriber    // set if the message's only call started or ended a subscription
 }

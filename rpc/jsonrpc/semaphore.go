@@ -28,13 +28,15 @@ func (g Semaphore) TryAcquire() bool {
 	}
 }
 
-// AcquireWithin waits up to d for a slot. The queue is limited to four times the number of slots. It returns
-// false if it got no slot or ctx ended.
+// queueFactor is the number of callers per slot that can wait in AcquireWithin.
+const queueFactor = 4
+
+// AcquireWithin waits up to d for a slot. It returns false if it got no slot or ctx ended.
 func (g Semaphore) AcquireWithin(ctx context.Context, d time.Duration) bool {
 	if g.TryAcquire() {
 		return true
 	}
-	if g.waiting.Add(1) > int64(4*cap(g.slots)) {
+	if g.waiting.Add(1) > int64(queueFactor*cap(g.slots)) {
 		g.waiting.Add(-1)
 		return false
 	}

@@ -16,6 +16,8 @@ import (
 
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // Options holds the server's limits and dependencies. A zero field selects the
@@ -115,6 +117,9 @@ type Server struct {
 	Subscriptions Semaphore
 	requests      Semaphore // HTTP requests, from their headers to their response
 
+	// The keys' shares of those limits.
+	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota *apikey.Quota
+
 	options       Options
 	methods       map[string]*Method
 	metrics       *metrics
@@ -154,6 +159,12 @@ func NewServer(o Options) (*Server, error) {
 		Admissions:    NewSemaphore(admissionSlots(runtime.GOMAXPROCS(0))),
 		Subscriptions: NewSemaphore(o.MaxSubscriptions),
 	}
+	s.connectionQuota = apikey.NewQuota("connections", o.MaxConnections)
+	s.requestQuota = apikey.NewQuota("HTTP requests", cap(s.requests.slots))
+	s.waitingQuota = apikey.NewQuota("waiting calls", o.MaxWaiting)
+	s.runningQuota = apikey.NewQuota("concurrent calls", (1+queueFactor)*o.MaxConcurrent)
+	s.searchQuota = apikey.NewQuota("history searches", (1+queueFactor)*cap(s.Searches.slots))
+	s.subscriptionQuota = apikey.NewQuota("subscriptions", o.MaxSubscriptions)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.SetAccess(o.Access)
 	s.metrics, err = newMetrics(o.Metrics, s)

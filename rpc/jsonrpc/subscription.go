@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"net"
 	"runtime/debug"
 	"time"
@@ -57,21 +58,23 @@ func (req *Request) Subscribe(what Subscription) (id string, err error) {
 	}
 	conn := req.message.conn
 	s := conn.server
-	if !s.Subscriptions.TryAcquire() {
-		return "", KindSubscriptions.With("the node has reached its limit of %d subscriptions", s.options.MaxSubscriptions)
+	full := fmt.Sprintf("the node has reached its limit of %d subscriptions", s.options.MaxSubscriptions)
+	leave, e := acquireSlot(conn.ctx, s.Subscriptions, 0, s.subscriptionQuota, req.caller, req.caller.MaxSubscriptions, full)
+	if e != nil {
+		return "", KindSubscriptions.With("%s", e.Message)
 	}
 	sub := &Subscriber{what: what, id: NewID(), conn: conn, begin: make(chan struct{}), ended: make(chan struct{})}
 	conn.subscribersMu.Lock()
 	defer conn.subscribersMu.Unlock()
 	if len(conn.subscribers) >= s.options.MaxConnectionSubscriptions {
-		s.Subscriptions.Release()
+		leave()
 		return "", KindSubscriptions.With("this WebSocket has reached its limit of %d subscriptions", s.options.MaxConnectionSubscriptions)
 	}
 	sub.ctx, sub.cancel = context.WithCancel(conn.ctx)
 	conn.subscribers[sub.id] = sub
 	req.message.subscribed = sub
 	conn.running.Add(1)
-	go sub.run()
+	go sub.run(leave)
 	return sub.id, nil
 }
 
@@ -102,15 +105,16 @@ func (req *Request) Unsubscribe(id string) (bool, error) {
 	return true, nil
 }
 
-// run is the subscription's goroutine.
-func (s *Subscriber) run() {
+// run is the subscription's goroutine. It frees the slot before an unsubscribe call is answered, so that a client
+// at its limit can subscribe again at once.
+func (s *Subscriber) run(leave func()) {
 	server := s.conn.server
 	defer s.conn.running.Done()
-	defer server.Subscriptions.Release()
+	defer close(s.ended)
+	defer leave()
 	if s.what.Release != nil {
 		defer s.what.Release()
 	}
-	defer close(s.ended)
 	defer func() {
 		s.conn.subscribersMu.Lock()
 		defer s.conn.subscribersMu.Unlock()

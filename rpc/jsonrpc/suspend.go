@@ -149,7 +149,7 @@ func (s *Server) resume(call *suspendedCall) []byte {
 		return call.result, nil
 	})
 	call.result = nil // only the encoded result counts towards the limit on unsent responses
-	s.WaitingCalls.Release()
+	m.leave()
 	s.calls.end()
 	return appendResponse(nil, c.id, result, s.observe(c.method, m.began, e))
 }

@@ -48,12 +48,7 @@ type webSocket struct {
 
 var wsCount atomic.Uint64
 
-func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, access *access) {
-	who, problem := access.admit(access.identify(r))
-	if problem != nil {
-		s.refuseKey(w, r, problem)
-		return
-	}
+func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, who caller) {
 	if rateErr := who.charge(1); rateErr != nil {
 		w.Header().Set("Retry-After", strconv.FormatUint((rateErr.Data.RetryAfterMs+999)/1000, 10))
 		s.refuseHTTP(w, r, http.StatusTooManyRequests, rateErr)

@@ -14,6 +14,9 @@ import (
 )
 
 func (a *API) boundSimulate(_ context.Context, req *jsonrpc.Request, body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
+	if err := checkOperation(req, body.Op); err != nil {
+		return nil, err
+	}
 	height, err := a.reached(asked)
 	if err != nil {
 		return nil, err

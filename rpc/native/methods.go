@@ -253,7 +253,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 
 		// Simulation.
 		{
-			Name: "ledger_simulate", Handle: jsonrpc.Answer2(takeBody, takeHeight, a.simulate), Summary: "Simulate an unsigned transaction as if it had all required signatures.",
+			Name: "ledger_simulate", Handle: jsonrpc.With2(takeBody, takeHeight, a.simulate), Summary: "Simulate an unsigned transaction as if it had all required signatures.",
 			Description: "Runs the transaction as if it were alone in the next block, ignoring pending transactions and scheduled items such as hold expiries. The `authorisers` field lists the accounts that must sign, starting with the sender.",
 			Params:      []jsonrpc.Param{jsonrpc.Required("tx", formBody, "The unsigned transaction."), paramHeight},
 			Result:      jsonrpc.Returns("simulation", jsonrpc.SchemaOf[wire.Simulation]()), Errors: []int{wire.CodeNotFound},

@@ -1,13 +1,20 @@
 package native
 
 import (
+	"context"
+
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// simulate reports what an unsigned transaction would do if it ran on the state at a given height.
-func (a *API) simulate(body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
+// simulate reports what an unsigned transaction would do if it ran on the state at a given height. It rejects
+// an operation that the key cannot submit, so that the client does not sign it.
+func (a *API) simulate(_ context.Context, req *jsonrpc.Request, body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
+	if err := checkOperation(req, body.Op); err != nil {
+		return nil, err
+	}
 	height, err := a.reached(asked)
 	if err != nil {
 		return nil, err

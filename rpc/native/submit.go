@@ -106,6 +106,9 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) 
 // involves another account is returned as an error, so the caller can describe any verdict in full.
 func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verdict Verdict, err error) {
 	err = req.Admit(ctx, func() (err error) {
+		if err := a.checkRestrictions(req, raw); err != nil {
+			return err
+		}
 		if b := req.Binding(); b != nil {
 			verdict, err = a.boundOffer(ctx, b, raw)
 		} else {
