@@ -49,6 +49,7 @@ func newExplorer() *cobra.Command {
 	dbFlag := c.Flags().String("db", "", "the `DATABASE`: an SQLite file, or postgres://user@host/name without a password (default $"+databaseVariable+", or explorer.db)")
 	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
 	site := addSiteFlags(c)
+	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "stop requiring API keys, and show the whole ledger to everyone; needed once if this database was served with --keys-file")
 	from := c.Flags().Uint64("from", 0, "reindex from this `HEIGHT`; 0 reindexes everything; if omitted, indexing resumes")
 	c.Flags().StringSliceVar(&s.archives, "archive", nil, "comma-separated archive `DIRS` for blocks that the nodes have pruned")
 	durationVar(c, &s.index.Reconcile, "reconcile", time.Minute, "how often to compare the index with proofs of the node's state; 0 disables the check")
@@ -164,6 +165,7 @@ func databaseOf(flag string) (string, error) {
 type explorerService struct {
 	database, listen string
 	archives         []string // directories
+	noKeys           bool
 	server           server.Options
 	index            index.Options
 }
@@ -211,6 +213,11 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 		if err != nil {
 			return exitError(exitFailed, fmt.Errorf("--listen %s: %w", s.listen, err), "stop the process that uses this address, or pass another --listen")
 		}
+		s.server.KeysRequired = apikey.Remember(db.KeysMarker(), s.server.KeysFile, s.noKeys, s.index.Logger)
+		if s.server.KeysRequired && s.server.KeysFile == "" {
+			s.index.Logger.Error("--keys-file is missing, but this explorer has required API keys, so it rejects every client: " +
+				"restart it with --keys-file or, to open the ledger to everyone, once with --no-keys")
+		}
 		fmt.Fprintf(c.OutOrStdout(), "serving http://%s%s\n", listener.Addr(), s.server.BasePath)
 		s.server.Queries, s.server.Proofs, s.server.Log = query.New(db, follower), source, s.index.Logger
 		pages := server.New(s.server)
@@ -228,10 +235,13 @@ func (s explorerService) checkKeys(source client.Options, urls []string) error {
 	if s.server.KeysFile == "" {
 		inURL := slices.ContainsFunc(urls, func(url string) bool { return strings.Contains(url, "/key/") })
 		if (source.APIKey != "" || inURL) && s.listen != "" {
-			log.Warn("the explorer reads its nodes with an API key, but shows the whole ledger to anyone who can reach it: "+
-				"pass --keys-file", "listen", s.listen)
+			log.Warn("the explorer reads its nodes with an API key, but shows the whole ledger to anyone who can reach it, "+
+				"unless it has required keys before: pass --keys-file", "listen", s.listen)
 		}
 		return nil
+	}
+	if s.noKeys { // left in a service definition, the flag would open the explorer when the key file setting is lost
+		return exitError(exitUsage, errors.New("--no-keys conflicts with --keys-file and $TALLY_EXPLORER_KEYS_FILE"), "remove one of them")
 	}
 	if _, err := apikey.Load(s.server.KeysFile, log); err != nil {
 		return exitError(exitUsage, fmt.Errorf("--keys-file: %w", err), "correct the file, or create it with `tally apikey new --file`")

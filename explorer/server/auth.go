@@ -41,6 +41,9 @@ func (s *Server) requireKeys() {
 	s.keys.reload()
 	s.sessions = newSessions(s.keys, s.o.BasePath, s.o.Log)
 	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath)
+	s.connectionQuota = apikey.NewQuota("connections", s.o.Limits.Connections)
+	s.streamQuota = apikey.NewQuota("live streams", s.o.Limits.Streams)
+	s.exportQuota = apikey.NewQuota("exports", s.o.Limits.Exports)
 }
 
 // serveProtected serves a request to an explorer that requires keys. A request without a usable key reaches only
@@ -71,8 +74,32 @@ func (s *Server) serveProtected(w http.ResponseWriter, r *http.Request, isAPI bo
 	case denied != nil:
 		s.deny(w, r, isAPI, denied)
 	default:
-		s.route(w, r, isAPI)
+		s.serveWithinQuotas(w, r, isAPI, &who.grant.key)
 	}
+}
+
+// serveWithinQuotas counts a request against the key's connections, and against its streams or exports.
+func (s *Server) serveWithinQuotas(w http.ResponseWriter, r *http.Request, isAPI bool, key *apikey.Key) {
+	limits := map[*apikey.Quota]int{s.connectionQuota: key.MaxConnections}
+	if path := r.URL.Path; path == eventsPath {
+		limits[s.streamQuota] = key.MaxSubscriptions
+	} else if isAPI && isDownload(path) || web.IsStreamed(path) {
+		limits[s.exportQuota] = 0
+	}
+	for quota, limit := range limits {
+		release, err := quota.Acquire(key, limit)
+		if err != nil {
+			w.Header().Set("Connection", "close")
+			refuse(w, isAPI, time.Second, err.Error()+"; try again shortly")
+			return
+		}
+		defer release()
+	}
+	ratelimit.Pin(r.Context())
+	if !key.Staff() {
+		defer ratelimit.Unpin(r.Context())
+	}
+	s.route(w, r, isAPI)
 }
 
 // authenticate identifies the caller by the bearer token, or by the session cookie if there is no token.

@@ -49,7 +49,7 @@ type grants map[apikey.Hash]*grant
 
 // keyFile follows the key file, so that adding or revoking a key requires no restart.
 type keyFile struct {
-	path    string
+	path    string                                           // empty if the setting was lost, so that no key is ever valid
 	load    func(string, *slog.Logger) ([]apikey.Key, error) // apikey.Load, except in tests
 	log     *slog.Logger
 	current atomic.Pointer[grants] // nil while the file is missing or invalid
@@ -91,7 +91,7 @@ func (f *keyFile) watch(ctx context.Context) {
 // reload reads the file if it has changed. A missing or invalid file revokes every key, because the edit that
 // broke the file may have been meant to revoke one.
 func (f *keyFile) reload() {
-	if !f.changed() {
+	if f.path == "" || !f.changed() {
 		return
 	}
 	keys, stable, err := f.read()

@@ -22,7 +22,7 @@ func protect(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 	return private
 }
 
-// privateWriter overwrites Cache-Control just before the headers are sent.
+// privateWriter overwrites Cache-Control just before the headers are sent, and closes the connection after a 401.
 type privateWriter struct {
 	http.ResponseWriter
 	sent bool
@@ -38,6 +38,9 @@ func (w *privateWriter) beforeSending() {
 }
 
 func (w *privateWriter) WriteHeader(status int) {
+	if status == http.StatusUnauthorized {
+		w.Header().Set("Connection", "close")
+	}
 	w.beforeSending()
 	w.ResponseWriter.WriteHeader(status)
 }

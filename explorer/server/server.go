@@ -21,14 +21,13 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/live"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
@@ -46,6 +45,8 @@ type Options struct {
 	// KeysFile is the path of an optional API key file. If it is set, every request needs a key with the read scope.
 	// While the file is missing or invalid, the server logs the error and rejects every request.
 	KeysFile string
+	// KeysRequired makes the server treat an empty KeysFile like a missing file.
+	KeysRequired bool
 	// AddressBook is the path of an optional address book. Pages and exports show its names only to clients in the
 	// networks AddressBookViewers or, if that list is empty, to unbound keys. A bound key sees only its own names, in
 	// statements and exports. If the file is missing or invalid, the server logs the error and shows no names.
@@ -113,6 +114,8 @@ type Server struct {
 	sessions *sessions
 	signIn   *web.SignIn
 
+	connectionQuota, streamQuota, exportQuota *apikey.Quota // nil if the server requires no keys
+
 	requests, exports *limit.Limit
 }
 
@@ -139,7 +142,7 @@ func New(o Options) *Server {
 		pages.AddressBook, pages.MaySeeNames = s.book, s.maySeeNames
 	}
 	s.pages = web.New(pages)
-	if o.KeysFile != "" {
+	if o.KeysFile != "" || o.KeysRequired {
 		s.requireKeys()
 	}
 	return s
@@ -162,11 +165,12 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
 		ErrorLog:    slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx },
+		ConnContext: ratelimit.ConnContext,
 	}
 	ended := make(chan error, 1)
-	go func() {
-		ended <- server.Serve(netutil.LimitListener(&limitedListener{listener, limit.New(s.o.Limits.Connections, s.o.Limits.AddressConnections), s.o.TrustedProxies}, s.o.Limits.Connections))
-	}()
+	// The outer listener accepts one more connection than its limit, before it evicts another.
+	byAddress := &limitedListener{listener, limit.New(s.o.Limits.Connections+1, s.o.Limits.AddressConnections), s.o.TrustedProxies}
+	go func() { ended <- server.Serve(ratelimit.Listener(byAddress, s.o.Limits.Connections)) }()
 	select {
 	case err := <-ended:
 		cancel()
@@ -199,6 +203,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.keys != nil {
 		s.serveProtected(w, r, isAPI)
 	} else if !s.overLimit(w, r, isAPI) {
+		ratelimit.Pin(r.Context())
 		s.route(w, r, isAPI)
 	}
 }
@@ -208,13 +213,18 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	switch {
 	case r.URL.Path == eventsPath:
 		s.api.ServeHTTP(w, r)
-	case isAPI && (strings.HasSuffix(r.URL.Path, ".csv") || strings.HasSuffix(r.URL.Path, ".xml")):
+	case isAPI && isDownload(r.URL.Path):
 		s.export(w, r, s.api)
 	case web.IsStreamed(r.URL.Path):
 		s.export(w, r, compress(s.pages))
 	default:
 		s.serveBuffered(w, r, isAPI)
 	}
+}
+
+// isDownload reports whether a path of the API is an export.
+func isDownload(path string) bool {
+	return strings.HasSuffix(path, ".csv") || strings.HasSuffix(path, ".xml")
 }
 
 // serveBuffered serves a page or an ordinary API request. The request holds its slot until the client has read

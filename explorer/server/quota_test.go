@@ -1,0 +1,60 @@
+package server
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+func TestUnauthorisedResponsesCloseTheConnection(t *testing.T) {
+	p := newGate(t, Options{}, testKey("staff"))
+	for _, path := range []string{"/", statusPath} {
+		if w := p.expect(http.StatusUnauthorized, path, bearer("revoked")...); w.Header().Get("Connection") != "close" {
+			t.Errorf("%s: %v", path, w.Header())
+		}
+	}
+}
+
+func TestCustomersLeaveCapacityForStaff(t *testing.T) {
+	for name, tc := range map[string]struct {
+		path   string
+		server Limits
+		key    apikey.Limits
+	}{
+		"the key's connections":    {path: eventsPath, key: apikey.Limits{MaxConnections: 3}},
+		"the key's streams":        {path: eventsPath, key: apikey.Limits{MaxSubscriptions: 3}},
+		"the server's connections": {path: eventsPath, server: Limits{Connections: 4}},
+		"the server's streams":     {path: eventsPath, server: Limits{Streams: 4}},
+		"the server's exports":     {path: "/accounts/" + alice + "/statement", server: Limits{Exports: 4, AddressExports: 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				customer := testKey("alice", "alice")
+				customer.Limits = tc.key
+				p := newProtected(t, Options{Limits: tc.server}, testKey("staff"), customer)
+				p.pages = http.HandlerFunc(endlessExport)
+				network, _ := opened(t, p.Server)
+				first := drain(open(t, network, tc.path, bearer("alice")))
+				time.Sleep(time.Second)
+				drain(open(t, network, tc.path, bearer("alice")))
+				drain(open(t, network, tc.path, p.signInAs("alice")))
+				p.expect(http.StatusTooManyRequests, tc.path, bearer("alice")...)
+
+				silent, err := network.Dial(t.Context(), "192.0.2.9")
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer silent.Close()
+				start := time.Now()
+				drain(open(t, network, tc.path, bearer("staff")))
+				synctest.Wait()
+				if waited := time.Since(start); waited >= headerTimeout || first.Err() != nil {
+					t.Errorf("staff waited for %s; the customer's first response: %v", waited, first.Err())
+				}
+			})
+		})
+	}
+}
