@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"time"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -41,10 +42,34 @@ func readFiles(c config.Config, home nodehome.Dir, log *slog.Logger) (jsonrpc.Ac
 	return access, certificate, errors.Join(accessErr, certificateErr)
 }
 
-// CheckFiles reports the problems with the API keys and the TLS certificate that would make New fail.
+// CheckFiles reports the problems with the API keys and the TLS certificate that would make New fail. It logs
+// a lost rpc.keys_file, and customers' keys that lack restrictions.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
-	_, _, err := readFiles(c, home, log)
+	access, _, err := readFiles(c, home, log)
+	KeySetting{home, "rpc", c.RPC.KeysFile}.ReportLost(log)
+	warnOfUnrestrictedKeys(access.Keys, log)
 	return err
+}
+
+// warnOfUnrestrictedKeys warns about bound keys with which one customer can harm the others.
+func warnOfUnrestrictedKeys(keys []apikey.Key, log *slog.Logger) {
+	warn := func(message string, applies func(apikey.Key) bool) {
+		var names []string
+		for _, k := range keys {
+			if k.Binding != nil && applies(k) && !k.Expired(time.Now()) {
+				names = append(names, k.Name)
+			}
+		}
+		if len(names) > 0 {
+			log.Warn(message+" to their entries in rpc.keys_file (see docs/ACCESS.md)", "count", len(names), "keys", truncate(names))
+		}
+	}
+	warn("customers' API keys can submit every operation, including createAsset: add operations",
+		func(k apikey.Key) bool { return k.Scopes.Has(apikey.Submit) && k.Operations == 0 })
+	warn("customers' API keys can submit thousands of legs or holds with each call: add leg_rate",
+		func(k apikey.Key) bool { return k.Scopes.Has(apikey.Submit) && k.LegRate == 0 })
+	warn("customers' API keys can lock out other customers: add max_connections, max_subscriptions and max_waiting",
+		func(k apikey.Key) bool { return k.MaxConnections == 0 || k.MaxSubscriptions == 0 || k.MaxWaiting == 0 })
 }
 
 // warnOfPlaintextKeys warns if API keys would cross the network without TLS.

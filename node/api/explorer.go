@@ -4,11 +4,16 @@ import (
 	"log/slog"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // WarnOfOpenExplorer warns if JSON-RPC requires keys while the explorer serves the same data without them.
-func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, log *slog.Logger) {
-	if rpc.KeysFile != "" && explorer.Listen != "" && explorer.KeysFile == "" {
+// It also reports an explorer that has lost its key file setting.
+func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, home nodehome.Dir, log *slog.Logger) {
+	if explorer.Listen == "" || (KeySetting{home, "explorer", explorer.KeysFile}).ReportLost(log) {
+		return
+	}
+	if rpc.KeysFile != "" && explorer.KeysFile == "" {
 		log.Warn("JSON-RPC requires API keys, but the explorer shows the whole ledger to anyone who can reach it: "+
 			"set explorer.keys_file and restart the node", "explorer.listen", explorer.Listen)
 	}
@@ -16,9 +21,9 @@ func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, log *slog.Logg
 
 // warnOfReloadedExplorer logs what a reload leaves unprotected, because the explorer keeps its settings until the
 // node restarts.
-func warnOfReloadedExplorer(running config.Explorer, reloaded config.Config, log *slog.Logger) {
+func warnOfReloadedExplorer(running config.Explorer, reloaded config.Config, home nodehome.Dir, log *slog.Logger) {
 	if running.Listen != "" && running.KeysFile != reloaded.Explorer.KeysFile {
 		log.Error("the new explorer.keys_file is not in effect: restart the node", "inEffect", running.KeysFile)
 	}
-	WarnOfOpenExplorer(reloaded.RPC, running, log)
+	WarnOfOpenExplorer(reloaded.RPC, running, home, log)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
@@ -22,7 +23,7 @@ func TestReloadReportsAnExplorerThatStaysOpen(t *testing.T) {
 	var log strings.Builder
 	c := config.Default()
 	c.Explorer.Listen = "127.0.0.1:0"
-	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(&log, nil))})
+	s, err := New(Options{Config: c, Home: nodehome.Dir(t.TempDir()), Registry: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"os"
@@ -56,7 +57,12 @@ func (s *Server) Reload(c config.Config) error {
 	if err != nil {
 		return err
 	}
+	keys := KeySetting{s.o.Home, "rpc", c.RPC.KeysFile}
+	if s.access.KeysRequired && !access.KeysRequired {
+		return fmt.Errorf("rpc.keys_file is not set, and a reload never turns API keys off: %s", keys.advice())
+	}
 	// Nothing below can fail.
+	keys.Remember(s.o.Log)
 	access.LocalPages = s.o.LocalPages
 	hadTLS, hasTLS := s.certificate.Load() != nil, certificate != nil
 	if hadTLS && hasTLS {
@@ -67,7 +73,7 @@ func (s *Server) Reload(c config.Config) error {
 	}
 	s.RPC.SetAccess(access)
 	warnOfPlaintextKeys(c.RPC, s.o.Log)
-	warnOfReloadedExplorer(s.o.Config.Explorer, c, s.o.Log)
+	warnOfReloadedExplorer(s.o.Config.Explorer, c, s.o.Home, s.o.Log)
 	s.logChanges(c, access, hadTLS != hasTLS)
 	s.current, s.access = c, access
 	return nil

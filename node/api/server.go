@@ -96,9 +96,12 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// SetBackend creates the JSON-RPC server. It must be called before Listen.
+// SetBackend creates the JSON-RPC server. It must be called before Listen, with the data directory locked.
 func (s *Server) SetBackend(b rpc.Backend) (err error) {
 	c := s.o.Config.RPC
+	keys := KeySetting{s.o.Home, "rpc", c.KeysFile}
+	keys.ReportLost(s.o.Log)
+	s.access.KeysRequired = keys.Remember(s.o.Log)
 	s.RPC, err = rpc.NewServer(b, jsonrpc.Options{
 		Access: s.access, MaxBodyBytes: c.MaxBodyBytes, MaxBatch: c.MaxBatch, MaxWaiting: c.MaxWaiting, MaxConcurrent: c.MaxConcurrent,
 		MaxConnections: ratelimit.Connections(c.MaxConnections), MaxSubscriptions: c.MaxSubscriptions, MaxConnectionSubscriptions: c.MaxConnectionSubscriptions,
@@ -111,22 +114,22 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 // Listen opens the configured ports.
 func (s *Server) Listen() error {
 	c := s.o.Config
-	if err := s.calls.listen("rpc.listen", c.RPC.Listen, ratelimit.Connections(c.RPC.MaxConnections)); err != nil {
+	if err := s.calls.listen("rpc.listen", c.RPC.Listen, ratelimit.Listener, ratelimit.Connections(c.RPC.MaxConnections)); err != nil {
 		return err
 	}
 	if s.calls.listener != nil && s.certificate.Load() != nil {
 		s.calls.listener = tls.NewListener(s.calls.listener, s.tlsConfig())
 	}
-	return s.metrics.listen("metrics.listen", c.Metrics.Listen, metricsConnections)
+	return s.metrics.listen("metrics.listen", c.Metrics.Listen, netutil.LimitListener, metricsConnections)
 }
 
-func (e *endpoint) listen(setting, address string, connections int) error {
+func (e *endpoint) listen(setting, address string, limit func(net.Listener, int) net.Listener, connections int) error {
 	if address == "" {
 		return nil
 	}
 	l, err := Listen(setting, address)
 	if err == nil {
-		e.listener = netutil.LimitListener(l, connections)
+		e.listener = limit(l, connections)
 	}
 	return err
 }
@@ -149,7 +152,7 @@ func (s *Server) Serve(operator http.Handler, fail func(error)) {
 		}
 		e.http = &http.Server{
 			Handler: handler, ReadHeaderTimeout: headerTimeout, IdleTimeout: s.o.Config.RPC.IdleTimeout,
-			ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug),
+			ErrorLog: slog.NewLogLogger(s.o.Log.Handler(), slog.LevelDebug), ConnContext: ratelimit.ConnContext,
 		}
 		go func() {
 			if err := e.http.Serve(e.listener); !errors.Is(err, http.ErrServerClosed) {

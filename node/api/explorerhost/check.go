@@ -15,7 +15,7 @@ import (
 // CheckFiles returns an error if the explorer is enabled and its key file is missing or invalid. It logs warnings
 // about settings that expose the ledger or the keys.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
-	api.WarnOfOpenExplorer(c.RPC, c.Explorer, log)
+	api.WarnOfOpenExplorer(c.RPC, c.Explorer, home, log)
 	if c.Explorer.Listen == "" || c.Explorer.KeysFile == "" {
 		return nil
 	}

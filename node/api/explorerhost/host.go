@@ -63,6 +63,8 @@ type Host struct {
 	listener *net.TCPListener
 	db       atomic.Pointer[explorerstore.Store] // nil until the database is open
 	stranded atomic.Bool                         // the index needs blocks that the node lacks
+
+	keysRequired bool
 }
 
 // Listen opens the explorer's port. The caller must call Run.
@@ -72,7 +74,8 @@ func Listen(o Options) (*Host, error) {
 		return nil, err
 	}
 	o.Log = o.Log.With("module", "explorer")
-	return &Host{o: o, database: databaseOf(o.Config.Explorer, o.Home), listener: listener.(*net.TCPListener)}, nil
+	keysRequired := api.KeySetting{Home: o.Home, Section: "explorer", File: o.Config.Explorer.KeysFile}.Remember(o.Log)
+	return &Host{o: o, keysRequired: keysRequired, database: databaseOf(o.Config.Explorer, o.Home), listener: listener.(*net.TCPListener)}, nil
 }
 
 // databaseOf returns the path or URL of the explorer's database.
@@ -121,7 +124,7 @@ func (h *Host) serverOptions(queries *query.Reader) server.Options {
 	o := server.Options{
 		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
 		KeysFile: config.In(string(h.o.Home), c.KeysFile), AddressBook: config.In(string(h.o.Home), c.AddressBook),
-		OperatorName: c.OperatorName,
+		OperatorName: c.OperatorName, KeysRequired: h.keysRequired,
 	}
 	o.BasePath, _ = config.ParseBasePath(c.BasePath)
 	for _, text := range c.AddressBookViewers {

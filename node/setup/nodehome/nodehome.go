@@ -34,6 +34,7 @@ import (
 //	member.json                     the organisation that owns the node; optional
 //	chain-started                   the network whose blocks the node has stored (package node/validator/fork)
 //	archives.json                   the directories to which it has archived (package node/storage/archive)
+//	keys-required-{rpc,explorer}    present if that server has required API keys (package node/api)
 //	keys/node_key.json              the key that authenticates the node to its peers
 //	keys/priv_validator_key.json    the consensus key, which signs the validator's votes;
 //	                                absent with a remote signer (package node/validator/remotesigner)
@@ -99,6 +100,12 @@ func (h Dir) GenesisHashFile() string { return filepath.Join(h.DataDir(), "genes
 // StartedFile records that the node has stored blocks of a network. It is outside DataDir so that it
 // survives the loss of that directory, and outside KeysDir, which may be read-only.
 func (h Dir) StartedFile() string { return filepath.Join(string(h), "chain-started") }
+
+// KeysRequiredFile records that a server, "rpc" or "explorer", has required API keys. Like StartedFile, it
+// survives the loss of DataDir. Backups omit it.
+func (h Dir) KeysRequiredFile(server string) string {
+	return filepath.Join(string(h), "keys-required-"+server)
+}
 
 // ConflictsDir holds evidence of validly signed conflicting histories.
 func (h Dir) ConflictsDir() string { return filepath.Join(h.DataDir(), "conflicts") }

@@ -1,0 +1,71 @@
+package api
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/testca"
+	"github.com/tallystick/tallystick/rpc"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+)
+
+func TestIdleConnectionsDoNotLockOutStaff(t *testing.T) {
+	c, dir, authority := config.Default(), t.TempDir(), testca.New(t)
+	c.RPC.Listen, c.Metrics.Listen, c.RPC.MaxConnections, c.RPC.IdleTimeout = "127.0.0.1:0", "", 3, time.Hour
+	c.RPC.TLSCert, c.RPC.TLSKey = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	authority.Install("node", c.RPC.TLSCert, c.RPC.TLSKey)
+	s, err := New(Options{Config: c, Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.RPC = new(rpc.Server)
+	if s.RPC.Server, err = jsonrpc.NewServer(jsonrpc.Options{Access: jsonrpc.Access{KeysRequired: true, Keys: []apikey.Key{
+		{Hash: apikey.HashOf("staff")}, {Hash: apikey.HashOf("customer"), Binding: apikey.Bind()},
+	}}}); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Listen(); err != nil {
+		t.Fatal(err)
+	}
+	s.Serve(nil, func(err error) { t.Error(err) })
+	defer s.Shutdown(t.Context())
+
+	dial := func() net.Conn {
+		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 5 * time.Minute}, "tcp", s.RPCAddress(), &tls.Config{RootCAs: authority.Pool()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		return conn
+	}
+	ask := func(conn net.Conn, request string, status int) {
+		t.Helper()
+		fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}", request)
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil || response.StatusCode != status || response.Close != (status == http.StatusUnauthorized) {
+			t.Fatalf("%s: %+v, %v", request, response, err)
+		}
+		io.Copy(io.Discard, response.Body)
+	}
+	staff := dial()
+	ask(staff, "POST /key/staff", http.StatusOK)
+	ask(dial(), "POST /key/revoked", http.StatusUnauthorized)
+	ask(dial(), "POST /key/customer", http.StatusOK)
+	ask(dial(), "GET /", http.StatusOK)
+	for range 2 { // each evicts one of the last two connections
+		ask(dial(), "POST /key/staff", http.StatusOK)
+	}
+	ask(staff, "POST /key/staff", http.StatusOK)
+}
