@@ -108,9 +108,9 @@ func (n *Network) checkJournals(b *backOffice, from uint64) (next uint64) {
 	var payer wire.Account
 	n.Read(0, &payer, Ask("ledger_getAccount", address(0)))
 	for nonce := from; nonce < payer.NextNonce; nonce++ {
-		var receipt wire.Receipt
+		var receipt *wire.Receipt // nil for a nonce that is pending or was skipped
 		n.Read(0, &receipt, Ask("ledger_getReceiptByNonce", address(0), nonce))
-		if !bytes.Contains(journals, []byte(receipt.Hash.String())) {
+		if receipt != nil && !bytes.Contains(journals, []byte(receipt.Hash.String())) {
 			n.t.Fatalf("transaction %s was paid, but no journal has it", receipt.Hash)
 		}
 	}
