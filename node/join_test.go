@@ -129,8 +129,8 @@ func TestJoin(t *testing.T) {
 		if joined.Height <= last {
 			t.Errorf("joined at height %d, and %d had a snapshot", joined.Height, last)
 		}
-		if _, err := net.join(lost); !errors.Is(err, recovery.ErrHasChain) {
-			t.Errorf("joining again: %v", err)
+		if again, err := net.join(lost); !errors.Is(err, recovery.ErrHasChain) || again == nil || *again != *joined {
+			t.Errorf("joining again: block %v, %v; want block %v", again, err, joined)
 		}
 		net.forgetHeaders(lost, joined.Height-2)
 		node := net.start(lost)

@@ -98,6 +98,9 @@ func join(c *cobra.Command, settings config.Config, home string) error {
 	switch {
 	case errors.Is(err, recovery.ErrHasChain):
 		p.notify(fmt.Sprintf("No snapshot is needed: %s. Starting from that block.", err))
+		if joined != nil {
+			p.notify(checkHashText(joined))
+		}
 		return nil
 	case errors.Is(err, recovery.ErrNoSnapshot):
 		p.notify("No peer has a valid snapshot, so the node replays all blocks from genesis.")

@@ -44,11 +44,21 @@ func TestJoin(t *testing.T) {
 	n.Replace(lost, Build(t), "join")
 	for _, step := range []string{"Asking 3 peers", "Snapshot of height", "Restoring the state", "Compare the hash", "node started"} {
 		n.Start(lost)
-		n.saysInLog(lost, step)
+		n.Until("the join reaches or skips: "+step, func() error {
+			n.mustRun(lost, step)
+			// The previous process may have restored the snapshot before it was killed.
+			if log := n.Log(lost); !strings.Contains(log, step) && !strings.Contains(log, "node started") {
+				return errors.New("it has not")
+			}
+			return nil
+		})
 		n.Kill(lost)
 	}
 	n.Start(lost)
 	n.WaitCaughtUp(lost)
+	if !strings.Contains(n.Log(lost), "Compare the hash") {
+		t.Error("a repeated join shows no hash to compare")
+	}
 	load.WaitReceipts(50)
 	n.saysInLog(lost, "voting has resumed")
 	n.Stop(0)

@@ -43,8 +43,11 @@ type JoinReporter struct {
 // Join fetches a snapshot from the peers of a node that has no blocks, verifies the snapshot against the genesis
 // document, and restores it. Join resumes after an interruption. A validator then pauses voting, unless its key has
 // never signed: the chain may be waiting for a new validator, and the peers would report an old one's votes.
+//
+// If the node has blocks, Join returns ErrHasChain, and the last block if it is readable. An interrupted call may have
+// restored them without returning the hash that the operator must compare.
 func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, report JoinReporter) (*Block, error) {
-	return restoreInto(c, home, func(h *emptyHome) (*Block, error) {
+	last, err := restoreInto(c, home, func(h *emptyHome) (*Block, error) {
 		var proven *snapshot.Proven
 		o := statesync.Options{
 			Dir: filepath.Join(h.home.JoinDir(), "fetched"), Log: log,
@@ -74,6 +77,14 @@ func Join(ctx context.Context, c config.Config, home string, log *slog.Logger, r
 		}
 		return lastBlockOf(proven.CometState), nil
 	})
+	if errors.Is(err, ErrHasChain) {
+		_ = datadir.Inspect(nodehome.Dir(home), func(chain comet.Chain) (err error) { // starting the node diagnoses any damage
+			defer comet.OnDatabaseFailure(func(cause error) { err = cause })
+			last, err = lastStored(chain)
+			return err
+		})
+	}
+	return last, err
 }
 
 // The `disconnected` method reports that Join is waiting for a peer, and returns an error after peerTimeout.
