@@ -148,15 +148,19 @@ func (req *Request) Began() time.Time { return req.message.began }
 // AcquireSearch acquires a heavy-call slot for a call that turns out to be
 // expensive. Call leave when the work is done.
 func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error) {
-	s := req.server
-	leave, e := acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, req.caller, 0, tooManySearches)
+	leave, e := req.server.acquireSearch(ctx, req.caller)
 	if e != nil {
 		return nil, e
 	}
 	return leave, nil
 }
 
-const tooManySearches = "the node is running too many history searches"
+// acquireSearch acquires a heavy-call slot. One WebSocket can carry enough searches to fill the queue, so a key
+// with a connection limit can have only as many running or queued as there are slots.
+func (s *Server) acquireSearch(ctx context.Context, key *apikey.Key) (leave func(), e *Error) {
+	limit := min(key.MaxConnections, cap(s.Searches.slots))
+	return acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, key, limit, "the node is running too many history searches")
+}
 
 // acquire acquires a concurrency slot for a call. Call the returned function when the call is done. History
 // searches have a separate, small pool of slots, because under the ordinary limit they could use all the CPU. A
@@ -170,7 +174,7 @@ func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave
 	case m.admitting:
 		return func() {}, nil
 	case method.Heavy:
-		return acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, key, 0, tooManySearches)
+		return s.acquireSearch(ctx, key)
 	default:
 		return acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, key, 0, KindBusy.Meaning)
 	}
