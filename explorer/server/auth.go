@@ -84,7 +84,7 @@ func (s *Server) serveWithinQuotas(w http.ResponseWriter, r *http.Request, isAPI
 	if path := r.URL.Path; path == eventsPath {
 		limits[s.streamQuota] = key.MaxSubscriptions
 	} else if isAPI && isDownload(path) || web.IsStreamed(path) {
-		limits[s.exportQuota] = 0
+		limits[s.exportQuota] = min(key.MaxConnections, s.o.Limits.AddressExports)
 	}
 	for quota, limit := range limits {
 		release, err := quota.Acquire(key, limit)

@@ -58,3 +58,26 @@ func TestCustomersLeaveCapacityForStaff(t *testing.T) {
 		})
 	}
 }
+
+func TestOneKeyCannotTakeEveryExport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		customer, path := testKey("alice", "alice"), "/accounts/"+alice+"/statement"
+		customer.MaxConnections = 32
+		p := newProtected(t, Options{}, customer)
+		p.pages = http.HandlerFunc(endlessExport)
+		network, _ := opened(t, p.Server)
+		for range p.o.Limits.AddressExports {
+			drain(open(t, network, path, bearer("alice")))
+		}
+		r, _ := http.NewRequest(http.MethodGet, "http://explorer.test"+path, nil)
+		r.Header.Set("Authorization", "Bearer "+secretOf("alice"))
+		response, err := network.Client("192.0.2.2").Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusTooManyRequests {
+			t.Errorf("another export from a second address: status %d", response.StatusCode)
+		}
+	})
+}
