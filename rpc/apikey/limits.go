@@ -89,9 +89,14 @@ func NewQuota(items string, size int) *Quota {
 // Acquire counts a slot against a key, whose own limit is given, or 0 if it has none. On success, the caller must
 // call release once. The error is a message for the client.
 func (q *Quota) Acquire(k *Key, limit int) (release func(), err error) {
+	return q.AcquireN(k, limit, 1)
+}
+
+// AcquireN is Acquire for n slots. They may take a key that is below its own limit beyond it.
+func (q *Quota) AcquireN(k *Key, limit, n int) (release func(), err error) {
 	bound := 0
 	if k.Binding != nil {
-		bound = 1
+		bound = n
 	} else if limit == 0 {
 		return func() {}, nil
 	}
@@ -103,13 +108,13 @@ func (q *Quota) Acquire(k *Key, limit int) (release func(), err error) {
 	if q.boundFree < bound {
 		return nil, fmt.Errorf("the server has reached its limit of %s for customers", q.items)
 	}
-	q.used[k.Hash]++
+	q.used[k.Hash] += n
 	q.boundFree -= bound
 	return func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		q.boundFree += bound
-		if q.used[k.Hash]--; q.used[k.Hash] == 0 {
+		if q.used[k.Hash] -= n; q.used[k.Hash] == 0 {
 			delete(q.used, k.Hash)
 		}
 	}, nil

@@ -119,8 +119,8 @@ func (s *Server) produce(m *message, method *Method, run func() (any, error)) (r
 	if m.bytesLeft -= int64(len(result)); m.batch && m.bytesLeft < 0 {
 		return nil, KindResponse.Plain()
 	}
-	if !s.countUnsent(m, len(result)) {
-		return nil, KindBusy.With("the node has too many responses that clients have not read yet")
+	if e := s.countUnsent(m, len(result)); e != nil {
+		return nil, e
 	}
 	return result, nil
 }
@@ -224,32 +224,6 @@ func (s *Server) explain(method string, err error) *Error {
 	s.options.Logger.Error("rpc method failed", "method", method, "err", err)
 	return KindInternal.Plain()
 }
-
-// A response stays in memory until the client reads it or the write times out. These limits bound the total
-// size of such responses, regardless of the number of connections.
-const (
-	// maxUnsentBytes is the maximum total size of unsent results. Sending those results uses up to three times
-	// as much memory.
-	maxUnsentBytes = 256 << 20
-	// alwaysSentBytes is the size up to which a result is exempt from maxUnsentBytes. It is large enough for
-	// the results that wallets depend on: balances, headers, hashes and single-transfer receipts.
-	alwaysSentBytes = 4 << 10
-)
-
-// countUnsent adds a result's size to the unsent total. It returns false if
-// that would exceed the limit.
-func (s *Server) countUnsent(m *message, bytes int) bool {
-	n := int64(bytes)
-	if s.unsent.Add(n) > maxUnsentBytes && n > alwaysSentBytes {
-		s.unsent.Add(-n)
-		return false
-	}
-	m.unsent += n
-	return true
-}
-
-// release removes a message's results from the unsent total.
-func (s *Server) release(m *message) { s.unsent.Add(-m.unsent) }
 
 // Admitting a transaction takes tens of microseconds of CPU, and a client can send any number of
 // transactions. So that it cannot starve consensus, admission has few slots, and regularly yields to other

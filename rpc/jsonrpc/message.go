@@ -24,6 +24,7 @@ type message struct {
 	began     time.Time  // when its first call started
 	bytesLeft int64      // remaining bytes for the results of a batch
 	unsent    int64      // bytes of unsent results, as counted in Server.unsent
+	releases  []func()   // return those bytes to Server.unsentQuota
 	admitting bool       // it holds an admission slot
 
 	leave                    func()         // releases the concurrency slot of the suspended call

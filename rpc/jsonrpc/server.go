@@ -118,7 +118,7 @@ type Server struct {
 	requests      Semaphore // HTTP requests, from their headers to their response
 
 	// The keys' shares of those limits.
-	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota *apikey.Quota
+	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota, unsentQuota *apikey.Quota
 
 	options       Options
 	methods       map[string]*Method
@@ -165,6 +165,7 @@ func NewServer(o Options) (*Server, error) {
 	s.runningQuota = apikey.NewQuota("concurrent calls", (1+queueFactor)*o.MaxConcurrent)
 	s.searchQuota = apikey.NewQuota("history searches", (1+queueFactor)*cap(s.Searches.slots))
 	s.subscriptionQuota = apikey.NewQuota("subscriptions", o.MaxSubscriptions)
+	s.unsentQuota = apikey.NewQuota("bytes of unread results", maxUnsentBytes)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.SetAccess(o.Access)
 	s.metrics, err = newMetrics(o.Metrics, s)

@@ -6,10 +6,13 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // Where clients take no answers, no more long ones are made, and short ones are.
@@ -114,4 +117,68 @@ func TestAnswersAreMadeAsTheyAreTaken(t *testing.T) {
 	for range calls {
 		read()
 	}
+}
+
+// stalledClient blocks the server's first write until `resume` is closed.
+type stalledClient struct {
+	*httptest.ResponseRecorder
+	stalled, resume chan struct{}
+}
+
+func (c stalledClient) Write(b []byte) (int, error) {
+	close(c.stalled)
+	<-c.resume
+	return len(b), nil
+}
+
+func TestOneCustomerCannotFillTheBufferOfUnreadResults(t *testing.T) {
+	s, err := NewServer(Options{Access: Access{KeysRequired: true, Keys: []apikey.Key{
+		{Scopes: apikey.Read, Hash: apikey.HashOf("alice"), Binding: oneAccount, Limits: apikey.Limits{MaxConnections: 32}},
+		{Scopes: apikey.Read, Hash: apikey.HashOf("bob"), Binding: oneAccount},
+		{Scopes: apikey.Read, Hash: apikey.HashOf("staff")},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	answer := func(length int) Handler {
+		result := RawResult(strings.Repeat("1", length))
+		return func(context.Context, *Request) (any, error) { return result, nil }
+	}
+	s.Handle([]*Method{
+		{Name: "huge", Bound: Allow, Handle: answer(keyUnsentBytes)},
+		{Name: "long", Bound: Allow, Handle: answer(alwaysSentBytes + 1)},
+		{Name: "short", Bound: Allow, Handle: answer(10)},
+	})
+	post := func(w http.ResponseWriter, key, method string) {
+		r := httptest.NewRequest(http.MethodPost, keyPath+key, strings.NewReader(callOf(method)))
+		r.Header.Set("Content-Type", "application/json")
+		s.ServeHTTP(w, r)
+	}
+	expect := func(key, method, want string) {
+		t.Helper()
+		w := httptest.NewRecorder()
+		if post(w, key, method); !strings.Contains(w.Body.String(), want) {
+			t.Errorf("%s calls %s and gets %.200s; want %s", key, method, w.Body, want)
+		}
+	}
+	var clients sync.WaitGroup
+	resume := make(chan struct{})
+	stall := func(key string) {
+		c := stalledClient{httptest.NewRecorder(), make(chan struct{}), resume}
+		clients.Go(func() { post(c, key, "huge") })
+		<-c.stalled
+	}
+
+	stall("alice")
+	expect("alice", "long", "bytes of unread results")
+	expect("alice", "short", `"result"`)
+	expect("bob", "long", `"result"`)
+	for range maxUnsentBytes/keyUnsentBytes - 1 {
+		stall("bob")
+	}
+	expect("bob", "long", "unread results for customers")
+	expect("staff", "long", `"result"`)
+	close(resume)
+	clients.Wait()
+	expect("alice", "long", `"result"`)
 }
