@@ -1,8 +1,16 @@
 package signer
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/tallystick/tallystick/config/atomicfile"
+)
 
 const restoredReason = "its data was restored, so it may have cast votes that it has no record of"
+
+// restoredMarker is the content of the pause file until the pause of a restore has a height. Releases 0.2.0 and 0.3.0
+// cannot decode it, and therefore pause voting too. They would treat a VoteHold without a height as expired.
+const restoredMarker = `"restored"` + "\n"
 
 // PauseRestored durably pauses the voting of a stopped node whose data is about to be restored. The `file` argument
 // is the node's Options.PauseFile. An earlier pause keeps its height, but is no longer overridden.
@@ -11,8 +19,8 @@ func PauseRestored(file string) error {
 	if err != nil && !errors.Is(err, errDamaged) {
 		return err
 	}
-	if h == nil {
-		h = &VoteHold{Reason: restoredReason}
+	if h == nil || h.Height == 0 {
+		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}
 	h.Restored, h.Waiting, h.Resumed = true, 0, 0
 	return h.write(file)

@@ -1,6 +1,7 @@
 package signer
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
 	"strings"
@@ -111,5 +112,20 @@ func TestRefusalAfterResumeIsReported(t *testing.T) {
 		v.Remote = nil
 		v.must(prevote, 20, 1, 2)
 		v.check(v.Blocked())
+	}
+}
+
+// Releases 0.2.0 and 0.3.0 ignore the "restored" field. They pause voting if they cannot decode the file, and otherwise
+// only until its height has passed.
+func TestEarlierReleasesPauseAfterARestore(t *testing.T) {
+	v := newValidator(t)
+	for range 2 {
+		v.check(PauseRestored(v.path("hold")))
+		data, err := os.ReadFile(v.path("hold"))
+		v.check(err)
+		var hold struct{ Height int64 }
+		if json.Unmarshal(data, &hold) == nil {
+			t.Fatalf("they would vote from height %d", hold.Height+quietHeights+1)
+		}
 	}
 }

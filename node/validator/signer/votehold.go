@@ -60,6 +60,9 @@ func ReadHold(file string) (*VoteHold, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	if string(data) == restoredMarker {
+		return &VoteHold{Reason: restoredReason, Restored: true}, nil
+	}
 	h := new(VoteHold)
 	if err == nil {
 		if err = jsonfile.Unmarshal(data, h); err != nil {
