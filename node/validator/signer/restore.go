@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 const restoredReason = "its data was restored, so it may have cast votes that it has no record of"
@@ -45,6 +46,12 @@ func (s *Signer) ExemptReplica(height int64, validates func(height int64) bool) 
 	defer s.mu.Unlock()
 	if !s.restored() || s.hold.Height >= height || validates(height) {
 		return nil
+	}
+	if s.Lost { // a lost last-sign state would begin the same pause
+		if err := nodehome.SaveLastSignState(s.StateFile, &s.file.LastSignState); err != nil {
+			return err
+		}
+		s.Lost = false
 	}
 	return s.release(height)
 }

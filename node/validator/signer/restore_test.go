@@ -69,6 +69,23 @@ func TestRestoredReplicaVotesOnceItIsAValidator(t *testing.T) {
 	}
 }
 
+// `tally restore` leaves a replica without a last-sign state, which is a second reason to pause.
+func TestExemptReplicaGetsALastSignState(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		v := newValidator(t)
+		v.check(os.Remove(v.path("state")))
+		v.lost = true
+		v.restore()
+		v.check(v.ExemptReplica(11, func(int64) bool { return false }))
+		if restarts {
+			_, err := os.Stat(v.path("state"))
+			v.lost = err != nil
+			v.start()
+		}
+		v.must(prevote, 12, 0, 1)
+	}
+}
+
 func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		v := newValidator(t)
