@@ -7,7 +7,8 @@ import (
 	"io"
 	"slices"
 
-	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/libs/protoio"
+	"github.com/cometbft/cometbft/privval"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	sm "github.com/cometbft/cometbft/state"
@@ -56,6 +57,22 @@ func (m *consensusMessages) add(record *cmtcons.WALMessage) {
 	}
 }
 
+// addSigned adds the vote in a last-sign state, if it is a precommit for a later block. The state does not name its
+// key, so the vote is added for every validator, and tally keeps the copy whose signature is valid.
+func (m *consensusMessages) addSigned(last *privval.FilePVLastSignState, validators *types.ValidatorSet) {
+	var v cmtproto.CanonicalVote
+	if protoio.UnmarshalDelimited(last.SignBytes, &v) != nil || v.Type != cmtproto.PrecommitType || v.Height <= m.after || v.BlockID == nil {
+		return
+	}
+	id := cmtproto.BlockID{Hash: v.BlockID.Hash, PartSetHeader: cmtproto.PartSetHeader(v.BlockID.PartSetHeader)}
+	for _, validator := range validators.Validators {
+		m.precommits = append(m.precommits, &cmtproto.Vote{
+			Type: v.Type, Height: v.Height, Round: last.Round, BlockID: id, Timestamp: v.Timestamp,
+			ValidatorAddress: validator.Address, Signature: last.Signature,
+		})
+	}
+}
+
 // laterBlocks reads the consensus WALs and last-sign states of the sources, and sets their HasVotes and SignedAt
 // fields. The `state` argument is CometBFT's state after the exported block.
 func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
@@ -65,9 +82,12 @@ func laterBlocks(sources []*Source, state sm.State) ([]*LaterBlock, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the consensus WAL: %w", err)
 		}
-		if s.SignedAt, err = signedLater(nodehome.Dir(s.Path), messages.after); err != nil {
+		last, _, err := nodehome.ReadLastSignState(nodehome.Dir(s.Path).ValidatorStateFile()) // a lost state is empty
+		if err != nil {
 			return nil, err
 		}
+		s.SignedAt = signedLater(signer.RecordHRS(&last), messages.after)
+		messages.addSigned(&last, state.Validators)
 		for _, file := range files {
 			data, err := wal.ReadFile(file)
 			if err != nil {
@@ -103,15 +123,11 @@ func lastCommitted(sources []*Source, later []*LaterBlock) (height ledger.Height
 
 // signedLater returns the height in a node's last-sign state if it shows that a block after the exported one may have
 // been committed, and otherwise 0. A vote shows that the previous height was committed.
-func signedLater(home nodehome.Dir, exported int64) (ledger.Height, error) {
-	validator, _, err := nodehome.LoadLastSignState(home, make([]byte, ed25519.PubKeySize)) // a lost state is empty
-	if err != nil {
-		return 0, err
+func signedLater(last signer.HRS, exported int64) ledger.Height {
+	if last.Height > exported+1 || last.Height > exported && last.Step == signer.StepPrecommit {
+		return ledger.Height(last.Height)
 	}
-	if last := signer.RecordHRS(&validator.LastSignState); last.Height > exported+1 || last.Height > exported && last.Step == signer.StepPrecommit {
-		return ledger.Height(last.Height), nil
-	}
-	return 0, nil
+	return 0
 }
 
 // tally groups the valid precommits by block and round. The validators are known for the next two heights, and are

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/privval"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	sm "github.com/cometbft/cometbft/state"
@@ -22,6 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 func must(t *testing.T, err error) {
@@ -89,6 +91,28 @@ func TestLastSignStateIsReported(t *testing.T) {
 		_, err := laterBlocks([]*Source{s}, sm.State{LastBlockHeight: 7})
 		if must(t, err); s.SignedAt != want {
 			t.Errorf("%s: got %d, want %d", state, s.SignedAt, want)
+		}
+	}
+}
+
+// If the best copy is one block short, restored validators have that block's precommits only in their last-sign states.
+func TestPrecommitsInLastSignStatesAreCounted(t *testing.T) {
+	set, keys := types.RandValidatorSet(4, 10)
+	state := sm.State{ChainID: "old", LastBlockHeight: 7, Validators: set, NextValidators: set}
+	id := types.BlockID{Hash: make([]byte, 32), PartSetHeader: types.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
+	restored := func(i int32, kind cmtproto.SignedMsgType, id types.BlockID) *Source {
+		s, vote := homeWithWAL(t), types.MakeVoteNoError(t, keys[i], "old", i, 8, 1, kind, id, time.Now()).ToProto()
+		must(t, nodehome.SaveLastSignState(nodehome.Dir(s.Path).ValidatorStateFile(), &privval.FilePVLastSignState{
+			Height: 8, Round: 1, Step: signer.VoteHRS(vote).Step, Signature: vote.Signature, SignBytes: types.VoteSignBytes("old", vote),
+		}))
+		return s
+	}
+	sources := []*Source{restored(3, cmtproto.PrevoteType, id), restored(3, cmtproto.PrecommitType, types.BlockID{})}
+	for i, want := range []ledger.Height{7, 7, 8} {
+		sources = append(sources, restored(int32(i), cmtproto.PrecommitType, id))
+		blocks, err := laterBlocks(sources, state)
+		if must(t, err); len(blocks) != 1 || len(blocks[0].Validators) != i+1 || lastCommitted(sources, blocks) != want {
+			t.Fatalf("with %d precommits: later blocks %+v, last committed block %d", i+1, blocks, lastCommitted(sources, blocks))
 		}
 	}
 }
