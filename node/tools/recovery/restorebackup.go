@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -121,8 +120,8 @@ func installSettings(ctx context.Context, b *backup.Backup, home nodehome.Dir) e
 // hasZeroSignState reports whether home has the last-sign state that `tally init` writes, which claims that the
 // key has never signed.
 func hasZeroSignState(home nodehome.Dir) (bool, error) {
-	key, lost, err := nodehome.LoadLastSignState(home, make([]byte, ed25519.PublicKeySize))
-	return err == nil && lost == nil && key.LastSignState.Height == 0, err
+	state, lost, err := nodehome.ReadLastSignState(home.ValidatorStateFile())
+	return err == nil && lost == nil && state.Height == 0, err
 }
 
 // removeZeroSignState removes such a last-sign state. Any other file is kept, including one that cannot be parsed.
