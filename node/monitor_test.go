@@ -133,21 +133,23 @@ func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 const unreadKey = "\xff\xffunread"
 
 // corruptUnreadTable adds count tables that hold only unreadKey to the database at path. It
-// corrupts the first of them, and returns its path.
+// corrupts the first of them, and returns its path. An intact table precedes them, because a search
+// for a key above all others reads the next table.
 func corruptUnreadTable(t *testing.T, path string, count int) (table string) {
 	t.Helper()
-	for i := range count + 1 {
+	keys := append([]string{"\xff\xffintact"}, slices.Repeat([]string{unreadKey}, count)...)
+	for i := range len(keys) + 1 {
 		db, err := pebbledb.OpenAtRest(filepath.Base(path), filepath.Dir(path)) // turns the previous write into a table
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i < count {
-			err = db.SetSync([]byte(unreadKey), []byte("value"))
+		if i < len(keys) {
+			err = db.SetSync([]byte(keys[i]), []byte("value"))
 		}
 		if err := errors.Join(err, db.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if tables, _ := filepath.Glob(path + ".db/*.sst"); i == 1 {
+		if tables, _ := filepath.Glob(path + ".db/*.sst"); i == 2 {
 			table = slices.Max(tables)
 		}
 	}
