@@ -1,13 +1,32 @@
 package pebbledb
 
-import "github.com/cockroachdb/pebble/vfs"
+import (
+	"errors"
+	"strings"
+
+	"github.com/cockroachdb/pebble/vfs"
+)
 
 // files is the operating system's file system without preallocation. Pebble would otherwise
 // reserve more than a memtable's size for each write-ahead log.
 type files struct{ vfs.FS }
 
-// Create implements vfs.FS.
-func (f files) Create(name string) (vfs.File, error) { return growing(f.FS.Create(name)) }
+// Create implements vfs.FS, and makes the name of a new manifest durable. Pebble syncs the directory only after it
+// has switched to that manifest, so a power loss could keep the switch and lose the file.
+func (f files) Create(name string) (vfs.File, error) {
+	file, err := growing(f.FS.Create(name))
+	if err != nil || !strings.HasPrefix(f.PathBase(name), "MANIFEST-") {
+		return file, err
+	}
+	dir, err := f.OpenDir(f.PathDir(name))
+	if err == nil {
+		err = errors.Join(dir.Sync(), dir.Close())
+	}
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return file, nil
+}
 
 // ReuseForWrite implements vfs.FS.
 func (f files) ReuseForWrite(old, name string) (vfs.File, error) {

@@ -1,11 +1,16 @@
 package pebbledb
 
 import (
+	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/vfs"
 )
 
 // A database takes the room on the disk that its content needs, and none for what may come.
@@ -36,4 +41,59 @@ func TestRoom(t *testing.T) {
 	if err != nil || taken > most {
 		t.Errorf("it takes %d bytes, %v", taken, err)
 	}
+}
+
+// reordering loses power when the file CURRENT is replaced, and records the content with which that rename survives.
+type reordering struct {
+	*vfs.MemFS
+	current *[]byte
+}
+
+func (r reordering) Rename(from, to string) error {
+	if r.PathBase(to) == "CURRENT" {
+		file, err := r.Open(from)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		if *r.current, err = io.ReadAll(file); err != nil {
+			return err
+		}
+		r.SetIgnoreSyncs(true)
+	}
+	return r.MemFS.Rename(from, to)
+}
+
+// A disk may persist a rename before an earlier creation in the same directory.
+func TestManifestIsDurableBeforeItIsCurrent(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	openOn := func(disk vfs.FS) *pebble.DB {
+		t.Helper()
+		o := options(1 << 20)
+		o.FS = files{disk}
+		db, err := pebble.Open("/", o)
+		check(err)
+		return db
+	}
+	disk, key := vfs.NewStrictMem(), []byte("key")
+	db := openOn(disk)
+	check(errors.Join(db.Set(key, key, pebble.Sync), db.Close()))
+
+	var current []byte
+	check(openOn(reordering{disk, &current}).Close())
+	disk.ResetToSyncedState()
+	file, err := disk.Create("/CURRENT")
+	check(err)
+	_, err = file.Write(current)
+	check(errors.Join(err, file.Close()))
+
+	db = openOn(disk)
+	_, value, err := db.Get(key)
+	check(err)
+	check(errors.Join(value.Close(), db.Close()))
 }
