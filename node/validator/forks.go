@@ -21,9 +21,9 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	}
 	key := v.engine.Signer()
 	if v.o.External {
-		key = fork.Restrict(key, v.signer.CheckPause)
+		key = v.signer.External(key)
 	}
-	v.engine.Consensus.SetPrivValidator(fork.Restrict(key, floor.Check))
+	v.engine.Consensus.SetPrivValidator(floor.Restrict(key))
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{
 		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,

@@ -38,19 +38,17 @@ func (f Floor) Check(height int64) error {
 	return f.Reason
 }
 
-// Restrict wraps a validator so that it signs nothing at a height for which `check`, such as Floor.Check, fails.
-func Restrict(v types.PrivValidator, check func(height int64) error) types.PrivValidator {
-	return restricted{v, check}
-}
+// Restrict wraps a validator so that it signs nothing at or below the floor.
+func (f Floor) Restrict(v types.PrivValidator) types.PrivValidator { return restricted{v, f} }
 
 type restricted struct {
 	types.PrivValidator
-	check func(height int64) error
+	floor Floor
 }
 
 // SignVote implements types.PrivValidator.
 func (r restricted) SignVote(chainID string, vote *cmtproto.Vote) error {
-	if err := r.check(vote.Height); err != nil {
+	if err := r.floor.Check(vote.Height); err != nil {
 		return fmt.Errorf("%w: %w", signer.ErrPaused, err)
 	}
 	return r.PrivValidator.SignVote(chainID, vote)
@@ -58,7 +56,7 @@ func (r restricted) SignVote(chainID string, vote *cmtproto.Vote) error {
 
 // SignProposal implements types.PrivValidator.
 func (r restricted) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
-	if err := r.check(proposal.Height); err != nil {
+	if err := r.floor.Check(proposal.Height); err != nil {
 		return fmt.Errorf("%w: %w", signer.ErrPaused, err)
 	}
 	return r.PrivValidator.SignProposal(chainID, proposal)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 )
 
@@ -130,6 +132,29 @@ func TestRefusalAfterResumeIsReported(t *testing.T) {
 		v.must(prevote, 20, 1, 2)
 		v.check(v.Blocked())
 	}
+}
+
+// failingClient is CometBFT's client of an external signer.
+type failingClient struct {
+	types.PrivValidator
+	err error
+}
+
+func (c failingClient) SignVote(string, *cmtproto.Vote) error { return c.err }
+
+func TestRefusalOfAnExternalSignerIsReported(t *testing.T) {
+	v := newValidator(t)
+	vote := func(answer error) error {
+		return v.External(failingClient{err: answer}).SignVote(v.ChainID, &cmtproto.Vote{Height: 20})
+	}
+	v.restore()
+	v.fails(vote(nil), "paused")
+	v.check(Resume(v.path("hold"), 19, 20))
+	v.start()
+	v.fails(vote(&privval.RemoteSignerError{Description: "step regression"}), "step regression")
+	v.fails(v.Blocked(), "lost votes for block 20")
+	v.fails(vote(privval.ErrNoConnection), "not connected")
+	v.check(v.Blocked())
 }
 
 // Releases 0.2.0 and 0.3.0 ignore the "restored" field. They pause voting if they cannot decode the file, and otherwise

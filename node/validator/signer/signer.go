@@ -163,20 +163,6 @@ func (s *Signer) Open(chain Chain) (err error) {
 	return nil
 }
 
-// OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself. The Signer then does not recognise
-// the validator's votes, and only enforces a stored pause, through CheckPause.
-func (s *Signer) OpenExternal(chain Chain) error {
-	s.address, s.Lost = nil, false
-	return s.Open(chain)
-}
-
-// CheckPause returns an error if voting is paused at a height.
-func (s *Signer) CheckPause(height int64) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.checkMaySign(HRS{Height: height})
-}
-
 // SeeChain checks the validator's latest signature in the chain's commits. Call it between block sync and
 // consensus. Not every commit includes every vote, so an unknown vote can be several blocks back, and
 // peers may not report it.
