@@ -200,6 +200,8 @@ func (s *totalLoss) resumeAll(next int64) (resumed bool) {
 			code, says = 1, "the network has reached height"
 		} else if last.Height == next && last.Step == signer.StepPrecommit && protoio.UnmarshalDelimited(last.SignBytes, &vote) == nil && vote.BlockID != nil {
 			code, says = 1, fmt.Sprint("already precommitted block ", next)
+		}
+		if code != 0 {
 			s.tallyWith(nil, 0, says, "status", "--home", home, "--json")
 		}
 		s.Stop(i)

@@ -185,7 +185,7 @@ func TestResumeVotes(t *testing.T) {
 			t.Errorf("%s is not ready because of %s", n.validators[i].name(), why)
 		}
 	}
-	resume(1, 1, 1, "another process")
+	resume(1, 1, 1, "stop the node first")
 	height := n.WaitHeight(0, 1).Height
 	for _, i := range copied {
 		n.Stop(i)

@@ -18,6 +18,9 @@ import (
 // block or cannot be read.
 func Resume(c config.Config, home nodehome.Dir, height ledger.Height) error {
 	unlock, err := store.Lock(home.LedgerDir())
+	if errors.Is(err, store.ErrLocked) {
+		return fmt.Errorf("%w: stop the node first", store.ErrLocked)
+	}
 	if err != nil {
 		return err
 	}

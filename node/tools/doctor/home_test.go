@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -117,6 +118,14 @@ func TestHome(t *testing.T) {
 		}},
 		"a validator that has lost a block": {"votes", []string{"already precommitted block 7", "Continuing without lost blocks"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 7, "precommitted": "0x01"}`)
+		}},
+		"a restored node that has not started": {"votes", []string{"will pause voting", "restored"}, func(t *testing.T, home nodehome.Dir) {
+			if err := signer.PauseRestored(home.ValidatorPauseFile()); err != nil {
+				t.Fatal(err)
+			}
+		}},
+		"a validator that has lost many blocks": {"votes", []string{"block 4 was committed", "Continuing without lost blocks"}, func(t *testing.T, home nodehome.Dir) {
+			write(t, home.ValidatorPauseFile(), `{"height": 13, "reason": "an old copy", "waiting": 4}`)
 		}},
 		"a validator that has forgotten its votes": {"votes", []string{"has paused voting", "an old copy"}, func(t *testing.T, home nodehome.Dir) {
 			write(t, home.ValidatorPauseFile(), `{"height": 7, "reason": "an old copy", "waiting": 0}`)

@@ -107,7 +107,7 @@ func (e *evidence) stalled() bool {
 // file is ignored because the node rewrites it.
 func (e *evidence) pauseReason() string {
 	hold, _ := signer.ReadHold(e.home.ValidatorPauseFile())
-	if hold == nil || hold.Resumed >= hold.Height {
+	if hold == nil || hold.Resumed >= hold.Height && !hold.Restored {
 		return ""
 	}
 	if err := hold.LostBlock(); err != nil && e.status == nil { // a running node reports this in its status
@@ -128,7 +128,11 @@ func pausedVoting(e *evidence) []Finding {
 	if problem, lost := strings.CutSuffix(reason, "; "+signer.LostVotesRemedy); lost {
 		return []Finding{{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
 	}
-	return []Finding{{Severity: Warning, Problem: "this validator has paused voting: " + reason, Cost: notVoting,
+	problem := "this validator has paused voting: "
+	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
+		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up
+	}
+	return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
 		Remedy: "make sure that no other machine runs with this validator's key, then wait: voting resumes after four more blocks; if the chain is halted, " + e.resumeAdvice()}}
 }
 

@@ -112,6 +112,18 @@ func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
 	}
 }
 
+func TestManyLostBlocksAreReported(t *testing.T) {
+	v := newValidator(t)
+	v.must(prevote, 20, 0, 1)
+	v.restore()
+	v.check(v.Blocked())
+	v.withholds(prevote, 11, 0)
+	v.fails(v.Blocked(), "reached height 20, so block 11 was committed")
+	v.fails(Resume(v.path("hold"), 10, 11), LostVotesRemedy)
+	v.withholds(prevote, 20, 1) // peers have sent the blocks
+	v.check(v.Blocked())
+}
+
 func TestRefusalAfterResumeIsReported(t *testing.T) {
 	for _, remote := range []bool{false, true} {
 		v := newValidator(t)

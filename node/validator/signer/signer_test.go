@@ -410,7 +410,7 @@ func TestResume(t *testing.T) {
 	v.See(seen)
 	refuses(20, "nothing to resume")
 	v.withholds(prevote, 15, 0)
-	refuses(15, "fetch their blocks")
+	refuses(15, "no connected peer has sent it")
 	v.withholds(prevote, 20, 2)
 	refuses(21, "at height 20")
 	if err := Resume(v.path("hold"), 20, 20); err == nil || !strings.Contains(err.Error(), "blocks up to 20") {

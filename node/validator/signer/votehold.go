@@ -39,8 +39,13 @@ type VoteHold struct {
 const LostVotesRemedy = "tell the other operators, and fetch or restore that block from any node, backup or archive that has it; " +
 	`if there is no copy, follow "Continuing without lost blocks" in docs/RECOVERY.md`
 
-// LostBlock returns an error, which ends with LostVotesRemedy, if the validator waits at the height of Precommitted.
+// LostBlock returns an error, which ends with LostVotesRemedy, if the block at which the validator waits was or may
+// have been committed already.
 func (h *VoteHold) LostBlock() error {
+	if h.Waiting > 0 && h.Waiting < h.Height {
+		return fmt.Errorf("the network has reached height %d, so block %d was committed, but no connected peer has sent it to this node yet; %s",
+			h.Height, h.Waiting, LostVotesRemedy)
+	}
 	if h.Precommitted == "" || h.Waiting != h.Height {
 		return nil
 	}
@@ -185,7 +190,7 @@ func Resume(file string, latest, height int64) error {
 	}
 	switch {
 	case h != nil && h.Restored:
-		return errors.New("this node has not been asked to vote since it was restored: start it, and use the height at which `tally status` then shows that voting is paused")
+		return errors.New("this node has not been asked to vote since it was restored: start it, wait until `tally status` shows that voting is paused, and use the height that it shows")
 	case h == nil || h.Waiting == 0:
 		return errors.New("voting is not paused: there is nothing to resume")
 	case h.Waiting <= latest:
@@ -194,9 +199,6 @@ func Resume(file string, latest, height int64) error {
 		return fmt.Errorf("voting has already been resumed at height %d: start the node", h.Waiting)
 	case h.Waiting != height:
 		return fmt.Errorf("voting is paused at height %d, not %d", h.Waiting, height)
-	case h.Waiting < h.Height:
-		return fmt.Errorf("the network has reached height %d, but this node is at %d: connect it to the other nodes so that it can fetch their blocks; "+
-			"if no node has them, see docs/RECOVERY.md", h.Height, h.Waiting)
 	case h.LostBlock() != nil:
 		return h.LostBlock()
 	}
