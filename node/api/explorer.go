@@ -24,6 +24,9 @@ func WarnOfOpenExplorer(rpc config.RPC, explorer config.Explorer, home nodehome.
 func warnOfReloadedExplorer(running config.Explorer, reloaded config.Config, home nodehome.Dir, log *slog.Logger) {
 	if running.Listen != "" && running.KeysFile != reloaded.Explorer.KeysFile {
 		log.Error("the new explorer.keys_file is not in effect: restart the node", "inEffect", running.KeysFile)
+		if (KeySetting{home, "explorer", running.KeysFile}).lost() {
+			return // the explorer is closed, and the operator has restored the setting
+		}
 	}
 	WarnOfOpenExplorer(reloaded.RPC, running, home, log)
 }

@@ -41,3 +41,18 @@ func TestReloadReportsAnExplorerThatStaysOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestReloadDoesNotAskForARestoredExplorerSetting(t *testing.T) {
+	home, c := nodehome.Dir(t.TempDir()), config.Default()
+	if err := os.WriteFile(home.KeysRequiredFile("explorer"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Explorer.Listen = "127.0.0.1:0"
+	running := c.Explorer
+	c.RPC.KeysFile, c.Explorer.KeysFile = "keys.toml", "keys.toml"
+	var log strings.Builder
+	warnOfReloadedExplorer(running, c, home, slog.New(slog.NewTextHandler(&log, nil)))
+	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "restart the node") {
+		t.Errorf("want only the advice to restart:\n%s", got)
+	}
+}

@@ -31,9 +31,12 @@ func (k KeySetting) consent() bool {
 	return set && value == ""
 }
 
-// ReportLost logs an error and returns true if the server has required keys, and has lost the setting.
+// lost reports whether the server has required keys, and has lost the setting.
+func (k KeySetting) lost() bool { return k.File == "" && !k.consent() && k.marker().Exists() }
+
+// ReportLost logs an error and returns true if the setting is lost.
 func (k KeySetting) ReportLost(log *slog.Logger) bool {
-	lost := k.File == "" && !k.consent() && k.marker().Exists()
+	lost := k.lost()
 	if lost {
 		log.Error(fmt.Sprintf("%s.keys_file is not set, but this server has required API keys, so it rejects every client "+
 			"when it starts without the setting: %s", k.Section, k.advice()))
