@@ -193,6 +193,9 @@ func writeSources(b *strings.Builder, r *successor.Report) {
 			fmt.Fprintf(b, "; its validator has voted at height %d", s.SignedAt)
 		}
 		b.WriteByte('\n')
+		if s.Archive && !s.Final && uint64(s.Height) == r.Predecessor.Height {
+			fmt.Fprintf(b, "  Warning: unless this archive was made with --final, block %d was committed too, and its payments are void.\n", s.Height+1)
+		}
 	}
 	if last := r.Predecessor.Height; uint64(r.LastCommitted) > last {
 		fmt.Fprintf(b, "\nWarning: blocks %d to %d were committed, but no source has them, so their payments are void.\n", last+1, r.LastCommitted)
