@@ -66,8 +66,8 @@ func TestBackup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if checked.Height+3 < b.Height {
-			t.Errorf("%d is checked of %d", checked.Height, b.Height)
+		if checked.Height+3 < b.Height || checked.LastBlock != b.Height {
+			t.Errorf("checked %+v of a backup that ends at block %d", checked, b.Height)
 		}
 		if block, err := net.nodes[0].backend.Block(checked.Height); err != nil || block.Hash != checked.Hash {
 			t.Errorf("block %d is not the one of the network: %v", checked.Height, err)

@@ -90,11 +90,13 @@ func checkBackup(c *cobra.Command, dir string, previous bool) error {
 	if previous {
 		check = recovery.CheckPreviousBackup
 	}
-	signed, err := check(c.Context(), dir, newProgress(c).status)
+	checked, err := check(c.Context(), dir, newProgress(c).status)
 	if err != nil {
 		return backupFailure(err, dir, previous)
 	}
-	return show(c, signed, "The backup is intact, and the validators have signed its state at the height below.\nThe last two blocks were checked too, but the signatures on their state are in later blocks.\n"+checkHashText(signed))
+	return show(c, checked, "The backup is intact, and the validators have signed its state at the height below.\n"+
+		fmt.Sprintf("It ends at block %d. The last two blocks were checked too, but the signatures on their state are in later blocks.\n", checked.LastBlock)+
+		checkHashText(&checked.Block))
 }
 
 func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions) error {

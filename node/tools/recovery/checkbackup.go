@@ -25,18 +25,23 @@ import (
 // errTooFewBlocks means that a backup passed every other check, but has too few blocks to prove its state.
 var errTooFewBlocks = errors.New("the backup has fewer than three blocks, so no signed state root exists yet: back up again later")
 
-// CheckBackup verifies the current generation of the backup in dir, and returns the last block
-// whose state is signed by the validators. It needs no keys and no network.
-func CheckBackup(ctx context.Context, dir string, progress backup.Progress) (*Block, error) {
+// Checked describes an intact backup.
+type Checked struct {
+	Block                   // the last block whose state is signed by the validators
+	LastBlock ledger.Height `json:"lastBlock"`
+}
+
+// CheckBackup verifies the current generation of the backup in dir. It needs no keys and no network.
+func CheckBackup(ctx context.Context, dir string, progress backup.Progress) (*Checked, error) {
 	return checkGeneration(ctx, dir, backup.Open, progress)
 }
 
 // CheckPreviousBackup is CheckBackup for the previous generation.
-func CheckPreviousBackup(ctx context.Context, dir string, progress backup.Progress) (*Block, error) {
+func CheckPreviousBackup(ctx context.Context, dir string, progress backup.Progress) (*Checked, error) {
 	return checkGeneration(ctx, dir, backup.OpenPrevious, progress)
 }
 
-func checkGeneration(ctx context.Context, dir string, open func(string) (*backup.Backup, error), progress backup.Progress) (signed *Block, err error) {
+func checkGeneration(ctx context.Context, dir string, open func(string) (*backup.Backup, error), progress backup.Progress) (_ *Checked, err error) {
 	b, err := open(dir)
 	if err != nil {
 		return nil, disk.Advise(err, dir)
@@ -55,11 +60,14 @@ func checkGeneration(ctx context.Context, dir string, open func(string) (*backup
 	if err := b.Extract(ctx, scratch, linkTables, progress); err != nil {
 		return nil, err
 	}
-	signed, err = verifyCopy(ctx, nodehome.Dir(scratch), b.Manifest, progress)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, errTooFewBlocks) && disk.Advice(err, scratch) == "" {
+	signed, err := verifyCopy(ctx, nodehome.Dir(scratch), b.Manifest, progress)
+	if err == nil {
+		return &Checked{*signed, b.Height}, nil
+	}
+	if ctx.Err() == nil && !errors.Is(err, errTooFewBlocks) && disk.Advice(err, scratch) == "" {
 		err = fmt.Errorf("the backup in %s is %w: %w", dir, backup.ErrDamaged, err)
 	}
-	return signed, err
+	return nil, err
 }
 
 // verifyCopy reads all data in a disposable copy of a home, described by the manifest m, and verifies the state
