@@ -82,7 +82,7 @@ func TestBackup(t *testing.T) {
 	n.tallyWith(nil, 0, "votes again once", "restore", "--home", string(home), dir)
 	n.tallyWith(nil, 3, "already has a chain", "restore", "--home", string(home), dir)
 	n.Start(lost)
-	n.saysInLog(lost, "voting is paused")
+	n.saysInLog(lost, "voting is paused until")
 	n.WaitCaughtUp(lost)
 	n.saysInLog(lost, "voting has resumed")
 	n.Stop(0)
