@@ -29,8 +29,8 @@ import (
 func TestAccidentsOfFourValidators(t *testing.T) {
 	t.Parallel()
 	random := Random(t)
-	for run := range Rounds(t, 1, 2, 90) {
-		short, states := []string{"one", "zero", "many"}[run/3%3], []string{"current", "stale", "lost"}[run%3]
+	for run := range Rounds(t, 1, 4, 90) {
+		short, states := []string{"one", "zero", "many"}[run%3], []string{"current", "stale", "lost"}[run/3%3]
 		seed := random.Uint64()
 		t.Run(fmt.Sprintf("%s short, %s states", short, states), func(t *testing.T) {
 			t.Parallel()

@@ -112,6 +112,18 @@ func TestLostBlockIsReportedUntilItIsFound(t *testing.T) {
 	}
 }
 
+// The chain halted in mid-round, so the restored validator is asked only for the vote in its last-sign state.
+func TestPauseCanBeResumedAfterARepeatedVote(t *testing.T) {
+	v := newValidator(t)
+	v.must(prevote, 20, 0, 1)
+	v.restore()
+	v.must(prevote, 20, 0, 1)
+	if _, height := v.Paused(); height != 20 {
+		t.Fatalf("voting is paused at height %d, want 20", height)
+	}
+	v.check(Resume(v.path("hold"), 19, 20))
+}
+
 func TestManyLostBlocksAreReported(t *testing.T) {
 	v := newValidator(t)
 	v.must(prevote, 20, 0, 1)

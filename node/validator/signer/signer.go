@@ -233,14 +233,16 @@ func (s *Signer) checkMaySign(at HRS) error {
 		return s.fatal
 	}
 	s.beginRestoredPause(at.Height)
-	if at == RecordHRS(&s.file.LastSignState) {
-		return nil // signOnce returns the stored signature or refuses
-	}
 	if s.Lost {
 		s.Lost = false
 		s.holdFor(at.Height-1, "its last-sign state is lost")
 	}
-	return s.checkHold(at.Height)
+	// This comes first because a halted chain may ask for nothing else, and Resume needs the height of the pause.
+	err := s.checkHold(at.Height)
+	if errors.Is(err, ErrPaused) && at == RecordHRS(&s.file.LastSignState) {
+		return nil // signOnce returns the stored signature or refuses
+	}
+	return err
 }
 
 // See checks whether a vote from a peer or a commit was signed with this validator's key but is unknown to

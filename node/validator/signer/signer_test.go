@@ -206,11 +206,11 @@ func TestForgottenVoteHoldsBack(t *testing.T) {
 	for range 2 {
 		v.withholds(prevote, 11, 0) // it still fetches blocks
 		v.withholds(prevote, 20, 2)
-		v.withholds(precommit, 21, 0)
 		v.See(seen)
 		if _, err := v.vote(precommit, 20, 1, 2); err == nil {
 			t.Fatal("it signed another block at the same place")
 		}
+		v.withholds(precommit, 21, 0)
 		v.start()
 	}
 	if why, height := v.Paused(); !strings.Contains(why, "precommit at height 20, round 1") || height != 21 {
