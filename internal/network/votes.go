@@ -2,6 +2,7 @@ package network
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -28,6 +29,9 @@ type ballot struct {
 func (n *Network) ReadVotes(i int) {
 	n.t.Helper()
 	votes, err := signer.VotesInWAL(n.validators[i].home.ConsensusLogFile())
+	if errors.Is(err, fs.ErrNotExist) { // the running node has just rotated or trimmed a file
+		votes, err = signer.VotesInWAL(n.validators[i].home.ConsensusLogFile())
+	}
 	if err != nil {
 		n.t.Fatal(err)
 	}
