@@ -237,7 +237,7 @@ func (s *Signer) checkMaySign(at HRS) error {
 		s.Lost = false
 		s.holdFor(at.Height-1, "its last-sign state is lost")
 	}
-	// This comes first because a halted chain may ask for nothing else, and Resume needs the height of the pause.
+	// Even a repeated vote must record the height for Resume, because a halted chain may request no other vote.
 	err := s.checkHold(at.Height)
 	if errors.Is(err, ErrPaused) && at == RecordHRS(&s.file.LastSignState) {
 		return nil // signOnce returns the stored signature or refuses
