@@ -22,7 +22,9 @@ type proposed struct {
 }
 
 func blockOf(hash []byte, height int64, at ledger.UnixTime, txs []*ledger.Tx, misbehavior []abci.Misbehavior) proposed {
-	return proposed{bytes.Clone(hash), ledger.Block{Height: ledger.Height(height), Time: at, Txs: txs, Evidence: evidenceOf(misbehavior)}}
+	b := ledger.Block{Height: ledger.Height(height), Time: at, Txs: txs}
+	b.Evidence, b.OffenceHeights = evidenceOf(misbehavior)
+	return proposed{bytes.Clone(hash), b}
 }
 
 // execution is the execution of one block against the committed state. It has no
@@ -146,7 +148,7 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 		return nil, a.fail(fmt.Errorf("finalize block %d with time %s: the block does not follow the committed height %d", req.Height, req.Time, c.height))
 	}
 	for _, m := range req.Misbehavior {
-		a.log.Warn("block contains evidence of validator misbehaviour; the validator loses its voting power",
+		a.log.Warn("block contains evidence of validator misbehaviour; the validator loses its voting power, unless it was already punished",
 			"kind", m.Type.String(), "validator", hex.EncodeToString(m.Validator.Address), "height", m.Height)
 	}
 	kind := "joined"

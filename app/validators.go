@@ -16,11 +16,12 @@ func validatorUpdates(in []ledger.ValidatorUpdate) []abci.ValidatorUpdate {
 }
 
 // evidenceOf returns the addresses of the validators against which CometBFT has
-// evidence of double signing or of a light client attack.
-func evidenceOf(in []abci.Misbehavior) []ledger.ConsensusAddress {
-	out := make([]ledger.ConsensusAddress, len(in))
+// evidence of double signing or of a light client attack, and the heights of the offences.
+func evidenceOf(in []abci.Misbehavior) ([]ledger.ConsensusAddress, []ledger.Height) {
+	addresses, heights := make([]ledger.ConsensusAddress, len(in)), make([]ledger.Height, len(in))
 	for i := range in {
-		copy(out[i][:], in[i].Validator.Address)
+		copy(addresses[i][:], in[i].Validator.Address)
+		heights[i] = ledger.Height(in[i].Height)
 	}
-	return out
+	return addresses, heights
 }

@@ -170,6 +170,7 @@ func (s *state) removeAllowance(id AllowanceID, end AllowanceEnd) {
 	c := s.allowanceTable.get(s, id)
 	s.freeSlot(id, c.value.slot)
 	s.allowanceTable.remove(c)
+	s.refundAllowance(id.Owner)
 	s.emit(allowanceEnded(id, end))
 }
 

@@ -10,6 +10,9 @@ type Block struct {
 	// Evidence lists the consensus addresses for which CometBFT has proof of double
 	// signing: two different blocks signed at one height.
 	Evidence []ConsensusAddress
+	// OffenceHeights gives the height of the offence for each entry of Evidence. From ProtocolGrowthLimit, an offence
+	// from before the member's last punishment is ignored. An entry without a height is a new offence.
+	OffenceHeights []Height
 	// WithoutUpgrade means that the validators have agreed to skip the upgrade scheduled at this height. The
 	// upgrade is cancelled and the protocol version does not change. The field is ignored if no upgrade is due.
 	WithoutUpgrade bool
@@ -24,6 +27,9 @@ type BlockResult struct {
 	Validators []ValidatorUpdate
 	// Upgrade is the scheduled upgrade as of the end of the block, or nil.
 	Upgrade *Upgrade
+	// Growth is the net number of records that each member's accounts added, with the zero address for accounts
+	// without a sponsor. It is a diagnostic on every protocol version, and omits scheduled governance steps.
+	Growth map[crypto.Address]int64
 }
 
 // Apply executes a block against the committed state in r and returns the changes
@@ -48,7 +54,7 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 	s.movePower()
 	events = append(events, s.takeEvents()...)
 	s.recordEvents(events)
-	result := &BlockResult{Events: events, Results: results, Changes: s.changes(), Validators: s.validatorUpdates()}
+	result := &BlockResult{Events: events, Results: results, Changes: s.changes(), Validators: s.validatorUpdates(), Growth: s.growth}
 	if scheduled := s.upgradeTable.get(s, single{}); scheduled.present {
 		result.Upgrade = &scheduled.value
 	}
@@ -63,8 +69,10 @@ func Apply(net *Network, b Block, r Reader) (*BlockResult, error) {
 // items. It returns the resulting events.
 func (s *state) begin(b *Block) []Event {
 	s.upgrade(b.WithoutUpgrade)
-	s.punish(b.Evidence)
+	s.punish(b)
 	s.processDue()
+	s.payRefunds()
+	s.reportRefunds()
 	s.keep()
 	return s.takeEvents()
 }
@@ -102,7 +110,7 @@ func (s *state) run(tx *Tx) TxResult {
 	sender := s.accountTable.edit(s.account(tx.Sender))
 	sender.Window = sender.Window.spend(tx.Nonce)
 	s.accountTable.keep() // the only table changed since the last state.keep
-	code := tx.Op.apply(s, &tx.Body)
+	code := s.applyWithinBudget(&tx.Body, sender.Member)
 	if code != Applied {
 		s.undo()
 	}

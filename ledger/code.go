@@ -153,6 +153,9 @@ const (
 	CodeAllowanceTooLong  Code = 225
 	CodeTooManyAllowances Code = 226
 	CodeAllowanceHasTerms Code = 227
+
+	CodeGrowthLimit   Code = 240
+	CodeProposalLimit Code = 241
 )
 
 // firstRefusal is the lowest refusal code. A refused transaction is included in a
@@ -288,6 +291,8 @@ var codeTable = []CodeInfo{
 	{CodeAllowanceTooLong, "allowanceTooLong", "the allowance's expiry is more than 3660 days after the block time"},
 	{CodeTooManyAllowances, "tooManyAllowances", "the owner has reached its limit of 64 allowances: revoke one first"},
 	{CodeAllowanceHasTerms, "allowanceHasTerms", "approve cannot change a periodic or payee-restricted allowance: revoke it with approve(0), or change it with grantAllowance"},
+	{CodeGrowthLimit, "growthLimit", "the transaction would exceed maxNewRecords, the daily limit on new state records for the sender's member or for all unsponsored accounts: the limit renews at 00:00 UTC, and the members can raise it by vote"},
+	{CodeProposalLimit, "proposalLimit", "the member has reached its daily limit of 256 proposals: the limit renews at 00:00 UTC"},
 }
 
 // Codes returns every code in order of precedence.

@@ -46,7 +46,7 @@ func (o *CreateHold) steps(crypto.Address) []step {
 }
 
 func (o *CreateHold) apply(s *state, b *Body) Code {
-	return s.createHold(s.net.HoldID(b.Sender, b.Nonce, 0), (*Hold)(o))
+	return s.createHold(s.net.HoldID(b.Sender, b.Nonce, 0), b.Sender, (*Hold)(o))
 }
 
 func (o *CaptureHold) steps(sender crypto.Address) []step {

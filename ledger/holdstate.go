@@ -18,7 +18,7 @@ func (s *state) movable(asset, from, to crypto.Address) Code {
 
 // createHold checks, in order, that the expiry is valid, the payment passes the checks in state.movable, the
 // hold ID is unused, and the payer can spend the amount.
-func (s *state) createHold(id crypto.Address, h *Hold) Code {
+func (s *state) createHold(id, sender crypto.Address, h *Hold) Code {
 	switch {
 	case s.reached(h.Expiry):
 		return CodeExpiryPassed
@@ -38,6 +38,7 @@ func (s *state) createHold(id crypto.Address, h *Hold) Code {
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Add)
 	s.schedule(holdDue(id, h.Expiry))
 	s.holdTable.set(c, *h)
+	s.noteHoldSponsor(id, sender, h.From)
 	s.emit(holdCreated(id, h))
 	s.countHold(h, 1)
 	return Applied
@@ -83,6 +84,7 @@ func (s *state) captureHold(id, by crypto.Address, amount Amount, reference stri
 	}
 	s.unschedule(holdDue(id, h.Expiry))
 	s.holdTable.remove(c)
+	s.refundHold(c.id, h.From)
 	s.countHold(&h, -1)
 	return Applied
 }
@@ -107,6 +109,7 @@ func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Sub)
 	s.credit(h.From, h.Asset, h.Amount)
 	s.holdTable.remove(c)
+	s.refundHold(c.id, h.From)
 	s.emit(Event{Type: EventHoldReleased, Other: c.id, From: h.From, To: h.To, Asset: h.Asset, Amount: h.Amount, Number: uint64(end)})
 	s.countHold(&h, -1)
 }

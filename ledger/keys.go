@@ -35,6 +35,11 @@ const (
 	prefixSlot        = "allowances/"  // + owner + slot number (1 byte)
 	prefixRecovery    = "recovery/"    // + address of the admin account
 	prefixUnconfirmed = "unconfirmed/" // + address of the admin account
+
+	KeyMaxNewRecords  = "maxNewRecords" // the parameter of that name
+	prefixGrowth      = "growth/"       // + address of the admin account, or the zero address
+	prefixHoldSponsor = "holdSponsor/"  // + hold ID; the value is the member that paid for the hold's records
+	prefixPunishment  = "punishment/"   // + address of the admin account
 )
 
 // KeyAccount is the key of an account's record.
@@ -104,6 +109,9 @@ func KeyRecovery(member crypto.Address) []byte {
 func KeyUnconfirmed(member crypto.Address) []byte {
 	return slices.Concat([]byte(prefixUnconfirmed), member[:])
 }
+
+// KeyGrowth is the key of a member's usage of its daily budgets; see ReadGrowth.
+func KeyGrowth(member crypto.Address) []byte { return slices.Concat([]byte(prefixGrowth), member[:]) }
 
 // The following functions append the part of a key that follows its table's prefix.
 // They let tables build keys in reusable buffers.

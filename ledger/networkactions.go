@@ -2,17 +2,16 @@ package ledger
 
 import "github.com/tallystick/tallystick/crypto"
 
-// SetParameterAction sets a ledger parameter, identified by its name in the genesis
-// document.
+// SetParameterAction sets a ledger parameter, identified by its name.
 type SetParameterAction struct {
-	Name  string `json:"name"`  // one of ParameterNames
+	Name  string `json:"name"`  // one of AllParameterNames
 	Value uint64 `json:"value"` // in the parameter's range; accountPolicy: 1 admitted, 2 open
 }
 
 func (a *SetParameterAction) fields(v *visitor) {
 	v.string("name", &a.Name)
 	v.uint("value", &a.Value)
-	v.refuse(new(Params).parameter(a.Name) == nil, CodeInvalidField)
+	v.refuse(new(Params).parameter(a.Name) == nil && a.Name != ParameterMaxNewRecords, CodeInvalidField)
 }
 
 // SetThresholdAction sets the voting threshold for a kind of action. Such actions then need the votes of more
@@ -89,6 +88,9 @@ func (a *SetThresholdAction) threshold() Threshold { return Threshold{a.Numerato
 
 // perform checks that the new value differs from the current value, and then that the new value is in range.
 func (a *SetParameterAction) perform(s *state) Code {
+	if a.Name == ParameterMaxNewRecords {
+		return s.setMaxNewRecords(a.Value)
+	}
 	changed := s.params
 	at := changed.parameter(a.Name)
 	if *at == a.Value {

@@ -105,6 +105,9 @@ var openingSections = [...]openingSection{
 	section(KeyProtocol, 0, decodeProtocol, func(out *EventSlice, _, _ crypto.Address, version uint64) {
 		out.add(Event{Type: EventUpgradeApplied, Number: version, Name: "genesis"})
 	}),
+	section(KeyMaxNewRecords, 0, decodeGrowthLimit, func(out *EventSlice, _, _ crypto.Address, limit growthLimit) {
+		out.add(limit.event())
+	}),
 	section(prefixAccount, 1, DecodeAccount, func(out *EventSlice, account, _ crypto.Address, a Account) {
 		out.add(Event{Type: EventAccountCreated, Account: account})
 		if len(a.Authority.Keys) > 0 {

@@ -87,7 +87,7 @@ var parameters = [...]struct {
 	{"keyRotationCooldown", 60, 366 * 24 * 3600, func(p *Params) *uint64 { return &p.KeyRotationCooldown }},
 }
 
-// ParameterNames lists the parameters that setParameter can change.
+// ParameterNames lists the parameters in Params that setParameter can change; see also AllParameterNames.
 func ParameterNames() []string {
 	names := make([]string, len(parameters))
 	for i, n := range parameters {

@@ -113,37 +113,6 @@ func (s *state) givePower(c *cell[crypto.Address, Member], power uint64) {
 	s.emit(Event{Type: EventPowerMoved, Other: c.id, Number: power})
 }
 
-// punish zeroes the current and target voting power of each member whose consensus key double-signed. This
-// takes effect immediately, regardless of the per-block limit on changes. A member keeps its power if too
-// little power would remain, because the chain would halt. A vote can restore a punished member's power.
-func (s *state) punish(evidence []ConsensusAddress) {
-	for _, a := range evidence {
-		if owner := s.keyOwner(a); owner.present { // absent if the network has no members
-			s.disempower(owner.value, a)
-		}
-	}
-}
-
-// disempower zeroes a member's power, unless the other members would have less than minTotalPower in total. For
-// each other member, the total uses the lower of its current and target power, because the chain must be able
-// to continue before any increase takes effect.
-func (s *state) disempower(member crypto.Address, key ConsensusAddress) {
-	members := s.allMembers()
-	var others uint64
-	for _, c := range members {
-		if c.id != member {
-			others += min(c.value.Power, c.value.targetPower())
-		}
-	}
-	c := s.member(member)
-	if others < minTotalPower || c.value.Power == 0 && c.value.Target == 0 {
-		return
-	}
-	m := s.memberTable.edit(c)
-	m.Power, m.Target = 0, 0
-	s.emit(Event{Type: EventValidatorPunished, Other: member, Reference: key.String()})
-}
-
 // validatorUpdates returns the block's changes in voting power by consensus key.
 // Removals come first, and each group is sorted by key. No key appears twice, because a
 // key never belongs to two members.

@@ -2,7 +2,7 @@ package ledger
 
 // Protocol is the latest protocol version that this package implements. Block headers
 // carry the active version as their application version; see FirstProtocol.
-const Protocol = ProtocolAllowances
+const Protocol = ProtocolGrowthLimit
 
 // protocolEmptyCalls is the first protocol version in which a call of
 // transfer(address,uint256) may have a zero amount, as ERC-20 requires.
@@ -12,9 +12,15 @@ const protocolEmptyCalls uint64 = 2
 // powers.
 const ProtocolAllowances uint64 = 3
 
+// ProtocolGrowthLimit is the first protocol version that limits each member's growth of the state and punishes an
+// offence only once. It also selects CometBFT's corrected median as the block time, which the node enforces.
+const ProtocolGrowthLimit uint64 = 4
+
 // Protocols returns the protocol versions that this package implements, in ascending
 // order.
-func Protocols() []uint64 { return []uint64{FirstProtocol, protocolEmptyCalls, ProtocolAllowances} }
+func Protocols() []uint64 {
+	return []uint64{FirstProtocol, protocolEmptyCalls, ProtocolAllowances, ProtocolGrowthLimit}
+}
 
 // Protocol returns the first protocol version that has operations of this kind.
 func (k Kind) Protocol() uint64 {
@@ -32,9 +38,23 @@ func (k ActionKind) Protocol() uint64 {
 	return FirstProtocol
 }
 
+// OperationProtocol returns the first protocol version that has the operation, including any parameter that it
+// proposes to set. op must not be nil.
+func OperationProtocol(op Operation) uint64 {
+	if proposesMaxNewRecords(op) {
+		return ProtocolGrowthLimit
+	}
+	return op.Kind().Protocol()
+}
+
 // Protocol returns the first protocol version that has the transaction's operation. The operation's kind is often
 // known even if Decode rejected the transaction; if it is not, the result is FirstProtocol.
-func (tx *Tx) Protocol() uint64 { return tx.kind.Protocol() }
+func (tx *Tx) Protocol() uint64 {
+	if proposesMaxNewRecords(tx.Op) {
+		return ProtocolGrowthLimit
+	}
+	return tx.kind.Protocol()
+}
 
 // CheckProtocol returns Applied if the given protocol version has the transaction's operation. Otherwise it returns
 // the code with which a release that does not know the operation rejects the bytes. That code takes precedence over
@@ -43,6 +63,8 @@ func (tx *Tx) CheckProtocol(active uint64) Code {
 	switch {
 	case tx.Protocol() <= active:
 		return Applied
+	case tx.kind.Protocol() <= active: // only a parameter is unknown
+		return first(tx.fault, CodeInvalidField)
 	case tx.Envelope == EnvelopeNative:
 		return CodeMalformed
 	}
@@ -65,5 +87,9 @@ func (s *state) activate(version uint64, name string) {
 	if before < ProtocolAllowances && version >= ProtocolAllowances {
 		s.markEarlierAdmissions()
 		s.roundTargets()
+	}
+	if before < ProtocolGrowthLimit && version >= ProtocolGrowthLimit {
+		s.setMaxNewRecords(DefaultMaxNewRecords)
+		s.recordEarlierPunishments()
 	}
 }

@@ -108,7 +108,7 @@ func (o *Settle) apply(s *state, b *Body) Code {
 	}
 	for i := range o.Holds {
 		id := s.net.HoldID(b.Sender, b.Nonce, uint32(i))
-		if code := s.createHold(id, &o.Holds[i]); code != Applied {
+		if code := s.createHold(id, b.Sender, &o.Holds[i]); code != Applied {
 			s.failedStep = len(o.Captures) + len(o.Legs) + i
 			return code
 		}

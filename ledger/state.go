@@ -51,6 +51,9 @@ type state struct {
 	keptParams  Params
 	events      []Event // events of the current transaction
 	failedStep  int     // index of the refused step in the list that steps returns; read only by Locate
+
+	refunds []refund                 // of the current transaction, or of the block's scheduled items
+	growth  map[crypto.Address]int64 // see BlockResult.Growth
 }
 
 // tables contains one table per kind of record.
@@ -78,6 +81,11 @@ type tables struct {
 	slotTable        table[slotID, AllowanceID]
 	recoveryTable    table[crypto.Address, Recovery]
 	unconfirmedTable table[crypto.Address, byte]
+
+	growthTable      table[crypto.Address, Growth]
+	growthLimitTable table[single, growthLimit]
+	holdSponsorTable table[crypto.Address, crypto.Address]
+	punishmentTable  table[crypto.Address, punishment]
 
 	used []records // the tables that have cells
 }
@@ -108,6 +116,11 @@ func newTables() *tables {
 		slotTable:        newTable(prefixSlot, appendSlotID, decodeSlot, writeRecord),
 		recoveryTable:    newTable(prefixRecovery, appendAddress, DecodeRecovery, writeRecord),
 		unconfirmedTable: newTable(prefixUnconfirmed, appendAddress, decodeMark, writeMark),
+
+		growthTable:      newTable(prefixGrowth, appendAddress, decodeGrowth, writeRecord),
+		growthLimitTable: newTable(KeyMaxNewRecords, appendNothing, decodeGrowthLimit, writeRecord),
+		holdSponsorTable: newTable(prefixHoldSponsor, appendAddress, decodeAddress, writeAddress),
+		punishmentTable:  newTable(prefixPunishment, appendAddress, decodePunishment, writeRecord),
 	}
 }
 
@@ -120,6 +133,7 @@ type records interface {
 	mark() int
 	undo(mark int)
 	changes(out []Change) []Change
+	netRecords() int64
 	reset()
 }
 
@@ -129,11 +143,11 @@ func (s *tables) all() [tableCount]records {
 		s.accountTable, s.allowanceTable, s.slotTable, s.assetTable, s.balanceTable, s.dueTable, s.dueFromTable,
 		s.blockEventsTable, s.holdTable, s.holderTable, s.memberTable, s.memberListTable, s.metadataTable, s.paramsTable,
 		s.proposalTable, s.proposalListTable, s.protocolTable, s.recoveryTable, s.symbolTable, s.unconfirmedTable,
-		s.upgradeTable, s.keyOwnerTable,
+		s.upgradeTable, s.keyOwnerTable, s.growthTable, s.growthLimitTable, s.holdSponsorTable, s.punishmentTable,
 	}
 }
 
-const tableCount = 22
+const tableCount = 26
 
 func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 	params, err := ReadParams(r)
@@ -190,7 +204,7 @@ func (s *state) read(key []byte) []byte {
 }
 
 // writeAddress writes a record that is a raw 20-byte address: the asset for a symbol,
-// or the member for a consensus address.
+// or the member for a consensus address or a hold.
 func writeAddress(w *encoder, a *crypto.Address) { w.out = append(w.out, a[:]...) }
 
 func decodeAddress(value []byte) (a crypto.Address, err error) {
@@ -231,7 +245,7 @@ func (s *state) undo() {
 		t.undo(0)
 	}
 	s.created, s.params, s.again = s.keptCreated, s.keptParams, false
-	s.events = s.events[:0]
+	s.events, s.refunds = s.events[:0], s.refunds[:0]
 }
 
 // savepoint marks a point to which state.restore can roll back. It is valid until the next call to state.keep.

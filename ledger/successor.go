@@ -21,6 +21,7 @@ import (
 //   - Every hold expires later by the length of the outage. Allowances are not extended, because that would give a
 //     spender more than the owner granted.
 //   - Proposals, pending recoveries, the scheduled upgrade and the marks of unconfirmed members are dropped.
+//   - The usage of the daily budgets, the sponsors of holds and the heights of punishments are dropped.
 func (g *Genesis) BuildFrom(old SortedState) (*GenesisState, error) {
 	if g.Predecessor == nil {
 		return nil, errors.New("genesis app_state: predecessor: is missing")
@@ -146,10 +147,11 @@ func carryOver(old SortedState, outage UnixTime) (changes []Change, err error) {
 var carriedOver = map[string]bool{
 	KeyNetwork: true, KeyParams: true, KeyProtocol: true, KeyMembers: true, prefixMember: true, prefixKeyOwner: true,
 	prefixAccount: true, prefixBalance: true, prefixHold: true, prefixAllowance: true, prefixSlot: true,
-	prefixAsset: true, prefixSymbol: true, prefixMetadata: true, prefixHolder: true,
+	prefixAsset: true, prefixSymbol: true, prefixMetadata: true, prefixHolder: true, KeyMaxNewRecords: true,
 
 	KeyProposals: false, prefixProposal: false, KeyUpgrade: false, prefixRecovery: false, prefixUnconfirmed: false,
 	prefixDue: false, KeyDueFrom: false, KeyEvents: false,
+	prefixGrowth: false, prefixHoldSponsor: false, prefixPunishment: false,
 }
 
 // tableOf returns a key's prefix, or the whole key if it has none.

@@ -55,6 +55,7 @@ type cellTable[K comparable, V any] struct {
 	dirty []*cell[K, V] // modified cells, in order of first modification
 	saved []savedCell[K, V]
 	key   []byte // scratch buffer for one key
+	net   int64  // records added minus records deleted
 }
 
 // cell is one cached record, with its current and committed values. Either may be
@@ -108,25 +109,37 @@ func (t *cellTable[K, V]) reset() {
 	clear(t.cells)
 	clear(t.dirty)
 	clear(t.saved[:cap(t.saved)])
-	t.dirty, t.saved = t.dirty[:0], t.saved[:0]
+	t.dirty, t.saved, t.net = t.dirty[:0], t.saved[:0], 0
 }
 
 func (t *cellTable[K, V]) set(c *cell[K, V], v V) {
-	t.save(c)
-	c.value, c.present = v, true
+	*t.edit(c) = v
 }
 
 func (t *cellTable[K, V]) edit(c *cell[K, V]) *V {
 	t.save(c)
-	c.present = true
+	t.setPresent(c, true)
 	return &c.value
 }
 
 func (t *cellTable[K, V]) remove(c *cell[K, V]) {
 	var zero V
 	t.save(c)
-	c.value, c.present = zero, false
+	c.value = zero
+	t.setPresent(c, false)
 }
+
+func (t *cellTable[K, V]) setPresent(c *cell[K, V], present bool) {
+	switch {
+	case present && !c.present:
+		t.net++
+	case !present && c.present:
+		t.net--
+	}
+	c.present = present
+}
+
+func (t *cellTable[K, V]) netRecords() int64 { return t.net }
 
 func (t *cellTable[K, V]) modified() []*cell[K, V] { return t.dirty }
 
@@ -145,7 +158,8 @@ func (t *cellTable[K, V]) mark() int { return len(t.saved) }
 
 func (t *cellTable[K, V]) undo(mark int) {
 	for _, s := range slices.Backward(t.saved[mark:]) {
-		s.at.value, s.at.present = s.value, s.present
+		s.at.value = s.value
+		t.setPresent(s.at, s.present)
 	}
 	t.saved = t.saved[:mark]
 }
