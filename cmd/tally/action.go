@@ -72,7 +72,7 @@ func (f *actionFlags) add(c *cobra.Command) {
 	add("remove", "MEMBER", "remove a member permanently", addressAction(func(m crypto.Address) ledger.Action { return &ledger.RemoveMemberAction{Member: m} }))
 	add("set-roles", "MEMBER=ROLE,…", "replace a member's roles; the roles are validator, issuer, registrar and auditor", fixedAction(parseSetRoles))
 	add("set-power", "MEMBER=POWER", "set a validator's voting power to 0, or to at least 1000000; from protocol 3, the power must be even", fixedAction(parseSetPower))
-	add("set-parameter", "NAME=VALUE", "set a parameter: "+strings.Join(ledger.ParameterNames(), ", "), fixedAction(parseSetParameter))
+	add("set-parameter", "NAME=VALUE", "set a parameter: "+strings.Join(ledger.AllParameterNames(), ", "), fixedAction(parseSetParameter))
 	add("set-threshold", "ACTION=N/D", "require more than N/D of the active members to approve a kind of action, such as setPower", fixedAction(parseSetThreshold))
 	add("freeze", "ACCOUNT[:REFERENCE]", "freeze an account, overriding its sponsor", referenceAction(func(account crypto.Address, reference string) ledger.Action {
 		return &ledger.FreezeAccountAction{Account: account, Reference: reference}
@@ -227,8 +227,8 @@ func parseSetParameter(text string) (ledger.Action, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(ledger.ParameterNames(), name) {
-		return nil, fmt.Errorf("unknown parameter %q: expected one of %s", name, strings.Join(ledger.ParameterNames(), ", "))
+	if !slices.Contains(ledger.AllParameterNames(), name) {
+		return nil, fmt.Errorf("unknown parameter %q: expected one of %s", name, strings.Join(ledger.AllParameterNames(), ", "))
 	}
 	if policy := slices.Index(policies, value); name == "accountPolicy" && policy > 0 {
 		return &ledger.SetParameterAction{Name: name, Value: uint64(policy)}, nil

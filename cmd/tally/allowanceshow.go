@@ -81,7 +81,7 @@ func newAllowanceShow() *cobra.Command {
 		a, err := node.Allowance(ctx, id)
 		if err != nil {
 			hint := "it was never granted, or it has been revoked, been used up or expired; " + listAllowancesHint
-			if upgrade, ok := errors.AsType[*failure](requireProtocol(ctx, node, ledger.KindGrantAllowance)); ok {
+			if upgrade, ok := errors.AsType[*failure](requireProtocol(ctx, node, &ledger.GrantAllowance{})); ok {
 				hint = fmt.Sprintf("allowances need protocol version %d; %s", ledger.ProtocolAllowances, upgrade.hint)
 			}
 			return withHint(err, client.NameNotFound, hint)

@@ -85,6 +85,7 @@ var commandHints = map[string]string{
 	ledger.CodeTooManyAllowances.String():    listAllowancesHint + ", and `tally allowance revoke` ends one",
 	ledger.CodeAllowanceHasTerms.String():    "use `tally allowance grant` or `tally allowance revoke`",
 	ledger.CodeUnlimitedAllowance.String():   "use a smaller --amount; with --period, the amount renews",
+	ledger.CodeGrowthLimit.String():          "`tally proposal params` shows the limit, and `tally proposal create --set-parameter maxNewRecords=N` proposes another; see docs/GOVERNANCE.md#state-growth",
 	ledger.CodeInvalidField.String():         "no address may be zero, a hold or clawback must have a recipient other than the payer, and text must not contain control characters",
 	ledger.CodeLimitExceeded.String():        fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }

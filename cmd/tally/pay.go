@@ -183,7 +183,7 @@ func (p *payCommand) accounts(ctx context.Context) (plan payrun.Plan, err error)
 	if err != nil || owner.IsZero() {
 		return payrun.Plan{Payer: p.from.Address}, err
 	}
-	return payrun.Plan{Payer: owner, Spender: p.from.Address}, requireProtocol(ctx, p.node, ledger.KindTransferFrom)
+	return payrun.Plan{Payer: owner, Spender: p.from.Address}, requireProtocol(ctx, p.node, &ledger.TransferFrom{})
 }
 
 func senderRole(plan payrun.Plan) string {

@@ -9,10 +9,10 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// requireProtocol fails if the network's protocol version does not have this kind of operation. Commands call it
+// requireProtocol fails if the network's protocol version does not have the operation. Commands call it
 // before they sign, because the ledger rejects such an operation only as malformed.
-func requireProtocol(ctx context.Context, node *client.Client, kind ledger.Kind) error {
-	needed := kind.Protocol()
+func requireProtocol(ctx context.Context, node *client.Client, op ledger.Operation) error {
+	needed := ledger.OperationProtocol(op)
 	if needed == ledger.FirstProtocol {
 		return nil
 	}
@@ -28,6 +28,10 @@ func requireProtocol(ctx context.Context, node *client.Client, kind ledger.Kind)
 	if u := params.Upgrade; u != nil && u.Version >= needed {
 		hint = fmt.Sprintf("try again after the upgrade to version %d, which is scheduled for block %d", u.Version, u.Height)
 	}
+	subject := "the operation " + op.Kind().String()
+	if needed > op.Kind().Protocol() {
+		subject = "the parameter " + ledger.ParameterMaxNewRecords
+	}
 	return &failure{code: exitRefused, name: "upgradeRequired", hint: hint,
-		err: fmt.Errorf("the operation %s needs protocol version %d, but the network runs version %d", kind, needed, params.Protocol)}
+		err: fmt.Errorf("%s needs protocol version %d, but the network runs version %d", subject, needed, params.Protocol)}
 }

@@ -210,7 +210,7 @@ func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Cli
 		nonce := ledger.Nonce(f.nonce)
 		o.Nonce = &nonce
 	}
-	if err := requireProtocol(ctx, node, op.Kind()); err != nil {
+	if err := requireProtocol(ctx, node, op); err != nil {
 		return ledger.Body{}, err
 	}
 	body, err := node.Build(ctx, sender, op, o)

@@ -79,7 +79,7 @@ func (f *buildFlags) build(c *cobra.Command) error {
 		if f.body == "" {
 			body, err = f.fromLegs(ctx, c, node)
 		} else if body, err = f.fromBody(c, node.Network()); err == nil {
-			err = requireProtocol(ctx, node, body.Op.Kind())
+			err = requireProtocol(ctx, node, body.Op)
 		}
 		if err != nil {
 			return err
@@ -188,9 +188,10 @@ func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txf
 		receipt, err = submitFile(ctx, node, needed)
 	}
 	err = withPolicyHint(ctx, node, err)
-	if needed := t.Body.Op.Kind().Protocol(); needed > ledger.FirstProtocol { // the file is valid, so the node does not know the operation
-		err = withHint(err, ledger.CodeMalformed.String(), fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active or scheduled; "+
-			"after the upgrade, this file can be committed until it expires", needed))
+	if needed := ledger.OperationProtocol(t.Body.Op); needed > ledger.FirstProtocol { // the file is valid, so the node does not know the operation
+		hint := fmt.Sprintf("`tally proposal params` shows whether protocol version %d is active or scheduled; "+
+			"after the upgrade, this file can be committed until it expires", needed)
+		err = withHint(withHint(err, ledger.CodeMalformed.String(), hint), ledger.CodeInvalidField.String(), hint)
 	}
 	return reportOutcome(c, clearsign.Online(ctx, node), receipt, err, func() string { return name })
 }

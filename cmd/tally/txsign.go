@@ -100,7 +100,7 @@ func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Clie
 	if err != nil {
 		return err
 	}
-	if err := requireProtocol(ctx, node, t.Body.Op.Kind()); err != nil {
+	if err := requireProtocol(ctx, node, t.Body.Op); err != nil {
 		return err
 	}
 	if err := status.progress.CheckSigner(key); err != nil {

@@ -176,7 +176,10 @@ func (h *blockIndexer) parameters(e *ledger.Event) error {
 	return change(h.ctx, h.state, store.KindParameters, store.SingleKey, e, func(r *store.ParametersRecord) bool {
 		switch e.Type {
 		case ledger.EventParameterChanged:
-			return r.Params.Set(e.Name, e.Number)
+			if e.Name != ledger.ParameterMaxNewRecords {
+				return r.Params.Set(e.Name, e.Number)
+			}
+			r.MaxNewRecords = e.Number
 		case ledger.EventThresholdChanged:
 			kind, ok := ledger.ParseActionKind(e.Name)
 			if ok {

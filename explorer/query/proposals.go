@@ -187,6 +187,9 @@ func (r *Reader) Parameters(ctx context.Context, at Moment) (*Parameters, error)
 		for _, n := range record.Params.List() {
 			out.Parameters = append(out.Parameters, wire.Parameter(n))
 		}
+		if record.MaxNewRecords > 0 {
+			out.Parameters = append(out.Parameters, wire.Parameter(ledger.MaxNewRecordsParameter(record.MaxNewRecords)))
+		}
 		for _, kind := range ledger.ActionKinds() {
 			t := record.Params.Thresholds[kind-1]
 			out.Thresholds = append(out.Thresholds, wire.ParameterThreshold{Action: kind.String(), Numerator: t.Numerator, Denominator: t.Denominator})

@@ -146,6 +146,8 @@ type ParametersRecord struct {
 	Protocol uint64         `json:"protocol"`
 	Params   ledger.Params  `json:"params"`
 	Upgrade  *UpgradeRecord `json:"upgrade,omitempty"`
+	// MaxNewRecords is 0 before protocol 4.
+	MaxNewRecords uint64 `json:"maxNewRecords,omitempty"`
 }
 
 // UpgradeRecord is a scheduled upgrade.

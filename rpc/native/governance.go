@@ -183,10 +183,14 @@ func readParams(r ledger.Reader, _ none) (*wire.Params, error) {
 	if scheduled {
 		out.Upgrade = &wire.Upgrade{Version: next.Version, Height: uint64(next.Height), Name: next.Name}
 	}
-	return out, nil
+	limit, err := ledger.ReadMaxNewRecords(r)
+	if limit > 0 {
+		out.Parameters = append(out.Parameters, wire.Parameter(ledger.MaxNewRecordsParameter(limit)))
+	}
+	return out, err
 }
 
-// ParamsOf returns the parameters in their wire format, without a scheduled upgrade.
+// ParamsOf returns the parameters in their wire format, without maxNewRecords or a scheduled upgrade.
 func ParamsOf(protocol uint64, p *ledger.Params) *wire.Params {
 	out := &wire.Params{Protocol: protocol}
 	for _, n := range p.List() {

@@ -28,4 +28,5 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeMemberNotActive:   "if the member is suspended, reinstate it first",
 	ledger.CodeMemberUnconfirmed: "the member's current keys must first sign a proposal, a vote or a change of its nodes or consensus key",
 	ledger.CodeRecoveryPending:   "ledger_getMember returns the pending recovery",
+	ledger.CodeGrowthLimit:       "ledger_getParams returns the limit; payments between existing balances still succeed",
 }

@@ -67,7 +67,7 @@ func (a *API) outcome(body ledger.Body) (*wire.Outcome, error) {
 // upgrade has not failed: anyone who has its bytes can submit them after the upgrade.
 func (a *API) openMessage(body *ledger.Body, height ledger.Height) (string, error) {
 	message := fmt.Sprintf("the transaction was not paid up to block %d, and a later block can include it", height)
-	hint, err := a.upgradeHintAt(height, body.Op.Kind().Protocol())
+	hint, err := a.upgradeHintAt(height, ledger.OperationProtocol(body.Op))
 	if hint != "" {
 		message += " after an upgrade; " + hint
 	}

@@ -48,7 +48,7 @@ func (a *API) checkProtocol(body *ledger.Body, height ledger.Height) error {
 	if body.Op == nil {
 		return nil
 	}
-	hint, err := a.upgradeHintAt(height, body.Op.Kind().Protocol())
+	hint, err := a.upgradeHintAt(height, ledger.OperationProtocol(body.Op))
 	if err != nil || hint != "" {
 		return cmp.Or[error](err, jsonrpc.KindParams.With("%s", hint))
 	}
@@ -58,7 +58,7 @@ func (a *API) checkProtocol(body *ledger.Body, height ledger.Height) error {
 // explainProtocol returns the upgrade hint for a raw transaction that the mempool has rejected. The result is
 // "" if the protocol version is not the cause or the state is unavailable.
 func (a *API) explainProtocol(raw []byte, v Verdict) string {
-	if v.Code != ledger.CodeMalformed && v.Code != ledger.CodeUnsupportedCall {
+	if v.Code != ledger.CodeMalformed && v.Code != ledger.CodeUnsupportedCall && v.Code != ledger.CodeInvalidField {
 		return ""
 	}
 	tx, _ := ledger.DecodeHashed(a.node.Network(), raw, v.Hash) // the operation's kind is known even if its fields are invalid

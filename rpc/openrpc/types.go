@@ -266,7 +266,7 @@ func addGovernance() {
 		"AdmitMemberAction.power":         power,
 		"SetRolesAction.roles":            rolesSchema,
 		"SetPowerAction.power":            power,
-		"SetParameterAction.name":         fixed(oneOf(ledger.ParameterNames()...)),
+		"SetParameterAction.name":         fixed(oneOf(ledger.AllParameterNames()...)),
 		"SetThresholdAction.action":       fixed(oneOf(native.ActionNames()...)),
 		"ScheduleUpgradeAction.name":      fixed(textSchema(1, ledger.MaxNameBytes)),
 		"ResolutionAction.text":           fixed(textSchema(1, ledger.MaxResolutionBytes)),

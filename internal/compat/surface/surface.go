@@ -47,9 +47,11 @@ var allowed = map[string][]allowance{"0.2.0": append([]allowance{
 	{JSONRPC, `ProofValidator.signature: pattern was "^0x[0-9a-fA-F]{130}$", and is "^0x([0-9a-fA-F]{128})?$"`,
 		"the description was wrong: every release returns 64 bytes, or none for a missing vote"},
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
-	{GoPackages, "ledger.Protocol: value changed from 1 to 3", "a network activates the new protocol version only by a vote"},
-	{GoPackages, "ledger.Protocol: value changed from 2 to 3", "a network activates the new protocol version only by a vote"},
-}, protocol3Changes()...)}
+	{GoPackages, "ledger.Protocol: value changed from 1 to 4", "a network activates the new protocol version only by a vote"},
+	{GoPackages, "ledger.Protocol: value changed from 2 to 4", "a network activates the new protocol version only by a vote"},
+}, protocol3Changes()...), "0.3.0": {
+	{GoPackages, "ledger.Protocol: value changed from 3 to 4", "a network activates the new protocol version only by a vote"},
+}}
 
 // allowedSince returns the entries of a table that apply to a release.
 func allowedSince(table map[string][]allowance, r released.Release) (entries []allowance) {
