@@ -18,6 +18,7 @@ const benchAccounts = 100_000
 func benchState(b *testing.B) (*ledger.Network, *ledgertest.State, []crypto.Address) {
 	b.Helper()
 	g := ledgertest.Genesis(ledger.PolicyAdmitted)
+	g.Protocol = ledger.Protocol
 	addresses := make([]crypto.Address, benchAccounts)
 	for i := range addresses {
 		var seed [8]byte

@@ -34,7 +34,7 @@ func TestEveryCodeIsProduced(t *testing.T) {
 			produced[one.want.String()] = true
 		}
 	}
-	for _, code := range slices.Concat(blockLimitCodes, holdCodes) {
+	for _, code := range slices.Concat(blockLimitCodes, holdCodes, growthCodes) {
 		produced[code.String()] = true
 	}
 	produced[ledger.CodeKeylessRecipient.String()] = true // node policy: see TestKeylessRecipients in package node

@@ -84,7 +84,7 @@ func TestFormatsNumbers(t *testing.T) {
 // TestFormatsParameters: the table of parameters has their ranges and defaults.
 func TestFormatsParameters(t *testing.T) {
 	var want, is []string
-	for _, p := range ledger.DefaultParams().List() {
+	for _, p := range append(ledger.DefaultParams().List(), ledger.MaxNewRecordsParameter(ledger.DefaultMaxNewRecords)) {
 		want = append(want, fmt.Sprintf("%s %d %d %d", p.Name, p.Least, p.Most, p.Value))
 	}
 	for _, row := range tableOf(t, "| parameter | least | most | default | what it bounds |") {

@@ -197,9 +197,13 @@ func (s *state) noteHoldSponsor(id, sender, payer crypto.Address) {
 	}
 }
 
-// refundHold refunds the records of a hold that has ended.
-func (s *state) refundHold(id, payer crypto.Address) {
-	r := refund{s.sponsor(payer), holdRecords}
+// refundHold refunds the records of a hold that has ended. If its capture has deleted the payer's balance, the
+// payer's member is refunded for that too, because some members fund an account separately for each hold.
+func (s *state) refundHold(id crypto.Address, h *Hold) {
+	if !s.balance(h.From, h.Asset).present {
+		s.refunds = append(s.refunds, refund{s.sponsor(h.From), 1})
+	}
+	r := refund{s.sponsor(h.From), holdRecords}
 	if s.protocol() >= ProtocolGrowthLimit {
 		if c := s.holdSponsorTable.get(s, id); c.present {
 			r = refund{c.value, holdRecords + 1}

@@ -84,7 +84,7 @@ func (s *state) captureHold(id, by crypto.Address, amount Amount, reference stri
 	}
 	s.unschedule(holdDue(id, h.Expiry))
 	s.holdTable.remove(c)
-	s.refundHold(c.id, h.From)
+	s.refundHold(c.id, &h)
 	s.countHold(&h, -1)
 	return Applied
 }
@@ -109,7 +109,7 @@ func (s *state) endHold(c *cell[crypto.Address, Hold], end HoldEnd) {
 	s.setHeld(h.From, h.Asset, h.Amount, Amount.Sub)
 	s.credit(h.From, h.Asset, h.Amount)
 	s.holdTable.remove(c)
-	s.refundHold(c.id, h.From)
+	s.refundHold(c.id, &h)
 	s.emit(Event{Type: EventHoldReleased, Other: c.id, From: h.From, To: h.To, Asset: h.Asset, Amount: h.Amount, Number: uint64(end)})
 	s.countHold(&h, -1)
 }

@@ -254,7 +254,7 @@ func TestUpgrade(t *testing.T) {
 			want = 7
 		}
 		if height == 6 {
-			events = 1
+			events = 2 // upgradeApplied, and parameterChanged for maxNewRecords
 		}
 		if c.Height != height || err != nil || version != want || len(result.Events) != events {
 			t.Errorf("block %d: version %d, events %+v (%v)", c.Height, version, result.Events, err)

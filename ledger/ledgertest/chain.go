@@ -151,6 +151,7 @@ func (c *Chain) ApplyBlock(t testing.TB, block ledger.Block) *ledger.BlockResult
 		c.book.record(t, r.Events)
 	}
 	c.check(t)
+	c.checkGrowth(t, before, result)
 	if c.Observe != nil {
 		c.Observe(before, block, result)
 	}

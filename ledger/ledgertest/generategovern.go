@@ -62,7 +62,7 @@ func anyAction(t *rapid.T) ledger.Action {
 func anyNetworkAction(t *rapid.T, kind ledger.ActionKind) ledger.Action {
 	switch a := ledger.NewAction(kind).(type) {
 	case *ledger.SetParameterAction:
-		a.Name = rapid.SampledFrom(ledger.ParameterNames()).Draw(t, "parameter")
+		a.Name = rapid.SampledFrom(ledger.AllParameterNames()).Draw(t, "parameter")
 		a.Value = rapid.Uint64Max(ledger.MaxJSONInteger).Draw(t, "value")
 		return a
 	case *ledger.SetThresholdAction:

@@ -27,6 +27,9 @@ func (m *GovernModel) Compare(t testing.TB, c *Chain) {
 		"maxBlockSignatures": params.MaxBlockSignatures, "maxBlockLegs": params.MaxBlockLegs, "maxBlockBytes": params.MaxBlockBytes,
 		"minProposalDelay": params.MinProposalDelay, "keyRotationCooldown": params.KeyRotationCooldown,
 	}
+	if limit, _ := ledger.ReadMaxNewRecords(c.State); limit > 0 {
+		got["maxNewRecords"] = limit
+	}
 	if !maps.Equal(got, m.world.params) {
 		t.Fatalf("the parameters are %v, in the model %v", got, m.world.params)
 	}
@@ -53,6 +56,9 @@ func (m *GovernModel) compareMembers(t testing.TB, c *Chain) {
 		t.Fatalf("the state has %d members, the model %d", len(got), len(m.world.members))
 	}
 	for a, want := range m.world.members {
+		if used := c.Growth(t, a); used.Proposals != m.proposalsToday(a) {
+			t.Fatalf("member %s has made %d proposals today, in the model %d", a, used.Proposals, m.proposalsToday(a))
+		}
 		is := got[a]
 		if is.Name != want.name || is.Status.String() != want.status || is.Roles != want.roles || is.Key != want.key ||
 			is.Power != want.power.Uint64() || is.Target != want.target.Uint64() || !slices.Equal(is.Nodes, want.nodes) || uint64(is.RotatedAt) != want.rotated {

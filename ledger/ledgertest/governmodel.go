@@ -13,10 +13,11 @@ import (
 // powers, parameters, upgrades, recoveries, frozen accounts and paused assets.
 // It is slow and simple, and shares no logic with the ledger.
 type GovernModel struct {
-	world   governWorld
-	now     uint64
-	high    uint64 // the block's height
-	without bool   // run the next block without applying the upgrade scheduled for it
+	world    governWorld
+	now      uint64
+	high     uint64          // the block's height
+	without  bool            // run the next block without applying the upgrade scheduled for it
+	offences []ledger.Height // the heights of the next block's evidence, if they are known
 }
 
 // governWorld is the state that is rolled back if a proposal fails.
@@ -36,6 +37,7 @@ type governWorld struct {
 	recoveries  map[crypto.Address]modelRecovery
 	unconfirmed map[crypto.Address]bool
 	grants      map[ledger.AllowanceID]uint64 // the expiry of each allowance
+	pardoned    map[crypto.Address]uint64     // the last height whose offences a member's punishment covers
 }
 
 type councilMember struct {
@@ -60,6 +62,7 @@ type modelProposal struct {
 	vetoes       map[crypto.Address]bool
 	code         ledger.Code
 	failed       int
+	version      uint64 // the protocol version when it was made
 }
 
 // NewGovernModel builds a model from a genesis document. The callback named `at` returns an asset's address by
@@ -69,12 +72,15 @@ func NewGovernModel(g *ledger.Genesis, at func(symbol string) crypto.Address) *G
 		members: map[crypto.Address]*councilMember{}, owners: map[ledger.ConsensusKey]crypto.Address{},
 		accounts: map[crypto.Address]*councilAccount{}, assets: map[crypto.Address]*councilAsset{}, thresholds: map[string]*big.Rat{}, version: max(g.Protocol, 1),
 		keys: map[crypto.Address]ledger.Authority{}, recoveries: map[crypto.Address]modelRecovery{},
-		unconfirmed: map[crypto.Address]bool{}, grants: map[ledger.AllowanceID]uint64{},
+		unconfirmed: map[crypto.Address]bool{}, grants: map[ledger.AllowanceID]uint64{}, pardoned: map[crypto.Address]uint64{},
 		params: map[string]uint64{
 			"accountPolicy": 1, "maxNewAccounts": g.Params.MaxNewAccounts, "maxMultiPartyLifetime": g.Params.MaxMultiPartyLifetime,
 			"maxBlockSignatures": g.Params.MaxBlockSignatures, "maxBlockLegs": g.Params.MaxBlockLegs, "maxBlockBytes": g.Params.MaxBlockBytes,
 			"minProposalDelay": g.Params.MinProposalDelay, "keyRotationCooldown": g.Params.KeyRotationCooldown,
 		},
+	}
+	if w.version >= 4 {
+		w.params["maxNewRecords"] = modelMaxNewRecords
 	}
 	if g.Params.AccountPolicy == "open" {
 		w.params["accountPolicy"] = 2
@@ -138,12 +144,14 @@ func (m *GovernModel) Block(time ledger.UnixTime, evidence []ledger.ConsensusKey
 	w := &m.world
 	if w.upgrade != nil && w.upgrade.Height == m.high {
 		if !m.without {
-			w.activate(w.upgrade.Version)
+			w.activate(w.upgrade.Version, m.high)
 		}
 		w.upgrade = nil
 	}
-	for _, key := range evidence {
-		w.punish(key)
+	for i, key := range evidence {
+		if m.offences == nil || uint64(m.offences[i]) > w.pardoned[w.owners[key]] {
+			w.punish(key, m.high)
+		}
 	}
 	maps.DeleteFunc(w.grants, func(_ ledger.AllowanceID, expiry uint64) bool { return expiry <= m.now })
 	m.fallDue()
@@ -158,6 +166,9 @@ func (m *GovernModel) run(sender crypto.Address, op ledger.Operation) ledger.Cod
 	w := &m.world
 	if w.version < 3 && needsProtocol3(op) {
 		return ledger.CodeMalformed
+	}
+	if w.version < 4 && setsMaxNewRecords(op) {
+		return ledger.CodeInvalidField
 	}
 	if !w.mayAct(sender) {
 		return ledger.CodeSenderInactive
@@ -256,7 +267,7 @@ func (m *councilMember) goal() *big.Int {
 
 // punish removes all power from the key's owner, unless the other members would then have a total power of less
 // than 4.
-func (w *governWorld) punish(key ledger.ConsensusKey) {
+func (w *governWorld) punish(key ledger.ConsensusKey, height uint64) {
 	owner, known := w.owners[key]
 	if !known {
 		return
@@ -274,6 +285,9 @@ func (w *governWorld) punish(key ledger.ConsensusKey) {
 	}
 	if kept.Cmp(big.NewInt(4)) < 0 {
 		return
+	}
+	if m := w.members[owner]; w.version >= 4 && m.power.Sign()+m.target.Sign() > 0 {
+		w.pardoned[owner] = height + 1
 	}
 	w.members[owner].power, w.members[owner].target = new(big.Int), new(big.Int)
 }

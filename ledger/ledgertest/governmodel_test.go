@@ -119,7 +119,7 @@ func (p *governPlay) both(t *testing.T, model *GovernModel, seen map[any]int, bl
 	if u := model.world.upgrade; u != nil && u.Height == model.high+1 {
 		seen[fmt.Sprint("an upgrade, gone without: ", block.WithoutUpgrade)]++
 	}
-	model.without = block.WithoutUpgrade
+	model.without, model.offences = block.WithoutUpgrade, block.OffenceHeights
 	result := p.ApplyBlock(t, block)
 	countEvents(seen, result)
 	got, want := Codes(result), model.Block(block.Time, keys, sent)

@@ -31,8 +31,11 @@ func (m *GovernModel) propose(sender crypto.Address, op *ledger.Propose) ledger.
 	if code != ledger.Applied {
 		return code
 	}
+	if m.proposalsToday(sender) >= modelDailyProposals {
+		return ledger.CodeProposalLimit
+	}
 	p := &modelProposal{
-		proposer: sender, actions: op.Actions, status: "open", created: m.now, due: m.now + op.VotingPeriod, delay: op.Delay,
+		proposer: sender, actions: op.Actions, status: "open", created: m.now, due: m.now + op.VotingPeriod, delay: op.Delay, version: m.world.version,
 		order: []ledger.Vote{{Member: sender, Choice: ledger.ChoiceYes}}, ballots: map[crypto.Address]bool{sender: true}, vetoes: map[crypto.Address]bool{},
 	}
 	m.world.proposals = append(m.world.proposals, p)
@@ -365,7 +368,7 @@ func (w *governWorld) setPower(a *ledger.SetPowerAction) ledger.Code {
 var modelRanges = map[string][2]uint64{
 	"accountPolicy": {1, 2}, "maxNewAccounts": {1, 1_000_000}, "maxMultiPartyLifetime": {60, 31_622_400},
 	"maxBlockSignatures": {64, 1_000_000}, "maxBlockLegs": {4096, 1_000_000}, "maxBlockBytes": {524_288, 67_108_864},
-	"minProposalDelay": {0, 7_776_000}, "keyRotationCooldown": {60, 31_622_400},
+	"minProposalDelay": {0, 7_776_000}, "keyRotationCooldown": {60, 31_622_400}, "maxNewRecords": {1, 1_000_000_000},
 }
 
 func (w *governWorld) setParameter(a *ledger.SetParameterAction) ledger.Code {

@@ -27,11 +27,19 @@ type modelRecovery struct {
 func (r modelRecovery) nextCheck() uint64 { return r.checked + min(r.left, 600) }
 
 // activate switches to a protocol version.
-func (w *governWorld) activate(version uint64) {
+func (w *governWorld) activate(version, height uint64) {
 	if w.version < 3 && version >= 3 {
 		for a, m := range w.members {
 			m.target = roundedUp(m.target)
 			w.unconfirmed[a] = !w.hasConsented(a)
+		}
+	}
+	if w.version < 4 && version >= 4 {
+		w.params["maxNewRecords"] = modelMaxNewRecords
+		for a, m := range w.members {
+			if !m.key.IsZero() && m.power.Sign()+m.target.Sign() == 0 {
+				w.pardoned[a] = height + 1
+			}
 		}
 	}
 	w.version = version

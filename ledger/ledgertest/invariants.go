@@ -25,6 +25,8 @@ import (
 //   - allowances and recoveries match the events exactly, and nobody pays, issues or
 //     admits for another account without its signatures or its allowance
 //     (checkAllowances, checkRecoveries, checkConsent);
+//   - from protocol 4, a budget pays for every new record, and no budget exceeds its
+//     limit (checkGrowth);
 //   - no (sender, nonce) pair is spent twice (checkSpending);
 //   - nobody but the sender spends a sender's nonce: every transaction that
 //     spends a nonce carries signatures that meet the sender's authority, and no

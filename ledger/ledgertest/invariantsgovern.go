@@ -26,6 +26,8 @@ type governBook struct {
 	upgrade   *ledger.Upgrade
 	protocol  uint64
 
+	maxNewRecords uint64
+
 	recoveries    map[crypto.Address]*ledger.Recovery
 	unconfirmed   map[crypto.Address]bool   // tracked under every protocol version
 	admittedNodes map[crypto.Address]string // of admitted members that have neither voted nor rotated their key
@@ -149,7 +151,11 @@ func (b *governBook) enterNetwork(t testing.TB, e *ledger.Event) bool {
 	t.Helper()
 	switch e.Type {
 	case ledger.EventParameterChanged:
-		setParameter(t, &b.params, e.Name, e.Number)
+		if e.Name == "maxNewRecords" {
+			b.maxNewRecords = e.Number
+		} else {
+			setParameter(t, &b.params, e.Name, e.Number)
+		}
 	case ledger.EventThresholdChanged:
 		kind, ok := ledger.ParseActionKind(e.Name)
 		if !ok {
@@ -202,6 +208,9 @@ func (c *Chain) checkGovernance(t testing.TB) {
 	c.checkRecoveries(t, b)
 	if params, err := ledger.ReadParams(c.State); err != nil || params != b.params {
 		t.Fatalf("the parameters are %+v (%v), the events make %+v", params, err, b.params)
+	}
+	if limit, err := ledger.ReadMaxNewRecords(c.State); err != nil || limit != b.maxNewRecords || (limit > 0) != (b.protocol >= ledger.ProtocolGrowthLimit) {
+		t.Fatalf("maxNewRecords is %d under protocol %d (%v), the events make %d", limit, b.protocol, err, b.maxNewRecords)
 	}
 	upgrade, scheduled, err := ledger.ReadUpgrade(c.State)
 	if err != nil || scheduled != (b.upgrade != nil) || scheduled && upgrade != *b.upgrade {

@@ -21,12 +21,13 @@ type Request struct {
 // shares no logic with the ledger. It handles only transactions that are
 // validly encoded.
 type Model struct {
-	Open        bool
-	MaxNew      int
-	MaxLifetime *big.Int
-	Settlement  crypto.Address
-	NetworkHash crypto.Hash
-	Protocol    uint64 // the protocol version of the next block
+	Open          bool
+	MaxNew        int
+	MaxLifetime   *big.Int
+	Settlement    crypto.Address
+	NetworkHash   crypto.Hash
+	Protocol      uint64 // the protocol version of the next block
+	MaxNewRecords int    // applies from protocol 4
 
 	now uint64 // the current block's time
 
@@ -46,6 +47,8 @@ type world struct {
 	created int                                // accounts created in this block
 
 	allowances map[ledger.AllowanceID]modelAllowance
+	usage      map[crypto.Address]modelUsage // by member
+	emptied    int                           // balances that captures have deleted
 }
 
 type modelAccount struct {
@@ -78,11 +81,12 @@ func NewModel(g *ledger.Genesis) *Model {
 	m := &Model{
 		Open: g.Params.AccountPolicy == "open", MaxNew: int(g.Params.MaxNewAccounts),
 		MaxLifetime: new(big.Int).SetUint64(g.Params.MaxMultiPartyLifetime),
-		NetworkHash: crypto.Keccak256([]byte(g.NetworkID)), Protocol: max(g.Protocol, 1),
+		NetworkHash: crypto.Keccak256([]byte(g.NetworkID)), Protocol: max(g.Protocol, 1), MaxNewRecords: modelMaxNewRecords,
 		world: world{
 			accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 			members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
 			holds: map[crypto.Address]*modelHold{}, held: map[[2]crypto.Address]*big.Int{}, allowances: map[ledger.AllowanceID]modelAllowance{},
+			usage: map[crypto.Address]modelUsage{},
 		},
 	}
 	for _, a := range g.Accounts {
@@ -135,9 +139,14 @@ func (m *Model) assetAddress(creator crypto.Address, nonce uint64) (a crypto.Add
 
 // Block runs a block and returns each request's result code.
 func (m *Model) Block(time ledger.UnixTime, requests []Request) []ledger.Code {
+	if uint64(time)/day > m.now/day {
+		clear(m.world.usage)
+	}
 	m.world.created, m.now = 0, uint64(time)
+	before := m.world.clone()
 	m.expire()
 	m.ageAllowances()
+	m.world.refund(&before)
 	var codes []ledger.Code
 	for i := range requests {
 		codes = append(codes, m.run(uint64(time), &requests[i]))
@@ -158,6 +167,9 @@ func (m *Model) run(time uint64, r *Request) ledger.Code {
 	m.world.accounts[r.Body.Sender].spent[uint64(r.Body.Nonce)] = true
 	before := m.world.clone()
 	code := m.apply(&r.Body)
+	if code == ledger.Applied && m.Protocol >= 4 {
+		code = m.chargeGrowth(&before, &r.Body)
+	}
 	if code != ledger.Applied {
 		m.world = before
 	}
@@ -168,7 +180,7 @@ func (w *world) clone() world {
 	c := world{
 		accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 		created: w.created, members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
-		allowances: maps.Clone(w.allowances),
+		allowances: maps.Clone(w.allowances), usage: maps.Clone(w.usage), emptied: w.emptied,
 	}
 	w.cloneHolds(&c)
 	for k, v := range w.accounts {

@@ -51,7 +51,7 @@ func playGenesis(t *rapid.T) *ledger.Genesis {
 
 // drawProtocol draws the protocol version of a genesis. The default, 0, means protocol 1.
 func drawProtocol(rt *rapid.T) uint64 {
-	return rapid.SampledFrom([]uint64{3, 0, 3, 2, 3}).Draw(rt, "protocol")
+	return rapid.SampledFrom([]uint64{4, 0, 3, 2, 4}).Draw(rt, "protocol")
 }
 
 // TestModelAgrees plays random blocks on the ledger and on the model: every

@@ -22,6 +22,7 @@ type modelHold struct {
 	left                     *big.Int
 	expiry                   uint64
 	reference                string
+	paidBy                   *crypto.Address // the member whose budget paid, unless it sponsors the payer
 }
 
 func (h *modelHold) captor() crypto.Address {
@@ -82,7 +83,7 @@ func (m *Model) createHold(b *ledger.Body, index int, h *ledger.Hold) ledger.Cod
 	if code := m.spend(h.From, h.Asset, bigOf(h.Amount)); code != ledger.Applied {
 		return code
 	}
-	made := &modelHold{h.From, h.To, h.Arbiter, h.Asset, bigOf(h.Amount), expiry, h.Reference}
+	made := &modelHold{h.From, h.To, h.Arbiter, h.Asset, bigOf(h.Amount), expiry, h.Reference, nil}
 	m.world.holds[m.holdID(b.Sender, uint64(b.Nonce), index)] = made
 	held := m.world.heldBy(made)
 	held.Add(held, made.left)
@@ -132,6 +133,10 @@ func (m *Model) captureHold(id, by crypto.Address, amount ledger.Amount) ledger.
 	h.left = new(big.Int).Sub(h.left, bigOf(amount))
 	if h.left.Sign() == 0 {
 		delete(m.world.holds, id)
+	}
+	if m.world.heldBy(h).Sign() == 0 && m.world.balances[[2]crypto.Address{h.from, h.asset}].Sign() == 0 {
+		m.world.credit(m.world.accounts[h.from].member, 1)
+		m.world.emptied++
 	}
 	return ledger.Applied
 }

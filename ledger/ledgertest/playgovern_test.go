@@ -194,7 +194,7 @@ func (p *governPlay) byIssuer(rt *rapid.T) ledger.Operation {
 func (p *governPlay) networkAction(rt *rapid.T) ledger.Action {
 	switch oneOf(rt, 10, "network action") {
 	case 0:
-		name := rapid.SampledFrom([]string{"minProposalDelay", "keyRotationCooldown", "maxNewAccounts"}).Draw(rt, "parameter")
+		name := rapid.SampledFrom([]string{"minProposalDelay", "keyRotationCooldown", "maxNewAccounts", "maxNewRecords"}).Draw(rt, "parameter")
 		return &ledger.SetParameterAction{Name: name, Value: rapid.SampledFrom([]uint64{0, 60, 90, 1 << 40}).Draw(rt, "value")}
 	case 1, 5, 6:
 		return p.freezing(rt)

@@ -27,6 +27,8 @@ func games() map[string]func(*testing.T) {
 		"TestPowersStayEvenAndSettle":           TestPowersStayEvenAndSettle,
 		"TestGovernModelAgrees":                 TestGovernModelAgrees,
 		"TestGovernModelAgreesOnRecoveries":     TestGovernModelAgreesOnRecoveries,
+		"TestGovernModelAgreesOnPunishments":    TestGovernModelAgreesOnPunishments,
+		"TestNoSequenceExceedsTheGrowthLimit":   TestNoSequenceExceedsTheGrowthLimit,
 		"TestModelAgrees":                       TestModelAgrees,
 		"TestModelAgreesOnAccounts":             TestModelAgreesOnAccounts,
 		"TestModelAgreesOnAllowances":           TestModelAgreesOnAllowances,

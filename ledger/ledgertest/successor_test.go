@@ -95,7 +95,7 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 		}
 	}
 	c := succeed(t, old, g)
-	for _, prefix := range []string{"account/", "balance/", "asset/", "symbol/", "metadata/", "holder/", "allowance/", "allowances/", "params", "protocol"} {
+	for _, prefix := range []string{"account/", "balance/", "asset/", "symbol/", "metadata/", "holder/", "allowance/", "allowances/", "params", "protocol", "maxNewRecords"} {
 		after := slices.DeleteFunc(c.State.Under(prefix), func(e Entry) bool { return e.Key == string(g.Members[0].Admin[:]) })
 		if !slices.EqualFunc(old.State.Under(prefix), after, func(a, b Entry) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }) {
 			t.Fatalf("the records under %q changed", prefix)
@@ -115,6 +115,9 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 		if listed && (m.Status != ledger.MemberActive || m.Power == 0) || !listed && (m.Status != ledger.MemberRemoved || m.Power != 0 || len(m.Nodes) > 0) {
 			t.Fatalf("a member with listed=%t is %+v", listed, m)
 		}
+	}
+	if left := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("punishment/")); len(left) > 0 {
+		t.Fatalf("these records were not dropped: %q", left)
 	}
 	c.ApplyAt(t, c.Time+ledger.MaxAllowanceTime)
 	if left := slices.Concat(c.State.Under("hold/"), c.State.Under("allowance/"), c.State.Under("due/")); len(left) > 0 {

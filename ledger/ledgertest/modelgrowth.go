@@ -1,0 +1,138 @@
+package ledgertest
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// The limits on state growth, deliberately duplicated from the ledger.
+const (
+	modelMaxNewRecords  = 4_000_000
+	modelDailyProposals = 256
+)
+
+// modelUsage is what a member has used today. Unlike the ledger, the model finds new and deleted records by comparing
+// two copies of its world.
+type modelUsage struct{ records, captures, freezes int }
+
+// plainRecords counts the records that are not part of a hold or an allowance.
+func (w *world) plainRecords() int {
+	n := len(w.accounts) + 2*len(w.assets) // each asset has a symbol
+	for _, a := range w.assets {
+		if a.uri != "" || a.hash != (crypto.Hash{}) {
+			n++
+		}
+	}
+	for id, available := range w.balances {
+		if held := w.held[id]; available.Sign() > 0 || held != nil && held.Sign() > 0 {
+			n++
+		}
+	}
+	for _, h := range w.holders {
+		if h.approved || h.frozen || h.amount.Sign() > 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func (w *world) credit(member crypto.Address, records int) {
+	u := w.usage[member]
+	u.records = max(0, u.records-records)
+	w.usage[member] = u
+}
+
+// refund credits the holds and allowances that have ended since the earlier world.
+func (w *world) refund(earlier *world) {
+	for id, h := range earlier.holds {
+		switch {
+		case w.holds[id] != nil:
+		case h.paidBy != nil:
+			w.credit(*h.paidBy, 3)
+		default:
+			w.credit(w.accounts[h.from].member, 2)
+		}
+	}
+	for id := range earlier.allowances {
+		if _, exists := w.allowances[id]; !exists {
+			w.credit(w.accounts[id.Owner].member, 3)
+		}
+	}
+}
+
+// chargeGrowth charges the sender's member for the difference that a transaction has made to the earlier world.
+func (m *Model) chargeGrowth(earlier *world, b *ledger.Body) ledger.Code {
+	w, member := &m.world, earlier.accounts[b.Sender].member
+	w.refund(earlier)
+	added := w.plainRecords() - earlier.plainRecords() + w.emptied - earlier.emptied
+	for id, h := range w.holds {
+		switch {
+		case earlier.holds[id] != nil:
+		case w.accounts[h.from].member == member:
+			added += 2
+		default:
+			added, h.paidBy = added+3, &member
+		}
+	}
+	for id := range w.allowances {
+		if _, existed := earlier.allowances[id]; !existed {
+			added += 3
+		}
+	}
+	if added <= 0 {
+		w.credit(member, -added)
+		return ledger.Applied
+	}
+	settle, _ := b.Op.(*ledger.Settle)
+	captures := b.Op.Kind() == ledger.KindCaptureHold || settle != nil && len(settle.Legs)+len(settle.Holds) == 0
+	freezes := b.Op.Kind() == ledger.KindFreezeHolder || b.Op.Kind() == ledger.KindFreezeBalance
+	u := w.usage[member]
+	switch {
+	case u.records+added <= m.MaxNewRecords:
+		u.records += added
+	case captures && 10*(u.captures+added-1) < m.MaxNewRecords:
+		u.captures += added
+	case freezes && 10*(u.freezes+added-1) < m.MaxNewRecords:
+		u.freezes += added
+	default:
+		return ledger.CodeGrowthLimit
+	}
+	w.usage[member] = u
+	return ledger.Applied
+}
+
+func (m *Model) compareGrowth(t testing.TB, c *Chain) {
+	t.Helper()
+	for _, member := range append(slices.Collect(maps.Keys(m.world.members)), crypto.Address{}) {
+		got, want := c.Growth(t, member), m.world.usage[member]
+		if (modelUsage{int(got.Records), int(got.Captures), int(got.Freezes)}) != want {
+			t.Fatalf("the usage of %s is %+v, in the model %+v", member, got, want)
+		}
+	}
+}
+
+// proposalsToday counts a member's proposals under protocol 4 since the start of the day.
+func (m *GovernModel) proposalsToday(member crypto.Address) (n uint64) {
+	for _, p := range m.world.proposals {
+		if p.proposer == member && p.version >= 4 && p.created/day == m.now/day {
+			n++
+		}
+	}
+	return n
+}
+
+// setsMaxNewRecords reports whether protocols 1 to 3 lack a parameter that the operation proposes to set.
+func setsMaxNewRecords(op ledger.Operation) bool {
+	if p, ok := op.(*ledger.Propose); ok {
+		for _, action := range p.Actions {
+			if a, ok := action.(*ledger.SetParameterAction); ok && a.Name == "maxNewRecords" {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,47 @@
+package ledger_test
+
+import (
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// accuse applies a block with evidence against the first consensus key of m3, and checks the block's events.
+func (s *scene) accuse(offence ledger.Height, events string) {
+	s.t.Helper()
+	block := ledger.Block{Time: s.Time + 1, Evidence: []ledger.ConsensusAddress{ledgertest.ConsensusKey("m3").Address()}, OffenceHeights: []ledger.Height{offence}}
+	s.wantEvents(s.ApplyBlock(s.t, block).Events, events)
+}
+
+func (s *scene) restorePower() {
+	s.t.Helper()
+	s.Pass(s.t, &ledger.SetPowerAction{Member: addr("m3"), Power: million})
+	s.Settle(s.t)
+}
+
+func TestOffenceIsPunishedOnce(t *testing.T) {
+	s := sceneAt(t, ledger.ProtocolGrowthLimit, equal(4)...)
+	s.Wait(t, 1)
+	s.accuse(1, "validatorPunished")
+	punished := s.Height
+	s.restorePower()
+	s.accuse(1, "")
+	s.accuse(punished+1, "") // the last height at which the validator still had power
+	s.accuse(s.Height, "validatorPunished")
+	s.restorePower()
+	s.accuse(punished+2, "")
+}
+
+func TestUpgradeProtectsAMemberThatIsStillPunished(t *testing.T) {
+	s := newScene(t)
+	s.Wait(t, 1)
+	s.accuse(1, "validatorPunished")
+	s.restorePower()
+	s.accuse(1, "validatorPunished") // protocol 3 must replay unchanged
+	s.upgradeTo4()
+	s.wantRecords("punishment/", 1)
+	s.restorePower()
+	s.accuse(1, "")
+	s.accuse(s.Height, "validatorPunished")
+}
