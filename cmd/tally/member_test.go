@@ -169,6 +169,10 @@ func TestAllowances(t *testing.T) {
 	runBoundScripts(t, "testdata/allowance", "--protocol", "latest")
 }
 
+func TestGrowthLimitCommands(t *testing.T) {
+	runBoundScripts(t, "testdata/growth", "--protocol", "latest")
+}
+
 // The script has a separate network, because it changes a member's keys and removes the other member.
 func TestAdmitFile(t *testing.T) {
 	url := startMembers(t)

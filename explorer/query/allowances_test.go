@@ -72,7 +72,8 @@ func TestAllowancesEqualTheLedgerAtEveryHeight(t *testing.T) {
 	}
 	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
 		r, db := indexed(t, d, chain)
-		if p, err := r.Parameters(t.Context(), Moment{Height: new(ledger.Height(0))}); err != nil || p.Protocol != ledger.Protocol {
+		if p, err := r.Parameters(t.Context(), Moment{Height: new(ledger.Height(0))}); err != nil || p.Protocol != ledger.Protocol ||
+			!slices.Contains(p.Parameters, wire.Parameter(ledger.MaxNewRecordsParameter(ledger.DefaultMaxNewRecords))) {
 			t.Fatalf("the genesis parameters are %+v, %v", p, err)
 		}
 		for h := chain.Top(); h > 0; h-- {
