@@ -153,7 +153,7 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 			return err
 		case code == ledger.Applied:
 			legs, size = legs[size:], min(2*size, maxProbe)
-		case size > 1:
+		case size > 1 && code != ledger.CodeGrowthLimit: // smaller groups could each fit, although the run does not
 			size /= 2
 		case concernsPayee(code):
 			c.rejected[legs[0]] = fmt.Sprintf("%s cannot receive %s: %s", legs[0].To, asset.Symbol, reason)
