@@ -13,15 +13,15 @@ func TestGoldenProtocol4(t *testing.T) {
 	s := sceneAt(t, ledger.FirstProtocol, equal(4)...)
 	earlier := s.holdGold("bob", "alice", "bob")
 	g.add("digest of the upgrade's events", "%s", ledger.BlockEventsDigest(s.upgradeTo4().Events))
-	s.Pass(t, limiting(3))
-	s.holdGold("bob", "alice", "bob")
+	s.Pass(t, limiting(4))
+	s.holdGold("bob", "alice", "m1")
 	s.do("bob", &ledger.CaptureHold{Hold: earlier, Amount: units(10)})
 	s.exhaust("m2")
 	s.do("issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("bob")})
 	s.do("stranger", payingGold("stranger", "carol", 1))
 	s.accuse(2, "validatorPunished")
 	g.hex("outcome at the limit", s.Apply(t, s.Sign(t, "bob", payingGold("bob", "m0", 1))).Results[0].Outcome())
-	for _, prefix := range []string{"growth/", "holdSponsor/", "maxNewRecords", "punishment/"} {
+	for _, prefix := range []string{"growth/", "holdSponsor/", "maxNewRecords", "placeholder/", "punishment/"} {
 		for _, e := range s.State.Under(prefix) {
 			g.hex(keyName([]byte(prefix+e.Key)), e.Value)
 		}

@@ -7,29 +7,28 @@ import "github.com/tallystick/tallystick/crypto"
 //
 // A transaction's records are charged to its sender's member, and the records that it deletes are credited to that
 // member. Holds and allowances are the exception, because another party or their expiry often ends them: they are
-// refunded to the member that paid for them.
+// refunded to the member that paid for them. A balance is paid for only once, because a placeholder takes its place
+// while it is zero. Otherwise, a payee could drain its payers' budgets by emptying its account after each payment.
 
 // The limits on state growth. They are consensus rules.
 const (
 	GrowthPeriod      = 24 * 3600 // seconds; the budgets renew when the block time reaches a multiple of this
 	MaxDailyProposals = 256       // per member; proposals have a separate limit because they are large and permanent
 
-	reserveDivisor = 10 // each reserve is this fraction of maxNewRecords, rounded up
+	reserveDivisor = 10 // the reserve for freezes is this fraction of maxNewRecords, rounded up
 )
 
 // Growth is what one member has used of its budgets on one day.
 type Growth struct {
 	Day       uint64 // the block time divided by GrowthPeriod
 	Records   uint64 // net new records; deletions do not take it below 0
-	Captures  uint64 // balances that captures created from their reserve, because Records was at its limit
-	Freezes   uint64 // holder records that freezes created from their reserve, for the same reason
+	Freezes   uint64 // holder records that freezes created from their reserve, because Records was at its limit
 	Proposals uint64
 }
 
 func (g *Growth) fields(v *visitor) {
 	v.uint("day", &g.Day)
 	v.uint("records", &g.Records)
-	v.uint("captures", &g.Captures)
 	v.uint("freezes", &g.Freezes)
 	v.uint("proposals", &g.Proposals)
 }
@@ -54,19 +53,17 @@ func ReadGrowth(r Reader, member crypto.Address, time UnixTime) (Growth, error) 
 	return g.at(time), err
 }
 
-// reserveFor returns the counter of the reserve that op may use, or nil if there is none.
-func (g *Growth) reserveFor(op Operation) *uint64 {
+// exempt reports whether an operation is neither charged nor credited, because something else bounds its records.
+// That is MaxMembers for votes, and keyRotationCooldown for key rotations. A capture adds a record only if its hold
+// is older than ProtocolGrowthLimit or than a successor network, and then only once.
+func exempt(op Operation) bool {
 	switch o := op.(type) {
-	case *CaptureHold:
-		return &g.Captures
+	case *CastVote, *WithdrawProposal, *CancelRecovery, *RotateValidatorKey, *SetNodes, *SetKeys, *CaptureHold:
+		return true
 	case *Settle:
-		if len(o.Captures) == o.legs() {
-			return &g.Captures
-		}
-	case *FreezeHolder, *FreezeBalance:
-		return &g.Freezes
+		return len(o.Captures) == o.legs()
 	}
-	return nil
+	return false
 }
 
 // refund is a number of deleted records that are credited to the member that paid for them.
@@ -87,13 +84,11 @@ func (s *state) applyWithinBudget(b *Body, member crypto.Address) Code {
 	}
 	s.payRefunds()
 	code := Applied
-	switch b.Op.Kind() {
-	case KindPropose, KindProposeRecovery:
+	switch kind := b.Op.Kind(); {
+	case kind == KindPropose || kind == KindProposeRecovery:
 		code = s.countProposal(member)
-	case KindCastVote, KindWithdrawProposal, KindCancelRecovery, KindRotateValidatorKey, KindSetNodes, KindSetKeys:
-		// MaxMembers bounds the records that votes add, and keyRotationCooldown bounds those of key rotations.
-	default:
-		code = s.chargeRecords(member, added, b.Op)
+	case !exempt(b.Op):
+		code = s.chargeRecords(member, added, kind == KindFreezeHolder || kind == KindFreezeBalance)
 	}
 	if code == Applied {
 		s.reportRefunds()
@@ -110,23 +105,23 @@ func (s *state) netRecords() (n int64) {
 	return n
 }
 
-// chargeRecords charges records to a member's budget or, if they do not fit, to the operation's reserve. A negative
-// number is a credit, which always succeeds.
-func (s *state) chargeRecords(member crypto.Address, records int64, op Operation) Code {
+// chargeRecords charges records to a member's budget. If those of a freeze do not fit, it uses the reserve. A
+// negative number is a credit, which always succeeds.
+func (s *state) chargeRecords(member crypto.Address, records int64, freeze bool) Code {
 	if records == 0 || s.protocol() < ProtocolGrowthLimit {
 		return Applied
 	}
 	c, limit := s.growthTable.get(s, member), s.growthLimitTable.get(s, single{}).value.records
 	g := c.value.at(s.time)
-	switch reserve := g.reserveFor(op); {
+	switch {
 	case records < 0 && g.Records == 0:
 		return Applied
 	case records < 0:
 		g.Records -= min(g.Records, uint64(-records))
 	case g.Records+uint64(records) <= limit:
 		g.Records += uint64(records)
-	case reserve != nil && *reserve+uint64(records) <= (limit+reserveDivisor-1)/reserveDivisor:
-		*reserve += uint64(records)
+	case freeze && g.Freezes+uint64(records) <= (limit+reserveDivisor-1)/reserveDivisor:
+		g.Freezes += uint64(records)
 	default:
 		return CodeGrowthLimit
 	}
@@ -152,7 +147,7 @@ func (s *state) countProposal(member crypto.Address) Code {
 // payRefunds credits the pending refunds to their members' budgets.
 func (s *state) payRefunds() {
 	for _, r := range s.refunds {
-		s.chargeRecords(r.member, -r.records, nil)
+		s.chargeRecords(r.member, -r.records, false)
 	}
 }
 
@@ -172,6 +167,19 @@ func (s *state) reportGrowth(member crypto.Address, records int64) {
 		s.growth = map[crypto.Address]int64{}
 	}
 	s.growth[member] += records
+}
+
+// updatePlaceholder gives a balance a placeholder if it is zero, and otherwise removes its placeholder.
+func (s *state) updatePlaceholder(id balanceID) {
+	if s.protocol() < ProtocolGrowthLimit {
+		return
+	}
+	switch c := s.placeholderTable.get(s, id); {
+	case !s.balanceTable.get(s, id).present:
+		s.placeholderTable.set(c, mark)
+	case c.present:
+		s.placeholderTable.remove(c)
+	}
 }
 
 // The numbers of records that a hold and an allowance consist of.
@@ -197,12 +205,8 @@ func (s *state) noteHoldSponsor(id, sender, payer crypto.Address) {
 	}
 }
 
-// refundHold refunds the records of a hold that has ended. If its capture has deleted the payer's balance, the
-// payer's member is refunded for that too, because some members fund an account separately for each hold.
+// refundHold refunds the records of a hold that has ended.
 func (s *state) refundHold(id crypto.Address, h *Hold) {
-	if !s.balance(h.From, h.Asset).present {
-		s.refunds = append(s.refunds, refund{s.sponsor(h.From), 1})
-	}
 	r := refund{s.sponsor(h.From), holdRecords}
 	if s.protocol() >= ProtocolGrowthLimit {
 		if c := s.holdSponsorTable.get(s, id); c.present {

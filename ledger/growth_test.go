@@ -90,6 +90,19 @@ func TestGrowthIsChargedToTheSenderAndRenewsAtMidnight(t *testing.T) {
 	s.wantUsed("m0", 1)
 }
 
+func TestEmptyingABalanceCannotDrainAnotherBudget(t *testing.T) {
+	s := limitedScene(t, 3)
+	for range 5 {
+		s.do("alice", payingGold("alice", "bob", 5))
+		s.do("bob", payingGold("bob", "alice", 5))
+		s.do("bob", &ledger.CaptureHold{Hold: s.holdGold("alice", "alice", "bob"), Amount: units(10)})
+		s.do("bob", payingGold("bob", "alice", 10))
+	}
+	s.wantUsed("m0", 1)
+	s.wantUsed("m1", 0)
+	s.do("m1", &ledger.CloseAccount{Account: addr("bob")}) // a placeholder is not a balance
+}
+
 func TestUnsponsoredAccountsShareOneBudget(t *testing.T) {
 	s := limitedScene(t, 3)
 	s.Pass(t, &ledger.SetParameterAction{Name: "accountPolicy", Value: uint64(ledger.PolicyOpen)})
@@ -126,22 +139,23 @@ func TestMemberAtItsLimitKeepsTheExemptOperations(t *testing.T) {
 }
 
 func TestExemptionsAreBounded(t *testing.T) {
-	s := limitedScene(t, 11) // each reserve is 2
+	s := newScene(t)
 	capture := &ledger.CaptureHold{Hold: s.holdGold("alice", "alice", "bob"), Amount: units(1)}
+	s.upgradeTo4()
+	s.Pass(t, limiting(11)) // the reserve is 2
 	s.exhaust("m1")
 	s.exhaust("m2")
+	s.do("bob", capture) // creates a balance that nobody has paid for, because the hold is older than protocol 4
+	s.want(ledger.CodeGrowthLimit, "bob", payingGold("bob", "carol", 1))
 	for _, name := range []string{"m0", "m1"} {
-		s.do("bob", capture)
-		s.do("bob", payingGold("bob", name, 1)) // moves the new balance, which is no growth
 		s.do("issuer", &ledger.FreezeBalance{Asset: bondAsset, Account: addr(name), Amount: units(1)})
 	}
-	s.want(ledger.CodeGrowthLimit, "bob", capture)
 	s.want(ledger.CodeGrowthLimit, "issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("bob")})
 	s.do("issuer", &ledger.FreezeHolder{Asset: bondAsset, Account: addr("alice")}) // has a holder record
 
 	var sent []ledgertest.Sent
 	for i := range uint64(ledger.MaxDailyProposals) {
-		sent = append(sent, ledgertest.Sent{By: "m1", Op: proposalOf(limiting(5))}, ledgertest.Sent{By: "m1", Op: &ledger.WithdrawProposal{Proposal: i + 2}})
+		sent = append(sent, ledgertest.Sent{By: "m1", Op: proposalOf(limiting(5))}, ledgertest.Sent{By: "m1", Op: &ledger.WithdrawProposal{Proposal: uint64(s.lastProposal()) + i + 1}})
 	}
 	if codes := s.Block(t, sent...); slices.Max(codes) != ledger.Applied {
 		t.Fatal(codes)
@@ -165,9 +179,6 @@ func TestEndedHoldsAndAllowancesAreRefunded(t *testing.T) {
 		s.Wait(t, 1000)
 		refunded()
 	}
-	s.do("alice", payingGold("alice", "carol", 10)) // funds exactly one hold
-	s.do("bob", &ledger.CaptureHold{Hold: s.holdGold("carol", "carol", "bob"), Amount: units(10)})
-	refunded()
 	s.do("alice", approving(1))
 	s.wantUsed("m0", 4)
 	s.do("bob", &ledger.TransferFrom{Legs: []ledger.Leg{goldLeg("alice", "bob", 1)}})
@@ -182,7 +193,7 @@ func TestDefaultLimitCoversAMillionCustomersAndOpenHolds(t *testing.T) {
 	s.do("m2", &ledger.AdmitAccount{Account: addr("erin")})
 	s.do("issuer", &ledger.ApproveHolder{Asset: bondAsset, Account: addr("erin")})
 	s.do("issuer", &ledger.Issue{Asset: bondAsset, To: addr("erin"), Amount: units(1)})
-	s.holdGold("bob", "alice", "bob")
+	s.holdGold("bob", "alice", "dave")
 	customer, hold := s.Growth(t, addr("m2")).Records, s.Growth(t, addr("m1")).Records
 	const openHolds = 500 * 600 // 500 per second, each for ten minutes
 	if limit, err := ledger.ReadMaxNewRecords(s.State); err != nil || customer != 3 || hold != 3 || 1_000_000*customer+openHolds*hold > limit {

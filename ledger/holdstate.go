@@ -39,6 +39,7 @@ func (s *state) createHold(id, sender crypto.Address, h *Hold) Code {
 	s.schedule(holdDue(id, h.Expiry))
 	s.holdTable.set(c, *h)
 	s.noteHoldSponsor(id, sender, h.From)
+	s.updatePlaceholder(balanceID{h.To, h.Asset}) // so that no capture needs a new record
 	s.emit(holdCreated(id, h))
 	s.countHold(h, 1)
 	return Applied

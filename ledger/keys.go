@@ -39,6 +39,7 @@ const (
 	KeyMaxNewRecords  = "maxNewRecords" // the parameter of that name
 	prefixGrowth      = "growth/"       // + address of the admin account, or the zero address
 	prefixHoldSponsor = "holdSponsor/"  // + hold ID; the value is the member that paid for the hold's records
+	prefixPlaceholder = "placeholder/"  // + account address + asset address, for a balance of zero
 	prefixPunishment  = "punishment/"   // + address of the admin account
 )
 

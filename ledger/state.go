@@ -85,6 +85,7 @@ type tables struct {
 	growthTable      table[crypto.Address, Growth]
 	growthLimitTable table[single, growthLimit]
 	holdSponsorTable table[crypto.Address, crypto.Address]
+	placeholderTable table[balanceID, byte]
 	punishmentTable  table[crypto.Address, punishment]
 
 	used []records // the tables that have cells
@@ -120,6 +121,7 @@ func newTables() *tables {
 		growthTable:      newTable(prefixGrowth, appendAddress, decodeGrowth, writeRecord),
 		growthLimitTable: newTable(KeyMaxNewRecords, appendNothing, decodeGrowthLimit, writeRecord),
 		holdSponsorTable: newTable(prefixHoldSponsor, appendAddress, decodeAddress, writeAddress),
+		placeholderTable: newTable(prefixPlaceholder, appendBalanceID, decodeMark, writeMark),
 		punishmentTable:  newTable(prefixPunishment, appendAddress, decodePunishment, writeRecord),
 	}
 }
@@ -143,11 +145,12 @@ func (s *tables) all() [tableCount]records {
 		s.accountTable, s.allowanceTable, s.slotTable, s.assetTable, s.balanceTable, s.dueTable, s.dueFromTable,
 		s.blockEventsTable, s.holdTable, s.holderTable, s.memberTable, s.memberListTable, s.metadataTable, s.paramsTable,
 		s.proposalTable, s.proposalListTable, s.protocolTable, s.recoveryTable, s.symbolTable, s.unconfirmedTable,
-		s.upgradeTable, s.keyOwnerTable, s.growthTable, s.growthLimitTable, s.holdSponsorTable, s.punishmentTable,
+		s.upgradeTable, s.keyOwnerTable, s.growthTable, s.growthLimitTable, s.holdSponsorTable, s.placeholderTable,
+		s.punishmentTable,
 	}
 }
 
-const tableCount = 26
+const tableCount = 27
 
 func newState(net *Network, time UnixTime, r Reader) (*state, error) {
 	params, err := ReadParams(r)
@@ -253,6 +256,7 @@ type savepoint struct {
 	marks   [tableCount]int // one per table
 	created uint64
 	events  int
+	refunds int
 	params  Params
 	again   bool
 }
@@ -262,6 +266,7 @@ func (s *state) save() (p savepoint) {
 		p.marks[i] = t.mark()
 	}
 	p.created, p.events, p.params, p.again = s.created, len(s.events), s.params, s.again
+	p.refunds = len(s.refunds)
 	return p
 }
 
@@ -271,6 +276,7 @@ func (s *state) restore(p savepoint) {
 		t.undo(p.marks[i])
 	}
 	s.created, s.events, s.params, s.again = p.created, s.events[:p.events], p.params, p.again
+	s.refunds = s.refunds[:p.refunds]
 }
 
 // changes returns the differences from committed state, sorted by key.

@@ -21,7 +21,7 @@ import (
 //   - Every hold expires later by the length of the outage. Allowances are not extended, because that would give a
 //     spender more than the owner granted.
 //   - Proposals, pending recoveries, the scheduled upgrade and the marks of unconfirmed members are dropped.
-//   - The usage of the daily budgets, the sponsors of holds and the heights of punishments are dropped.
+//   - The budgets' usage, the sponsors of holds, the placeholders of balances and the heights of punishments are dropped.
 func (g *Genesis) BuildFrom(old SortedState) (*GenesisState, error) {
 	if g.Predecessor == nil {
 		return nil, errors.New("genesis app_state: predecessor: is missing")
@@ -151,7 +151,7 @@ var carriedOver = map[string]bool{
 
 	KeyProposals: false, prefixProposal: false, KeyUpgrade: false, prefixRecovery: false, prefixUnconfirmed: false,
 	prefixDue: false, KeyDueFrom: false, KeyEvents: false,
-	prefixGrowth: false, prefixHoldSponsor: false, prefixPunishment: false,
+	prefixGrowth: false, prefixHoldSponsor: false, prefixPlaceholder: false, prefixPunishment: false,
 }
 
 // tableOf returns a key's prefix, or the whole key if it has none.

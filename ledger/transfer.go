@@ -169,6 +169,7 @@ func (s *state) setBalance(c *cell[balanceID, Balance], b Balance) {
 	if had == c.present {
 		return
 	}
+	s.updatePlaceholder(c.id)
 	account := s.accountTable.edit(s.account(c.id.account))
 	if c.present {
 		account.Balances++

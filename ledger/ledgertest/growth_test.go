@@ -13,18 +13,18 @@ import (
 
 // TestNoSequenceExceedsTheGrowthLimit plays random operations under a small limit, and compares each with the
 // model. Independently of both implementations, it counts the state's keys: on one day, they grow by at most the
-// limit and the two reserves for each member that has sent a transaction. In half of the games, only one member sends.
+// limit and the reserve for each member that has sent a transaction. In half of the games, only one member sends.
 func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 	seen := map[any]int{}
-	wanted := []any{"the reserve for captures", "the reserve for freezes", "a hold of another member", "a refund to another member", "a new day"}
+	wanted := []any{"a capture at the limit", "the reserve for freezes", "a hold of another member", "a refund to another member", "a new day"}
 	for _, kind := range []ledger.Kind{
 		ledger.KindTransfer, ledger.KindIssue, ledger.KindCreateAsset, ledger.KindSetMetadata, ledger.KindAdmitAccount, ledger.KindApproveHolder,
-		ledger.KindFreezeHolder, ledger.KindCreateHold, ledger.KindCaptureHold, ledger.KindSettle, ledger.KindGrantAllowance,
+		ledger.KindFreezeHolder, ledger.KindCreateHold, ledger.KindSettle, ledger.KindGrantAllowance,
 	} {
 		wanted = append(wanted, kind) // refused at the limit
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
-		g, limit := playGenesis(rt), pick(rt, "limit", 4, 7, 2, 11)
+		g, limit := playGenesis(rt), pick(rt, "limit", 4, 7, 3, 11)
 		g.Protocol = ledger.ProtocolGrowthLimit
 		p := &play{chain: NewChain(t, g), model: NewModel(g)}
 		p.chain.SetMaxNewRecords(t, uint64(limit))
@@ -44,7 +44,7 @@ func TestNoSequenceExceedsTheGrowthLimit(t *testing.T) {
 			sender := pick(rt, "sender", senders...)
 			active[sponsor(sender)] = true
 			p.growthStep(rt, t, seen, sender, nonce)
-			if grown, bound := userRecords(p.chain.State)-start, len(active)*(limit+2*((limit+9)/10)); grown > bound {
+			if grown, bound := userRecords(p.chain.State)-start, len(active)*(limit+(limit+9)/10); grown > bound {
 				t.Fatalf("%d members added %d records on one day, with a limit of %d", len(active), grown, limit)
 			}
 		}
@@ -73,15 +73,17 @@ func (p *play) growthStep(rt *rapid.T, t *testing.T, seen map[any]int, sender st
 	if result.Results[0].Code == ledger.CodeGrowthLimit {
 		seen[b.Op.Kind()]++
 	}
+	if result.Results[0].Code == ledger.Applied && b.Op.Kind() == ledger.KindCaptureHold && p.model.world.usage[member].records == p.model.MaxNewRecords {
+		seen["a capture at the limit"]++
+	}
 	seen["a hold of another member"] += len(p.chain.State.Under("holdSponsor/"))
 	for _, e := range p.chain.State.Under("growth/") {
 		other := crypto.Address([]byte(e.Key))
 		old, now := growthOf(t, before, other, p.now), p.chain.Growth(t, other)
-		seen["the reserve for captures"] += int(now.Captures)
 		seen["the reserve for freezes"] += int(now.Freezes)
 		switch {
 		case other == member || now == old:
-		case now.Records > old.Records || now.Captures != old.Captures || now.Freezes != old.Freezes:
+		case now.Records > old.Records || now.Freezes != old.Freezes:
 			t.Fatalf("%s changed the usage of another member from %+v to %+v", b.Op.Kind(), old, now)
 		default:
 			seen["a refund to another member"]++
@@ -99,7 +101,8 @@ func (p *play) growing(rt *rapid.T, sender string, nonce ledger.Nonce) ledger.Op
 	case what == "control" && sender == "issuer":
 		share, holder := p.chain.Asset("SHARE"), Address(pick(rt, "holder", "carol", "trio", "issuer", "bank", "desk", "watch"))
 		return pick[ledger.Operation](rt, "control", &ledger.FreezeHolder{Asset: share, Account: holder}, p.regulated(rt, from),
-			&ledger.FreezeHolder{Asset: share, Account: holder}, &ledger.ApproveHolder{Asset: share, Account: holder})
+			&ledger.FreezeHolder{Asset: share, Account: holder}, &ledger.ApproveHolder{Asset: share, Account: holder},
+			&ledger.Issue{Asset: gold, To: holder, Amount: one})
 	case sender == "bank":
 		return &ledger.AdmitAccount{Account: Address(fmt.Sprint("new ", nonce))}
 	case what != "drain":

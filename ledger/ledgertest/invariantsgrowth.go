@@ -66,18 +66,19 @@ func (c *Chain) checkGrowth(t testing.TB, before *State, result *ledger.BlockRes
 		t.Fatalf("block %d adds %d records, but reports %v", c.Height, net, result.Growth)
 	}
 	if c.book.govern.protocol < ledger.ProtocolGrowthLimit {
-		if early := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("punishment/")); len(early) > 0 {
+		if early := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("placeholder/"), c.State.Under("punishment/")); len(early) > 0 {
 			t.Fatalf("records of protocol 4 exist before it is active: %q", early)
 		}
 		return
 	}
 	paid := int64(len(c.State.Under("member/")) - len(before.Under("member/"))) // a vote can create an admin account
+	paid += unpaidPayees(t, before, c.State)
 	limit := c.book.govern.maxNewRecords
 	for _, e := range c.State.Under("growth/") {
 		member := crypto.Address([]byte(e.Key))
 		old, now := growthOf(t, before, member, c.Time), c.Growth(t, member)
-		paid += int64(now.Records+now.Captures+now.Freezes) - int64(old.Records+old.Captures+old.Freezes)
-		over := now.Records > max(old.Records, limit) || now.Captures > max(old.Captures, (limit+9)/10) || now.Freezes > max(old.Freezes, (limit+9)/10)
+		paid += int64(now.Records+now.Freezes) - int64(old.Records+old.Freezes)
+		over := now.Records > max(old.Records, limit) || now.Freezes > max(old.Freezes, (limit+9)/10)
 		if over && !governed || now.Proposals > modelDailyProposals {
 			t.Fatalf("the usage of %s rose from %+v to %+v, with a limit of %d", member, old, now, limit)
 		}
@@ -85,9 +86,36 @@ func (c *Chain) checkGrowth(t testing.TB, before *State, result *ledger.BlockRes
 	if net > paid {
 		t.Fatalf("block %d adds %d records, but the budgets paid for only %d", c.Height, net, paid)
 	}
+	for _, e := range c.State.Under("placeholder/") {
+		if balance, _ := c.State.Get([]byte("balance/" + e.Key)); balance != nil {
+			t.Fatalf("balance %x also has a placeholder", e.Key)
+		}
+	}
 	for _, e := range c.State.Under("holdSponsor/") {
 		if c.book.holds[crypto.Address([]byte(e.Key))] == nil {
 			t.Fatalf("hold %x has ended, but still has a sponsor", e.Key)
 		}
 	}
+}
+
+// unpaidPayees counts the holds whose payee had neither a balance nor a placeholder before a block, and has one
+// after it. It also checks that no hold that the block created lacks both.
+func unpaidPayees(t testing.TB, before, after *State) (n int64) {
+	t.Helper()
+	paidFor := func(s *State, e Entry) bool {
+		h, _ := ledger.DecodeHold(e.Value) // checkHolds has validated it
+		id := string(h.To[:]) + string(h.Asset[:])
+		return s.values["balance/"+id] != nil || s.values["placeholder/"+id] != nil
+	}
+	for _, e := range after.Under("hold/") {
+		if before.values["hold/"+e.Key] == nil && !paidFor(after, e) {
+			t.Fatalf("the payee of the new hold %x has neither a balance nor a placeholder", e.Key)
+		}
+	}
+	for _, e := range before.Under("hold/") {
+		if !paidFor(before, e) && paidFor(after, e) {
+			n++
+		}
+	}
+	return n
 }

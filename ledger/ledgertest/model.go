@@ -48,7 +48,7 @@ type world struct {
 
 	allowances map[ledger.AllowanceID]modelAllowance
 	usage      map[crypto.Address]modelUsage // by member
-	emptied    int                           // balances that captures have deleted
+	paidFor    map[[2]crypto.Address]bool    // the balances that have a record or a placeholder under protocol 4
 }
 
 type modelAccount struct {
@@ -86,7 +86,7 @@ func NewModel(g *ledger.Genesis) *Model {
 			accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 			members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
 			holds: map[crypto.Address]*modelHold{}, held: map[[2]crypto.Address]*big.Int{}, allowances: map[ledger.AllowanceID]modelAllowance{},
-			usage: map[crypto.Address]modelUsage{},
+			usage: map[crypto.Address]modelUsage{}, paidFor: map[[2]crypto.Address]bool{},
 		},
 	}
 	for _, a := range g.Accounts {
@@ -144,6 +144,9 @@ func (m *Model) Block(time ledger.UnixTime, requests []Request) []ledger.Code {
 	}
 	m.world.created, m.now = 0, uint64(time)
 	before := m.world.clone()
+	if m.Protocol >= 4 {
+		m.world.adoptBalances()
+	}
 	m.expire()
 	m.ageAllowances()
 	m.world.refund(&before)
@@ -180,7 +183,7 @@ func (w *world) clone() world {
 	c := world{
 		accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 		created: w.created, members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
-		allowances: maps.Clone(w.allowances), usage: maps.Clone(w.usage), emptied: w.emptied,
+		allowances: maps.Clone(w.allowances), usage: maps.Clone(w.usage), paidFor: maps.Clone(w.paidFor),
 	}
 	w.cloneHolds(&c)
 	for k, v := range w.accounts {

@@ -73,6 +73,9 @@ func (m *Model) receiveAsset(asset, to crypto.Address) ledger.Code {
 	if h.frozen && !a.retired {
 		return ledger.CodeRecipientFrozen
 	}
+	if m.Protocol >= 4 {
+		m.world.paidFor[[2]crypto.Address{to, asset}] = true
+	}
 	return ledger.Applied
 }
 

@@ -17,18 +17,13 @@ const (
 
 // modelUsage is what a member has used today. Unlike the ledger, the model finds new and deleted records by comparing
 // two copies of its world.
-type modelUsage struct{ records, captures, freezes int }
+type modelUsage struct{ records, freezes int }
 
 // plainRecords counts the records that are not part of a hold or an allowance.
 func (w *world) plainRecords() int {
-	n := len(w.accounts) + 2*len(w.assets) // each asset has a symbol
+	n := len(w.accounts) + len(w.paidFor) + 2*len(w.assets) // each asset has a symbol
 	for _, a := range w.assets {
 		if a.uri != "" || a.hash != (crypto.Hash{}) {
-			n++
-		}
-	}
-	for id, available := range w.balances {
-		if held := w.held[id]; available.Sign() > 0 || held != nil && held.Sign() > 0 {
 			n++
 		}
 	}
@@ -38,6 +33,15 @@ func (w *world) plainRecords() int {
 		}
 	}
 	return n
+}
+
+// adoptBalances notes the existing balances, which need not be paid for.
+func (w *world) adoptBalances() {
+	for id, available := range w.balances {
+		if held := w.held[id]; available.Sign() > 0 || held != nil && held.Sign() > 0 {
+			w.paidFor[id] = true
+		}
+	}
 }
 
 func (w *world) credit(member crypto.Address, records int) {
@@ -68,7 +72,10 @@ func (w *world) refund(earlier *world) {
 func (m *Model) chargeGrowth(earlier *world, b *ledger.Body) ledger.Code {
 	w, member := &m.world, earlier.accounts[b.Sender].member
 	w.refund(earlier)
-	added := w.plainRecords() - earlier.plainRecords() + w.emptied - earlier.emptied
+	if settle, ok := b.Op.(*ledger.Settle); ok && len(settle.Legs)+len(settle.Holds) == 0 || b.Op.Kind() == ledger.KindCaptureHold {
+		return ledger.Applied
+	}
+	added := w.plainRecords() - earlier.plainRecords()
 	for id, h := range w.holds {
 		switch {
 		case earlier.holds[id] != nil:
@@ -87,15 +94,11 @@ func (m *Model) chargeGrowth(earlier *world, b *ledger.Body) ledger.Code {
 		w.credit(member, -added)
 		return ledger.Applied
 	}
-	settle, _ := b.Op.(*ledger.Settle)
-	captures := b.Op.Kind() == ledger.KindCaptureHold || settle != nil && len(settle.Legs)+len(settle.Holds) == 0
 	freezes := b.Op.Kind() == ledger.KindFreezeHolder || b.Op.Kind() == ledger.KindFreezeBalance
 	u := w.usage[member]
 	switch {
 	case u.records+added <= m.MaxNewRecords:
 		u.records += added
-	case captures && 10*(u.captures+added-1) < m.MaxNewRecords:
-		u.captures += added
 	case freezes && 10*(u.freezes+added-1) < m.MaxNewRecords:
 		u.freezes += added
 	default:
@@ -107,9 +110,12 @@ func (m *Model) chargeGrowth(earlier *world, b *ledger.Body) ledger.Code {
 
 func (m *Model) compareGrowth(t testing.TB, c *Chain) {
 	t.Helper()
+	if got := len(c.State.Under("balance/")) + len(c.State.Under("placeholder/")); m.Protocol >= 4 && got != len(m.world.paidFor) {
+		t.Fatalf("the state has %d balances and placeholders, the model %d", got, len(m.world.paidFor))
+	}
 	for _, member := range append(slices.Collect(maps.Keys(m.world.members)), crypto.Address{}) {
 		got, want := c.Growth(t, member), m.world.usage[member]
-		if (modelUsage{int(got.Records), int(got.Captures), int(got.Freezes)}) != want {
+		if (modelUsage{int(got.Records), int(got.Freezes)}) != want {
 			t.Fatalf("the usage of %s is %+v, in the model %+v", member, got, want)
 		}
 	}

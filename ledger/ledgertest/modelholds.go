@@ -134,10 +134,6 @@ func (m *Model) captureHold(id, by crypto.Address, amount ledger.Amount) ledger.
 	if h.left.Sign() == 0 {
 		delete(m.world.holds, id)
 	}
-	if m.world.heldBy(h).Sign() == 0 && m.world.balances[[2]crypto.Address{h.from, h.asset}].Sign() == 0 {
-		m.world.credit(m.world.accounts[h.from].member, 1)
-		m.world.emptied++
-	}
 	return ledger.Applied
 }
 

@@ -116,7 +116,7 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 			t.Fatalf("a member with listed=%t is %+v", listed, m)
 		}
 	}
-	if left := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("punishment/")); len(left) > 0 {
+	if left := slices.Concat(c.State.Under("growth/"), c.State.Under("holdSponsor/"), c.State.Under("placeholder/"), c.State.Under("punishment/")); len(left) > 0 {
 		t.Fatalf("these records were not dropped: %q", left)
 	}
 	c.ApplyAt(t, c.Time+ledger.MaxAllowanceTime)

@@ -94,7 +94,7 @@ var typeTexts = map[string]string{
 	"RemoveMemberAction":    "Permanently removes a member.",
 	"SetRolesAction":        "Replaces a member's roles.",
 	"SetPowerAction":        "Sets the target voting power of a member's validator.",
-	"SetParameterAction":    "Sets a parameter of the ledger; for accountPolicy, the value is 1 (admitted) or 2 (open). maxNewRecords needs protocol 4.",
+	"SetParameterAction":    "Sets a parameter that ledger_getParams lists; for accountPolicy, the value is 1 (admitted) or 2 (open). maxNewRecords needs protocol 4.",
 	"SetThresholdAction":    "Sets the threshold for a kind of action: more than numerator/denominator of the active members must vote in favour.",
 	"FreezeAccountAction":   "Freezes an account by vote, independently of any freeze by its registrar.",
 	"UnfreezeAccountAction": "Lifts a freeze imposed by the members.",
