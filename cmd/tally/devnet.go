@@ -24,7 +24,7 @@ func newDevnet() *cobra.Command {
 			"    " + layout.Mnemonic + "\n\n" +
 			"Each validator is a member, named Devnet 1, Devnet 2 and so on. Their admin keys are derived from the same mnemonic, starting at index 100, and are in node0/keys/admin.key and so on. `tally key import` accepts these files.\n\n" +
 			"Web pages served from this machine may call the API. Use --allow-origin to allow other pages.\n\n" +
-			"With --json, the only output is one line with all accounts and their keys, printed when the network is ready.",
+			"With --json, standard output is one line with all accounts and their keys, printed when the network is ready.",
 		Example: "  tally devnet --protocol latest\n  tally devnet --protocol latest --demo\n  tally devnet --validators 1 --dir ./chain --base-port 18545 --json",
 	}
 	o := devnet.Options{}
@@ -73,6 +73,11 @@ func newDevnet() *cobra.Command {
 		}
 		o.JSON, o.Version = asJSON(c), readBuild().Version
 		o.Out, o.Log = c.OutOrStdout(), node.NewLogger(c.ErrOrStderr(), settings.Log)
+		if _, err := os.Stat(filepath.Join(o.Dir, layout.RecordFile)); err != nil || o.Reset {
+			o.Ready = func(devnet.Description) { // after the welcome screen, which would scroll the warning away
+				warnOfDefaultProtocol(c, "restart with --reset --protocol latest, which deletes this devnet's data")
+			}
+		}
 		return devnet.Run(c.Context(), o)
 	})
 }

@@ -171,3 +171,33 @@ func TestDevnetSkipsUpgrade(t *testing.T) {
 		runs(t, exitOK, append(pay, startDevnet(t, dir, strings.Fields(skip)...))...)
 	})
 }
+
+// cancelOnWrite stops a devnet as soon as it reports that it is ready.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) Write(p []byte) (int, error) {
+	cancel()
+	return len(p), nil
+}
+
+func TestOnlyANewDevnetWarnsOfTheDefaultProtocol(t *testing.T) {
+	dir := t.TempDir()
+	for i, step := range []struct {
+		flags string
+		warns bool
+	}{{"", true}, {"", false}, {"--reset --json", true}, {"--reset --protocol 1", false}, {"--reset --protocol latest", false}} {
+		stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr")) // a file, because the nodes log concurrently
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		arguments := []string{"devnet", "--validators", "1", "--dir", dir, "--base-port", strconv.Itoa(devnettest.FreePorts(t, 1))}
+		code := execute(ctx, append(arguments, strings.Fields(step.flags)...), cancelOnWrite(cancel), stderr)
+		cancel()
+		_ = stderr.Close()
+		text, err := os.ReadFile(stderr.Name())
+		if err != nil || code != exitOK || strings.Contains(string(text), "WARNING: --protocol was omitted") != step.warns {
+			t.Errorf("step %d, %+v: exit code %d, %v:\n%s", i, step, code, err, text)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func newGenesisCreate() *cobra.Command {
 			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. Its ISSUER is a member's name or admin address.\n\n" +
 			"--file reads the rest of the initial state from a JSON object with any of params, settlement, assets, accounts and balances, as in app_state.",
 		Example: "  tally genesis create --network-id eu-clearing --protocol latest --settlement EUR:2:Euro:\"Bank A\" bank-a.json bank-b.json bank-c.json bank-d.json\n" +
-			"  tally genesis create --network-id eu-clearing --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
+			"  tally genesis create --network-id eu-clearing --protocol latest --time 2026-03-01T08:00:00Z --file start.json --output genesis.json cards/*.json",
 		Args: cobra.ArbitraryArgs,
 	}
 	f := createFlags{}
@@ -54,7 +54,13 @@ func newGenesisCreate() *cobra.Command {
 	c.Flags().StringVar(&f.settlement, "settlement", "", "the settlement asset, as `SYMBOL:DECIMALS:NAME:ISSUER`")
 	c.Flags().StringVar(&f.file, "file", "", "a JSON `FILE` with the rest of the initial state")
 	c.Flags().StringVar(&f.output, "output", "genesis.json", "the `FILE` to write; - for standard output")
-	return withAction(c, f.create)
+	return withAction(c, func(c *cobra.Command, files []string) error {
+		err := f.create(c, files)
+		if err == nil {
+			warnOfDefaultProtocol(c, "delete this document and create it again with --protocol latest")
+		}
+		return err
+	})
 }
 
 func (f *createFlags) create(c *cobra.Command, files []string) error {

@@ -16,6 +16,21 @@ func protocolFlag(c *cobra.Command, version *uint64) {
 	c.Flags().Var((*protocolVersion)(version), "protocol", usage)
 }
 
+// warnOfDefaultProtocol says what a new network lacks if --protocol was omitted.
+func warnOfDefaultProtocol(c *cobra.Command, remedy string) {
+	if !c.Flags().Changed("protocol") {
+		fmt.Fprintf(c.ErrOrStderr(), `
+WARNING: --protocol was omitted, so this network starts with protocol 1, which lacks:
+  - a limit on state growth: one member can exhaust every node's memory
+  - recovery of a member's lost admin keys
+  - protection from the block time flaw GHSA-xhmq-g59g-c4cv
+  - allowances, and ERC-20 transfers of zero
+To start with protocol %d, %s.
+Upgrading later needs a vote. To choose protocol 1 without this warning, pass --protocol 1.
+`, ledger.Protocol, remedy)
+	}
+}
+
 // protocolVersion is a flag value that accepts a supported protocol version, or "latest".
 type protocolVersion uint64
 
