@@ -11,6 +11,7 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 )
@@ -74,6 +75,9 @@ type Options struct {
 	// MembersChanged is called after a commit that changed a member's record. It must
 	// not block. Optional.
 	MembersChanged func()
+	// StateGrew is called after a commit with the block's time and its ledger.BlockResult.Growth, unless that is
+	// empty. It must not block. Optional.
+	StateGrew func(ledger.UnixTime, map[crypto.Address]int64)
 	// Protocols lists the supported protocol versions. It defaults to ledger.Protocols.
 	Protocols []uint64
 	// SkipUpgrades lists the heights of upgrades that this node votes to skip. An upgrade is skipped once

@@ -11,6 +11,7 @@ import (
 
 	abci "github.com/cometbft/cometbft/abci/types"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 )
@@ -40,6 +41,7 @@ type execution struct {
 	results  []ledger.TxResult
 	codes    []ledger.Code
 	changes  []ledger.Change
+	growth   map[crypto.Address]int64
 	staged   *store.Staged
 	err      error
 
@@ -112,7 +114,7 @@ func (a *Application) run(e *execution, c *committed) {
 		// Revert the version that was announced one block earlier, so that headers keep the active version.
 		e.response.ConsensusParamUpdates = versionUpdate(c.protocol)
 	}
-	e.events, e.results, e.changes = result.Events, result.Results, result.Changes
+	e.events, e.results, e.changes, e.growth = result.Events, result.Results, result.Changes, result.Growth
 	e.codes = make([]ledger.Code, len(result.Results))
 	for i := range result.Results {
 		e.codes[i] = result.Results[i].Code
@@ -219,6 +221,9 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 	a.lower()
 	a.countResults(e)
 	a.recent.add(e.executed())
+	if a.options.StateGrew != nil && len(e.growth) > 0 {
+		a.options.StateGrew(e.block.Time, e.growth)
+	}
 	if a.options.Committed != nil {
 		a.options.Committed(e.block.Height)
 	}

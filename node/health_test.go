@@ -148,6 +148,10 @@ func TestMetricsOfAlerts(t *testing.T) {
 		"tallystick_node_peer_faults_total":                  true, // see faultyPeer.faults
 		"tallystick_backup_last_success_timestamp_seconds":   true, // after a backup
 		"tallystick_admin_recovery_effect_timestamp_seconds": true, // see TestPendingRecoveryIsReported
+
+		// These need protocol 4; see TestGrowingMemberIsNamed.
+		"tallystick_state_daily_limit_records": true, "tallystick_state_daily_used_records": true,
+		"tallystick_node_memory_limit_bytes": true, // absent if the machine hides its cgroups
 	}
 	net.until("the explorer and the validators have metrics", func() bool { // they appear after startup
 		families, err := net.nodes[0].registry.Gather()

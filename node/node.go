@@ -43,6 +43,7 @@ import (
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/monitor/statesize"
 	"github.com/tallystick/tallystick/node/monitor/syncstatus"
 	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -89,6 +90,7 @@ type Node struct {
 	// The components, in the order in which New opens them.
 	api       *api.Server
 	data      *datadir.Dir
+	stateSize *statesize.Tracker
 	app       *app.Application
 	validator *validator.Validator
 	filter    *peers.Filter
@@ -157,6 +159,7 @@ func (n *Node) open(c config.Config) error {
 	}
 	control.Announce(n.home.DataDir())
 	n.settled.Store(uint64(n.data.Ledger.Height()))
+	n.stateSize = statesize.New(n.data.Ledger, n.log)
 	if n.app, err = app.New(n.data.Ledger, n.appOptions()); err != nil {
 		return err
 	}
@@ -183,7 +186,7 @@ func (n *Node) appOptions() app.Options {
 	o.AccountTxs, o.AccountBytes, o.MemberTxs, o.MemberBytes = pool.AccountTxs, pool.AccountBytes, pool.MemberTxs, pool.MemberBytes
 	o.Linger = min(proposalLinger, c.Consensus.TimeoutPropose/4) // well within the other validators' timeout
 	o.MaxBlockTimeAge = c.Consensus.HeartbeatInterval + c.Consensus.TimeoutCommit + blockTimeMargin
-	o.Committed = n.committed
+	o.Committed, o.StateGrew = n.committed, n.stateSize.Add
 	o.MembersChanged = func() { n.filter.MembersChanged() }
 	o.CatchingUp = func() bool { return n.engine != nil && n.engine.Syncing() }
 	o.HoldHistory = func(addresses []crypto.Address) int { return native.HoldHistory(n.backend)(addresses) }

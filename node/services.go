@@ -50,7 +50,7 @@ func (n *Node) startServices() error {
 		n.engine.TrimWAL(ctx, func() (ledger.Height, time.Time) { return n.data.Ledger.Height(), n.sync.LastCommit() })
 	})
 
-	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()))
+	n.registry.MustRegister(checkpoint.LastBackup(n.home), diskspace.Metric(n.home.DataDir()), n.stateSize)
 	n.startControl()
 	n.spawn(scrub.New(n.data, n.registry).Run)
 

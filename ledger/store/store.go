@@ -105,6 +105,9 @@ func (s *Store) Time() ledger.UnixTime { return s.history.Load().head.time }
 // Root returns the root at Height; 32 zero bytes before the first commit.
 func (s *Store) Root() [32]byte { return s.history.Load().head.root }
 
+// Records returns the number of keys in the latest state.
+func (s *Store) Records() int { return s.tree.Len() }
+
 // RootAt returns the state root at any readable height (see Store.At), including heights committed before the
 // store was opened.
 func (s *Store) RootAt(h ledger.Height) ([32]byte, error) {

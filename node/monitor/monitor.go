@@ -2,7 +2,7 @@
 // Nothing here waits long for a lock or the disk, because the answers are needed most when a commit
 // is stuck.
 //
-// The subpackages each watch one thing: clock, diskspace, liveness (the validators' votes) and
+// The subpackages each watch one thing: clock, diskspace, liveness (the validators' votes), statesize and
 // syncstatus.
 package monitor
 
