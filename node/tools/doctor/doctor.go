@@ -69,6 +69,7 @@ type Report struct {
 	Findings []Finding `json:"findings"` // most severe first; empty for a healthy node
 
 	Support *upgrade.Support `json:"support,omitempty"` // omitted unless the node is running and responds
+	State   *StateSize       `json:"state,omitempty"`   // omitted unless the node is running and serves metrics
 }
 
 // Options configure Examine. The zero value is valid.
@@ -111,6 +112,7 @@ var checks = []struct {
 	{"keys", keys},
 	{"permissions", permissions},
 	{"disk", diskSpace},
+	{"state", stateGrowth},
 	{"ports", ports},
 	{"stores", damagedStores},
 	{"history", missingData},
@@ -151,7 +153,7 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	}
 	space, known := disk.SpaceOf(home.DataDir())
 	e.spareBytes, e.spareKnown = space.Spare(), known
-	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support}
+	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support, State: e.stateSize()}
 	if e.status != nil {
 		r.Height = e.status.Height
 	}
@@ -202,6 +204,9 @@ func (r *Report) Text() string {
 	fmt.Fprintf(&t, "The node in %s %s.\n", r.Home, state)
 	if r.DiskDays != nil {
 		fmt.Fprintf(&t, "At the recent growth rate, its disk will be full in %s.\n", formatDays(*r.DiskDays))
+	}
+	if r.Running {
+		fmt.Fprintf(&t, "Memory: %s.\n", r.State.text())
 	}
 	if r.Support != nil {
 		t.WriteString(r.Support.Text())

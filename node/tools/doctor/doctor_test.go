@@ -38,7 +38,13 @@ type network struct {
 // newNetwork makes a network, and starts none of its nodes.
 func newNetwork(t *testing.T, validators int) *network {
 	t.Helper()
-	o := layout.Network{Validators: validators, Dir: t.TempDir(), Configure: devnettest.Quick}
+	return newNetworkAt(t, validators, 0)
+}
+
+// newNetworkAt is newNetwork with an initial protocol version; 0 selects the default.
+func newNetworkAt(t *testing.T, validators int, protocol uint64) *network {
+	t.Helper()
+	o := layout.Network{Validators: validators, Protocol: protocol, Dir: t.TempDir(), Configure: devnettest.Quick}
 	o.BasePort = devnettest.FreePorts(t, validators)
 	files, err := layout.Open(&o)
 	if err != nil {

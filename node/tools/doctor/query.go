@@ -119,12 +119,13 @@ func get(ctx context.Context, url string) ([]byte, error) {
 }
 
 // byLastLabel returns the metric samples whose lines start with prefix, keyed by the value of each sample's
-// last label. The prefix must end with that label's name.
+// last label. The prefix must end with a label's name. If other labels follow that one, the key includes them.
 func byLastLabel(metrics, prefix string) map[string]float64 {
 	out := map[string]float64{}
 	for line := range strings.Lines(metrics) {
 		if rest, ok := strings.CutPrefix(line, prefix+`="`); ok {
-			id, text, _ := strings.Cut(rest, `"} `)
+			end := max(0, strings.LastIndex(rest, `"} `)) // a member's name can contain the same characters
+			id, text := rest[:end], strings.TrimPrefix(rest[end:], `"} `)
 			if value, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
 				out[id] = value
 			}
