@@ -193,6 +193,35 @@ groups:
           description: "The node stops before the disk is full. Free some space, enable pruning with `storage.keep`, or move the home directory to a larger disk."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
+      - alert: TallystickStateLarge
+        expr: tallystick_state_memory_bytes / tallystick_node_memory_limit_bytes > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "The state needs {{ $value | humanizePercentage }} of the memory of {{ $labels.instance }}"
+          description: "Add memory, or raise the limit of the node's container or systemd unit. `tally doctor` names the member that is growing the state."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
+
+      # The alert has the labels of the member that is growing the state fastest.
+      - alert: TallystickStateGrowsFast
+        expr: |
+          topk by (instance) (1, delta(tallystick_state_growth_records[10m]) > 0)
+          and on (instance) predict_linear(tallystick_state_memory_bytes[10m], 6 * 3600) > tallystick_node_memory_limit_bytes
+          unless on (instance) tallystick_node_catching_up == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "The state would fill the memory of {{ $labels.instance }} within 6 hours; the fastest growth is by {{ $labels.member }}"
+          description: "Ask the member whether the growth is expected, and when it will end. The member can freeze the account responsible, or the other members can vote to."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
+
+      - alert: TallystickMemberNearGrowthLimit
+        expr: tallystick_state_daily_used_records / ignoring (admin, member) group_left tallystick_state_daily_limit_records > 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.member }} used {{ $value | humanizePercentage }} of today's limit on new records"
+          description: "At the limit, those accounts cannot create accounts, balances or holds until 00:00 UTC. If the growth is expected, propose a higher limit with `tally proposal create --set-parameter maxNewRecords=N`."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
+
       - alert: TallystickCertificateExpires
         expr: (tallystick_node_tls_certificate_expiry_seconds > 0) - time() < 14 * 86400
         labels: {severity: warning}

@@ -99,3 +99,32 @@ tests:
       - {series: tallystick_backup_last_success_timestamp_seconds, values: -3600x1500}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 1d, exp_samples: []}
+
+  # The alerts on the state name the member responsible. A healthy node, or one whose memory is unknown, has none.
+  - interval: 1m
+    input_series:
+      - {series: 'tallystick_state_memory_bytes{instance="large"}', values: 41e8x30}
+      - {series: 'tallystick_node_memory_limit_bytes{instance="large"}', values: 8e9x30}
+      - {series: 'tallystick_state_memory_bytes{instance="flooded"}', values: 1e8+7e7x30}
+      - {series: 'tallystick_node_memory_limit_bytes{instance="flooded"}', values: 8e9x30}
+      - {series: 'tallystick_state_memory_bytes{instance="healthy"}', values: 39e8+1e5x30}
+      - {series: 'tallystick_node_memory_limit_bytes{instance="healthy"}', values: 8e9x30}
+      - {series: 'tallystick_state_memory_bytes{instance="unknown"}', values: 9e9+7e7x30}
+      - {series: 'tallystick_state_growth_records{instance="flooded", member="Bank A", admin="A"}', values: 9e6+10x30}
+      - {series: 'tallystick_state_growth_records{instance="flooded", member="Bank B", admin="B"}', values: 0+14e4x30}
+      - {series: 'tallystick_state_growth_records{instance="healthy", member="Bank A", admin="A"}', values: 0+200x30}
+      - {series: 'tallystick_state_growth_records{instance="unknown", member="Bank B", admin="B"}', values: 0+14e4x30}
+      - {series: 'tallystick_state_memory_bytes{instance="syncing"}', values: 1e8+7e7x30}
+      - {series: 'tallystick_node_memory_limit_bytes{instance="syncing"}', values: 8e9x30}
+      - {series: 'tallystick_state_growth_records{instance="syncing", member="Bank B", admin="B"}', values: 0+14e4x30}
+      - {series: 'tallystick_node_catching_up{instance="syncing"}', values: 1x30}
+      - {series: 'tallystick_state_daily_limit_records{instance="limited"}', values: 4e6x30}
+      - {series: 'tallystick_state_daily_used_records{instance="limited", member="Bank A", admin="A"}', values: 32e5x30}
+      - {series: 'tallystick_state_daily_used_records{instance="limited", member="Bank B", admin="B"}', values: 33e5x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance, member) (ALERTS{alertstate="firing", alertname!="TallystickBehind"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="TallystickStateLarge", instance="large"}', value: 1}
+          - {labels: '{alertname="TallystickStateGrowsFast", instance="flooded", member="Bank B"}', value: 1}
+          - {labels: '{alertname="TallystickMemberNearGrowthLimit", instance="limited", member="Bank B"}', value: 1}
