@@ -18,7 +18,8 @@ var unlimitedRead = regexp.MustCompile(`^(os\.(ReadFile|Open|OpenFile|OpenInRoot
 
 // reviewedReads lists the functions that make such a call, and why their memory is bounded.
 var reviewedReads = map[string]string{
-	"config/textfile.Read": "it is the shared reader",
+	"node/monitor/statesize.memoryLimit": "the kernel generates these files, which have a few lines",
+	"config/textfile.Read":               "it is the shared reader",
 
 	"client.openSocket":                    "it reads from memory",
 	"client/payfile.Read":                  "it streams up to MaxFileBytes",
