@@ -26,8 +26,8 @@ import (
 // everyMethod and theDocument are made without a node: nothing is asked of it.
 var everyMethod, theDocument = func() ([]*jsonrpc.Method, []byte) {
 	native := native.New(context.Background(), &memory{}, nil)
-	methods, generate := withDocument(slices.Concat(native.Methods(), eth.New(&memory{}, native, "dev", 1, time.Now).Methods()), "dev")
-	document, err := generate()
+	methods := append(slices.Concat(native.Methods(), eth.New(&memory{}, native, "dev", 1, time.Now).Methods()), discoverMethod("dev"))
+	document, err := json.Marshal(json.RawMessage(openRPCDocument))
 	if err != nil {
 		panic(err)
 	}

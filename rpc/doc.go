@@ -4,7 +4,7 @@
 //	jsonrpc    the protocol over HTTP and WebSocket: messages, access, limits, errors, subscriptions
 //	native     the ledger_* methods
 //	eth        the eth_*, net_* and web3_* methods, for Ethereum's tools
-//	openrpc    the document that describes every method
+//	openrpc    the generator of openrpc.json, the embedded document that describes every method
 //	feed       the ledger as one stream, for subscriptions and webhooks
 //	wire       the JSON types of the native methods, shared with clients
 //	apikey     API keys and their file

@@ -46,7 +46,25 @@ func testDocument(t testing.TB) []byte {
 }
 
 func TestOpenRPCDocumentIsTheGoldenOne(t *testing.T) {
-	golden(t, "testdata/openrpc.json", append(testDocument(t), '\n'))
+	golden(t, "openrpc.json", append(testDocument(t), '\n'))
+}
+
+func TestDiscoverEqualsTheGeneratedDocument(t *testing.T) {
+	if *update {
+		t.Skip("this binary embeds the previous document")
+	}
+	for _, version := range []string{"dev", "v1.2.3", `"<\é`} {
+		generated, err := openrpc.Document(everyMethod, version)
+		if err == nil {
+			generated, err = json.Marshal(json.RawMessage(generated))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := discoverMethod(version).Handle(t.Context(), nil); err != nil || !bytes.Equal(got.(jsonrpc.RawResult), generated) {
+			t.Errorf("version %s: rpc.discover differs from the generated document (error: %v)", version, err)
+		}
+	}
 }
 
 // parse reads JSON as the schema library wants it.

@@ -10,7 +10,6 @@ import (
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
-	"github.com/tallystick/tallystick/rpc/openrpc"
 )
 
 // Backend is the node interface that the native and Ethereum methods need.
@@ -39,25 +38,8 @@ func NewServer(b Backend, o jsonrpc.Options) (*Server, error) {
 	o = server.Options()
 	native := native.New(server.Stopping(), b, feed.New(server.Stopping(), feedSource{b}))
 	ethereum := eth.New(b, native, o.Version, max(o.MaxConcurrent/2, 1), o.Now)
-	methods, _ := withDocument(slices.Concat(native.Methods(), ethereum.Methods()), o.Version)
-	server.Handle(methods)
+	server.Handle(append(slices.Concat(native.Methods(), ethereum.Methods()), discoverMethod(o.Version)))
 	return &Server{server, native, ethereum}, nil
-}
-
-// withDocument adds rpc_discover, which describes all methods including itself.
-func withDocument(methods []*jsonrpc.Method, version string) (all []*jsonrpc.Method, document func() ([]byte, error)) {
-	methods = append(methods, &jsonrpc.Method{
-		Name: "rpc_discover", Summary: "Get this OpenRPC document.",
-		Description: "Also available as rpc.discover.",
-		Result:      jsonrpc.Returns("openrpc", jsonrpc.SchemaNamed("OpenRPC")),
-		Handle: func(context.Context, *jsonrpc.Request) (any, error) {
-			text, err := document()
-			return jsonrpc.RawResult(text), err
-		},
-		Bound: jsonrpc.Allow,
-	})
-	document = openrpc.Lazy(methods, version)
-	return methods, document
 }
 
 // Feed returns the chain as one stream, for other readers in the same process.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
@@ -40,18 +39,6 @@ var (
 
 	errorsOfAll = []errorComponent{errorInvalidParams, errorInvalidInput, errorUnavailable}
 )
-
-// Lazy returns a function that generates the document as compact JSON on its first call. Most nodes are never
-// asked for the document, so it does not delay their start.
-func Lazy(methodTable []*jsonrpc.Method, version string) func() ([]byte, error) {
-	return sync.OnceValues(func() ([]byte, error) {
-		text, err := Document(methodTable, version)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(json.RawMessage(text))
-	})
-}
 
 // Document generates the OpenRPC document from the method table and the Go
 // types of the methods' parameters and results.

@@ -14,7 +14,7 @@ set -f # git expands the patterns, not the shell
 git archive --format=zip -9 --output="$output/source.zip" "$commit" -- \
 	$(echo "$packages" | sed -n 's|^github.com/tallystick/tallystick/\(.*\)|:(glob)\1/*.go|p') \
 	':(exclude,glob)**/*_test.go' \
-	'config/testdata/*.toml' rpc/testdata/openrpc.json 'node/*card/testdata/card.json' 'ledger/testdata/*.*'
+	'config/testdata/*.toml' 'rpc/*openrpc.json' 'node/*card/testdata/card.json' 'ledger/testdata/*.*'
 
 # The other baselines come from running the release's own test functions.
 writer() { # PACKAGE IMPORT STATEMENTS

@@ -20,12 +20,16 @@ var strictly = []string{"ReceiptProof", "FullReceiptProof"}
 // Calls that were written by the released OpenRPC document are answered as it says.
 func TestJSONRPCStays(t *testing.T) {
 	// The tests of package rpc hold that the file is what a node answers with.
-	now, err := os.ReadFile("../../../rpc/testdata/openrpc.json")
+	now, err := os.ReadFile("../../../rpc/openrpc.json")
 	if err != nil {
 		t.Fatal(err)
 	}
 	checkReleases(t, JSONRPC, func(r released.Release) []string {
-		return compareOpenRPC(decode(t, string(Source(t, r, "rpc/testdata/openrpc.json"))), decode(t, string(now)))
+		path := "rpc/openrpc.json"
+		if slices.Contains(released.All[:3], r) { // up to 0.3.0
+			path = "rpc/testdata/openrpc.json"
+		}
+		return compareOpenRPC(decode(t, string(Source(t, r, path))), decode(t, string(now)))
 	})
 }
 
