@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/internal/network"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // testCommandsWith020 runs the current commands against a running 0.2.0 node, which has no control
@@ -55,4 +57,59 @@ func testCommandsWith020(t *testing.T, old string) {
 	_ = ignored.Process.Kill()
 	run(0, "The backup is intact", current, "restore", "--check", backup)
 	run(0, "Backed up", current, "backup", "--home", home, backup)
+}
+
+// testDowngrade upgrades a release's node. The release must then run on the migrated home, back it up, and
+// restore a backup by the current code.
+func testDowngrade(t *testing.T, old string) {
+	current := network.Build(t)
+	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 1, network.Options{People: []string{payer}})}
+	home, backup := string(m.Home(0)), filepath.Join(t.TempDir(), "backup")
+	run := func(program string, arguments ...string) {
+		t.Helper()
+		if out, err := exec.Command(program, arguments...).CombinedOutput(); err != nil {
+			t.Fatalf("%s %v: %v\n%s", program, arguments, err, out)
+		}
+	}
+	var receipts []wire.Receipt
+	startAndPay := func(program string) {
+		m.Replace(0, program, "start")
+		m.Start(0)
+		m.WaitCaughtUp(0)
+		for range 3 {
+			receipts = append(receipts, m.mustSend(0, payer, m.payment()))
+		}
+	}
+	wantReceipts := func(receipts []wire.Receipt) {
+		t.Helper()
+		for _, want := range receipts {
+			m.WaitHeight(0, want.Height)
+			var got wire.Receipt
+			if m.Read(0, &got, network.Ask("ledger_getReceipt", want.Hash)); got.Height != want.Height {
+				t.Errorf("got receipt %+v, want %+v", got, want)
+			}
+		}
+	}
+	m.useRelease(0, old)
+	startAndPay(old)
+	run(old, "backup", "--home", home, backup)
+	m.Stop(0)
+
+	startAndPay(current)
+	run(current, "backup", "--home", home, backup)
+	backedUp := receipts
+	m.Stop(0)
+	wantRaised(t, home, raisedDatabases)
+
+	startAndPay(old)
+	wantReceipts(receipts)
+	run(old, "backup", "--home", home, backup+"-downgraded")
+	run(old, "restore", "--check", backup+"-downgraded")
+	m.Stop(0)
+
+	check(t, os.RemoveAll(m.Home(0).DataDir()))
+	run(old, "restore", "--check", backup)
+	run(old, "restore", "--home", home, backup)
+	m.Start(0)
+	wantReceipts(backedUp)
 }

@@ -34,6 +34,7 @@ func testStopped(t *testing.T, r released.Release) {
 	n.markExplorer()
 	n.proposeAtRecordedTime()
 	n.start()
+	wantRaised(t, n.home, raisedDatabases)
 	n.explorerAt(n.was.Height)
 	n.ask(func(homes.Question) bool { return true })
 

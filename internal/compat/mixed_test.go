@@ -36,6 +36,9 @@ func TestMixed(t *testing.T) {
 		}
 	}
 	binaries := buildReleases(t, releases...)
+	for _, r := range releases[1:] {
+		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, binaries[r]) })
+	}
 	t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binaries[second]) })
 	t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binaries[second]) })
 	for _, old := range pairs {

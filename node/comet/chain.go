@@ -132,6 +132,14 @@ func (d *Databases) Tables() (paths []string) {
 	return paths
 }
 
+// RaiseFormat migrates the files of every open database, as pebbledb.DB.RaiseFormat describes.
+func (d *Databases) RaiseFormat() (err error) {
+	for _, db := range d.open {
+		err = errors.Join(err, db.db.RaiseFormat())
+	}
+	return err
+}
+
 // Close closes every database that was opened.
 func (d *Databases) Close() (err error) {
 	for _, db := range d.open {

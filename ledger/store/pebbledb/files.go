@@ -11,11 +11,12 @@ import (
 // reserve more than a memtable's size for each write-ahead log.
 type files struct{ vfs.FS }
 
-// Create implements vfs.FS, and makes the name of a new manifest durable. Pebble syncs the directory only after it
-// has switched to that manifest, so a power loss could keep the switch and lose the file.
+// Create implements vfs.FS, and makes the name of a new manifest or marker durable. Pebble syncs the directory only
+// after it has switched to that manifest, or removed the previous marker, so a power loss could keep that step and
+// lose the file. Without its markers, a database is unreadable or appears to be new.
 func (f files) Create(name string) (vfs.File, error) {
 	file, err := growing(f.FS.Create(name))
-	if err != nil || !strings.HasPrefix(f.PathBase(name), "MANIFEST-") {
+	if base := f.PathBase(name); err != nil || !strings.HasPrefix(base, "MANIFEST-") && !strings.HasPrefix(base, "marker.") {
 		return file, err
 	}
 	dir, err := f.OpenDir(f.PathDir(name))

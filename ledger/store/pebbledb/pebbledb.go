@@ -1,6 +1,6 @@
 // Package pebbledb implements cosmos-db's DB interface on pebble, tuned for continuous writes.
-// cosmos-db's own implementation has fixed options that suit only small databases. Both use the
-// same file format.
+// cosmos-db's own implementation has fixed options that suit only small databases. Each reads
+// the other's files.
 package pebbledb
 
 import (
@@ -141,6 +141,9 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
+	}
+	if lostManifestMarker(before) {
+		return nil, &FailedError{Dir: dir, Corrupt: true, Err: errors.New("its marker.manifest file is missing")}
 	}
 	failure := watchForFailure(dir, o)
 	p, err := pebble.Open(dir, o)

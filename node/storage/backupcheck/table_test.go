@@ -14,7 +14,7 @@ func TestTableDetectsDamageToAnyByte(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(db.Set([]byte("key"), []byte("value")), db.Checkpoint(t.TempDir()+"/flushed"))
+	err = errors.Join(db.RaiseFormat(), db.Set([]byte("key"), []byte("value")), db.Checkpoint(t.TempDir()+"/flushed"))
 	table := pebbledb.Tables(db)[0]
 	intact, err2 := os.ReadFile(table)
 	unpaced := func(int) error { return nil }
@@ -22,9 +22,10 @@ func TestTableDetectsDamageToAnyByte(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range intact {
-		flipped := slices.Clone(intact)
+		flipped, lowest := slices.Clone(intact), slices.Clone(intact)
+		lowest[i] ^= 1 // turns the table's version into another valid one
 		flipped[i] ^= 1 << (i % 8)
-		for what, damaged := range map[string][]byte{"a flipped bit": flipped, "truncation": intact[:i]} {
+		for what, damaged := range map[string][]byte{"a flipped bit": flipped, "a flipped lowest bit": lowest, "truncation": intact[:i]} {
 			if err := errors.Join(os.Remove(table), os.WriteFile(table, damaged, 0o600)); err != nil {
 				t.Fatal(err)
 			}

@@ -132,6 +132,13 @@ func (d *Dir) OpenIndex(chain comet.Chain, network *ledger.Network) (err error) 
 	return err
 }
 
+// RaiseFormat migrates the databases to the current Pebble format. Call it after OpenEngine and OpenIndex, so that
+// a directory which they reject keeps its format. It omits the ledger's store, because releases up to 0.3.0 reject
+// their own checkpoints of a migrated store, and could not make backups after a downgrade.
+func (d *Dir) RaiseFormat() error {
+	return errors.Join(d.Databases.RaiseFormat(), d.Index.RaiseFormat())
+}
+
 // Close closes the stores. The ledger is last, because it holds the lock.
 func (d *Dir) Close() (err error) {
 	if d.Index != nil {

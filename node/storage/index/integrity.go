@@ -38,6 +38,9 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 // Tables returns the paths of the database's tables. It is safe to call during Run.
 func (x *Index) Tables() []string { return pebbledb.Tables(x.db) }
 
+// RaiseFormat migrates the database's files, as pebbledb.DB.RaiseFormat describes.
+func (x *Index) RaiseFormat() error { return x.db.(*pebbledb.DB).RaiseFormat() }
+
 // damageError describes corruption of the index.
 type damageError struct{ what string }
 
