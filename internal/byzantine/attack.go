@@ -56,8 +56,8 @@ type Member struct {
 	Power, TotalPower int64
 	// Equivocates allows conflicting votes, for which the member soon loses its voting power.
 	Equivocates bool
-	// OnlyPadsBlocks replaces all other interference. The member adds an unknown field to each block that it proposes.
-	OnlyPadsBlocks bool
+	// OnlyAlters, if set, replaces all other interference. It returns a changed copy of each block that the member proposes.
+	OnlyAlters func(encoded []byte) []byte
 }
 
 const (
@@ -132,7 +132,7 @@ func (c *connection) interfere(m message) {
 	var action Action
 	if !forged {
 		c.keep(m)
-		if c.active && !c.member.OnlyPadsBlocks && c.chooses(m.kind()) {
+		if c.active && c.member.OnlyAlters == nil && c.chooses(m.kind()) {
 			action = c.pick()
 			out = c.apply(action, m)
 		}
@@ -183,7 +183,7 @@ func (c *connection) inject(ended <-chan struct{}) {
 	c.mu.Lock()
 	subtle := time.Duration(c.random.Int64N(int64(maxSubtleTime)))
 	c.mu.Unlock()
-	for tick, flooded := time.Tick(injectEvery), false; !c.member.OnlyPadsBlocks; {
+	for tick, flooded := time.Tick(injectEvery), false; c.member.OnlyAlters == nil; {
 		select {
 		case <-ended:
 			return

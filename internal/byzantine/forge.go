@@ -120,7 +120,7 @@ func (c *connection) forge(m message) (out []message, forged bool) {
 	}
 	if v := decoded.GetVote().GetVote(); c.isOwn(v) && v.Type == cmtproto.PrevoteType {
 		at := round{v.Height, v.Round}
-		if c.active && c.member.OnlyPadsBlocks || c.variants[at] != nil {
+		if c.active && c.member.OnlyAlters != nil || c.variants[at] != nil {
 			return nil, true // the forged prevote replaces it
 		}
 		c.prevoted[at] = true
@@ -131,7 +131,7 @@ func (c *connection) forge(m message) (out []message, forged bool) {
 // variant returns the messages that propose an altered block. Usually every peer gets the same block, with a prevote for it.
 func (a *Attack) variant(p cmtproto.Proposal, block []byte) (out []message) {
 	at := round{p.Height, p.Round}
-	shared := a.member.OnlyPadsBlocks || a.random.IntN(3) > 0
+	shared := a.member.OnlyAlters != nil || a.random.IntN(3) > 0
 	if shared && a.variants[at] != nil {
 		return a.variants[at]
 	}
@@ -167,16 +167,21 @@ func (a *Attack) vote(kind cmtproto.SignedMsgType, at round, id cmtproto.BlockID
 	return a.signVote(v)
 }
 
+// PadBlock returns a copy of an encoded block with an unknown field.
+func PadBlock(block []byte) []byte {
+	const unknownField = 15
+	return append(bytes.Clone(block), bytesField(unknownField, []byte{0})...)
+}
+
 // alterBlock returns a changed copy of a block, or of the first block that was proposed at its height.
 func (a *Attack) alterBlock(block []byte, height int64) []byte {
-	const dataField, unknownField = 2, 15
-	choice := 0
-	if !a.member.OnlyPadsBlocks {
-		choice = a.random.IntN(10)
+	const dataField = 2
+	if a.member.OnlyAlters != nil {
+		return a.member.OnlyAlters(block)
 	}
-	switch first := a.blocks[height]; {
+	switch choice, first := a.random.IntN(10), a.blocks[height]; {
 	case choice <= 1:
-		return append(bytes.Clone(block), bytesField(unknownField, []byte{0})...)
+		return PadBlock(block)
 	case choice <= 3 && first.GetLastCommit() != nil:
 		altered, commit := *first, *first.LastCommit
 		commit.Round++

@@ -24,7 +24,7 @@ func testFaultyWithOldValidators(t *testing.T, old string) {
 			c.Consensus.TimeoutPropose, c.Consensus.TimeoutCommit = 5*time.Second, 100*time.Millisecond
 		},
 	})}
-	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyPadsBlocks: true}, 1)
+	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyAlters: byzantine.PadBlock}, 1)
 	m.useRelease(0, old)
 	m.useRelease(1, old)
 	for i := range faulty {
