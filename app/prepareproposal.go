@@ -23,6 +23,8 @@ const minTxBytes = 64
 // except that each sender's transactions are sorted by nonce. If not all fit, members share the space fairly
 // (see candidates). A transaction that does not fit is skipped, and smaller ones after it may still be
 // included. PrepareProposal takes a few microseconds per transaction whose signers are cached.
+//
+// Before protocol 4, node/comet builds the request, and sets only Height, Time, ProposerAddress and MaxTxBytes.
 func (a *Application) PrepareProposal(ctx context.Context, req *abci.RequestPrepareProposal) (*abci.ResponsePrepareProposal, error) {
 	if err := a.checkNextBlock(); err != nil {
 		return nil, err

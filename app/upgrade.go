@@ -85,6 +85,9 @@ func (a *Application) warnUnsupportedUpgrade(before, now *committed) {
 		"height", u.Height, "protocol", u.Version, "release", u.Name, "known", a.options.Protocols, "committed", now.height)
 }
 
+// Protocol returns the protocol version of the committed state. It changes when the block at an upgrade height is committed.
+func (a *Application) Protocol() uint64 { return a.latest.Load().protocol }
+
 // Protocols returns the protocol versions that this release supports.
 func (a *Application) Protocols() []uint64 { return a.options.Protocols }
 

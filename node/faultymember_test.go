@@ -74,13 +74,7 @@ var evidenceAlterations = map[string]func(*types.DuplicateVoteEvidence){
 // proposedEvidence fails rounds until the node proposes, and returns the evidence in its block.
 func (f *faultyPeer) proposedEvidence() types.EvidenceList {
 	f.t.Helper()
-	for f.failRound(); f.proposer(0) != nil; {
-		f.failRound()
-	}
-	if id := f.prevote(); id.IsZero() {
-		f.t.Fatal("the node rejected its own block")
-	}
-	return f.round().ProposalBlock.Evidence.Evidence
+	return f.ownBlock().Evidence.Evidence
 }
 
 func (f *faultyPeer) sendEvidence(e types.Evidence) {

@@ -54,8 +54,12 @@ func newFaultyPeer(t *testing.T) *faultyPeer {
 }
 
 func newStoppedFaultyPeer(t *testing.T) *faultyPeer {
+	return newStoppedFaultyPeerAt(t, ledger.Protocol)
+}
+
+func newStoppedFaultyPeerAt(t *testing.T, protocol uint64) *faultyPeer {
 	t.Parallel()
-	f := &faultyPeer{testnet: newTestnetAt(t, 4, ledger.Protocol), keys: map[string]cometcrypto.PrivKey{}}
+	f := &faultyPeer{testnet: newTestnetAt(t, 4, protocol), keys: map[string]cometcrypto.PrivKey{}}
 	f.o.Configure = func(i int, c *config.Config) {
 		devnettest.Quick(i, c)
 		c.Explorer.Listen, c.P2P.Peers = "", nil
@@ -228,7 +232,7 @@ type encodedBlock struct {
 	parts *types.PartSet
 }
 
-// validBlock returns a block for the current height, with no transactions.
+// validBlock returns a block for the current height, with no transactions and the median of the latest protocol.
 func (f *faultyPeer) validBlock(pieces ...types.Evidence) *types.Block {
 	rs, commit := f.round(), &types.Commit{}
 	if rs.Height > 1 {

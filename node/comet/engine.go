@@ -66,7 +66,7 @@ type Engine struct {
 	screen   *screen.Screen
 	timeouts timeouts
 	counters byteCounters
-	metrics  syncMetrics
+	metrics  sharedMetrics
 	panicked atomic.Pointer[string] // the panic that ended consensus
 }
 
@@ -109,6 +109,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.installScreen()
+	e.Consensus.SetLogger(turnLogger{e.Consensus.Logger, e.proposeLegacyMedian})
 	e.installBlockSync(env.Mempool, o.Databases.Failed)
 	e.limitSnapshotChannels()
 	e.SetReactor("PRESENCE", e.presence)

@@ -32,16 +32,17 @@ func (e *Engine) metricsIn(r *prometheus.Registry) cometnode.MetricsProvider {
 		prometheus.DefaultRegisterer, prometheus.DefaultGatherer = r, r
 		defer func() { prometheus.DefaultRegisterer, prometheus.DefaultGatherer = registerer, gatherer }()
 		cs, peers, pool, st, app, blocks, snapshots := provide(chainID)
-		e.counters, e.metrics = newByteCounters(peers), syncMetrics{st, blocks}
+		e.counters, e.metrics = newByteCounters(peers), sharedMetrics{cs, st, blocks}
 		e.screen.WatchParts(cs)
 		return cs, peers, pool, st, app, blocks, snapshots
 	}
 }
 
-// syncMetrics are CometBFT's metrics that block sync updates.
-type syncMetrics struct {
-	state  *sm.Metrics
-	blocks *blocksync.Metrics
+// sharedMetrics are CometBFT's metrics that our block sync and proposals also update.
+type sharedMetrics struct {
+	consensus *consensus.Metrics
+	state     *sm.Metrics
+	blocks    *blocksync.Metrics
 }
 
 // FlushMetrics updates the traffic counters. Call it before each scrape.

@@ -120,6 +120,18 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
+	// Block time.
+	{"comet.turnLogger", "consensus/state.go", `logger.Debug("` + textOwnTurn + `", "proposer", address) cs.decideProposal(height, round)`},
+	{"comet.Engine.proposeLegacyMedian", "consensus/state.go", `cs.ValidRound = -1 cs.ValidBlock = nil … if cs.ValidBlock != nil { // If there is valid block, choose that.
+		block, blockParts = cs.ValidBlock, cs.ValidBlockParts } else { … cs.metrics.ProposalCreateCount.Add(1) … types.NewProposal(height, round, cs.ValidRound, propBlockID)
+		… lastExtCommit, proposerAddr) if err != nil { panic(err) } … (cs.ValidRound < cs.Round) { … (cs.ValidRound < vote.Round) &&`},
+	{"comet.Engine.proposeLegacyMedian", "types/vote_set.go", `HasTwoThirdsMajority() bool { if voteSet == nil { return false }`},
+	{"comet.Engine.buildBlock", "state/execution.go", `maxBytes = int64(types.MaxBlockSizeBytes) … PendingEvidence(state.ConsensusParams.Evidence.MaxBytes)
+		… types.MaxDataBytes(maxBytes, evSize, state.Validators.Size()) … return state.MakeBlock(height, txl, commit, evidence, proposerAddr) … blockExec.store.Save(state)`},
+	{"comet.medianTime", "state/state.go", `ts, err := MedianTime(lastCommit, state.LastValidators)`},
+	{"blocksync, audit and recovery, for blocks before protocol 4", "state/validation.go", `if !block.Time.Equal(medianTime) {
+		… MedianTimeLegacy(block.LastCommit, state.LastValidators) … if !block.Time.Equal(legacyTime) {`},
+
 	// Block sync.
 	{"comet.Engine.installBlockSync", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
 		… sm.NewBlockExecutor( stateStore, logger.With("module", "state"), proxyApp.Consensus(), mempool, evidencePool, blockStore,

@@ -3,6 +3,7 @@ package comet
 import (
 	"bytes"
 	"cmp"
+	"time"
 
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/p2p"
@@ -20,6 +21,9 @@ func newScreen(o Options) *screen.Screen {
 		Genesis: o.Genesis, MaxBlockBytes: o.App.MaxBlockBytes, Log: o.Log.Log, Registry: o.Registry,
 		Validators: func(height int64) (*types.ValidatorSet, error) {
 			return LoadValidatorsFast(sm.NewStore(o.Databases.open[StateDB], sm.StoreOptions{}), height)
+		},
+		MedianTime: func(commit *types.Commit, signers *types.ValidatorSet) (time.Time, error) {
+			return medianTime(o.App, commit, signers)
 		},
 		Member: func(validator types.Address, node p2p.ID) string { return MemberName(o.App, validator, node) },
 	})

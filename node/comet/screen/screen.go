@@ -1,7 +1,8 @@
-// Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of two kinds:
+// Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of three kinds:
 //
 //   - Input is bounded before it is logged or decoded (items.go, messages.go, pace.go and parts.go).
 //   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
+//   - A proposed block's time must be the median that the active protocol version uses (proposal.go).
 //
 // The checks decide what a node pools, proposes and prevotes. They never refuse a block for which more than two
 // thirds of the voting power have voted, because validators of earlier releases may already have committed that block.
@@ -36,6 +37,8 @@ type Options struct {
 	MaxBlockBytes func() uint64
 	// Validators returns the validator set of a height. It may omit the proposer priorities.
 	Validators func(height int64) (*types.ValidatorSet, error)
+	// MedianTime returns the time that the next block must have, given its last commit.
+	MedianTime func(commit *types.Commit, signers *types.ValidatorSet) (time.Time, error)
 	// Member returns the name of the member that has a consensus address or, if that is nil, a node ID.
 	Member   func(validator types.Address, node p2p.ID) string
 	Log      *slog.Logger

@@ -1,7 +1,7 @@
 // Package mediantime detects the voting powers that are exposed to CometBFT's
 // median-time advisory, GHSA-xhmq-g59g-c4cv.
 //
-// To compute a block's time, CometBFT v0.40.0 sorts the previous commit's votes by time, and takes the first
+// The legacy median, used before protocol 4, sorts the previous commit's votes by time, and takes the first
 // vote at which the cumulative power reaches half (rounded down) of the commit's power. Faulty validators with
 // less than a third of the total power reach that half in exactly one case: the total is 3f+1, the faulty
 // validators hold f, and the honest votes in the commit add up to f+1. A set of powers is therefore exposed if

@@ -1,0 +1,105 @@
+package comet
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	abci "github.com/cometbft/cometbft/abci/types"
+	cometlog "github.com/cometbft/cometbft/libs/log"
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// A block's time is a weighted median of the vote times in its last commit. CometBFT proposes the strict median, and
+// also accepts the legacy one. Release 0.3.0 and earlier accept only the legacy median, so this file proposes it while
+// they can be part of the network. See docs/decisions/0038-median-time.md.
+
+// usesLegacyMedian reports whether the next block needs the legacy median. The header's version cannot decide this: it
+// has already changed in a block that skips the upgrade, which earlier releases must accept.
+func usesLegacyMedian(a *app.Application) bool { return a.Protocol() < ledger.ProtocolGrowthLimit }
+
+// medianTime returns the time that the next block must have, given its last commit.
+func medianTime(a *app.Application, commit *types.Commit, signers *types.ValidatorSet) (time.Time, error) {
+	if usesLegacyMedian(a) {
+		return sm.MedianTimeLegacy(commit, signers)
+	}
+	return sm.MedianTime(commit, signers)
+}
+
+// textOwnTurn is what consensus logs immediately before it chooses a block to propose. Only consensus knows whose turn
+// it is, because it asks an external signer for its key at every height.
+const textOwnTurn = "propose step; our turn to propose"
+
+// turnLogger calls ownTurn under the consensus lock whenever this node is about to propose.
+type turnLogger struct {
+	cometlog.Logger
+	ownTurn func()
+}
+
+// With implements cometlog.Logger.
+func (l turnLogger) With(keyvals ...any) cometlog.Logger {
+	return turnLogger{l.Logger.With(keyvals...), l.ownTurn}
+}
+
+// Debug implements cometlog.Logger.
+func (l turnLogger) Debug(message string, keyvals ...any) {
+	if message == textOwnTurn {
+		l.ownTurn()
+	}
+	l.Logger.Debug(message, keyvals...)
+}
+
+// proposeLegacyMedian stores a new block as the round's ValidBlock, which consensus proposes instead of building one.
+// ValidRound stays -1, so the proposal claims no earlier majority, and the node's next turn replaces the block.
+// A block that did have a majority is kept. The first block has no last commit, and takes the genesis time.
+func (e *Engine) proposeLegacyMedian() {
+	rs := &e.Consensus.RoundState
+	if !usesLegacyMedian(e.app) || rs.ValidRound >= 0 || !rs.LastCommit.HasTwoThirdsMajority() {
+		return
+	}
+	block, err := e.buildBlock(rs.Height, rs.LastCommit, rs.Validators.GetProposer().Address)
+	if err == nil {
+		rs.ValidBlockParts, err = block.MakePartSet(types.BlockPartSizeBytes)
+	}
+	if err != nil {
+		panic(err) // as in CometBFT, this ends consensus; see Engine.Wait
+	}
+	rs.ValidBlock = block
+	e.metrics.consensus.ProposalCreateCount.Add(1)
+}
+
+// buildBlock is CometBFT's CreateProposalBlock with the time from medianTime. The request has only the fields that the
+// application reads.
+func (e *Engine) buildBlock(height int64, precommits *types.VoteSet, proposer types.Address) (*types.Block, error) {
+	state, err := e.Chain.States.Load() // Consensus.GetState would wait for the lock that the caller holds
+	if err != nil {
+		return nil, fmt.Errorf("load the consensus state: %w", err)
+	}
+	params := state.ConsensusParams
+	commit := precommits.MakeExtendedCommit(params.ABCI).ToCommit()
+	at, err := medianTime(e.app, commit, state.LastValidators)
+	if err != nil {
+		return nil, err
+	}
+	if params.Block.MaxBytes == -1 {
+		params.Block.MaxBytes = types.MaxBlockSizeBytes
+	}
+	evidence, evidenceBytes := e.node.EvidencePool().PendingEvidence(params.Evidence.MaxBytes)
+	prepared, err := e.node.ProxyApp().Consensus().PrepareProposal(context.Background(), &abci.RequestPrepareProposal{
+		Height: height, Time: at, ProposerAddress: proposer,
+		MaxTxBytes: types.MaxDataBytes(params.Block.MaxBytes, evidenceBytes, state.Validators.Size()),
+	})
+	if err != nil {
+		return nil, err
+	}
+	block, err := state.MakeBlock(height, types.ToTxs(prepared.Txs), commit, evidence, proposer)
+	if err != nil {
+		return nil, err
+	}
+	block.Time = at // before the first call of Hash, which caches its result
+	return block, nil
+}
