@@ -41,6 +41,7 @@ func TestMixed(t *testing.T) {
 	}
 	t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binaries[second]) })
 	t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binaries[second]) })
+	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, binaries[second], binaries[released.All[2]]) })
 	for _, old := range pairs {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
 	}
@@ -281,8 +282,9 @@ func (m *mixed) vote(protocol uint64, release string) (height uint64) {
 	m.mustSend(3, "validator0", &ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
 		&ledger.ScheduleUpgradeAction{Version: protocol, Height: height, Name: release},
 	}})
-	m.mustSend(3, "validator1", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
-	m.mustSend(3, "validator2", &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	for i := 1; i < m.last(); i++ {
+		m.mustSend(3, fmt.Sprint("validator", i), &ledger.CastVote{Proposal: m.proposals, Choice: ledger.ChoiceYes})
+	}
 	return height
 }
 

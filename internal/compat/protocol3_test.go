@@ -71,6 +71,7 @@ func testUpgradeFrom020(t *testing.T, old string) {
 // testNewestProtocol runs a release and the current code as the only two validators, so every block needs the votes
 // of both. The network starts with the release's newest protocol version. Both validators must propose blocks,
 // exchange pending transactions and apply a direct debit, and the current code must resume in the release's home.
+// Both then run a successor network.
 func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 2, network.Options{
 		People:  []string{payer, debtor, creditor},
@@ -95,6 +96,10 @@ func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	load.Verify(m.All()...)
 	m.SameChain(m.All()...)
 	m.VotedOnce()
+
+	m.Stop(0)
+	m.Kill(1)
+	testSuccessorMedian(t, m.Home(0), binary, r.Protocol >= ledger.ProtocolGrowthLimit)
 }
 
 // install restarts a validator with the current release.
