@@ -101,11 +101,10 @@ func TestMedianFollowsTheCommittedProtocol(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newMedianPeer(t, ledger.ProtocolAllowances, skip...)
 			upgrade := &ledger.ScheduleUpgradeAction{Version: ledger.ProtocolGrowthLimit, Height: upgradeHeight, Name: "next"}
+			proposal := f.act(0, &ledger.Propose{Actions: ledger.ActionList{upgrade}, VotingPeriod: 3600})
 			yes := &ledger.CastVote{Proposal: 1, Choice: ledger.ChoiceYes}
 			f.takeTurn()
-			f.propose(f.encode(f.blockOf(types.Txs{
-				f.act(0, &ledger.Propose{Actions: ledger.ActionList{upgrade}, VotingPeriod: 3600}).Raw, f.act(1, yes).Raw, f.act(2, yes).Raw,
-			})))
+			f.propose(f.encode(f.blockOf(types.Txs{proposal.Raw, f.act(1, yes).Raw, f.act(2, yes).Raw})))
 			f.commitUnanimously(0)
 			for f.round().Height <= upgradeHeight {
 				f.wantMedian(legacyMedian, strictMedian)
@@ -118,6 +117,8 @@ func TestMedianFollowsTheCommittedProtocol(t *testing.T) {
 			} else {
 				f.wantMedian(legacyMedian, strictMedian)
 			}
+			f.reach(0, upgradeHeight+1)
+			f.checkReceiptProof(t, proposal.Hash)
 			f.stop(0)
 			f.wantAudit(0)
 		})
