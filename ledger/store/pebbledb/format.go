@@ -24,14 +24,19 @@ func (d *DB) RaiseFormat() error {
 	return nil
 }
 
-// lostManifestMarker reports whether a database's format needs a marker to name the manifest, and that file is missing.
-// Pebble would treat the database as new, and delete its tables.
-func lostManifestMarker(entries []fs.DirEntry) (lost bool) {
+// lostManifestName reports whether a database lacks a file through which Pebble finds its manifest: CURRENT in the first
+// format, or either marker in later formats. Pebble would treat the database as new, and delete its tables.
+func lostManifestName(entries []fs.DirEntry) bool {
+	var current, raised, marked, tables bool
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "marker.manifest.") {
-			return false
-		}
-		lost = lost || strings.HasPrefix(e.Name(), "marker.format-version.") && !strings.HasSuffix(e.Name(), ".001")
+		name := e.Name()
+		current = current || name == "CURRENT"
+		raised = raised || strings.HasPrefix(name, "marker.format-version.") && !strings.HasSuffix(name, ".001")
+		marked = marked || strings.HasPrefix(name, "marker.manifest.")
+		tables = tables || strings.HasSuffix(name, ".sst")
 	}
-	return lost
+	if raised {
+		return !marked
+	}
+	return !current && (marked || tables)
 }

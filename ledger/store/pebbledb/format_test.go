@@ -60,25 +60,32 @@ func TestOpensAndCheckpointsKeepTheFormat(t *testing.T) {
 	}
 }
 
+// A checkpoint, and therefore a restored database, has no CURRENT file.
 func TestLostMarkerDeletesNoData(t *testing.T) {
-	dir := oldDatabase(t)
-	db, err := Open("x", dir, 0)
+	migrated, copied := oldDatabase(t), t.TempDir()
+	db, err := Open("x", migrated, 0)
 	noErrors(t, err)
-	noErrors(t, db.RaiseFormat(), db.Close())
-	markers, _ := filepath.Glob(filepath.Join(dir, "x.db", "marker.*"))
-	if len(markers) != 2 {
-		t.Fatalf("markers: %v", markers)
-	}
-	for _, marker := range markers {
-		noErrors(t, os.Remove(marker))
-		if _, err := Open("x", dir, 0); err == nil {
-			t.Fatalf("the database opens without %s", marker)
+	noErrors(t, db.RaiseFormat(), db.Checkpoint(filepath.Join(copied, "x.db")), db.Close())
+	for _, dir := range []string{migrated, copied} {
+		markers, _ := filepath.Glob(filepath.Join(dir, "x.db", "marker.*"))
+		if len(markers) != 2 {
+			t.Fatalf("markers: %v", markers)
 		}
-		noErrors(t, os.WriteFile(marker, nil, 0o600))
+		for _, lost := range [][]string{markers[:1], markers[1:], markers} {
+			for _, marker := range lost {
+				noErrors(t, os.Remove(marker))
+			}
+			if _, err := Open("x", dir, 0); err == nil {
+				t.Fatalf("the database opens without %s", lost)
+			}
+			for _, marker := range lost {
+				noErrors(t, os.WriteFile(marker, nil, 0o600))
+			}
+		}
+		db, err = Open("x", dir, 0)
+		noErrors(t, err)
+		wantFormat(t, db, format)
 	}
-	db, err = Open("x", dir, 0)
-	noErrors(t, err)
-	wantFormat(t, db, format)
 }
 
 // cutting calls `cut` after each change to a marker or CURRENT, with the files created since the last directory sync.

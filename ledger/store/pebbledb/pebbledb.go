@@ -142,8 +142,8 @@ func open(name, dir string, o *pebble.Options) (*DB, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	if lostManifestMarker(before) {
-		return nil, &FailedError{Dir: dir, Corrupt: true, Err: errors.New("its marker.manifest file is missing")}
+	if lostManifestName(before) {
+		return nil, &FailedError{Dir: dir, Corrupt: true, Err: errors.New("its CURRENT file or a marker file is missing")}
 	}
 	failure := watchForFailure(dir, o)
 	p, err := pebble.Open(dir, o)
