@@ -201,16 +201,18 @@ groups:
           description: "Add memory, or raise the limit of the node's container or systemd unit. `tally doctor` names the member that is growing the state."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
 
-      # The alert has the labels of the member that is growing the state fastest.
+      # The member is not a label, because each change of the fastest member would restart the 10 minutes.
       - alert: TallystickStateGrowsFast
         expr: |
-          topk by (instance) (1, delta(tallystick_state_growth_records[10m]) > 0)
-          and on (instance) predict_linear(tallystick_state_memory_bytes[10m], 6 * 3600) > tallystick_node_memory_limit_bytes
+          predict_linear(tallystick_state_memory_bytes[10m], 6 * 3600) > tallystick_node_memory_limit_bytes
           unless on (instance) tallystick_node_catching_up == 1
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: "The state would fill the memory of {{ $labels.instance }} within 6 hours; the fastest growth is by {{ $labels.member }}"
+          summary: >-
+            The state would fill the memory of {{ $labels.instance }} within 6 hours
+            {{- with printf "topk(1, delta(tallystick_state_growth_records{instance=%q}[10m]) > 0)" $labels.instance | query }};
+            the fastest growth is by {{ . | first | label "member" }}{{ end }}
           description: "Ask the member whether the growth is expected, and when it will end. The member can freeze the account responsible, or the other members can vote to."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size
 

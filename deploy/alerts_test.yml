@@ -110,7 +110,7 @@ tests:
       - {series: 'tallystick_state_memory_bytes{instance="healthy"}', values: 39e8+1e5x30}
       - {series: 'tallystick_node_memory_limit_bytes{instance="healthy"}', values: 8e9x30}
       - {series: 'tallystick_state_memory_bytes{instance="unknown"}', values: 9e9+7e7x30}
-      - {series: 'tallystick_state_growth_records{instance="flooded", member="Bank A", admin="A"}', values: 9e6+10x30}
+      - {series: 'tallystick_state_growth_records{instance="flooded", member="Bank A", admin="A"}', values: 0+9e5x5 45e5x24} # the fastest at first
       - {series: 'tallystick_state_growth_records{instance="flooded", member="Bank B", admin="B"}', values: 0+14e4x30}
       - {series: 'tallystick_state_growth_records{instance="healthy", member="Bank A", admin="A"}', values: 0+200x30}
       - {series: 'tallystick_state_growth_records{instance="unknown", member="Bank B", admin="B"}', values: 0+14e4x30}
@@ -126,5 +126,14 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="TallystickStateLarge", instance="large"}', value: 1}
-          - {labels: '{alertname="TallystickStateGrowsFast", instance="flooded", member="Bank B"}', value: 1}
+          - {labels: '{alertname="TallystickStateGrowsFast", instance="flooded"}', value: 1}
           - {labels: '{alertname="TallystickMemberNearGrowthLimit", instance="limited", member="Bank B"}', value: 1}
+    alert_rule_test:
+      - alertname: TallystickStateGrowsFast
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: flooded, severity: critical}
+            exp_annotations:
+              summary: "The state would fill the memory of flooded within 6 hours; the fastest growth is by Bank B"
+              description: "Ask the member whether the growth is expected, and when it will end. The member can freeze the account responsible, or the other members can vote to."
+              runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#state-size

@@ -31,6 +31,7 @@ service: LoadBalancer
 
 disk: 100Gi
 storageClass: ""
+# Add limits.memory, or the alerts on the state's size compare it with the whole host's memory.
 resources:
   requests: {cpu: "2", memory: 4Gi}
 
