@@ -125,7 +125,7 @@ func typeText(s map[string]any) string {
 			text, _ := json.Marshal(v)
 			values = append(values, string(text))
 		}
-		if len(values) > 8 {
+		if len(values) > 9 {
 			return fmt.Sprint(s["type"], " (one of ", len(values), " values)")
 		}
 		return strings.Join(values, ", ")
