@@ -226,7 +226,12 @@ func (c *Client) standBy(link *connection) bool {
 			return false
 		}
 	}
-	return true
+	select {
+	case <-c.quit: // Close ended the active connection, so this is not a takeover
+		return false
+	default:
+		return true
+	}
 }
 
 // reject records why a signer was rejected, and logs the reason unless it is a repeat.
