@@ -60,6 +60,7 @@ func (n *testnet) notKept(i int) {
 	n.t.Helper()
 	b := n.nodes[i].backend
 	sent := n.transfer(b.Network(), 0)
+	base := b.Index.Base() // pruning continues in the background
 	_, submitted := b.Submit(n.t.Context(), sent.Raw)
 	_, byNonce := b.ReceiptByNonce(sent.Sender, sent.Nonce)
 	_, block := b.Block(1)
@@ -68,7 +69,7 @@ func (n *testnet) notKept(i int) {
 	for what, err := range map[string]error{
 		"submitting again": submitted, "the receipt of a nonce": byNonce, "a block": block, "a balance": view, "the history": history,
 	} {
-		if e, is := errors.AsType[*native.NotKeptError](err); !is || e.From != b.Index.Base()+1 {
+		if e, is := errors.AsType[*native.NotKeptError](err); !is || e.From <= base || e.From > b.Index.Base()+1 {
 			n.t.Errorf("%s of the time before: %v", what, err)
 		}
 	}
