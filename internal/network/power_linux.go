@@ -112,6 +112,10 @@ func (d *Disk) restorePower(loss Loss, users ...*process) (operations int) {
 	for _, p := range users {
 		<-p.done // a process cannot exit until the server has released its blocked calls
 	}
+	// Until it exits, a killed process can still finish a system call in the directory that the mount covered.
+	if err := errors.Join(os.RemoveAll(d.dir), os.Rename(d.dir+".saved", d.dir)); err != nil {
+		d.t.Fatalf("replace the content of the disk %s: %v", d.dir, err)
+	}
 	operations = d.operations
 	d.mount()
 	return operations

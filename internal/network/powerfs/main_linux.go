@@ -8,7 +8,7 @@
 //
 //	cut N           Allow N more changes or syncs. At the next one, or immediately if N is -1, cut the power and
 //	                print the total number of changes and syncs. All later ones block.
-//	save LOSS SEED  Unmount DIR, replace its content with the data that survived (see disk_linux.go), and exit.
+//	save LOSS SEED  Unmount DIR, write the data that survived (see disk_linux.go) to DIR.saved, and exit.
 //
 // If the input ends, it unmounts DIR and exits, so a killed test leaves no mount behind. It is a separate process
 // because a Go program that serves its own file system can deadlock.
@@ -60,10 +60,7 @@ func run(dir string) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := os.RemoveAll(dir); err != nil {
-		return err
-	}
-	return s.disk.save(root, dir, kind, rand.New(rand.NewPCG(seed, 0)))
+	return s.disk.save(root, dir+".saved", kind, rand.New(rand.NewPCG(seed, 0)))
 }
 
 // readCommands returns the arguments of the save command, or zero values if the input ends first.
