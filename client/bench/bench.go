@@ -31,6 +31,7 @@ const (
 	// maxPresigned limits the memory for presigned transactions, which are about
 	// 400 bytes each.
 	maxPresigned = 2_000_000
+	defaultGrace = 30 * time.Second
 )
 
 // Config describes a run. Fields are required unless their comment gives a
@@ -135,7 +136,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if cfg.Stage == nil {
 		cfg.Stage = func(string, int, int) {}
 	}
-	cfg.Grace = cmp.Or(cfg.Grace, 30*time.Second)
+	cfg.Grace = cmp.Or(cfg.Grace, defaultGrace)
 	c, err := client.DialWith(ctx, cfg.Client, cfg.URLs...)
 	if err != nil {
 		return nil, err
@@ -176,5 +177,23 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return result, fmt.Errorf("verify: %w", err)
 	}
 	result.Differences, result.Verified, result.VerifyHeight = differences, true, v.height
+	return result, nil
+}
+
+// Send is like Run, but sends transactions that the caller has signed, with cfg.Inflight of them in flight. It uses
+// only the fields URLs, Client, Inflight, Grace and Begin. Transactions without a definite response count as lost.
+func Send(ctx context.Context, cfg Config, signed [][]byte) (*Result, error) {
+	if len(cfg.URLs) == 0 || cfg.Inflight < 1 || len(signed) == 0 {
+		return nil, fmt.Errorf("give at least one node URL, one transaction and a number in flight")
+	}
+	cfg.Rate, cfg.Duration, cfg.Grace = 0, MaxDuration, cmp.Or(cfg.Grace, defaultGrace)
+	// The plan's accounts only spread the transactions over the nodes.
+	e := newEngine(&cfg, &plan{accounts: make([]account, MinAccounts*len(cfg.URLs)), legs: 1, total: uint64(len(signed)), signed: signed})
+	if cfg.Begin != nil {
+		cfg.Begin()
+	}
+	e.drive(ctx)
+	result := e.result()
+	result.Lost += uint64(len(e.open))
 	return result, nil
 }

@@ -25,7 +25,7 @@ func TestRatioIsTheMedianOfThePairs(t *testing.T) {
 
 func TestFlags(t *testing.T) {
 	for args, want := range map[string]string{
-		"--new a":                "saturated-4 saturated-1 saturated-7 light-4 down-4 light-16",
+		"--new a":                "saturated-4 slow-4 saturated-1 saturated-7 batches-4 new-payees-1 light-4 down-4 light-16",
 		"--new a --only ten|-16": "light-16 ten-million",
 		"--new a --only nothing": "matches no workload",
 		"--new a --only (":       "--only: error parsing regexp",

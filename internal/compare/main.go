@@ -54,7 +54,7 @@ func parseFlags(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("compare", flag.ContinueOnError)
 	flags.StringVar(&o.old, "old", "", "the `binary` to compare with; if omitted, only the new one is measured")
 	flags.StringVar(&o.new, "new", "", "the `binary` to measure")
-	only := flags.String("only", "", "run the workloads whose names match this `pattern`; by default, all except ten-million")
+	only := flags.String("only", "", "run the workloads whose names match this `pattern`; by default, all except the long ones")
 	flags.IntVar(&o.pairs, "pairs", 3, "the `number` of runs of each build in each workload")
 	flags.Float64Var(&o.scale, "scale", 1, "the `factor` by which to lengthen each run")
 	flags.IntVar(&o.port, "base-port", 18545, "the devnets' base `port`")

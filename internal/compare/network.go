@@ -12,18 +12,21 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/config"
 )
 
 // patience limits every wait for the network.
-const patience = 5 * time.Minute
+const patience = 10 * time.Minute
 
 // network is a devnet of one build. It uses only commands and endpoints that every release has.
 type network struct {
 	binary, dir string
 	pprof       bool
+	env         []string // additional settings
 	processes   []*exec.Cmd
 
 	// From the devnet's description.
@@ -47,15 +50,29 @@ func (n *network) start(ctx context.Context, validators, port int, separate bool
 	if !separate {
 		return nil
 	}
+	defaults := config.Default() // a devnet's validators get less memory
+	n.env = []string{
+		fmt.Sprint("TALLY_STATE_CACHE_BYTES=", defaults.State.CacheBytes),
+		fmt.Sprint("TALLY_STATE_BUFFER_BYTES=", defaults.State.BufferBytes),
+	}
+	return n.restart(ctx)
+}
+
+func (n *network) home(validator int) string {
+	return filepath.Join(n.dir, "node"+strconv.Itoa(validator))
+}
+
+// restart stops the network, starts each validator as a separate process, and waits until all are ready.
+func (n *network) restart(ctx context.Context) error {
 	if err := n.stop(); err != nil {
 		return err
 	}
-	for i := range validators {
-		if _, err := n.spawn(ctx, "start", "--home", filepath.Join(n.dir, "node"+strconv.Itoa(i))); err != nil {
+	for i := range n.Metrics {
+		if _, err := n.spawn(ctx, "start", "--home", n.home(i)); err != nil {
 			return err
 		}
 	}
-	for i := range validators {
+	for i := range n.Metrics {
 		if err := await(ctx, func() error { return get(ctx, n.monitor(i)+"/readyz", io.Discard) }); err != nil {
 			return err
 		}
@@ -63,10 +80,49 @@ func (n *network) start(ctx context.Context, validators, port int, separate bool
 	return nil
 }
 
+// command prepares a command whose keys and journals are in the network's directory.
+func (n *network) command(ctx context.Context, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, n.binary, args...)
+	c.Env = append([]string{"HOME=" + n.dir, "TALLY_LOG_LEVEL=error", "TALLY_PASSPHRASE=benchmark"}, n.env...)
+	return c
+}
+
+// tally runs a command with the given standard input, and returns its standard output.
+func (n *network) tally(ctx context.Context, input string, args ...string) ([]byte, error) {
+	c := n.command(ctx, args...)
+	c.Stdin = strings.NewReader(input)
+	out, err := c.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("tally %s: %w: %s", strings.Join(args, " "), err, exit.Stderr)
+	}
+	return out, err
+}
+
+// throttle suspends the nodes for 20 of every 30 ms, as a CPU quota would, until the returned function is called.
+func (n *network) throttle() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for awake.Sleep(ctx, 10*time.Millisecond) {
+			n.signal(syscall.SIGSTOP)
+			time.Sleep(20 * time.Millisecond)
+			n.signal(syscall.SIGCONT)
+		}
+	}()
+	return func() { cancel(); <-done }
+}
+
+func (n *network) signal(s os.Signal) {
+	for _, c := range n.processes {
+		_ = c.Process.Signal(s) // Wait reports a process that has already ended
+	}
+}
+
 // spawn starts the binary and returns its standard output.
 func (n *network) spawn(ctx context.Context, args ...string) (io.Reader, error) {
-	c := exec.CommandContext(ctx, n.binary, args...)
-	c.Env, c.Stderr = append(os.Environ(), "TALLY_LOG_LEVEL=error"), os.Stderr
+	c := n.command(ctx, args...)
+	c.Stderr = os.Stderr
 	out, err := c.StdoutPipe()
 	if err == nil {
 		err = c.Start()
@@ -80,9 +136,7 @@ func (n *network) spawn(ctx context.Context, args ...string) (io.Reader, error) 
 
 // stop stops all processes.
 func (n *network) stop() (err error) {
-	for _, c := range n.processes {
-		_ = c.Process.Signal(os.Interrupt) // Wait reports a process that has already ended
-	}
+	n.signal(os.Interrupt)
 	for _, c := range n.processes {
 		err = errors.Join(err, c.Wait())
 	}
@@ -122,6 +176,19 @@ func (n *network) awaitExplorer(ctx context.Context, want uint64) error {
 			err = fmt.Errorf("the explorer is at block %d of %d", have, want)
 		}
 		return err
+	})
+}
+
+// awaitIdle waits until the nodes use less than a fifth of a core, so that their compactions do not slow another network.
+func (n *network) awaitIdle(ctx context.Context) error {
+	return await(ctx, func() error {
+		before, beforeErr := n.usage()
+		awake.Sleep(ctx, time.Second)
+		after, err := n.usage()
+		if after.cpu-before.cpu > time.Second/5 {
+			return errors.New("the nodes are still busy without a load")
+		}
+		return errors.Join(beforeErr, err)
 	})
 }
 

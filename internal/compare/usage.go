@@ -20,6 +20,7 @@ type usage struct {
 	cpu      time.Duration
 	written  uint64 // bytes sent to storage
 	resident uint64 // bytes of memory, excluding mapped files
+	peak     uint64 // the most resident bytes that one of the processes has had, including mapped files
 }
 
 // clockTick is the unit of CPU time in /proc.
@@ -31,7 +32,8 @@ func (u *usage) add(pid int) error {
 	stat, statErr := os.ReadFile(dir + "/stat")
 	written, ioErr := procValue(dir+"/io", "write_bytes:")
 	residentKiB, statusErr := procValue(dir+"/status", "RssAnon:")
-	if err := errors.Join(statErr, ioErr, statusErr); err != nil {
+	peakKiB, peakErr := procValue(dir+"/status", "VmHWM:")
+	if err := errors.Join(statErr, ioErr, statusErr, peakErr); err != nil {
 		return err
 	}
 	// The command's name, in parentheses, can contain spaces. The user and system times are fields 14 and 15.
@@ -43,6 +45,7 @@ func (u *usage) add(pid int) error {
 		u.cpu += time.Duration(ticks) * clockTick
 	}
 	u.written, u.resident = u.written+written, u.resident+residentKiB<<10
+	u.peak = max(u.peak, peakKiB<<10)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/bench"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
@@ -17,23 +18,32 @@ import (
 type workload struct {
 	name, title string
 	validators  int
-	separate    bool // each validator is a process
+	separate    bool // each validator is a process, with the default memory settings
 	long        bool // runs only if it is selected by name
-	load        func(context.Context, *run) ([]figure, error)
+	load        load
 }
+
+// load runs against a started network, and returns its measurements.
+type load func(context.Context, *run) ([]figure, error)
 
 var workloads = []workload{
 	{name: "saturated-4", title: "Four validators, saturated", validators: 4, load: saturated(60_000)},
+	{name: "slow-4", title: "The same with a third of the CPU", validators: 4, load: throttled(saturated(30_000))},
 	{name: "saturated-1", title: "One validator, saturated", validators: 1, load: saturated(150_000)},
 	{name: "saturated-7", title: "Seven validators, saturated", validators: 7, load: saturated(30_000)},
+	{name: "batches-4", title: "Four validators, transfers of 100 legs", validators: 4, load: batches},
+	{name: "new-payees-1", title: "One validator, paying new addresses", validators: 1, load: newPayees},
 	{name: "light-4", title: "Four validators at 20 transfers/s", validators: 4, load: steady(20)},
 	{name: "down-4", title: "The same with one validator down", validators: 4, separate: true, load: oneDown},
 	{name: "light-16", title: "Sixteen validators at 5 transfers/s", validators: 16, load: steady(5)},
+	{name: "pay-4", title: "Four validators, tally pay", validators: 4, long: true, load: payFile},
+	{name: "accounts-1m", title: "Four validators, a million accounts", validators: 4, separate: true, long: true, load: manyAccounts(1_000_000, 40_000)},
+	{name: "accounts-10m", title: "One validator, ten million accounts", validators: 1, separate: true, long: true, load: withOperations(manyAccounts(10_000_000, 100_000))},
 	{name: "ten-million", title: "One validator, ten million transfers", validators: 1, long: true, load: tenMillion},
 }
 
 const (
-	accounts = 200
+	accounts = 2000
 	inflight = 2000
 	// steadyTime is the length of a load at a fixed rate.
 	steadyTime = 15 * time.Second
@@ -71,6 +81,9 @@ type sample struct {
 	recovery time.Duration // the mean CPU time of a signature recovery during the load
 }
 
+// rate returns the committed transactions per second.
+func (s sample) rate() float64 { return float64(s.Committed) / s.elapsed.Seconds() }
+
 func (s sample) cpuPerTransfer() time.Duration { return s.cpu / time.Duration(s.Committed) }
 
 // recoveriesPerTransfer returns the CPU time per transfer in units of a signature recovery, which cancels most of
@@ -81,11 +94,27 @@ func (s sample) recoveriesPerTransfer() float64 {
 
 // send sends a load to all running validators, and fails unless every transfer is committed.
 func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
-	key, err := mnemonic.Derive(layout.Mnemonic, "", 0)
+	key, err := funder()
 	if err != nil {
 		return s, err
 	}
-	c.URLs, c.Funder, c.Accounts, c.Legs, c.Seed = r.net.RPC, client.NewLocalSigner(key), accounts, 1, "compare"
+	c.Funder, c.Accounts, c.Legs, c.Seed = client.NewLocalSigner(key), accounts, max(c.Legs, 1), "compare"
+	return r.observe(ctx, c, bench.Run)
+}
+
+// sendSigned is like send, for transactions that are already signed.
+func (r *run) sendSigned(ctx context.Context, inflight int, signed [][]byte) (sample, error) {
+	return r.observe(ctx, bench.Config{Inflight: inflight, Grace: patience}, func(ctx context.Context, c bench.Config) (*bench.Result, error) {
+		return bench.Send(ctx, c, signed)
+	})
+}
+
+// funder returns the key of the devnet's first funded account.
+func funder() (*crypto.PrivateKey, error) { return mnemonic.Derive(layout.Mnemonic, "", 0) }
+
+// observe measures the network while a load generator runs.
+func (r *run) observe(ctx context.Context, c bench.Config, generate func(context.Context, bench.Config) (*bench.Result, error)) (s sample, err error) {
+	c.URLs = r.net.RPC
 	var began time.Time
 	var before usage
 	var first uint64
@@ -104,7 +133,7 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 		timer.start()
 		began = time.Now()
 	}
-	s.Result, err = bench.Run(ctx, c)
+	s.Result, err = generate(ctx, c)
 	if s.recovery = timer.stop(); err != nil {
 		return s, err
 	}
@@ -127,32 +156,54 @@ func (r *run) send(ctx context.Context, c bench.Config) (s sample, err error) {
 	return s, errors.Join(beforeErr, heightErr, err, profiled())
 }
 
+func (r *run) scaled(n int) int { return max(1, int(float64(n)*r.scale)) }
+
 // closedLoop returns a load that keeps the network saturated until it has committed a number of transfers.
 func (r *run) closedLoop(transfers int) bench.Config {
-	return bench.Config{Inflight: inflight, Count: max(1, int(float64(transfers)*r.scale)), Duration: bench.MaxDuration}
+	return bench.Config{Inflight: inflight, Count: r.scaled(transfers), Duration: bench.MaxDuration}
 }
 
 func (r *run) openLoop(rate float64) bench.Config {
 	return bench.Config{Rate: rate, Duration: time.Duration(float64(steadyTime) * r.scale)}
 }
 
-func saturated(transfers int) func(context.Context, *run) ([]figure, error) {
+func saturated(transfers int) load {
 	return func(ctx context.Context, r *run) ([]figure, error) {
 		s, err := r.send(ctx, r.closedLoop(transfers))
 		if err != nil {
 			return nil, err
 		}
 		return []figure{
-			{"Transfers/s", float64(s.Committed) / s.elapsed.Seconds()},
+			{"Transfers/s", s.rate()},
 			{"CPU per transfer, µs", s.cpuPerTransfer().Seconds() * 1e6},
 			{"CPU per transfer, recoveries", s.recoveriesPerTransfer()},
 			{"Written per transfer, KB", float64(s.written) / float64(s.Committed) / 1000},
 			{"Transfers per block", float64(s.Committed) / float64(s.blocks)},
+			{"p50, ms", s.LatencyMs.P50}, {"p99/p50", s.LatencyMs.P99 / s.LatencyMs.P50},
 		}, nil
 	}
 }
 
-func steady(rate float64) func(context.Context, *run) ([]figure, error) {
+// throttled runs a load while the nodes are limited to a third of the CPU.
+func throttled(l load) load {
+	return func(ctx context.Context, r *run) ([]figure, error) {
+		defer r.net.throttle()()
+		return l(ctx, r)
+	}
+}
+
+// batches sends transfers of 100 legs between existing accounts.
+func batches(ctx context.Context, r *run) ([]figure, error) {
+	c := r.closedLoop(3000)
+	c.Legs, c.Inflight = 100, 200
+	s, err := r.send(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	return []figure{{"Payments/s", s.rate() * float64(c.Legs)}}, nil
+}
+
+func steady(rate float64) load {
 	return func(ctx context.Context, r *run) ([]figure, error) {
 		s, err := r.send(ctx, r.openLoop(rate))
 		if err != nil {
@@ -187,7 +238,7 @@ func tenMillion(ctx context.Context, r *run) ([]figure, error) {
 		}
 		costs, memory = append(costs, s.recoveriesPerTransfer()), append(memory, float64(s.resident)/(1<<20))
 		fmt.Fprintf(os.Stderr, "million %d: %.0f transfers/s, %s of CPU per transfer, %s per recovery, %d bytes written per transfer, %d MiB\n",
-			million, float64(s.Committed)/s.elapsed.Seconds(), s.cpuPerTransfer(), s.recovery, s.written/s.Committed, s.resident>>20)
+			million, s.rate(), s.cpuPerTransfer(), s.recovery, s.written/s.Committed, s.resident>>20)
 	}
 	return []figure{
 		{"First million, recoveries per transfer", costs[0]}, {"Tenth million, recoveries per transfer", costs[9]},

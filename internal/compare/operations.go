@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/tallystick/tallystick/node/setup/layout"
+)
+
+// withOperations runs a load on one validator, and then times an operator's tasks on the resulting state.
+func withOperations(l load) load {
+	return func(ctx context.Context, r *run) ([]figure, error) {
+		figures, err := l(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		command := func(args ...string) func(context.Context) error {
+			return func(ctx context.Context) error {
+				_, err := r.net.tally(ctx, "", append(args, "--home", r.net.home(0))...)
+				return err
+			}
+		}
+		for _, task := range []struct {
+			name string
+			do   func(context.Context) error
+		}{
+			{"Explorer pages", r.net.browse},
+			{"Snapshot", command("snapshot", "create")},
+			{"Backup", command("backup", filepath.Join(r.net.dir, "backup"))},
+			{"Restart", r.net.restart},
+			{"Join", r.join},
+		} {
+			began := time.Now()
+			taskErr := task.do(ctx)
+			u, usageErr := r.net.usage()
+			figures = append(figures, figure{task.name + ", s", time.Since(began).Seconds()}, figure{task.name + ", peak MiB", float64(u.peak >> 20)})
+			fmt.Fprintln(os.Stderr, figures[len(figures)-2:])
+			err = errors.Join(err, taskErr, usageErr) // the state took long to build, so try the other tasks too
+		}
+		return figures, err
+	}
+}
+
+// browse requests the explorer's pages whose cost could grow with the number of accounts.
+func (n *network) browse(ctx context.Context) error {
+	key, err := funder()
+	if err != nil {
+		return err
+	}
+	account := key.Address().String()
+	for _, page := range []string{
+		"/", "/accounts", "/accounts/" + account, "/search?q=" + account[:10], "/assets", "/assets/USD", "/assets/USD/holders",
+		"/payments", "/transactions", "/blocks", "/blocks/20", "/members", "/network",
+	} {
+		began := time.Now()
+		err = errors.Join(err, get(ctx, n.Explorer+page, io.Discard))
+		fmt.Fprintln(os.Stderr, page, time.Since(began).Round(time.Millisecond))
+	}
+	return err
+}
+
+// join adds a read replica, which starts from the validator's snapshot, and waits until it is ready.
+func (r *run) join(ctx context.Context) error {
+	n, ports := r.net, layout.Network{BasePort: r.port}
+	monitor := ports.Address(1, layout.MetricsPorts)
+	validator, validatorErr := n.nodeID(ctx, "--home", n.home(0))
+	replica, replicaErr := n.nodeID(ctx, "--home", n.home(1), "--rpc-listen", ports.Address(1, 0), "--metrics-listen", monitor)
+	if err := errors.Join(validatorErr, replicaErr); err != nil {
+		return err
+	}
+	if err := n.listNodes(ctx, validator, replica); err != nil {
+		return err
+	}
+	n.env = append(n.env, "TALLY_P2P_LISTEN="+ports.Address(1, layout.PeerPorts))
+	peer := validator + "@" + ports.Address(0, layout.PeerPorts)
+	if _, err := n.spawn(ctx, "join", "--home", n.home(1), "--genesis", filepath.Join(n.home(0), "genesis.json"), "--peers", peer); err != nil {
+		return err
+	}
+	return await(ctx, func() error { return get(ctx, "http://"+monitor+"/readyz", io.Discard) })
+}
+
+// nodeID creates a node unless it exists, and returns its ID.
+func (n *network) nodeID(ctx context.Context, flags ...string) (string, error) {
+	var node struct{ NodeID string }
+	out, err := n.tally(ctx, "", append([]string{"init", "--json"}, flags...)...)
+	if err == nil {
+		err = json.Unmarshal(out, &node)
+	}
+	return node.NodeID, err
+}
+
+// listNodes sets the nodes of the first member.
+func (n *network) listNodes(ctx context.Context, ids ...string) error {
+	_, err := n.tally(ctx, "", "key", "import", "--light", filepath.Join(n.home(0), "keys", "admin.key"))
+	if err == nil {
+		_, err = n.tally(ctx, "", append([]string{"member", "nodes", "set", "--yes", "--rpc", n.RPC[0]}, ids...)...)
+	}
+	return err
+}
