@@ -86,4 +86,7 @@ func TestPrunedTreeHoldsItsHeadAlone(t *testing.T) {
 	if n, k := tree.nodes.inUse(), tree.keys.inUse(); n != 0 || k != 0 {
 		t.Fatalf("an empty tree uses %d nodes and %d cells", n, k)
 	}
+	if n := len(tree.index.refs); n != 0 {
+		t.Fatalf("an empty tree has %d entries in its hash table", n)
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"sort"
+	"sync"
 )
 
 // entry pairs a leaf with the first bits of its path, by which leaves are sorted.
@@ -26,7 +27,7 @@ const prefixBits = 64
 // report its own failures, because Build cannot distinguish a truncated stream from a small table. Verify the
 // result by comparing its root with a known root.
 //
-// Build temporarily needs 20 to 40 bytes per key in addition to the tree.
+// Build temporarily needs 30 to 60 bytes per key in addition to the tree.
 //
 // It returns ErrKeyOrder, ErrKeyLength or ErrEmptyValue for an invalid stream, and
 // ErrFull if the stream is too long.
@@ -37,7 +38,10 @@ func Build(number uint64, stream iter.Seq2[[]byte, []byte]) (*Tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("build version %d: %w", number, err)
 	}
+	var indexing sync.WaitGroup
+	indexing.Go(func() { t.index.update(t.keys.view(), nil, w.newKeys) })
 	slices.SortFunc(entries, w.compare)
+	indexing.Wait()
 	root := w.assembleWide(entries, 0, runtime.GOMAXPROCS(0))
 	if w.err != nil {
 		return nil, fmt.Errorf("build version %d: %w", number, w.err)
@@ -58,7 +62,6 @@ func (w *writer) readLeaves(stream iter.Seq2[[]byte, []byte]) ([]entry, error) {
 		}
 		it := item{path: sha256.Sum256(key), Change: Change{Key: key, Value: value}}
 		leaf := w.insert(&it)
-		w.newKeys = w.newKeys[:0] // Build never rolls back individual keys
 		if err = w.err; err != nil {
 			break
 		}

@@ -2,6 +2,7 @@ package smt
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -36,6 +37,18 @@ func (h history) batch(version uint64) (changes []Change) {
 }
 
 func keyNumber(key []byte) int { return int(key[14])<<8 | int(key[15]) }
+
+// getOne checks that Get returns the value of a version that was the head during the call.
+func (h history) getOne(tree *Tree, i int) error {
+	first := tree.Version()
+	got, _ := tree.Get(benchKey(i))
+	for v, last := first, tree.Version(); v <= last; v++ {
+		if string(got) == string(h.value(i, v)) {
+			return nil
+		}
+	}
+	return fmt.Errorf("key %d has the value %x at or after version %d", i, got, first)
+}
 
 // proveOne proves one key at one version and checks the proof. It returns false
 // when the version was pruned meanwhile.

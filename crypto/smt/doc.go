@@ -44,7 +44,7 @@
 // version is retained. Nodes and raw keys are stored in large pointer-free arenas and
 // addressed by 32-bit handles, so the garbage collector has almost nothing to scan.
 //
-// The package does no I/O and stores no values; the caller supplies them when it
+// The package does no I/O and keeps only short values, for Get. The caller supplies values when it
 // requests a proof. The tree is derived data, which Build can reconstruct from the
 // table.
 package smt

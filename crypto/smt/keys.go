@@ -8,6 +8,9 @@ import (
 // MaxKeyLength is the longest key, in bytes. The shortest is one byte.
 const MaxKeyLength = 4096
 
+// MaxKeptValue is the length of the longest value that Tree.Get returns, in bytes. It bounds the memory of a leaf.
+const MaxKeptValue = 96
+
 const (
 	cellBytes  = 8
 	slabBits   = 16
@@ -17,10 +20,17 @@ const (
 	slabLength = slabCells * cellBytes
 )
 
-// keyRef locates a raw key in the arena. The offset is counted in 8-byte cells, and the length in bytes.
-type keyRef struct{ cell, length uint32 }
+// keyRef locates a raw key in the arena, and the value that follows it.
+type keyRef struct {
+	cell    uint32 // the offset, in 8-byte cells
+	lengths uint32 // in bytes: the value's length << 16 | the key's length
+}
 
-func (r keyRef) cells() uint32 { return (r.length + cellBytes - 1) / cellBytes }
+func (r keyRef) keyLength() uint32 { return r.lengths & 0xffff }
+
+func (r keyRef) length() uint32 { return r.keyLength() + r.lengths>>16 }
+
+func (r keyRef) cells() uint32 { return (r.length() + cellBytes - 1) / cellBytes }
 
 // keyView is a snapshot of the arena's slab list. Like nodeView, it can read the keys
 // of retained versions without a lock.
@@ -29,12 +39,16 @@ type keyView []*[slabLength]byte
 // key returns the raw key. The result aliases the arena, so copy it before unpinning the tree version that
 // contains the key.
 func (v keyView) key(r keyRef) []byte {
-	from := (r.cell & slabMask) * cellBytes
-	return v[r.cell>>slabBits][from : from+r.length : from+r.length]
+	return v.from(r.cell)[:r.keyLength():r.keyLength()]
 }
 
-// keyArena stores raw keys in 8-byte cells. A deleted key's space is reused only by a
-// key with the same number of cells, which works well because the ledger's keys have
+// value is like key, but returns the key's value. The result is empty if the value exceeds MaxKeptValue.
+func (v keyView) value(r keyRef) []byte { return v.from(r.cell)[r.keyLength():r.length()] }
+
+func (v keyView) from(cell uint32) []byte { return v[cell>>slabBits][(cell&slabMask)*cellBytes:] }
+
+// keyArena stores raw keys and short values in 8-byte cells. An entry's space is reused only by an
+// entry with the same number of cells, which works well because the ledger's records have
 // few distinct lengths.
 type keyArena struct {
 	slabs atomic.Pointer[keyView] // replaced under mu; read without a lock
@@ -54,15 +68,19 @@ func newKeyArena(limit int) *keyArena {
 
 func (a *keyArena) view() keyView { return *a.slabs.Load() }
 
-// put stores a copy of key, or returns ErrFull.
-func (a *keyArena) put(key []byte) (keyRef, error) {
-	ref := keyRef{length: uint32(len(key))}
+// put stores a copy of the key and, unless it exceeds MaxKeptValue, of the value. The only error is ErrFull.
+func (a *keyArena) put(key, value []byte) (keyRef, error) {
+	if len(value) > MaxKeptValue {
+		value = nil
+	}
+	ref := keyRef{lengths: uint32(len(value))<<16 | uint32(len(key))}
 	cell, err := a.place(ref.cells())
 	if err != nil {
 		return keyRef{}, err
 	}
 	ref.cell = cell
 	copy(a.view().key(ref), key)
+	copy(a.view().value(ref), value)
 	return ref, nil
 }
 

@@ -2,8 +2,11 @@ package smt
 
 import (
 	"errors"
+	"hash/crc32"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	ics23 "github.com/cosmos/ics23/go"
@@ -28,6 +31,9 @@ type model struct {
 func TestRandomOperationsAgreeWithNaiveTree(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := &model{tree: New(), contents: map[uint64]table{0: {}}}
+		// Short tags make keys collide in the hash table.
+		mask := rapid.SampledFrom([]uint64{0, 0x1f, math.MaxUint64}).Draw(rt, "tag mask")
+		m.tree.index.tag = func(key []byte) uint64 { return uint64(crc32.ChecksumIEEE(key)) & mask }
 		rt.Repeat(map[string]func(*rapid.T){
 			"stage":   m.stage,
 			"commit":  m.commit,
@@ -49,7 +55,7 @@ func drawChanges(rt *rapid.T) []Change {
 		if rapid.IntRange(0, 2).Draw(rt, "kind") == 0 {
 			changes = append(changes, del(key))
 		} else {
-			changes = append(changes, set(key, rapid.SampledFrom([]string{"1", "2", "3"}).Draw(rt, "value")))
+			changes = append(changes, set(key, rapid.SampledFrom([]string{"1", "2", strings.Repeat("3", MaxKeptValue), strings.Repeat("4", MaxKeptValue+1)}).Draw(rt, "value")))
 		}
 	}
 	return changes
@@ -187,6 +193,33 @@ func (m *model) check(rt *rapid.T) {
 	if len(m.open) == 0 {
 		checkAccounts(rt, m.tree)
 	}
+	checkGet(rt, m.tree, head)
+}
+
+func checkGet(t fataler, tree *Tree, head table) {
+	for _, key := range poolKeys() {
+		want, present := head[key]
+		var leaf hash
+		if present {
+			leaf = LeafOf([]byte(key), []byte(want)).Hash
+		}
+		if len(want) > MaxKeptValue {
+			want = ""
+		}
+		got, found := tree.Get([]byte(key))
+		if string(got) != want || (got == nil) != (want == "") || found != present || tree.LeafHash([]byte(key)) != leaf {
+			t.Fatalf("Get(%q) = %q, %v; want %q, %v and the leaf %x", key, got, found, want, present, leaf)
+		}
+		clear(got) // it must be a copy
+	}
+}
+
+func TestBuiltTreeAnswersGet(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		content := table{}
+		content.apply(drawChanges(rt))
+		checkGet(rt, mustBuild(t, 1, content), content)
+	})
 }
 
 // TestRootDependsOnContentAlone: whatever the batches, their order and what was

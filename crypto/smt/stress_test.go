@@ -32,6 +32,10 @@ func TestReadersDuringCommits(t *testing.T) {
 					}
 				default:
 				}
+				if err := h.getOne(tree, rng.IntN(h.keys)); err != nil {
+					t.Error(err)
+					return
+				}
 				ok, err := h.proveOne(tree, rng)
 				if err != nil {
 					t.Error(err)

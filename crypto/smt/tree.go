@@ -11,6 +11,7 @@ import (
 type Tree struct {
 	nodes *nodeArena
 	keys  *keyArena
+	index *headIndex
 
 	mu       sync.Mutex
 	versions []*version           // ascending, ending with the head; guarded by mu
@@ -40,6 +41,7 @@ func newTree(nodeLimit uint32, slabLimit int) *Tree {
 	return &Tree{
 		nodes:    newNodeArena(nodeLimit),
 		keys:     newKeyArena(slabLimit),
+		index:    newHeadIndex(),
 		versions: []*version{{}},
 		open:     make(map[*Staged]struct{}),
 	}
@@ -112,7 +114,7 @@ func (t *Tree) RootAt(version uint64) ([32]byte, bool) {
 }
 
 // Commit makes s the head, with the given version number. It closes s and every other
-// stage on the old head. The cost does not depend on the size of the batch.
+// stage on the old head. Other calls wait while it updates the hash table for Get.
 //
 // It returns ErrVersionOrder, and leaves s open, if the given number is not above the head's version number. It
 // returns ErrClosed if s was already committed or discarded, and ErrStale if s was not staged on the current
@@ -131,6 +133,7 @@ func (t *Tree) Commit(s *Staged, number uint64) error {
 		return fmt.Errorf("commit version %d after %d: %w", number, head.number, ErrVersionOrder)
 	}
 	head.deadNodes, head.deadKeys = s.writer.keep()
+	t.index.update(t.keys.view(), head.deadKeys, s.writer.newKeys)
 	t.versions = append(t.versions, &version{
 		number: number, root: s.root, hash: s.hash, count: s.count,
 	})

@@ -109,35 +109,27 @@ func (w *writer) graftAt(leaf handle, path *hash, items []item, depth int) handl
 
 // insert creates the leaf for a key that is not in the tree.
 func (w *writer) insert(it *item) handle {
-	if it.Value == nil || w.err != nil {
+	if it.Value == nil {
 		return empty
 	}
-	ref, err := w.keys.put(it.Key)
-	if err != nil {
-		w.err = err
-		return empty
-	}
-	w.newKeys = append(w.newKeys, ref)
-	w.added++
-	return w.leaf(ref, leafHash(&it.path, it.Value))
+	return w.leaf(it, leafHash(&it.path, it.Value))
 }
 
 // replace applies an item to its key's existing leaf and returns the new leaf, or empty
 // for a deletion.
 func (w *writer) replace(old handle, it *item) handle {
-	ref := w.keyRef(old)
-	if it.Value == nil {
-		w.retire(old)
-		w.deadKeys = append(w.deadKeys, ref)
-		w.added--
-		return empty
-	}
-	sum := leafHash(&it.path, it.Value)
-	if sum == *w.nodes.hash(old) {
-		return old
+	next := empty
+	if it.Value != nil {
+		sum := leafHash(&it.path, it.Value)
+		if sum == *w.nodes.hash(old) {
+			return old
+		}
+		next = w.leaf(it, sum)
 	}
 	w.retire(old)
-	return w.leaf(ref, sum)
+	w.deadKeys = append(w.deadKeys, w.keyRef(old))
+	w.added--
+	return next
 }
 
 // join returns the parent of two children. The parent replaces the `old` argument, which is an inner node or
@@ -169,14 +161,21 @@ func (w *writer) inner(left, right handle) handle {
 	return h
 }
 
-func (w *writer) leaf(ref keyRef, sum hash) handle {
+func (w *writer) leaf(it *item, sum hash) handle {
 	n := w.alloc()
 	if n == 0 {
 		return empty
 	}
+	ref, err := w.keys.put(it.Key, it.Value)
+	if err != nil {
+		w.err = err
+		return empty
+	}
+	w.newKeys = append(w.newKeys, ref)
+	w.added++
 	h := handle(n) | leafBit
 	*w.nodes.hash(h) = sum
-	*w.nodes.pair(h) = [2]uint32{ref.cell, ref.length}
+	*w.nodes.pair(h) = [2]uint32{ref.cell, ref.lengths}
 	return h
 }
 

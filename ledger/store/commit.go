@@ -36,7 +36,7 @@ func (s *Store) Commit(h ledger.Height, t ledger.UnixTime, st *Staged) error {
 		st.release()
 		return err
 	}
-	s.publish(p, next, r, st.plan)
+	s.publish(p, next, r)
 	return nil
 }
 
@@ -90,7 +90,7 @@ func finishBatch(p *history, next head, plan *plan) error {
 // CometBFT learns the height from Info and does not replay the block. A crash between the write
 // and the sync leaves either height, intact.
 //
-// Later steps only update memory: the cache, the tree and the published height. Open rebuilds
+// Later steps only update memory: the tree and the published height. Open rebuilds
 // them from disk.
 //
 // After a write error, the batch may or may not have persisted, so the store becomes unusable.
@@ -115,13 +115,8 @@ func (s *Store) fail(p *history, err error) error {
 	return err
 }
 
-// publish makes the written height visible to readers. It updates the cache first, so that
-// readers of the new height never see old values.
-func (s *Store) publish(p *history, next head, r *record, plan *plan) {
-	s.cache.nextEpoch()
-	for i, c := range plan.changes {
-		s.cache.put(plan.hashes[i], c.Key, c.Value)
-	}
+// publish makes the written height visible to readers.
+func (s *Store) publish(p *history, next head, r *record) {
 	records := p.with(r).records
 	if len(records) > HistoryHeights {
 		records = records[len(records)-HistoryHeights:]

@@ -5,8 +5,8 @@
 //
 // The table is the only durable copy of the state. A successful commit survives power loss, and
 // any other commit leaves either the old or the new state intact. The tree (package smt) is held
-// in memory. Open rebuilds it from the table and checks it against the committed root. A lost
-// directory can be rebuilt from the chain's blocks.
+// in memory, and answers most reads. Open rebuilds it from the table and checks it against the
+// committed root. A lost directory can be rebuilt from the chain's blocks.
 //
 // # History
 //

@@ -9,6 +9,7 @@ import (
 
 	dbm "github.com/cosmos/cosmos-db"
 
+	"github.com/tallystick/tallystick/crypto/smt"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -130,15 +131,32 @@ func openFaulty(tb testing.TB, dir string) (*Store, *faultyDB) {
 		f.DB, err = openPebble(dir, 0)
 		return f, err
 	}})
-	return withoutCache(s), f
+	return s, f
 }
 
-// withoutCache makes every read of the table go to the disk.
-func withoutCache(s *Store) *Store {
-	for i := range s.cache.shards {
-		s.cache.shards[i].slabBytes = 0
+// long pads a value so that the tree does not keep it, and it is read from disk.
+func long(value any) string { return fmt.Sprintf("%*v", smt.MaxKeptValue+1, value) }
+
+func TestOnlyLongValuesAreReadFromDiskAndOnlyOnce(t *testing.T) {
+	s, f := openFaulty(t, t.TempDir())
+	want := content{"long": long(1), "short": "1", "absent": ""}
+	commitNext(t, s, []ledger.Change{set("long", want["long"]), set("short", want["short"])})
+	var read []string
+	f.before = func(op string, key []byte) {
+		if op == "got" {
+			read = append(read, string(key))
+		}
 	}
-	return s
+	for range 2 {
+		for key, value := range want {
+			if got, err := s.Latest().Get([]byte(key)); err != nil || string(got) != value {
+				t.Errorf("%s: %q, %v", key, got, err)
+			}
+		}
+	}
+	if len(read) != 1 || read[0] != "tlong" {
+		t.Errorf("read %q from disk", read)
+	}
 }
 
 // fill commits a full history, so that the next commit deletes as well.
@@ -146,7 +164,7 @@ func fill(tb testing.TB, s *Store) (contents []content) {
 	tb.Helper()
 	var now content
 	for n := range HistoryHeights {
-		changes := []ledger.Change{set("a", fmt.Sprint(n)), set(fmt.Sprintf("m%03d", n), "x"), set("u", "same")}
+		changes := []ledger.Change{set("a", long(n)), set(fmt.Sprintf("m%03d", n), "x"), set("u", long("same"))}
 		if n > 0 {
 			changes = changes[:2]
 		}
@@ -176,7 +194,7 @@ func TestCommitFailsAtEveryStep(t *testing.T) {
 	}
 	steps := []step{
 		{name: "read an old value", op: "get", n: 1},
-		{name: "read the last old value", op: "get", n: len(lastChanges)},
+		{name: "read the last old value", op: "get", n: 2},
 		{name: "write, not persisted", op: "write", n: 1, unusable: true},
 		{name: "write, but persisted", op: "write", n: 1, persist: true, unusable: true},
 	}
@@ -280,6 +298,7 @@ func TestReadFailures(t *testing.T) {
 		{"row of a scan", "next", 3, func() error { return v.Scan(nil, nil, all) }},
 		{"value of a proof", "get", 1, func() error { _, _, err := s.Prove(s.Height(), []byte("a")); return err }},
 	} {
+		s.cache = newCache(1)
 		f.failNext(c.op, c.n)
 		if err := c.call(); !errors.Is(err, errInjected) {
 			t.Errorf("%s: %v", c.name, err)
@@ -327,11 +346,11 @@ func TestOpenFailures(t *testing.T) {
 }
 
 // A reader reads the disk, falls asleep, and comes to put what it read into
-// the cache after a commit: the cache must not take it.
+// the cache after a commit: later readers must not get it.
 func TestSlowReaderDoesNotSpoilTheCache(t *testing.T) {
 	dir := t.TempDir()
 	s := mustOpen(t, dir, Options{})
-	commitNext(t, s, []ledger.Change{set("a", "old")})
+	commitNext(t, s, []ledger.Change{set("a", long("old"))})
 	mustClose(t, s)
 
 	s, f := openFaulty(t, dir)
@@ -350,20 +369,19 @@ func TestSlowReaderDoesNotSpoilTheCache(t *testing.T) {
 	var reader sync.WaitGroup
 	reader.Go(func() { slow, slowErr = v.Get([]byte("a")) })
 	<-read
-	st, err := s.Stage([]ledger.Change{set("a", "new")})
+	st, err := s.Stage([]ledger.Change{set("a", long("new"))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Commit(2, 2, st); err != nil { // does not wait for the reader
 		t.Fatal(err)
 	}
-	clear(s.cache.shard(s.cache.hash([]byte("a"))).index) // room for the reader to err
 	close(wake)
 	reader.Wait()
-	if slowErr != nil || string(slow) != "old" {
+	if slowErr != nil || string(slow) != long("old") {
 		t.Errorf("the view of height 1 read %q, %v", slow, slowErr)
 	}
-	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != "new" {
+	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != long("new") {
 		t.Errorf("the latest view read %q, %v", got, err)
 	}
 }

@@ -137,6 +137,8 @@ func randomChanges(intn func(n int) int) []ledger.Change {
 		key := universe[intn(len(universe))]
 		if intn(3) == 0 {
 			byKey[key] = del(key)
+		} else if intn(2) == 0 {
+			byKey[key] = set(key, long(intn(50)))
 		} else {
 			byKey[key] = set(key, fmt.Sprint("value ", intn(50)))
 		}

@@ -137,7 +137,7 @@ func (s *Store) filterOf(u *undo) *filter {
 	f := newFilter(len(u.at))
 	for i := range u.at {
 		key, _ := u.entry(i)
-		f.add(s.cache.hash(key))
+		f.add(s.hash(key))
 	}
 	return &f
 }

@@ -120,7 +120,7 @@ func (s *Store) rebuild(h ledger.Height) (*smt.Tree, error) {
 		defer close(chunks)
 		readErr = s.readTable(chunks, stop)
 	}()
-	tree, err := smt.Build(uint64(h), s.stream(chunks))
+	tree, err := smt.Build(uint64(h), stream(chunks))
 	close(stop)
 	for range chunks { // until the reader has ended
 	}
@@ -151,17 +151,13 @@ func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 	return it.Error()
 }
 
-// stream yields the rows received from the channel, and preloads them into the cache while the cache has spare
-// capacity.
-func (s *Store) stream(chunks <-chan []row) iter.Seq2[[]byte, []byte] {
+// stream yields the rows received from the channel.
+func stream(chunks <-chan []row) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for chunk := range chunks {
 			for _, r := range chunk {
 				if !yield(r.key, r.value) {
 					return
-				}
-				if hash := s.cache.hash(r.key); s.cache.hasRoom(hash) {
-					s.cache.put(hash, r.key, r.value)
 				}
 			}
 		}

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -66,7 +67,7 @@ func open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, o: o, lock: lock, cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
+	s := &Store{dir: dir, o: o, lock: lock, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
 	if s.db, err = o.openDB(dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("database: %w: %s", err, remedy), lock.Unlock())
 	}
@@ -82,7 +83,7 @@ func open(dir string, o Options) (*Store, error) {
 // OpenInMemory creates a temporary store that holds all values in memory, for replaying blocks.
 func OpenInMemory(o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{dir: "in memory", o: o, lock: flock.New(""), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
+	s := &Store{dir: "in memory", o: o, lock: flock.New(""), seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
 	var err error
 	if s.db, err = pebbledb.OpenInMemory(memoryBufferBytes); err != nil {
 		return nil, fmt.Errorf("open a store in memory: %w", err)

@@ -28,11 +28,9 @@ type Staged struct {
 
 // plan holds the data that a commit will write. It is prepared while the Merkle tree is being hashed.
 type plan struct {
-	batch   dbm.Batch // the changes of the table
-	undo    *undo
-	keys    filter
-	changes []ledger.Change
-	hashes  []uint64 // hashes of the changed keys
+	batch dbm.Batch // the changes of the table
+	undo  *undo
+	keys  filter
 }
 
 // Stage computes the result of applying changes to the latest state, without modifying the store. The
@@ -41,8 +39,7 @@ type plan struct {
 // is committed or discarded. An empty list leaves the root unchanged.
 //
 // Several stages may exist on one height, but only one can be committed. The caller must discard the others.
-// The cost is that of smt.Tree.Stage, plus one read of each key's old value, which Apply has just brought into
-// the cache.
+// The cost is that of smt.Tree.Stage, plus one read of each key's old value.
 func (s *Store) Stage(changes []ledger.Change) (*Staged, error) {
 	if !s.inUse.TryRLock() {
 		return nil, s.history.Load().failed
@@ -132,7 +129,7 @@ func treeChanges(changes []ledger.Change) []smt.Change {
 
 // plan prepares the batch and undo record for committing changes on top of base.
 func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
-	p := &plan{batch: s.db.NewBatch(), changes: changes, hashes: make([]uint64, len(changes)), keys: newFilter(len(changes))}
+	p := &plan{batch: s.db.NewBatch(), keys: newFilter(len(changes))}
 	keyBytes, valueBytes := 0, 0
 	for _, c := range changes {
 		keyBytes += 1 + len(c.Key)
@@ -140,9 +137,8 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 	}
 	p.undo = newUndo(len(changes), keyBytes+valueBytes+8*len(changes))
 	disk := slices.Grow([]byte(nil), keyBytes) // the batch may retain the slices passed to it
-	for i, c := range changes {
-		p.hashes[i] = s.cache.hash(c.Key)
-		old, err := base.get(p.hashes[i], c.Key)
+	for _, c := range changes {
+		old, err := base.Get(c.Key)
 		if err == nil {
 			disk = append(append(disk, diskTable), c.Key...)
 			err = setOrDelete(p.batch, disk[len(disk)-1-len(c.Key):], c.Value)
@@ -151,7 +147,7 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 			return p, err
 		}
 		p.undo.add(c.Key, old)
-		p.keys.add(p.hashes[i])
+		p.keys.add(s.hash(c.Key))
 	}
 	if len(p.undo.raw) > maxUndoBytes {
 		return p, fmt.Errorf("the undo record has %d bytes: the limit is %d", len(p.undo.raw), maxUndoBytes)

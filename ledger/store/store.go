@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,7 +45,7 @@ const (
 
 // Options are the settings of a store. A zero field selects the default.
 type Options struct {
-	// CacheBytes is the approximate memory limit for the cache of recent values.
+	// CacheBytes is the approximate memory limit for the cache of values that are too long for the tree.
 	CacheBytes int64
 	// BufferBytes is the database's memtable size.
 	BufferBytes int64
@@ -88,6 +89,7 @@ type Store struct {
 	// deadlock with Close.
 	inUse sync.RWMutex
 
+	seed  maphash.Seed // of the undo records' Bloom filters
 	cache *cache
 	tree  *smt.Tree
 	undos undoMemory

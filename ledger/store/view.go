@@ -2,7 +2,11 @@ package store
 
 import (
 	"fmt"
+	"hash/maphash"
 
+	"github.com/ethereum/go-ethereum/common/lru"
+
+	"github.com/tallystick/tallystick/crypto/smt"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -49,20 +53,14 @@ func (s *Store) At(h ledger.Height) (*View, error) {
 func (v *View) Height() ledger.Height { return v.height }
 
 // Get returns the value of a key, or nil if it is absent. The caller must not modify the value.
-// Retaining it can pin up to 64 KiB of cache memory. Errors are ErrUnknownHeight, ErrClosed and
-// disk failures.
+// Errors are ErrUnknownHeight, ErrClosed and disk failures.
 //
-// At the latest height, a cached key costs one lookup and no allocation, and an uncached key costs a disk
-// read. A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
+// A read costs one lookup in memory. Only an uncached value of over smt.MaxKeptValue bytes is read from
+// disk. A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
 // then also needs a binary search in an undo record, which may have to be read from disk.
 func (v *View) Get(key []byte) ([]byte, error) {
-	return v.get(v.store.cache.hash(key), key)
-}
-
-// get is like Get, but the caller supplies the key's hash.
-func (v *View) get(hash uint64, key []byte) ([]byte, error) {
 	s := v.store
-	value, err := s.tableGet(hash, key)
+	value, err := s.tableGet(key)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +73,7 @@ func (v *View) get(hash uint64, key []byte) ([]byte, error) {
 	} else if p.records[n-1].height == v.height {
 		return value, nil
 	}
-	return s.undone(p, v.height, hash, key, value)
+	return s.undone(p, v.height, s.hash(key), key, value)
 }
 
 // undone reverts a value from the table to its value at height h.
@@ -109,13 +107,26 @@ func (s *Store) errExpired(h ledger.Height) error {
 	return fmt.Errorf("store %s: height %d: %w: it has just expired", s.dir, h, ErrUnknownHeight)
 }
 
-// tableGet returns a key's latest value. Until a commit in progress finishes, the cache may still
-// return the previous value.
-func (s *Store) tableGet(hash uint64, key []byte) ([]byte, error) {
-	if value, known := s.cache.get(hash, key); known {
+// hash returns the hash of a key for the Bloom filters of the undo records.
+func (s *Store) hash(key []byte) uint64 { return maphash.Bytes(s.seed, key) }
+
+// cache holds recently read long values by the hash of their leaf, so an entry never becomes stale.
+type cache = lru.SizeConstrainedCache[[32]byte, []byte]
+
+// newCache reserves half of the limit for the overhead of the entries, which the cache does not count.
+func newCache(limitBytes int64) *cache {
+	return lru.NewSizeConstrainedCache[[32]byte, []byte](uint64(limitBytes / 2))
+}
+
+// tableGet returns a key's latest value. During a commit, it returns either the previous or the new value.
+func (s *Store) tableGet(key []byte) ([]byte, error) {
+	if value, found := s.tree.Get(key); !found || value != nil {
 		return value, nil
 	}
-	epoch := s.cache.epoch.Load() // before the disk is read: see cache
+	leaf := s.tree.LeafHash(key)
+	if value, known := s.cache.Get(leaf); known {
+		return value, nil
+	}
 	if !s.inUse.TryRLock() {
 		return nil, s.history.Load().failed
 	}
@@ -124,6 +135,8 @@ func (s *Store) tableGet(hash uint64, key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store %s: read key %q: %w", s.dir, key, err)
 	}
-	s.cache.fill(epoch, hash, key, value)
+	if smt.LeafOf(key, value).Hash == leaf { // otherwise a commit has replaced the value
+		s.cache.Add(leaf, value)
+	}
 	return value, nil
 }

@@ -198,7 +198,7 @@ func TestViewWhoseUndoRecordIsDeletedMeanwhile(t *testing.T) {
 	for range 2 {
 		commitNext(t, s, []ledger.Change{set("a", "new")})
 	}
-	got, err := s.undone(stale, 1, s.cache.hash([]byte("a")), []byte("a"), []byte("new"))
+	got, err := s.undone(stale, 1, s.hash([]byte("a")), []byte("a"), []byte("new"))
 	if !errors.Is(err, ErrUnknownHeight) {
 		t.Fatalf("got %q, %v", got, err)
 	}
