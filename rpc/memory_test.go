@@ -378,6 +378,17 @@ func (m *memory) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	return &wire.SignedBlock{Height: uint64(height), Block: block, Commit: []byte{1}, Validators: []byte{2}}, nil
 }
 
+func (m *memory) HaveHistory(addresses []crypto.Address) (have []bool, err error) {
+	for _, a := range addresses {
+		places, err := m.Places(native.PlaceQuery{Account: &a, From: ledger.FirstPlace(0), To: ledger.LastPlace(m.Height()), Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		have = append(have, len(places) > 0)
+	}
+	return have, nil
+}
+
 // Places looks at everything that ever happened.
 func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	m.mu.Lock()

@@ -52,6 +52,8 @@ type Chain interface {
 	// Places returns up to q.Limit chain positions that involve the query's account, asset or reference, in
 	// chain order or in reverse. The cost depends on the number of results, not on their heights.
 	Places(q PlaceQuery) ([]ledger.Place, error)
+	// HaveHistory reports for each address whether a retained block involves it.
+	HaveHistory(addresses []crypto.Address) ([]bool, error)
 }
 
 // State reads the ledger's state after a block.

@@ -1,19 +1,24 @@
 package native
 
 import (
-	"slices"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
 // HoldHistory checks whether an address is the ID of a hold that has ended, by searching the node's retained
-// history. Each address costs one index seek. History that is pruned or unreadable counts as empty, so that
+// history. History that is pruned or unreadable counts as empty, so that
 // missing history cannot block payments to new accounts.
 func HoldHistory(chain Chain) ledger.HoldHistory {
 	return func(addresses []crypto.Address) int {
 		holds, loaded := map[crypto.Address]bool{}, map[ledger.Place]bool{}
-		return slices.IndexFunc(addresses, func(address crypto.Address) bool {
+		have, err := chain.HaveHistory(addresses)
+		if err != nil {
+			return -1
+		}
+		for i, address := range addresses {
+			if !have[i] {
+				continue
+			}
 			last, err := chain.Places(PlaceQuery{
 				Account: &address, From: ledger.FirstPlace(0), To: ledger.LastPlace(chain.Height()), Descending: true, Limit: 1,
 			})
@@ -22,8 +27,11 @@ func HoldHistory(chain Chain) ledger.HoldHistory {
 				loaded[last[0]] = true
 				collectHoldIDs(chain, last[0], holds)
 			}
-			return holds[address]
-		})
+			if holds[address] {
+				return i
+			}
+		}
+		return -1
 	}
 }
 

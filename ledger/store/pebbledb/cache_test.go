@@ -2,11 +2,14 @@ package pebbledb
 
 import (
 	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
 func TestCacheKeepsBlocksAlongsideFullMemtables(t *testing.T) {
-	for name, open := range map[string]func(string, string, int64) (*DB, error){"Open": Open, "OpenCached": OpenCached, "OpenDense": OpenDense} {
+	for name, open := range map[string]func(string, string, int64) (*DB, error){"Open": Open, "OpenCached": openFiltered, "OpenDense": OpenDense} {
 		t.Run(name, func(t *testing.T) { checkCache(t, open) })
 	}
 }
@@ -40,5 +43,58 @@ func checkCache(t *testing.T, open func(name, dir string, bufferBytes int64) (*D
 	}
 	if hits := db.pebble.Metrics().BlockCache.Hits - before; hits < 9 {
 		t.Errorf("ten reads of one key had %d cache hits", hits)
+	}
+}
+
+// openFiltered opens a database whose prefixes have four bytes.
+func openFiltered(name, dir string, bufferBytes int64) (*DB, error) {
+	return OpenCached(name, dir, bufferBytes, func(key []byte) int { return min(len(key), 4) })
+}
+
+// Upgrades and downgrades leave tables with and without filters in one database.
+func TestHasPrefixesAcrossTablesWithAndWithoutFilters(t *testing.T) {
+	dir, random := t.TempDir(), rand.New(rand.NewPCG(1, 1))
+	prefixes, want := make([][]byte, 5000), make([]bool, 5000)
+	for i, n := range random.Perm(len(prefixes)) {
+		prefixes[i] = fmt.Appendf(nil, "%04d", n)
+	}
+	key := func(i int) []byte { return fmt.Appendf(nil, "%s/suffix", prefixes[i]) }
+	for round := range 6 {
+		filtered, open := round%2 == 1, Open
+		if filtered {
+			open = openFiltered
+		}
+		db, err := open("test", dir, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range 1000 {
+			i := random.IntN(len(prefixes))
+			if want[i] = n%3 > 0; want[i] {
+				err = errors.Join(err, db.Set(key(i), []byte{}))
+			} else {
+				err = errors.Join(err, db.Delete(key(i)))
+			}
+			if n == 500 {
+				err = errors.Join(err, db.pebble.Flush())
+			}
+		}
+		for i := range prefixes {
+			if has, err := db.Has(key(i)); err != nil || has != want[i] {
+				t.Fatalf("round %d: Has(%s) = %v, %v", round, key(i), has, err)
+			}
+		}
+		if filtered {
+			before := db.pebble.Metrics().Filter.Hits
+			if got, err := db.HasPrefixes(prefixes); err != nil || !slices.Equal(got, want) {
+				t.Errorf("round %d: HasPrefixes gives wrong answers: %v", round, err)
+			}
+			if db.pebble.Metrics().Filter.Hits == before {
+				t.Errorf("round %d: no filter was used", round)
+			}
+		}
+		if err := errors.Join(err, db.Close()); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

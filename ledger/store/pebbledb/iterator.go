@@ -1,6 +1,10 @@
 package pebbledb
 
 import (
+	"bytes"
+	"cmp"
+	"slices"
+
 	"github.com/cockroachdb/pebble"
 	dbm "github.com/cosmos/cosmos-db"
 )
@@ -13,6 +17,27 @@ func (d *DB) Iterator(start, end []byte) (dbm.Iterator, error) {
 // ReverseIterator is like Iterator, but returns keys in descending order.
 func (d *DB) ReverseIterator(start, end []byte) (dbm.Iterator, error) {
 	return d.iterator(start, end, (*pebble.Iterator).Last, (*pebble.Iterator).Prev)
+}
+
+// HasPrefixes reports for each prefix, as defined for OpenCached, whether a key has it.
+func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
+	it, err := d.pebble.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	if err != nil {
+		return nil, err
+	}
+	found, order := make([]bool, len(prefixes)), make([]int, len(prefixes))
+	for i := range order {
+		order[i] = i
+	}
+	// In ascending order, the iterator opens each table once.
+	slices.SortFunc(order, func(a, b int) int { return bytes.Compare(prefixes[a], prefixes[b]) })
+	for _, i := range order {
+		found[i] = it.SeekPrefixGE(prefixes[i])
+		if err = it.Error(); err != nil { // the next seek would clear it
+			break
+		}
+	}
+	return found, d.failure.checkRead(cmp.Or(err, it.Close()))
 }
 
 func (d *DB) iterator(start, end []byte, first, next func(*pebble.Iterator) bool) (dbm.Iterator, error) {

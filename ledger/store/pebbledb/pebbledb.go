@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble"
+	"github.com/cockroachdb/pebble/bloom"
 	"github.com/cockroachdb/pebble/vfs"
 	dbm "github.com/cosmos/cosmos-db"
 
@@ -60,6 +61,9 @@ const (
 	// growingLevelRatio is the size ratio of adjacent levels. Pebble's default is 10.
 	growingLevelRatio = 5
 )
+
+// Filter is the Bloom filter of OpenCached. Ten bits per prefix give 1% false positives.
+const Filter = bloom.FilterPolicy(10)
 
 func growingOptions(bufferBytes int64) *pebble.Options {
 	o := options(bufferBytes)
@@ -109,8 +113,14 @@ func Open(name, dir string, bufferBytes int64) (*DB, error) {
 
 // OpenCached is like Open, but is tuned for data that keeps growing and is read at random, such as an index.
 // Recently read blocks use up to bufferBytes.
-func OpenCached(name, dir string, bufferBytes int64) (*DB, error) {
+//
+// New tables get a Bloom filter of their keys' prefixes, for HasPrefixes. The `prefix` function returns the length of
+// a key's prefix, and must be the same whenever OpenCached opens the database. Other readers ignore the filters.
+func OpenCached(name, dir string, bufferBytes int64, prefix func(key []byte) int) (*DB, error) {
 	o := growingOptions(cmp.Or(bufferBytes, DefaultBufferBytes))
+	comparer := *pebble.DefaultComparer
+	comparer.Split = prefix
+	o.Comparer, o.Levels[0].FilterPolicy = &comparer, Filter
 	return openWithCache(name, dir, o, o.MemTableSize)
 }
 

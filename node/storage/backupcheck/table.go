@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/sstable"
+
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // Table verifies the footer and every checksum of a Pebble table, without its database or any cache. It calls `pace`
@@ -28,7 +30,8 @@ func Table(path string, pace func(bytes int) error) (err error) {
 	if err != nil {
 		return err
 	}
-	table, err := sstable.NewReader(readable, sstable.ReaderOptions{})
+	filters := map[string]sstable.FilterPolicy{pebbledb.Filter.Name(): pebbledb.Filter} // Pebble skips unknown filters
+	table, err := sstable.NewReader(readable, sstable.ReaderOptions{Filters: filters})
 	if err != nil {
 		return err
 	}

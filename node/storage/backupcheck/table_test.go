@@ -10,7 +10,7 @@ import (
 )
 
 func TestTableDetectsDamageToAnyByte(t *testing.T) {
-	db, err := pebbledb.OpenAtRest("x", t.TempDir())
+	db, err := pebbledb.OpenCached("x", t.TempDir(), 0, func(key []byte) int { return len(key) }) // its tables also have a filter
 	if err != nil {
 		t.Fatal(err)
 	}

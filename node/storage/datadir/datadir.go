@@ -121,6 +121,12 @@ func (d *Dir) OpenIndex(chain comet.Chain, network *ledger.Network) (err error) 
 	o := index.Options{
 		Network: network, Genesis: d.Genesis.Events, Logger: d.Log.With("module", "index"),
 		BufferBytes: d.Config.State.BufferBytes, Failed: d.Failed,
+		StateAt: func(h ledger.Height) ledger.Reader {
+			if view, err := d.Ledger.At(h); err == nil {
+				return view
+			}
+			return nil
+		},
 	}
 	if g := d.Genesis; g.Ledger.Predecessor != nil {
 		o.Successor = &index.Successor{State: g.InitialState, Events: g.OpeningEvents}

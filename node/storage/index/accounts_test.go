@@ -41,7 +41,7 @@ func TestAccountEventsMustAddUp(t *testing.T) {
 		"keys and another member":     {[]ledger.Event{event(ledger.EventAuthorityChanged, holder, network), event(ledger.EventAccountAdmitted, holder, nobody)}, ledger.StatusActive},
 	} {
 		x, stop := follow(t, t.TempDir(), c)
-		w := &writer{state: newCurrentState(x.db).begin(), db: x.db}
+		w := &writer{state: newCurrentState(x.db).begin(nil), db: x.db}
 		for i := range one.events {
 			w.apply(&one.events[i])
 		}

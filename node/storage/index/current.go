@@ -33,14 +33,15 @@ func newCurrentState(db dbm.DB) *currentState {
 // blockState overlays one block's changes on the current state.
 type blockState struct {
 	current  *currentState
+	before   ledger.Reader // the ledger's state before the block; nil if it is not available
 	balances map[balanceID]ledger.Balance
 	accounts map[crypto.Address]accountRecord
 	assets   map[crypto.Address]*ledger.Asset
 }
 
-func (c *currentState) begin() *blockState {
+func (c *currentState) begin(before ledger.Reader) *blockState {
 	return &blockState{
-		current: c, balances: map[balanceID]ledger.Balance{},
+		current: c, before: before, balances: map[balanceID]ledger.Balance{},
 		accounts: map[crypto.Address]accountRecord{}, assets: map[crypto.Address]*ledger.Asset{},
 	}
 }
@@ -57,12 +58,28 @@ func (s *blockState) updateCache() {
 	maps.Copy(c.accounts, s.accounts)
 }
 
+// fromLedger reads a record from the ledger, which is in memory, whereas a search of the index reads every level
+// of its database. ok is false if the ledger cannot answer, as when the index is too far behind.
+func (s *blockState) fromLedger(key []byte) (value []byte, ok bool) {
+	if s.before == nil {
+		return nil, false
+	}
+	value, err := s.before.Get(key)
+	return value, err == nil
+}
+
 func (s *blockState) balance(id balanceID) (ledger.Balance, error) {
 	if b, ok := s.balances[id]; ok {
 		return b, nil
 	}
 	if b, ok := s.current.balances[id]; ok {
 		return b, nil
+	}
+	if raw, ok := s.fromLedger(ledger.KeyBalance(id.account, id.asset)); ok {
+		if raw == nil {
+			return ledger.Balance{}, nil
+		}
+		return ledger.DecodeBalance(raw)
 	}
 	return balanceAt(s.current.db, id, s.current.height)
 }
@@ -74,6 +91,13 @@ func (s *blockState) account(a crypto.Address) (record accountRecord, ok bool, e
 	}
 	if record, ok := s.current.accounts[a]; ok {
 		return record, true, nil
+	}
+	if raw, ok := s.fromLedger(ledger.KeyAccount(a)); ok {
+		if raw == nil {
+			return accountRecord{}, false, nil
+		}
+		record, err := importAccount(raw)
+		return record, true, err
 	}
 	found, err := accountAt(s.current.db, a, s.current.height)
 	if err != nil || found == nil {

@@ -40,7 +40,7 @@ func TestEveryEventIsHandled(t *testing.T) {
 	x, stop := follow(t, t.TempDir(), newChain(t, 11))
 	defer stop()
 	for _, kind := range append(ledger.EventTypes(), 200) {
-		w := &writer{writes: new(sortedBatch), state: newCurrentState(x.db).begin(), db: x.db}
+		w := &writer{writes: new(sortedBatch), state: newCurrentState(x.db).begin(nil), db: x.db}
 		w.apply(&ledger.Event{Type: kind})
 		if unknown := w.err != nil && strings.Contains(w.err.Error(), "is not known"); unknown != (kind == 200) {
 			t.Errorf("%s: %v", kind.Name(), w.err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -101,6 +102,26 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 		places = append(places, placeAt(k[len(prefix):]))
 	}
 	return places, it.Error()
+}
+
+// filteredPrefix returns the length of the part of a key that the database's Bloom filters record: the account of a
+// history key, and otherwise only the key space. Stored filters depend on it, so it must never change.
+func filteredPrefix(key []byte) int {
+	if len(key) > 0 && key[0] == spaceHistory {
+		return min(len(key), 1+crypto.AddressSize)
+	}
+	return min(len(key), 1)
+}
+
+// HaveHistory reports for each address whether a retained block involves it. For many addresses, it is much faster
+// than Places.
+func (x *Index) HaveHistory(addresses []crypto.Address) (have []bool, err error) {
+	defer x.watch(&err)
+	prefixes := make([][]byte, len(addresses))
+	for i := range addresses {
+		prefixes[i] = key(spaceHistory, addresses[i][:])
+	}
+	return x.db.(*pebbledb.DB).HasPrefixes(prefixes)
 }
 
 // ReceiptAt returns the receipt at a chain position, or nil if the index has no receipt there.

@@ -48,6 +48,9 @@ type Options struct {
 	// Start returns the starting point of a new or rebuilt index on a node that lacks early blocks. If Start is
 	// nil, the index starts at the genesis.
 	Start func() (*Start, error)
+	// StateAt is optional, and speeds up indexing. It returns the ledger's state after a block, or nil if that
+	// state is not available.
+	StateAt func(ledger.Height) ledger.Reader
 	// BufferBytes is the size of the database's write buffer; 0 selects the default.
 	BufferBytes int64
 	// The optional Failed callback is called, from any goroutine, when a read fails or the database fails in the
@@ -63,7 +66,8 @@ type Index struct {
 	net *ledger.Network
 	log *slog.Logger
 
-	failed func(error) // or nil
+	failed  func(error)                       // or nil
+	stateAt func(ledger.Height) ledger.Reader // or nil
 
 	genesis    []ledger.Event
 	openingLen int // see OpeningLen; set by Open
@@ -88,7 +92,7 @@ type Index struct {
 // it. Open may read the whole index.
 func Open(dir string, o Options) (*Index, error) {
 	x := &Index{
-		dir: dir, net: o.Network, log: o.Logger, failed: o.Failed, genesis: o.Genesis,
+		dir: dir, net: o.Network, log: o.Logger, failed: o.Failed, stateAt: o.StateAt, genesis: o.Genesis,
 		nudge:    make(chan struct{}, 1),
 		waiting:  map[crypto.Hash][]*watcher{},
 		advanced: make(chan struct{}),

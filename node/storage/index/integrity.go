@@ -29,7 +29,7 @@ func openDatabase(dir string, bufferBytes int64) (db *pebbledb.DB, mayLackKeys b
 	if mayLackKeys, err = markUnchecked(dir); err != nil {
 		return nil, false, err
 	}
-	if db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes); err != nil {
+	if db, err = pebbledb.OpenCached(databaseName, dir, bufferBytes, filteredPrefix); err != nil {
 		return nil, false, fmt.Errorf("open database: %w; if its files are damaged, delete the directory to rebuild the index from the blocks", err)
 	}
 	return db, mayLackKeys || db.Dropped(), nil

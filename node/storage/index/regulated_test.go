@@ -18,7 +18,7 @@ func TestRegulatedEvents(t *testing.T) {
 	}
 	defer x.Close()
 	asset, from, to := c.genesis.Network.Settlement, c.keys[1].Address(), c.keys[4].Address()
-	w := &writer{state: x.current.begin(), db: x.db}
+	w := &writer{state: x.current.begin(nil), db: x.db}
 	for _, step := range []struct {
 		event ledger.Event
 		want  ledger.AssetStatus

@@ -70,8 +70,8 @@ func (x *Index) writeOut() error {
 // importKey writes one state key at a height, if the index stores keys of its type.
 func (w *writer) importKey(key, value, height []byte) error {
 	if account, ok := bytes.CutPrefix(key, accountPrefix); ok {
-		a, err := ledger.DecodeAccount(value)
-		w.put(w.at(spaceAccount, account, height), &accountRecord{uint64(a.Window.Next), uint8(a.Status), a.Member})
+		record, err := importAccount(value)
+		w.put(w.at(spaceAccount, account, height), &record)
 		return err
 	}
 	if asset, ok := bytes.CutPrefix(key, ledger.KeyAssets()); ok {
@@ -88,6 +88,12 @@ func (w *writer) importKey(key, value, height []byte) error {
 		w.set(w.at(spaceSymbol, symbol), value)
 	}
 	return nil
+}
+
+// importAccount converts an account of the ledger's state.
+func importAccount(value []byte) (accountRecord, error) {
+	a, err := ledger.DecodeAccount(value)
+	return accountRecord{uint64(a.Window.Next), uint8(a.Status), a.Member}, err
 }
 
 // The state key prefixes of accounts and balances.

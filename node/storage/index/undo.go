@@ -44,7 +44,7 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	x.writes.reset()
 	x.current = newCurrentState(x.db)
 	x.current.height = before
-	w := &writer{writes: &x.writes, height: b.Height, state: x.current.begin(), db: x.db}
+	w := &writer{writes: &x.writes, height: b.Height, state: x.current.begin(nil), db: x.db}
 	w.block(b)
 	w.flush()
 	if w.err != nil {

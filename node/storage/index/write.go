@@ -15,8 +15,12 @@ import (
 // write indexes one block in one batch, and then makes the block visible. Block 0 is the genesis, which has
 // only events.
 func (x *Index) write(b *ledger.ExecutedBlock) error {
+	var before ledger.Reader
+	if x.stateAt != nil && b.Height > 1 { // the ledger stores the genesis together with block 1
+		before = x.stateAt(b.Height - 1)
+	}
 	x.writes.reset()
-	w := &writer{writes: &x.writes, height: b.Height, state: x.current.begin(), db: x.db, counts: x.counts, unspent: x.unspent}
+	w := &writer{writes: &x.writes, height: b.Height, state: x.current.begin(before), db: x.db, counts: x.counts, unspent: x.unspent}
 	if b.Height == 0 {
 		w.applyEvents(b.Events)
 		w.history(ledger.FirstPlace(0))
