@@ -290,7 +290,15 @@ func (s *state) changes() []Change {
 }
 
 // emit adds an event of the current transaction.
-func (s *state) emit(e Event) { s.events = append(s.events, e) }
+func (s *state) emit(e Event) { s.events = appendDoubling(s.events, e) }
+
+// appendDoubling is like append, which enlarges a long slice by only a quarter and so copies each element five times.
+func appendDoubling[T any](list []T, element T) []T {
+	if len(list) == cap(list) {
+		list = append(make([]T, 0, max(2*len(list), 1)), list...)
+	}
+	return append(list, element)
+}
 
 // takeEvents ends a transaction and returns its events, nil when there are none.
 func (s *state) takeEvents() []Event {

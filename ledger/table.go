@@ -144,7 +144,7 @@ func (t *cellTable[K, V]) netRecords() int64 { return t.net }
 func (t *cellTable[K, V]) modified() []*cell[K, V] { return t.dirty }
 
 func (t *cellTable[K, V]) save(c *cell[K, V]) {
-	t.saved = append(t.saved, savedCell[K, V]{c, c.value, c.present})
+	t.saved = appendDoubling(t.saved, savedCell[K, V]{c, c.value, c.present})
 	if !c.touched {
 		c.touched = true
 		t.dirty = append(t.dirty, c)

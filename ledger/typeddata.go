@@ -64,7 +64,7 @@ type message struct {
 }
 
 func newMessage(typ *structType, values map[string]any) *message {
-	return &message{words: append(make([]byte, 0, 32*10), typ.hash[:]...), values: values}
+	return &message{words: append(make([]byte, 0, 32*(1+len(typ.fields))), typ.hash[:]...), values: values}
 }
 
 // messageOf builds the message for b. If the `values` map is not nil, the field values are also stored in that
