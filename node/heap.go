@@ -13,19 +13,19 @@ import (
 )
 
 const (
-	// heapHeadroom is how much garbage may accumulate between collections. If the live heap is larger than
-	// heapHeadroom, the garbage may grow to the size of the live heap. Go's default, collecting whenever the
-	// heap doubles, cost a sixth of a busy node's CPU time.
+	// heapHeadroom is how much garbage may accumulate between collections. Go's default, collecting whenever
+	// the heap doubles, cost a sixth of a busy node's CPU time.
 	heapHeadroom = 512 << 20
 	// maxHeapPercent caps the GOGC value, so that a very small heap does not accumulate much garbage.
 	maxHeapPercent = 800
-	// WholeStateHeapPercent is the GOGC value while a whole state passes through memory.
+	// WholeStateHeapPercent is the GOGC value for a large heap, and while a whole state passes through memory.
+	// The state tree has no pointers, so its size adds little to the cost of a collection.
 	WholeStateHeapPercent = 25
-	heapInterval          = 10 * time.Second
+	heapInterval          = 2 * time.Second
 )
 
-// TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. A small heap
-// may grow by headroom bytes between collections, and a large one may double.
+// TuneHeap adjusts the process's garbage collection target until ctx ends, unless GOGC is set. Between
+// collections, the heap may grow by the most of: headroom bytes, its own size up to heapHeadroom, and a quarter.
 func TuneHeap(ctx context.Context, headroom uint64) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -50,7 +50,8 @@ func heapPercent(live, headroom uint64) int {
 	if live == 0 {
 		return maxHeapPercent
 	}
-	return int(max(100, min(maxHeapPercent, headroom*100/live)))
+	garbage := max(headroom, min(live, heapHeadroom))
+	return int(max(WholeStateHeapPercent, min(maxHeapPercent, garbage*100/live)))
 }
 
 // liveHeap returns the bytes that survived the last collection.

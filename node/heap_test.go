@@ -14,7 +14,8 @@ func TestHeapPercent(t *testing.T) {
 		{1 << 20, maxHeapPercent},
 		{128 << 20, 400},
 		{512 << 20, 100},
-		{8 << 30, 100},
+		{1 << 30, 50},
+		{8 << 30, 25},
 	} {
 		if got := heapPercent(test.live, heapHeadroom); got != test.want {
 			t.Errorf("with %d bytes alive: %d percent, want %d", test.live, got, test.want)
