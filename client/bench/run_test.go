@@ -403,3 +403,27 @@ func TestResultJSON(t *testing.T) {
 		t.Errorf("%s, %v; want %s", text, err, want)
 	}
 }
+
+func TestSendSpreadsSignedTransactionsOverTheNodes(t *testing.T) {
+	inTime(t, func(t *testing.T) {
+		cfg, l, nodes := small(t)
+		c, err := client.DialWith(t.Context(), cfg.Client, cfg.URLs...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		cfg.Stage = func(string, int, int) {}
+		p, err := newPlan(t.Context(), c, &cfg)
+		if err != nil || p.fund(t.Context(), c, &cfg) != nil || p.presign(t.Context(), &cfg) != nil {
+			t.Fatal("the transactions were not prepared", err)
+		}
+		cfg = Config{URLs: cfg.URLs, Client: cfg.Client, Inflight: 4}
+		if _, err := Send(t.Context(), cfg, nil); err == nil {
+			t.Error("an empty load was accepted")
+		}
+		r, err := Send(t.Context(), cfg, p.signed)
+		if err != nil || r.Committed != 60 || r.Lost != 0 || l.applied != 61 || nodes[0].sent < 30 || nodes[1].sent < 30 {
+			t.Errorf("result %+v, %v; the nodes got %d and %d", r, err, nodes[0].sent, nodes[1].sent)
+		}
+	})
+}
