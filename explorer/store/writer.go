@@ -1,15 +1,18 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gofrs/flock"
+	"github.com/jackc/pgx/v5"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -21,9 +24,7 @@ type Writer struct {
 	conn    *sql.Conn
 	lock    *flock.Flock         // SQLite only: a lock file next to the database
 	stmts   map[string]*sql.Stmt // prepared statements by SQL text
-	rows    map[*Table][][]any   // buffered rows by table
-	order   []*Table             // the tables in rows, in order of first use
-	pending int                  // number of buffered rows
+	buffers []*rowBuffer         // one for each table, in order of first use
 	open    bool                 // in a transaction
 
 	longLog, nextLog int64 // WAL sizes that trigger truncation: the normal size, and the size for the next attempt
@@ -37,7 +38,7 @@ const lockKey = 0x74616c6c
 
 // Writer acquires the write lock. It returns ErrBusy if another Writer, in any process, holds it.
 func (s *Store) Writer(ctx context.Context) (*Writer, error) {
-	w := &Writer{s: s, stmts: map[string]*sql.Stmt{}, rows: map[*Table][][]any{}, incoming: map[*Table]bool{}, longLog: longLog, nextLog: longLog}
+	w := &Writer{s: s, stmts: map[string]*sql.Stmt{}, incoming: map[*Table]bool{}, longLog: longLog, nextLog: longLog}
 	if s.file != "" {
 		w.lock = flock.New(s.file + ".lock")
 		locked, err := w.lock.TryLock()
@@ -143,48 +144,58 @@ func (w *Writer) Begin(ctx context.Context) error {
 	return nil
 }
 
-// Add buffers a row until Flush or Commit. The values must be in column order, and must not be
-// modified afterwards.
+// Add buffers a row until Flush or Commit. The values must be in column order, and each must be an int64, a
+// string, a []byte or nil.
 func (w *Writer) Add(t *Table, values ...any) {
 	if len(values) != len(t.columns) {
 		panic(fmt.Sprintf("store: %d values for the %d columns of %s", len(values), len(t.columns), t.name))
 	}
-	if _, ok := w.rows[t]; !ok {
-		w.order = append(w.order, t)
+	i := slices.IndexFunc(w.buffers, func(b *rowBuffer) bool { return b.table == t })
+	if i < 0 {
+		i, w.buffers = len(w.buffers), append(w.buffers, &rowBuffer{table: t})
 	}
-	w.rows[t] = append(w.rows[t], values)
-	w.pending++
+	w.buffers[i].add(values)
 }
 
-// maxBufferedRows limits the buffer. A row takes about 300 bytes.
-const maxBufferedRows = 48_000
-
-// FlushIfLarge flushes if the buffer is full, so that a block can have any number of rows. Flushed
+// FlushIfLarge flushes the tables whose buffers are full, so that a block can have any number of rows. Flushed
 // rows are still rolled back if the transaction is not committed.
 func (w *Writer) FlushIfLarge(ctx context.Context) error {
-	if w.pending < maxBufferedRows {
-		return nil
+	for _, b := range w.buffers {
+		if b.full {
+			if err := w.write(ctx, b); err != nil {
+				return err
+			}
+		}
 	}
-	return w.Flush(ctx)
+	return nil
 }
 
 // Flush writes the buffered rows.
 func (w *Writer) Flush(ctx context.Context) error {
-	for _, t := range w.order {
-		rows := sortRows(t, w.rows[t])
-		write := w.insert
-		switch {
-		case w.s.d.copies && len(t.keys) == 0 && len(rows) >= minCopyRows:
-			write = w.copy
-		case w.s.d.copies && len(t.keys) > 0 && len(rows) >= minMergeRows:
-			write = w.merge
+	for _, b := range w.buffers {
+		if err := w.write(ctx, b); err != nil {
+			return err
 		}
-		if err := write(ctx, t, rows); err != nil {
-			return fmt.Errorf("write %d rows of %s: %w", len(rows), t.name, err)
-		}
-		delete(w.rows, t)
 	}
-	w.order, w.pending = w.order[:0], 0
+	w.buffers = nil
+	return nil
+}
+
+// write empties a buffer into its table.
+func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
+	slices.Sort(b.keys)
+	switch upsert := len(b.table.keys) > 0; {
+	case w.s.d.copies && !upsert && len(b.keys) >= minCopyRows:
+		err = w.copyInto(ctx, pgx.Identifier{b.table.name}, b)
+	case w.s.d.copies && upsert && len(b.keys) >= minMergeRows:
+		err = w.merge(ctx, b)
+	default:
+		err = w.insert(ctx, b)
+	}
+	if err != nil {
+		return fmt.Errorf("write %d rows of %s: %w", len(b.keys), b.table.name, err)
+	}
+	b.data, b.keys, b.full = b.data[:0], b.keys[:0], false
 	return nil
 }
 
@@ -225,13 +236,11 @@ func (w *Writer) commit(ctx context.Context) error {
 // The `chunks` array lists how many rows an INSERT statement may have, largest first.
 var chunks = [...]int{64, 8, 1}
 
-func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
+func (w *Writer) insert(ctx context.Context, b *rowBuffer) error {
+	t, rows, execCtx := b.table, b.keys, ctx
 	if w.s.d == &sqlite {
 		// These statements are short, and the driver would start a goroutine for each to watch the context.
-		ctx = context.WithoutCancel(ctx)
+		execCtx = context.WithoutCancel(ctx)
 	}
 	args := make([]any, 0, chunks[0]*len(t.columns))
 	for _, size := range chunks {
@@ -241,10 +250,10 @@ func (w *Writer) insert(ctx context.Context, t *Table, rows [][]any) error {
 		query := t.insertion(w.s.d, size)
 		for ; len(rows) >= size; rows = rows[size:] {
 			args = args[:0]
-			for _, row := range rows[:size] {
-				args = append(args, row...)
+			for _, key := range rows[:size] {
+				args = b.appendRow(args, key)
 			}
-			if err := w.Exec(ctx, query, args...); err != nil {
+			if err := cmp.Or(w.Exec(execCtx, query, args...), ctx.Err()); err != nil {
 				return err
 			}
 		}
