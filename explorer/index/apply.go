@@ -3,7 +3,6 @@ package index
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -75,7 +74,7 @@ func unknownEvent(e *ledger.Event) error {
 
 // addEvent writes a row of the events table.
 func (h *blockIndexer) addEvent(e *ledger.Event) error {
-	body, err := json.Marshal(wire.Event{Event: *e})
+	body, err := wire.Event{Event: *e}.MarshalJSON()
 	if err != nil {
 		return fmt.Errorf("event %s: %w", e.Type.Name(), err)
 	}
@@ -164,7 +163,9 @@ func (h *blockIndexer) entry(e *ledger.Event, account crypto.Address, change led
 			h.assetHolders[e.Asset]--
 		}
 	}
-	h.moved[b] = true
+	if !b.moved {
+		b.moved, h.moved = true, append(h.moved, b)
+	}
 	h.w.Add(store.Entries, b.account[:], b.asset[:], int64(h.position), h.n, sides[change],
 		store.AmountBytes(e.Amount), store.AmountBytes(b.Available), store.AmountBytes(b.Held))
 	return nil

@@ -32,7 +32,7 @@ func (s *state) writePending(ctx context.Context) error {
 			return err
 		}
 	}
-	for b := range s.moved {
+	for _, b := range s.moved {
 		if err := cmp.Or(putBalance(s.w, b), s.w.FlushIfLarge(ctx)); err != nil {
 			return err
 		}

@@ -36,6 +36,9 @@ const (
 	batchBytes  = 16 << 20
 )
 
+// batchWork limits the work of one database transaction. An event takes up to about 500 bytes until the commit.
+func batchWork() int { return int(min(500_000, debug.SetMemoryLimit(-1)>>10)) }
+
 // ErrOtherNetwork means that the database contains another chain's blocks. Retrying does not help.
 var ErrOtherNetwork = errors.New("the database belongs to another network")
 
@@ -44,10 +47,10 @@ var ErrOtherNetwork = errors.New("the database belongs to another network")
 const minCommitInterval = 200 * time.Millisecond
 
 // Under heavy load, consecutive commits would rewrite mostly the same pages. A database transaction that already has
-// busyTxs transactions therefore waits for more blocks, until it is maxCommitDelay old. The delay must be shorter
+// busyWork events therefore waits for more blocks, until it is maxCommitDelay old. The delay must be shorter
 // than the time for which a query waits for the index.
 const (
-	busyTxs        = 200
+	busyWork       = 200
 	maxCommitDelay = time.Second
 )
 
@@ -283,16 +286,16 @@ func checkNetwork(ctx context.Context, w *store.Writer, net *ledger.Network) err
 }
 
 // batch indexes the fetched block f in one transaction, together with any later blocks that are already
-// fetched or, under heavy load, that arrive within maxCommitDelay.
+// fetched or, under heavy load, that the source already has or that arrive within maxCommitDelay.
 func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fetched) error {
-	started := time.Now()
+	started, maxWork := time.Now(), batchWork()
 	if err := x.checkSpace(); err != nil {
 		return err
 	}
 	if err := s.w.Begin(ctx); err != nil {
 		return err
 	}
-	blocks, txs, size := 0, 0, uint64(0)
+	blocks, txs, total, size := 0, 0, 0, uint64(0)
 	var last *explorer.Block
 	for f != nil {
 		group, events := prefetch.group(f)
@@ -305,12 +308,16 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 				return err
 			}
 			prefetch.release(f)
-			blocks, txs, size, last = blocks+1, txs+len(b.Txs), size+b.SizeBytes, b
+			blocks, txs, total, size, last = blocks+1, txs+len(b.Txs), total+work(b), size+b.SizeBytes, b
 		}
-		if blocks >= batchBlocks || txs >= batchTxs || size >= batchBytes {
+		if blocks >= batchBlocks || txs >= batchTxs || size >= batchBytes || total >= maxWork {
 			break
 		}
-		if f = prefetch.ready(); f == nil && txs >= busyTxs && inBurst(last) {
+		switch f = prefetch.ready(); {
+		case f != nil || total < busyWork:
+		case last.Height < x.Head(): // the next block is being fetched
+			f = prefetch.await(maxCommitDelay)
+		case inBurst(last):
 			f = prefetch.await(maxCommitDelay - time.Since(started))
 		}
 	}

@@ -21,6 +21,10 @@ type paced struct {
 
 const pace = 300 * time.Millisecond
 
+func (p paced) Height(context.Context) (ledger.Height, error) {
+	return ledger.Height(min(int(time.Since(p.start)/pace), p.blocks)), nil
+}
+
 func (p paced) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
 	b, err := p.finished.Block(ctx, h)
 	if b != nil {
@@ -40,10 +44,10 @@ func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
 		age       time.Duration // of the first block
 		want      time.Duration // when block 1 becomes visible
 	}{
-		{"light load", busyTxs - 1, false, 0, pace},
-		{"heavy load", busyTxs, false, 0, pace + maxCommitDelay},
-		{"a burst that ends", busyTxs, true, 0, 2 * pace},
-		{"a halted chain", busyTxs, false, time.Hour, pace},
+		{"light load", busyWork - 1, false, 0, pace},
+		{"heavy load", busyWork, false, 0, pace + maxCommitDelay},
+		{"a burst that ends", busyWork, true, 0, 2 * pace},
+		{"a halted chain", busyWork, false, time.Hour, pace},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			chain := newFinished(t, 10, 2*c.each, c.each)
@@ -61,4 +65,25 @@ func TestCommitsAreDelayedOnlyUnderHeavyLoad(t *testing.T) {
 			})
 		})
 	}
+}
+
+// slowSource takes `pace` to return a block that it already has.
+type slowSource struct{ explorer.Source }
+
+func (s slowSource) Block(ctx context.Context, h ledger.Height) (*explorer.Block, error) {
+	awake.Sleep(ctx, pace)
+	return s.Source.Block(ctx, h)
+}
+
+func TestBacklogOfLargeTransfersIsCommittedTogether(t *testing.T) {
+	const backlog = 8
+	chain := newGrowing(t, backlog, busyWork/4)
+	chain.blocks = backlog
+	synctest.Test(t, func(t *testing.T) {
+		db := explorertest.SQLite(t).Open(t)
+		run(t, db, slowSource{chain}, 1, Options{})
+		if height, _ := db.Height(); height != backlog {
+			t.Errorf("block 1 was committed with the blocks up to %d, want %d", height, backlog)
+		}
+	})
 }

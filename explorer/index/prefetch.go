@@ -18,7 +18,7 @@ const (
 	prefetchBytes  = 8 << 20 // total stored size of buffered blocks; a larger block is buffered alone
 	inFlightBytes  = 1 << 20 // estimated total size of concurrent requests
 	groupBlocks    = 32      // blocks whose balances are loaded together
-	groupTxs       = 2_000   // a group ends once it has this many transactions
+	groupWork      = 2_000   // a group ends once it has this much work
 )
 
 // prefetcher fetches blocks in order, before the index needs them.
@@ -31,6 +31,14 @@ type prefetcher struct {
 type fetched struct {
 	block  *explorer.Block
 	weight int64
+}
+
+// work estimates the cost of indexing a block, in events. A transaction without events counts as one.
+func work(b *explorer.Block) (events int) {
+	for i := range b.Results {
+		events += max(len(b.Results[i].Events), 1)
+	}
+	return events + len(b.Events)
 }
 
 func (x *Index) newPrefetcher(ctx context.Context, next ledger.Height) *prefetcher {
@@ -70,6 +78,12 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 			}
 			continue
 		}
+		// After a large block, the index needs to know whether it is behind.
+		if uint64(next)%256 == 255 || uint64(next) >= head.Load() && work(b) >= busyWork {
+			if err := refreshHead(ctx, src, head); err != nil {
+				return err
+			}
+		}
 		if uint64(next) > head.Load() {
 			head.Store(uint64(next))
 		}
@@ -84,11 +98,6 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 			return ctx.Err()
 		}
 		next++
-		if uint64(next)%256 == 0 {
-			if err := refreshHead(ctx, src, head); err != nil {
-				return err
-			}
-		}
 	}
 }
 
@@ -132,14 +141,14 @@ func (f *prefetcher) await(timeout time.Duration) *fetched {
 
 // group returns b and the fetched blocks that follow it, with all their events.
 func (f *prefetcher) group(b *fetched) (group []*fetched, events [][]ledger.Event) {
-	for txs := 0; b != nil; {
-		txs += len(b.block.Txs)
+	for total := 0; b != nil; {
+		total += work(b.block)
 		group = append(group, b)
 		events = append(events, b.block.Events)
 		for i := range b.block.Results {
 			events = append(events, b.block.Results[i].Events)
 		}
-		if len(group) == groupBlocks || txs >= groupTxs {
+		if len(group) == groupBlocks || total >= groupWork {
 			break
 		}
 		b = f.ready()

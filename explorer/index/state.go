@@ -34,9 +34,9 @@ type state struct {
 	prevProposer ledger.ConsensusAddress // proposer of the last block
 	periods      *store.PeriodTracker
 
-	changed map[*record]bool  // since the last block
-	touched map[*record]bool  // in the open transaction
-	moved   map[*balance]bool // in the open transaction
+	changed map[*record]bool // since the last block
+	touched map[*record]bool // in the open transaction
+	moved   []*balance       // in the open transaction
 
 	// The open transaction's additions to counters.
 	counts                       map[string]int64
@@ -51,6 +51,7 @@ type balance struct {
 	balanceID
 	ledger.Balance
 	position store.Position // position of the last change
+	moved    bool           // listed in state.moved
 }
 
 type recordID struct {
@@ -68,7 +69,7 @@ type record struct {
 func newState(w *store.Writer) *state {
 	return &state{
 		w: w, periods: new(store.PeriodTracker), balances: map[balanceID]*balance{}, records: map[recordID]*record{},
-		changed: map[*record]bool{}, touched: map[*record]bool{}, moved: map[*balance]bool{},
+		changed: map[*record]bool{}, touched: map[*record]bool{},
 		counts: map[string]int64{}, assetHolders: map[crypto.Address]int64{}, assetMovements: map[crypto.Address]int64{}, buckets: map[bucketID]bucket{},
 	}
 }
@@ -159,16 +160,15 @@ func (s *state) balance(ctx context.Context, id balanceID) (*balance, error) {
 	if b := s.balances[id]; b != nil {
 		return b, nil
 	}
-	if err := s.fetchBalances(ctx, id.asset, []crypto.Address{id.account}); err != nil {
-		return nil, err
-	}
-	return s.balances[id], nil
+	b := &balance{balanceID: id}
+	s.balances[id] = b
+	return b, s.fetchBalances(ctx, id.asset, []crypto.Address{id.account})
 }
 
 // fetchSize is the maximum number of balances read by one query.
 const fetchSize = 256
 
-// fetchBalances loads the balances of one asset for accounts that are not cached.
+// fetchBalances loads balances of one asset into the empty cache entries that the caller has added.
 func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, accounts []crypto.Address) error {
 	for part := range slices.Chunk(accounts, fetchSize) {
 		size := 1 // only two query sizes, so that both stay prepared
@@ -178,9 +178,6 @@ func (s *state) fetchBalances(ctx context.Context, asset crypto.Address, account
 		args := make([]any, 0, size+1)
 		for i := range size {
 			args = append(args, part[min(i, len(part)-1)][:])
-		}
-		for _, a := range part {
-			s.balances[balanceID{a, asset}] = &balance{balanceID: balanceID{a, asset}}
 		}
 		// The IS NULL clause stops PostgreSQL, which may have no statistics for the table yet, from
 		// scanning all holders of the asset.
@@ -215,19 +212,25 @@ func lastEntry(ctx context.Context, r store.Read, id balanceID, before store.Pos
 	return b, true, nil
 }
 
-// prefetch loads the balances that the events will change, in batches.
+// prefetch loads the balances that the events will change, in batches. An account that the events create has no
+// balances to load.
 func (s *state) prefetch(ctx context.Context, events [][]ledger.Event) error {
 	wanted := map[crypto.Address][]crypto.Address{}
+	created := map[crypto.Address]bool{}
 	want := func(account, asset crypto.Address) {
 		id := balanceID{account, asset}
 		if !account.IsZero() && s.balances[id] == nil {
-			s.balances[id] = &balance{balanceID: id} // prevents duplicates
-			wanted[asset] = append(wanted[asset], account)
+			s.balances[id] = &balance{balanceID: id}
+			if !created[account] {
+				wanted[asset] = append(wanted[asset], account)
+			}
 		}
 	}
 	for _, list := range events {
 		for i := range list {
-			if e := &list[i]; !e.Type.Movement().IsZero() {
+			if e := &list[i]; e.Type == ledger.EventAccountCreated {
+				created[e.Account] = true
+			} else if !e.Type.Movement().IsZero() {
 				want(e.From, e.Asset)
 				want(e.To, e.Asset)
 			}
@@ -247,7 +250,10 @@ func (s *state) resetPending() {
 		r.fresh = false
 	}
 	clear(s.touched)
-	clear(s.moved)
+	for _, b := range s.moved {
+		b.moved = false
+	}
+	s.moved = nil
 	clear(s.counts)
 	clear(s.assetHolders)
 	clear(s.assetMovements)
