@@ -119,16 +119,15 @@ func (l *list) beyond(after []any, p Page) fragment {
 		return sqlOf(" AND "+keys[0]+" = 0 AND "+keys[1]+" < ?", after[1])
 	}
 	beyond, args := "", []any{}
-	switch { // bound the first key, so that the database can seek in the index
-	case len(l.numbers) > 0:
+	if len(l.numbers) > 0 { // bound the first key, so that the database can seek in the index
 		if after != nil && p.Ascending {
 			span.low = max(span.low, after[0].(int64))
 		} else if after != nil {
 			span.high = min(span.high, after[0].(int64))
 		}
 		beyond, args = " AND "+keys[0]+" >= ? AND "+keys[0]+" <= ?", append(args, span.low, span.high)
-	case after != nil:
-		beyond, args = " AND "+keys[0]+" "+op+"= ?", append(args, after[0])
+	} else if after != nil { // seek to both keys, because millions of holders can have the same balance
+		return sqlOf(" AND ("+strings.Join(keys, ", ")+") "+op+" ("+store.Marks(len(keys))+")", after...)
 	}
 	if after != nil {
 		beyond += " AND (" + strings.Join(keys, " "+op+" ? OR ") + " " + op + " ?)"

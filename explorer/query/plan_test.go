@@ -284,3 +284,23 @@ func TestPlans(t *testing.T) {
 		}
 	})
 }
+
+// A later page of holders must not read the earlier holders that have the same balance.
+func TestHoldersSeekPastEqualBalances(t *testing.T) {
+	chain := explorertest.New(t, 31)
+	r, db := indexed(t, explorertest.SQLite(t), chain)
+	spy := asked{db, new(sync.Mutex), map[string][]any{}}
+	r.db = spy
+	cursor := newCursor('H').text([]byte{0xff}).text([]byte{0xff}).pinnedTo(uint64(chain.Top()))
+	if _, err := r.Holders(t.Context(), chain.Network().Settlement, Page{Cursor: cursor.String()}); err != nil {
+		t.Fatal(err)
+	}
+	plans := ""
+	for query, args := range spy.queries {
+		plan, _ := readsWhole(t, db, query, args...)
+		plans += plan
+	}
+	if !strings.Contains(plans, "(total,account)<(?,?)") {
+		t.Errorf("no query seeks to the cursor's balance and account:\n%s", plans)
+	}
+}
