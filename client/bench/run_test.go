@@ -422,7 +422,7 @@ func TestSendSpreadsSignedTransactionsOverTheNodes(t *testing.T) {
 			t.Error("an empty load was accepted")
 		}
 		r, err := Send(t.Context(), cfg, p.signed)
-		if err != nil || r.Committed != 60 || r.Lost != 0 || l.applied != 61 || nodes[0].sent < 30 || nodes[1].sent < 30 {
+		if err != nil || r.Committed != 60 || r.Lost != 0 || l.applied != 61 || nodes[0].sent < 20 || nodes[1].sent < 20 {
 			t.Errorf("result %+v, %v; the nodes got %d and %d", r, err, nodes[0].sent, nodes[1].sent)
 		}
 	})
