@@ -17,7 +17,7 @@ const secondNetworkPorts = 20
 
 // newPayees pays new addresses in the largest possible transfers.
 func newPayees(ctx context.Context, r *run) ([]figure, error) {
-	p, s, err := r.populate(ctx, r.scaled(400_000), 0)
+	p, s, err := r.populate(ctx, r.scaled(400_000), 0, shuffled)
 	if err != nil {
 		return nil, err
 	}
@@ -34,20 +34,23 @@ func manyAccounts(size, transfersPerTurn int) load {
 	const turns = 3
 	return func(ctx context.Context, large *run) ([]figure, error) {
 		transfers := large.scaled(transfersPerTurn)
-		many, funding, err := large.populate(ctx, large.scaled(size), turns*transfers)
+		many, funding, err := large.populate(ctx, large.scaled(size), turns*transfers, ascending)
 		if err != nil {
 			return nil, err
 		}
 		fmt.Fprintf(os.Stderr, "created %d accounts in %.0f s, and the explorer in %.0f s; peak memory %d MiB\n",
 			many.size, funding.Elapsed.Seconds(), funding.elapsed.Seconds(), funding.peak>>20)
+		if err := large.net.awaitIdle(ctx); err != nil {
+			return nil, err
+		}
 		second := *large
 		second.port, second.name = large.port+secondNetworkPorts, large.name+"-few"
 		second.load = func(ctx context.Context, small *run) ([]figure, error) {
-			few, _, err := small.populate(ctx, accounts, turns*transfers)
+			few, _, err := small.populate(ctx, accounts, turns*transfers, ascending)
 			if err != nil {
 				return nil, err
 			}
-			var rates, ratios, p50s, p99s []float64
+			var rates, ratios, chainRatios, p50s, p99s []float64
 			var peak uint64
 			for range turns {
 				s, err := large.sendSigned(ctx, inflight, many.transfers(transfers))
@@ -64,11 +67,12 @@ func manyAccounts(size, transfersPerTurn int) load {
 				fmt.Fprintf(os.Stderr, "many accounts: %.0f transfers/s at %.1f recoveries each; few: %.0f at %.1f; a recovery takes %s\n",
 					s.rate(), s.recoveriesPerTransfer(), base.rate(), base.recoveriesPerTransfer(), s.recovery)
 				rates, ratios = append(rates, s.rate()), append(ratios, s.rate()/base.rate())
+				chainRatios = append(chainRatios, s.TransfersPerSecond/base.TransfersPerSecond)
 				p50s, p99s, peak = append(p50s, s.LatencyMs.P50), append(p99s, s.LatencyMs.P99), s.peak
 			}
 			return []figure{
-				{"New accounts/s", float64(many.size) / funding.elapsed.Seconds()},
 				{"Transfers/s", median(rates)}, {"Ratio to the rate with 2,000 accounts", median(ratios)},
+				{"The same, without waiting for the explorer", median(chainRatios)},
 				{"p50, ms", median(p50s)}, {"p99, ms", median(p99s)}, {"Peak memory of a node, MiB", float64(peak >> 20)},
 			}, nil
 		}

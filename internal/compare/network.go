@@ -37,6 +37,9 @@ type network struct {
 // start starts a devnet. If `separate` is true, it then restarts each validator as a separate process.
 func (n *network) start(ctx context.Context, validators, port int, separate bool) error {
 	args := []string{"devnet", "--json", "--dir", n.dir, "--validators", strconv.Itoa(validators), "--base-port", strconv.Itoa(port), "--log-level", "error"}
+	if help, _ := n.tally(ctx, "", "devnet", "--help"); strings.Contains(string(help), "or latest") {
+		args = append(args, "--protocol", "latest") // a failing binary is reported below
+	}
 	if n.pprof {
 		args = append(args, "--pprof")
 	}

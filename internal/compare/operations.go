@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +9,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cometbft/cometbft/p2p"
+
 	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // withOperations runs a load on one validator, and then times an operator's tasks on the resulting state.
@@ -20,6 +22,7 @@ func withOperations(l load) load {
 		if err != nil {
 			return nil, err
 		}
+		fmt.Fprintln(os.Stderr, figures)
 		command := func(args ...string) func(context.Context) error {
 			return func(ctx context.Context) error {
 				_, err := r.net.tally(ctx, "", append(args, "--home", r.net.home(0))...)
@@ -56,7 +59,7 @@ func (n *network) browse(ctx context.Context) error {
 	account := key.Address().String()
 	for _, page := range []string{
 		"/", "/accounts", "/accounts/" + account, "/search?q=" + account[:10], "/assets", "/assets/USD", "/assets/USD/holders",
-		"/payments", "/transactions", "/blocks", "/blocks/20", "/members", "/network",
+		"/payments", "/transactions", "/blocks", "/blocks/4", "/members", "/network",
 	} {
 		began := time.Now()
 		err = errors.Join(err, get(ctx, n.Explorer+page, io.Discard))
@@ -69,9 +72,10 @@ func (n *network) browse(ctx context.Context) error {
 func (r *run) join(ctx context.Context) error {
 	n, ports := r.net, layout.Network{BasePort: r.port}
 	monitor := ports.Address(1, layout.MetricsPorts)
-	validator, validatorErr := n.nodeID(ctx, "--home", n.home(0))
-	replica, replicaErr := n.nodeID(ctx, "--home", n.home(1), "--rpc-listen", ports.Address(1, 0), "--metrics-listen", monitor)
-	if err := errors.Join(validatorErr, replicaErr); err != nil {
+	_, err := n.tally(ctx, "", "init", "--home", n.home(1), "--rpc-listen", ports.Address(1, 0), "--metrics-listen", monitor)
+	validator, validatorErr := n.nodeID(0)
+	replica, replicaErr := n.nodeID(1)
+	if err := errors.Join(err, validatorErr, replicaErr); err != nil {
 		return err
 	}
 	if err := n.listNodes(ctx, validator, replica); err != nil {
@@ -85,14 +89,12 @@ func (r *run) join(ctx context.Context) error {
 	return await(ctx, func() error { return get(ctx, "http://"+monitor+"/readyz", io.Discard) })
 }
 
-// nodeID creates a node unless it exists, and returns its ID.
-func (n *network) nodeID(ctx context.Context, flags ...string) (string, error) {
-	var node struct{ NodeID string }
-	out, err := n.tally(ctx, "", append([]string{"init", "--json"}, flags...)...)
-	if err == nil {
-		err = json.Unmarshal(out, &node)
+func (n *network) nodeID(node int) (string, error) {
+	key, err := p2p.LoadNodeKey(nodehome.Dir(n.home(node)).NodeKeyFile())
+	if err != nil {
+		return "", err
 	}
-	return node.NodeID, err
+	return string(key.ID()), nil
 }
 
 // listNodes sets the nodes of the first member.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
@@ -57,11 +58,11 @@ func (p *population) address(i int) crypto.Address {
 	return crypto.Address(secret(i))
 }
 
-// sign returns a transfer that pays each of the accounts from `first` up to, but excluding, `end`.
-func (p *population) sign(from *payer, first, end int, units uint64) []byte {
+// sign returns a transfer that pays each of the payees.
+func (p *population) sign(from *payer, units uint64, payees ...crypto.Address) []byte {
 	var legs []ledger.Leg
-	for i := first; i < end; i++ {
-		legs = append(legs, ledger.Leg{From: from.address, To: p.address(i), Asset: p.net.Settlement, Amount: ledger.NewAmount(units)})
+	for _, to := range payees {
+		legs = append(legs, ledger.Leg{From: from.address, To: to, Asset: p.net.Settlement, Amount: ledger.NewAmount(units)})
 	}
 	body := ledger.Body{Sender: from.address, Nonce: from.nonce, Op: &ledger.Transfer{Legs: legs}}
 	from.nonce++
@@ -69,11 +70,26 @@ func (p *population) sign(from *payer, first, end int, units uint64) []byte {
 	return ledger.EncodeNative(p.net, &body, []ledger.Signature{{Scheme: ledger.SchemeTypedData, Signature: signature}})
 }
 
+// order is the order of the addresses in which accounts are created.
+type order int
+
+const (
+	shuffled  order = iota
+	ascending       // faster, so only for setups that are not measured
+)
+
 // funding returns the transfers that create the accounts. They must be the key's first transactions.
-func (p *population) funding(key *crypto.PrivateKey) (signed [][]byte) {
+func (p *population) funding(key *crypto.PrivateKey, order order) (signed [][]byte) {
 	from := &payer{key: key, address: key.Address()}
-	for first := 0; first < p.size; first += ledger.MaxLegs {
-		signed = append(signed, p.sign(from, first, min(first+ledger.MaxLegs, p.size), uint64(fundingUnits/p.size)))
+	addresses := make([]crypto.Address, p.size)
+	for i := range addresses {
+		addresses[i] = p.address(i)
+	}
+	if order == ascending {
+		slices.SortFunc(addresses, crypto.Address.Compare)
+	}
+	for payees := range slices.Chunk(addresses, ledger.MaxLegs) {
+		signed = append(signed, p.sign(from, uint64(fundingUnits/p.size), payees...))
 	}
 	return signed
 }
@@ -82,14 +98,14 @@ func (p *population) funding(key *crypto.PrivateKey) (signed [][]byte) {
 func (p *population) transfers(n int) (signed [][]byte) {
 	for _, from := range p.payers[:n] {
 		to := (from + 1 + p.random.IntN(p.size-1)) % p.size
-		signed = append(signed, p.sign(p.keys[from], to, to+1, 1))
+		signed = append(signed, p.sign(p.keys[from], 1, p.address(to)))
 	}
 	p.payers = p.payers[n:]
 	return signed
 }
 
 // populate creates a population on the network, in the largest possible transfers.
-func (r *run) populate(ctx context.Context, size, transfers int) (p *population, s sample, err error) {
+func (r *run) populate(ctx context.Context, size, transfers int, order order) (p *population, s sample, err error) {
 	const inflight = 6 // three blocks, at the default limit on new accounts
 	c, err := client.Dial(ctx, r.net.RPC...)
 	if err != nil {
@@ -105,6 +121,6 @@ func (r *run) populate(ctx context.Context, size, transfers int) (p *population,
 	}
 	funding := *r
 	funding.name += "-funding" // the name of the profile
-	s, err = funding.sendSigned(ctx, inflight, p.funding(key))
+	s, err = funding.sendSigned(ctx, inflight, p.funding(key, order))
 	return p, s, err
 }
