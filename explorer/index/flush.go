@@ -15,6 +15,9 @@ import (
 
 // commit writes the accumulated changes and commits the open transaction.
 func (s *state) commit(ctx context.Context, height ledger.Height) error {
+	if err := s.w.Flush(ctx); err != nil { // frees the buffers before writePending fills others
+		return err
+	}
 	if err := s.writePending(ctx); err != nil {
 		return err
 	}
