@@ -125,8 +125,17 @@ func (k *PrivateKey) signWithExtra(digest Hash, extra []byte) Signature {
 	z.SetByteSlice(digest[:])
 	s.Mul2(&r, &k.key.Key).Add(&z).Mul(nonce.InverseNonConst())
 
-	signature, err := CompleteSignature(r.Bytes(), s.Bytes(), digest, k.address)
-	if err != nil { // as improbable as in Sign
+	// v is the parity of the nonce point's Y coordinate. Negating s corresponds to negating that point.
+	var signature Signature
+	if point.Y.IsOdd() != s.IsOverHalfOrder() {
+		signature[signatureV] = 1
+	}
+	if s.IsOverHalfOrder() {
+		s.Negate()
+	}
+	r.PutBytesUnchecked(signature[:signatureS])
+	s.PutBytesUnchecked(signature[signatureS:signatureV])
+	if err := signature.Check(); err != nil { // r or s is zero, with a probability of 2^-255
 		panic("crypto: sign: " + err.Error())
 	}
 	return signature
