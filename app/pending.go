@@ -34,6 +34,7 @@ type pendingTable struct {
 	expiring   *prque.Prque[int64, *pendingTx]   // entries with a validUntil, earliest first; guarded by mu
 	toRecheck  []*pendingTx                      // to be rechecked at the next commit; guarded by mu
 	arrived    []*pendingTx                      // sorted by seq, including some removed entries; guarded by mu
+	unswept    int64                             // total size of the removed entries in arrived; guarded by mu
 	seq        uint64                            // seq of the latest arrival; guarded by mu
 	bytes      int64                             // total size, as measured by PendingBytes; guarded by mu
 	filled     bool                              // the pool overflowed and is not yet half empty; guarded by mu
@@ -194,7 +195,8 @@ func (p *pendingTable) remove(e *pendingTx) {
 	p.bytes -= pendingSize(e.tx)
 	p.filled = p.filled && !p.limits.all.halfFree(len(p.hashes), p.bytes)
 	e.removed = true
-	if len(p.arrived) > 2*len(p.hashes)+minSweep {
+	p.unswept += pendingSize(e.tx)
+	if len(p.arrived) > 2*len(p.hashes)+minSweep || p.unswept > maxUnsweptBytes {
 		p.sweep()
 	}
 }
@@ -202,6 +204,9 @@ func (p *pendingTable) remove(e *pendingTx) {
 // minSweep is the number of removed entries that may remain in pendingTable.arrived without triggering a
 // sweep, however small the pool is.
 const minSweep = 1024
+
+// maxUnsweptBytes limits the memory of those entries, which no quota covers.
+const maxUnsweptBytes = 16 << 20
 
 // sweep deletes removed entries from p.arrived. The caller must hold mu.
 func (p *pendingTable) sweep() {
@@ -211,7 +216,7 @@ func (p *pendingTable) sweep() {
 			kept = append(kept, e)
 		}
 	}
-	p.arrived = kept
+	p.arrived, p.unswept = kept, 0
 }
 
 // byID returns the pending entry with the same sender and nonce as tx, or nil. The

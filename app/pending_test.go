@@ -307,3 +307,16 @@ func memberBytes(m crypto.Address) []byte {
 	}
 	return m[:]
 }
+
+func TestLargeRemovedTransactionsAreReleased(t *testing.T) {
+	p, raw := newPendingTable(roomy(10), newBlockPacer(0)), make([]byte, ledger.MaxTxBytes)
+	for nonce := range uint64(200) {
+		tx := numberedTx(1, nonce, 0)
+		tx.Raw = raw
+		p.insert(tx, crypto.Address{}, "")
+		p.remove(p.byID(tx))
+		if held := len(p.arrived) * len(raw); held > maxUnsweptBytes {
+			t.Fatalf("an empty mempool holds %d bytes of transactions", held)
+		}
+	}
+}
