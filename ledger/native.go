@@ -149,6 +149,9 @@ func first(a, b Code) Code {
 
 // sortSignatures orders signatures by their recovered signers.
 func sortSignatures(net *Network, body *Body, signatures []Signature) ([]Signature, Code) {
+	if len(signatures) == 1 {
+		return signatures, Applied // saves a digest and a recovery
+	}
 	signers, code := recoverAll(net, body, net.BodyHash(body), signatures)
 	if code != Applied {
 		return nil, code
