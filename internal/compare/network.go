@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,7 @@ const patience = 10 * time.Minute
 // network is a devnet of one build. It uses only commands and endpoints that every release has.
 type network struct {
 	binary, dir string
+	protocol    string
 	pprof       bool
 	env         []string // additional settings
 	processes   []*exec.Cmd
@@ -38,7 +40,7 @@ type network struct {
 func (n *network) start(ctx context.Context, validators, port int, separate bool) error {
 	args := []string{"devnet", "--json", "--dir", n.dir, "--validators", strconv.Itoa(validators), "--base-port", strconv.Itoa(port), "--log-level", "error"}
 	if help, _ := n.tally(ctx, "", "devnet", "--help"); strings.Contains(string(help), "or latest") {
-		args = append(args, "--protocol", "latest") // a failing binary is reported below
+		args = append(args, "--protocol", cmp.Or(n.protocol, "latest")) // a failing binary is reported below
 	}
 	if n.pprof {
 		args = append(args, "--pprof")

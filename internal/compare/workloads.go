@@ -18,8 +18,9 @@ import (
 type workload struct {
 	name, title string
 	validators  int
-	separate    bool // each validator is a process, with the default memory settings
-	long        bool // runs only if it is selected by name
+	protocol    string // defaults to the build's latest version
+	separate    bool   // each validator is a process, with the default memory settings
+	long        bool   // runs only if it is selected by name
 	load        load
 }
 
@@ -38,7 +39,8 @@ var workloads = []workload{
 	{name: "light-16", title: "Sixteen validators at 5 transfers/s", validators: 16, load: steady(5)},
 	{name: "pay-4", title: "Four validators, tally pay", validators: 4, long: true, load: payFile},
 	{name: "accounts-1m", title: "Four validators, a million accounts", validators: 4, separate: true, long: true, load: manyAccounts(1_000_000, 40_000)},
-	{name: "accounts-10m", title: "One validator, ten million accounts", validators: 1, separate: true, long: true, load: withOperations(manyAccounts(10_000_000, 100_000))},
+	// Under protocol 4, the default limit on state growth would allow two million accounts a day.
+	{name: "accounts-10m", title: "One validator, ten million accounts", validators: 1, protocol: "3", separate: true, long: true, load: withOperations(manyAccounts(10_000_000, 100_000))},
 	{name: "ten-million", title: "One validator, ten million transfers", validators: 1, long: true, load: tenMillion},
 }
 
@@ -64,7 +66,7 @@ func (r *run) measure(ctx context.Context) (figures []figure, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.net = &network{binary: r.binary, dir: dir, pprof: r.profiles != ""}
+	r.net = &network{binary: r.binary, dir: dir, protocol: r.protocol, pprof: r.profiles != ""}
 	defer func() { err = errors.Join(err, r.net.stop(), os.RemoveAll(dir)) }()
 	if err := r.net.start(ctx, r.validators, r.port, r.separate); err != nil {
 		return nil, err
