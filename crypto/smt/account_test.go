@@ -90,3 +90,22 @@ func TestPrunedTreeHoldsItsHeadAlone(t *testing.T) {
 		t.Fatalf("an empty tree has %d entries in its hash table", n)
 	}
 }
+
+// A member can step its records through every length, which leaves the space of the other lengths unused.
+func TestGrowingValuesUseBoundedMemory(t *testing.T) {
+	const records, keyBytes = 100, 28
+	tree := New()
+	for length := 1; length <= MaxKeptValue+1; length++ {
+		var changes []Change
+		for i := range records {
+			changes = append(changes, Change{append(make([]byte, keyBytes-1), byte(i)), make([]byte, length)})
+		}
+		for _, c := range changes {
+			mustCommit(t, tree, tree.Version()+1, c)
+			tree.Prune(tree.Version())
+		}
+	}
+	if each := int(tree.keys.next) * cellBytes / records; len(tree.keys.view()) != 1 || each > 330 {
+		t.Errorf("each record has taken %d bytes of the arena", each)
+	}
+}

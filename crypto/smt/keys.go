@@ -12,8 +12,8 @@ const MaxKeyLength = 4096
 const MaxKeptValue = 96
 
 const (
-	cellBytes  = 8
-	slabBits   = 16
+	cellBytes  = 32
+	slabBits   = 14
 	slabCells  = 1 << slabBits // 512 KiB
 	slabMask   = slabCells - 1
 	maxSlabs   = 1 << (32 - slabBits)
@@ -22,7 +22,7 @@ const (
 
 // keyRef locates a raw key in the arena, and the value that follows it.
 type keyRef struct {
-	cell    uint32 // the offset, in 8-byte cells
+	cell    uint32 // the offset, in cells
 	lengths uint32 // in bytes: the value's length << 16 | the key's length
 }
 
@@ -47,9 +47,8 @@ func (v keyView) value(r keyRef) []byte { return v.from(r.cell)[r.keyLength():r.
 
 func (v keyView) from(cell uint32) []byte { return v[cell>>slabBits][(cell&slabMask)*cellBytes:] }
 
-// keyArena stores raw keys and short values in 8-byte cells. An entry's space is reused only by an
-// entry with the same number of cells, which works well because the ledger's records have
-// few distinct lengths.
+// keyArena stores raw keys and short values in cells. An entry's space is reused only by an entry with the same
+// number of cells. Cells are large, so that a record whose value changes in length can occupy only a few sizes.
 type keyArena struct {
 	slabs atomic.Pointer[keyView] // replaced under mu; read without a lock
 

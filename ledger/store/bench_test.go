@@ -155,10 +155,10 @@ func BenchmarkBlock(b *testing.B) {
 	b.ReportMetric(float64(b.N)*benchBlockTxs/b.Elapsed().Seconds(), "tx/s")
 }
 
-// BenchmarkGetCached is a read of a cached key at the latest height, of 200,000
+// BenchmarkGetShort is a read of a short value at the latest height, of 200,000
 // in random order. The caller has just made the key, as Apply does, so the keys
 // lie in memory in the order in which they are read.
-func BenchmarkGetCached(b *testing.B) {
+func BenchmarkGetShort(b *testing.B) {
 	const keys, keyBytes = 200_000, 48
 	s := openTemp(b, Options{})
 	numbers := rand.Perm(keys)

@@ -205,7 +205,7 @@ func TestClose(t *testing.T) {
 // Close may come at any moment of everything else.
 func TestCloseDuringUse(t *testing.T) {
 	s := openTemp(t, Options{CacheBytes: 1})
-	commitNext(t, s, []ledger.Change{set("a", "1")})
+	commitNext(t, s, []ledger.Change{set("a", long(s.Height()))})
 	var users sync.WaitGroup
 	started := make(chan struct{}, 3)
 	loop := func(use func() error) {
@@ -226,7 +226,7 @@ func TestCloseDuringUse(t *testing.T) {
 	loop(func() error { _, err := s.Latest().Get([]byte("a")); return err })
 	loop(func() error { return s.Latest().Scan(nil, nil, func(_, _ []byte) bool { return true }) })
 	loop(func() error {
-		st, err := s.Stage([]ledger.Change{set("a", "1")})
+		st, err := s.Stage([]ledger.Change{set("a", long(s.Height()))})
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ type Options struct {
 	BufferBytes int64
 	// Proofs are available for the latest ProvableHeights heights, and for any height that was current during
 	// the ProvablePeriod before the last commit. At most HistoryHeights heights are provable. Each height costs
-	// about 0.4 KiB of memory per changed key.
+	// about 0.5 KiB of memory per changed key.
 	ProvableHeights int
 	ProvablePeriod  time.Duration
 	// Now is the clock for ProvablePeriod. It defaults to time.Now.

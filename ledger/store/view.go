@@ -55,8 +55,9 @@ func (v *View) Height() ledger.Height { return v.height }
 // Get returns the value of a key, or nil if it is absent. The caller must not modify the value.
 // Errors are ErrUnknownHeight, ErrClosed and disk failures.
 //
-// A read costs one lookup in memory. Only an uncached value of over smt.MaxKeptValue bytes is read from
-// disk. A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
+// A read costs one lookup in memory. A value of over smt.MaxKeptValue bytes also costs a search of the tree and,
+// unless it is cached, a disk read.
+// A view n heights below the latest adds about n Bloom filter probes. A key that has changed since
 // then also needs a binary search in an undo record, which may have to be read from disk.
 func (v *View) Get(key []byte) ([]byte, error) {
 	s := v.store
@@ -135,7 +136,7 @@ func (s *Store) tableGet(key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store %s: read key %q: %w", s.dir, key, err)
 	}
-	if smt.LeafOf(key, value).Hash == leaf { // otherwise a commit has replaced the value
+	if value != nil && smt.LeafOf(key, value).Hash == leaf { // otherwise a commit has replaced the value
 		s.cache.Add(leaf, value)
 	}
 	return value, nil
