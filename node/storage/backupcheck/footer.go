@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 )
 
 // The footer is the only part of a Pebble table file that has no checksum. It contains the checksum type, four
@@ -19,23 +18,6 @@ const (
 	footerVarints     = 4
 	maxTableVersion   = 2 // the newest that pebbledb writes
 )
-
-// checkFooters checks the footer of every table in a database's directory.
-func checkFooters(dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if filepath.Ext(e.Name()) != ".sst" {
-			continue
-		}
-		if err := checkFooter(filepath.Join(dir, e.Name())); err != nil {
-			return fmt.Errorf("table %s: %w", e.Name(), err)
-		}
-	}
-	return nil
-}
 
 func checkFooter(table string) error {
 	file, err := os.Open(table)

@@ -1,9 +1,11 @@
 package backupcheck
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/sstable"
 
@@ -36,6 +38,23 @@ func Table(path string, pace func(bytes int) error) (err error) {
 		return err
 	}
 	return errors.Join(table.ValidateBlockChecksums(), table.Close())
+}
+
+// checkTables verifies every table in a database's directory. Reading the keys would miss footers and Bloom filters.
+func checkTables(ctx context.Context, dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) != ".sst" {
+			continue
+		}
+		if err := Table(filepath.Join(dir, e.Name()), func(int) error { return ctx.Err() }); err != nil {
+			return fmt.Errorf("table %s: %w", e.Name(), err)
+		}
+	}
+	return nil
 }
 
 type pacedFile struct {

@@ -34,7 +34,7 @@ func Database(ctx context.Context, home, name string, progress backup.Progress) 
 		}
 	}()
 	dir := filepath.Join(home, name)
-	if err := checkFooters(dir); err != nil {
+	if err := checkTables(ctx, dir); err != nil {
 		return err
 	}
 	db, err := pebbledb.OpenReadOnly(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))

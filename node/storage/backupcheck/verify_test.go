@@ -12,7 +12,7 @@ import (
 // It flips every bit of the footer, and one bit of every eighth byte before it.
 func TestDatabaseDetectsFlippedBits(t *testing.T) {
 	home := t.TempDir()
-	db, err := pebbledb.Open("source", home, 0)
+	db, err := pebbledb.OpenCached("source", home, 0, func(key []byte) int { return len(key) }) // its tables also have a filter
 	if err != nil {
 		t.Fatal(err)
 	}
