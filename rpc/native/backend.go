@@ -52,7 +52,7 @@ type Chain interface {
 	// Places returns up to q.Limit chain positions that involve the query's account, asset or reference, in
 	// chain order or in reverse. The cost depends on the number of results, not on their heights.
 	Places(q PlaceQuery) ([]ledger.Place, error)
-	// HaveHistory reports for each address whether a retained block involves it.
+	// HaveHistory reports for each address whether a retained block involves it. A successor's opening events do not count.
 	HaveHistory(addresses []crypto.Address) ([]bool, error)
 }
 

@@ -21,7 +21,7 @@ func (d *DB) ReverseIterator(start, end []byte) (dbm.Iterator, error) {
 
 // HasPrefixes reports for each prefix, as defined for OpenCached, whether a key has it.
 func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
-	it, err := d.pebble.NewIter(&pebble.IterOptions{UseL6Filters: true})
+	it, err := d.pebble.NewIter(nil) // skips the last level's filters, which may not fit in the cache
 	if err != nil {
 		return nil, err
 	}

@@ -60,6 +60,9 @@ const (
 	growingTableSize = 2 << 20
 	// growingLevelRatio is the size ratio of adjacent levels. Pebble's default is 10.
 	growingLevelRatio = 5
+	// A table's filter is one block, which must fit in a shard of the cache, or every lookup rereads it.
+	maxFilteredTableSize = 16 << 20
+	minFilteredCache     = 8 << 20
 )
 
 // Filter is the Bloom filter of OpenCached. Ten bits per prefix give 1% false positives.
@@ -112,7 +115,7 @@ func Open(name, dir string, bufferBytes int64) (*DB, error) {
 }
 
 // OpenCached is like Open, but is tuned for data that keeps growing and is read at random, such as an index.
-// Recently read blocks use up to bufferBytes.
+// Recently read blocks use up to bufferBytes, or minFilteredCache if that is more.
 //
 // New tables get a Bloom filter of their keys' prefixes, for HasPrefixes. The `prefix` function returns the length of
 // a key's prefix, and must be the same whenever OpenCached opens the database. Other readers ignore the filters.
@@ -121,7 +124,12 @@ func OpenCached(name, dir string, bufferBytes int64, prefix func(key []byte) int
 	comparer := *pebble.DefaultComparer
 	comparer.Split = prefix
 	o.Comparer, o.Levels[0].FilterPolicy = &comparer, Filter
-	return openWithCache(name, dir, o, o.MemTableSize)
+	for len(o.Levels) < len(pebble.Metrics{}.Levels) {
+		level := o.Level(len(o.Levels))
+		level.TargetFileSize = min(level.TargetFileSize, maxFilteredTableSize)
+		o.Levels = append(o.Levels, level)
+	}
+	return openWithCache(name, dir, o, max(o.MemTableSize, minFilteredCache))
 }
 
 // OpenDense is like Open, but is tuned for data that is written once and rarely read, such as blocks. The

@@ -114,7 +114,7 @@ func filteredPrefix(key []byte) int {
 }
 
 // HaveHistory reports for each address whether a retained block involves it. For many addresses, it is much faster
-// than Places.
+// than Places. Unlike Places, it ignores a successor's opening events.
 func (x *Index) HaveHistory(addresses []crypto.Address) (have []bool, err error) {
 	defer x.watch(&err)
 	prefixes := make([][]byte, len(addresses))
