@@ -50,6 +50,7 @@ const minCommitInterval = 200 * time.Millisecond
 // busyWork events therefore waits for more blocks, until it is maxCommitDelay old. The delay must be shorter
 // than the time for which a query waits for the index.
 const (
+	catchUpAge     = 5 * time.Second // an index that is further behind ignores maxCommitDelay
 	busyWork       = 200
 	maxCommitDelay = time.Second
 )
@@ -315,7 +316,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 		}
 		switch f = prefetch.ready(); {
 		case f != nil || total < busyWork:
-		case last.Height < x.Head(): // the next block is being fetched
+		case last.Height < x.Head() && time.Since(time.Unix(int64(last.Time), 0)).Abs() > catchUpAge: // the next block is being fetched
 			f = prefetch.await(maxCommitDelay)
 		case inBurst(last):
 			f = prefetch.await(maxCommitDelay - time.Since(started))
