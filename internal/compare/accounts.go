@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -50,34 +51,46 @@ func manyAccounts(size, transfersPerTurn int) load {
 			if err != nil {
 				return nil, err
 			}
-			var rates, ratios, chainRatios, p50s, p99s []float64
-			var peak uint64
+			var all, allFew turnTotals
 			for range turns {
-				s, err := large.sendSigned(ctx, inflight, many.transfers(transfers))
-				if err != nil {
+				if err := errors.Join(all.add(ctx, large, many.transfers(transfers)), allFew.add(ctx, small, few.transfers(transfers))); err != nil {
 					return nil, err
 				}
-				if err := large.net.awaitIdle(ctx); err != nil {
-					return nil, err
-				}
-				base, err := small.sendSigned(ctx, inflight, few.transfers(transfers))
-				if err != nil {
-					return nil, err
-				}
-				fmt.Fprintf(os.Stderr, "many accounts: %.0f transfers/s at %.1f recoveries each; few: %.0f at %.1f; a recovery takes %s\n",
-					s.rate(), s.recoveriesPerTransfer(), base.rate(), base.recoveriesPerTransfer(), s.recovery)
-				rates, ratios = append(rates, s.rate()), append(ratios, s.rate()/base.rate())
-				chainRatios = append(chainRatios, s.TransfersPerSecond/base.TransfersPerSecond)
-				p50s, p99s, peak = append(p50s, s.LatencyMs.P50), append(p99s, s.LatencyMs.P99), s.peak
 			}
 			return []figure{
-				{"Transfers/s", median(rates)}, {"Ratio to the rate with 2,000 accounts", median(ratios)},
-				{"The same, without waiting for the explorer", median(chainRatios)},
-				{"p50, ms", median(p50s)}, {"p99, ms", median(p99s)}, {"Peak memory of a node, MiB", float64(peak >> 20)},
+				{"Transfers/s", float64(turns*transfers) / all.elapsed},
+				{"Ratio to the rate with 2,000 accounts", allFew.elapsed / all.elapsed},
+				{"The same, without waiting for the explorer", allFew.untilReceipts / all.untilReceipts},
+				{"The same, per CPU second, with later compactions", allFew.cpu / all.cpu},
+				{"p50, ms", median(all.p50)}, {"p99, ms", median(all.p99)}, {"Peak memory of a node, MiB", float64(all.peak >> 20)},
 			}, nil
 		}
 		return second.measure(ctx)
 	}
+}
+
+// turnTotals accumulates the turns of one network.
+type turnTotals struct {
+	elapsed, untilReceipts, cpu float64   // seconds
+	p50, p99                    []float64 // of each turn
+	peak                        uint64
+}
+
+// add runs a turn, and waits until the network is idle again.
+func (t *turnTotals) add(ctx context.Context, r *run, signed [][]byte) error {
+	before, beforeErr := r.net.usage()
+	s, err := r.sendSigned(ctx, inflight, signed)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(os.Stderr, "%s: %.0f transfers/s, %d MiB, %s per recovery\n", r.name, s.rate(), s.resident>>20, s.recovery)
+	idleErr := r.net.awaitIdle(ctx)
+	after, err := r.net.usage()
+	t.elapsed += s.elapsed.Seconds()
+	t.untilReceipts += s.Elapsed.Seconds()
+	t.cpu += (after.cpu - before.cpu).Seconds()
+	t.p50, t.p99, t.peak = append(t.p50, s.LatencyMs.P50), append(t.p99, s.LatencyMs.P99), after.peak
+	return errors.Join(beforeErr, idleErr, err)
 }
 
 // payFile runs the build's own `tally pay` on a file in which every row has a new payee and a reference.

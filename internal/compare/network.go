@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -88,7 +89,9 @@ func (n *network) restart(ctx context.Context) error {
 // command prepares a command whose keys and journals are in the network's directory.
 func (n *network) command(ctx context.Context, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, n.binary, args...)
-	c.Env = append([]string{"HOME=" + n.dir, "TALLY_LOG_LEVEL=error", "TALLY_PASSPHRASE=benchmark"}, n.env...)
+	// The user's own settings could name a real node or key.
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TALLY_") })
+	c.Env = slices.Concat(inherited, []string{"HOME=" + n.dir, "TALLY_LOG_LEVEL=error", "TALLY_PASSPHRASE=benchmark"}, n.env)
 	return c
 }
 
