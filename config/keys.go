@@ -149,7 +149,7 @@ var settings = []setting{
 		`"debug", "info", "warn" or "error"`,
 		func(c *Config) *string { return &c.Log.Level }, among("debug", "info", "warn", "error"))),
 
-	whole("state.cache_bytes", 128<<20, "The size of the cache of long state records, such as holds. Short records are always in memory.", "bytes",
+	whole("state.cache_bytes", 128<<20, "The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.", "bytes",
 		func(c *Config) *int64 { return &c.State.CacheBytes }, 1<<20, 1<<40),
 	whole("state.buffer_bytes", 32<<20, "The size of a write buffer (memtable). Each of the node's databases uses up to two.\n"+
 		"Smaller buffers cause more frequent compactions on a busy node.", "bytes",
