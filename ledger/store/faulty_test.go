@@ -44,6 +44,9 @@ func (f *faultyDB) Get(key []byte) ([]byte, error) {
 	if f.opFails("get") {
 		return nil, errInjected
 	}
+	if f.before != nil {
+		f.before("getting", key)
+	}
 	value, err := f.DB.Get(key)
 	if f.before != nil {
 		f.before("got", key)
@@ -382,6 +385,25 @@ func TestSlowReaderDoesNotSpoilTheCache(t *testing.T) {
 		t.Errorf("the view of height 1 read %q, %v", slow, slowErr)
 	}
 	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != long("new") {
+		t.Errorf("the latest view read %q, %v", got, err)
+	}
+}
+
+// A commit comes between a reader's search of the tree and its disk read. If the new value were cached under the old
+// leaf, it would be returned once the key has its old value again.
+func TestNewValueIsNotCachedUnderTheOldLeaf(t *testing.T) {
+	s, f := openFaulty(t, t.TempDir())
+	s.cache = newCache(1 << 20)
+	commitNext(t, s, []ledger.Change{set("a", long("old"))})
+	f.before = func(string, []byte) {
+		f.before = nil
+		commitNext(t, s, []ledger.Change{set("a", long("new"))})
+	}
+	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != long("old") || s.Height() != 2 {
+		t.Fatalf("the view of height 1 read %q, %v, with the store at height %d", got, err, s.Height())
+	}
+	commitNext(t, s, []ledger.Change{set("a", long("old"))})
+	if got, err := s.Latest().Get([]byte("a")); err != nil || string(got) != long("old") {
 		t.Errorf("the latest view read %q, %v", got, err)
 	}
 }
