@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/cometbft/cometbft/p2p"
-
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
@@ -73,28 +71,20 @@ func (r *run) join(ctx context.Context) error {
 	n, ports := r.net, layout.Network{BasePort: r.port}
 	monitor := ports.Address(1, layout.MetricsPorts)
 	_, err := n.tally(ctx, "", "init", "--home", n.home(1), "--rpc-listen", ports.Address(1, 0), "--metrics-listen", monitor)
-	validator, validatorErr := n.nodeID(0)
-	replica, replicaErr := n.nodeID(1)
+	validator, validatorErr := nodehome.ReadIdentity(nodehome.Dir(n.home(0)))
+	replica, replicaErr := nodehome.ReadIdentity(nodehome.Dir(n.home(1)))
 	if err := errors.Join(err, validatorErr, replicaErr); err != nil {
 		return err
 	}
-	if err := n.listNodes(ctx, validator, replica); err != nil {
+	if err := n.listNodes(ctx, validator.NodeID, replica.NodeID); err != nil {
 		return err
 	}
 	n.env = append(n.env, "TALLY_P2P_LISTEN="+ports.Address(1, layout.PeerPorts))
-	peer := validator + "@" + ports.Address(0, layout.PeerPorts)
+	peer := validator.NodeID + "@" + ports.Address(0, layout.PeerPorts)
 	if _, err := n.spawn(ctx, "join", "--home", n.home(1), "--genesis", filepath.Join(n.home(0), "genesis.json"), "--peers", peer); err != nil {
 		return err
 	}
 	return await(ctx, func() error { return get(ctx, "http://"+monitor+"/readyz", io.Discard) })
-}
-
-func (n *network) nodeID(node int) (string, error) {
-	key, err := p2p.LoadNodeKey(nodehome.Dir(n.home(node)).NodeKeyFile())
-	if err != nil {
-		return "", err
-	}
-	return string(key.ID()), nil
 }
 
 // listNodes sets the nodes of the first member.
