@@ -29,15 +29,25 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Limits of one database transaction while the index is catching up.
+// Limits of one database transaction while the index is catching up. The more transfers it has, the more of them
+// share each page that it rewrites.
 const (
 	batchBlocks = 1000
-	batchTxs    = 20_000 // larger batches improve row locality
 	batchBytes  = 16 << 20
 )
 
-// batchWork limits the work of one database transaction. An event takes up to about 500 bytes until the commit.
-func batchWork() int { return int(min(500_000, debug.SetMemoryLimit(-1)>>10)) }
+// logBytesPerEvent is the space that a transfer among millions of accounts can take in SQLite's write-ahead log.
+const logBytesPerEvent = 40 << 10
+
+// batchWork limits the work of one database transaction. Until the commit, an event takes up to about 500 bytes of
+// memory, and space in the log.
+func (x *Index) batchWork() int {
+	events := min(500_000, uint64(debug.SetMemoryLimit(-1))>>10)
+	if x.o.SpareBytes != nil {
+		events = min(events, x.o.SpareBytes()/logBytesPerEvent)
+	}
+	return int(events)
+}
 
 // ErrOtherNetwork means that the database contains another chain's blocks. Retrying does not help.
 var ErrOtherNetwork = errors.New("the database belongs to another network")
@@ -73,6 +83,9 @@ type Options struct {
 	// CheckSpace, if not nil, is called before each database transaction, and before each part of a successor's
 	// genesis block. If it returns an error, for example because the disk is nearly full, nothing is written.
 	CheckSpace func() error
+	// SpareBytes, if not nil, returns the disk space that the next database transaction may use. The transaction
+	// ends after the group of blocks that could fill that space.
+	SpareBytes func() uint64
 	// Fatal makes Run return on any error, not only on permanent ones.
 	Fatal bool
 }
@@ -289,14 +302,14 @@ func checkNetwork(ctx context.Context, w *store.Writer, net *ledger.Network) err
 // batch indexes the fetched block f in one transaction, together with any later blocks that are already
 // fetched or, under heavy load, that the source already has or that arrive within maxCommitDelay.
 func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fetched) error {
-	started, maxWork := time.Now(), batchWork()
+	started, maxWork := time.Now(), x.batchWork()
 	if err := x.checkSpace(); err != nil {
 		return err
 	}
 	if err := s.w.Begin(ctx); err != nil {
 		return err
 	}
-	blocks, txs, total, size := 0, 0, 0, uint64(0)
+	blocks, txs, total, size, full := 0, 0, 0, uint64(0), false
 	var last *explorer.Block
 	for f != nil {
 		group, events := prefetch.group(f)
@@ -311,7 +324,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 			prefetch.release(f)
 			blocks, txs, total, size, last = blocks+1, txs+len(b.Txs), total+work(b), size+b.SizeBytes, b
 		}
-		if blocks >= batchBlocks || txs >= batchTxs || size >= batchBytes || total >= maxWork {
+		if full = blocks >= batchBlocks || size >= batchBytes || total >= maxWork; full {
 			break
 		}
 		switch f = prefetch.ready(); {
@@ -327,7 +340,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	}
 	x.setErr(nil)
 	x.metrics.committed(last.Height, x.Head(), blocks, txs, time.Since(started))
-	if blocks == batchBlocks || txs >= batchTxs {
+	if full {
 		x.log.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
 	}
 	return nil

@@ -87,3 +87,22 @@ func TestBacklogOfLargeTransfersIsCommittedTogether(t *testing.T) {
 		}
 	})
 }
+
+func TestBacklogIsCommittedInPartsThatFitOnTheDisk(t *testing.T) {
+	const backlog, each = 8, busyWork
+	for spareBlocks, commits := range map[uint64]int{3: 3, 100: 1} {
+		chain := newFinished(t, 10, backlog*each, each)
+		synctest.Test(t, func(t *testing.T) {
+			db := explorertest.SQLite(t).Open(t)
+			run(t, db, until{chain, 0}, 0, Options{})
+			begun := 0
+			run(t, db, slowSource{chain}, backlog, Options{SpareBytes: func() uint64 {
+				begun++
+				return spareBlocks * each * logBytesPerEvent
+			}})
+			if begun != commits {
+				t.Errorf("with space for %d blocks, the backlog took %d commits, want %d", spareBlocks, begun, commits)
+			}
+		})
+	}
+}

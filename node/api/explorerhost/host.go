@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -108,7 +109,7 @@ func (h *Host) Run(ctx context.Context) {
 		defer archived.Close()
 		blocks = archived
 	}
-	indexer := explorerindex.New(db, blocks, explorerindex.Options{Logger: h.o.Log, Registry: h.o.Registry, Retry: firstRetry, CheckSpace: h.checkSpace})
+	indexer := explorerindex.New(db, blocks, h.indexOptions())
 	pages := server.New(h.serverOptions(query.New(db, indexer)))
 	var indexing sync.WaitGroup
 	indexing.Go(func() { h.index(ctx, indexer.Run) })
@@ -151,12 +152,23 @@ func (h *Host) index(ctx context.Context, run func(context.Context) error) {
 	}
 }
 
-// checkSpace returns an error if disk space is low, so that a SQLite index does not fill the node's disk.
-func (h *Host) checkSpace() error {
+// indexOptions returns options with which a SQLite index does not fill the node's disk.
+func (h *Host) indexOptions() explorerindex.Options {
+	o := explorerindex.Options{Logger: h.o.Log, Registry: h.o.Registry, Retry: firstRetry}
 	if strings.Contains(h.database, "://") {
-		return nil
+		return o
 	}
-	return disk.CheckSpare(filepath.Dir(h.database), "the explorer's index", "free some space, or move the index with explorer.database")
+	dir := filepath.Dir(h.database)
+	o.CheckSpace = func() error {
+		return disk.CheckSpare(dir, "the explorer's index", "free some space, or move the index with explorer.database")
+	}
+	o.SpareBytes = func() uint64 {
+		if space, known := disk.SpaceOf(dir); known {
+			return space.Spare()
+		}
+		return math.MaxUint64
+	}
+	return o
 }
 
 // logPanic must be deferred. It keeps a panic in the explorer from ending the node.
