@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
@@ -12,12 +10,6 @@ const allowancesDoc = "An allowance lets its spender `pay` from the owner's bala
 	"`amount` is the limit for each period, or in total if `renews` is null. A period lasts `period` seconds, or a calendar month in UTC " +
 	"if `monthly` is true. `spent`, `remaining` and `renews` are as of the time of the newest indexed block. " +
 	"The list omits ended and expired allowances, and is sorted by owner, spender, asset and purpose."
-
-// server.allowances registers the allowance operations.
-func (s *server) allowances(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listAllowances", Path: "/allowances", Tags: []string{"Allowances"},
-		Summary: "List allowances by owner or spender", Description: allowancesDoc}, s.listAllowances)
-}
 
 func (s *server) listAllowances(ctx context.Context, in *struct {
 	PageParams

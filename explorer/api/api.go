@@ -10,7 +10,7 @@
 // Every response is read from one database snapshot and states the last block that it reflects (height.go). A
 // request for a past time that the index has not reached fails with 503.
 //
-// Package server authenticates requests. policy.go declares what a key that is bound to accounts gets from each
+// Package server authenticates requests. routes.go declares what a key that is bound to accounts gets from each
 // operation; a denial is a 403.
 //
 // Immutable objects (blocks, and transactions that spent their nonce) can be cached. Other
@@ -30,6 +30,7 @@ import (
 
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // Prefix is the path prefix of all operations.
@@ -57,6 +58,7 @@ type API struct {
 	mux      *http.ServeMux
 	huma     huma.API
 	document []byte
+	policies map[string]apikey.Policy // by http.ServeMux pattern
 }
 
 // server implements the operations.
@@ -80,7 +82,6 @@ func New(o Options) *API {
 				Description: description,
 				License:     &huma.License{Name: "Apache-2.0", Identifier: "Apache-2.0"},
 			},
-			Tags:       tags,
 			Components: &huma.Components{Schemas: registry},
 		},
 		Formats:                      huma.DefaultFormats,
@@ -92,18 +93,17 @@ func New(o Options) *API {
 		config.Servers = []*huma.Server{{URL: o.BasePath}}
 	}
 	mux := http.NewServeMux()
-	a := &API{mux: mux, huma: humago.New(mux, config)}
+	a := &API{mux: mux, huma: humago.New(mux, config), policies: map[string]apikey.Policy{"GET " + DocumentPath: apikey.Allowed}}
 	s := &server{q: o.Queries, proofs: o.Proofs, log: o.Log}
-	s.chain(a.huma)
-	s.proof(a.huma)
-	s.payments(a.huma)
-	s.money(a.huma)
-	s.holdings(a.huma)
-	s.allowances(a.huma)
-	s.govern(a.huma)
-	s.network(a.huma)
-	describeEvents(a.huma.OpenAPI())
-	describeAccess(a.huma.OpenAPI())
+	for _, group := range s.routes() {
+		config.Tags = append(config.Tags, &huma.Tag{Name: group.name, Description: group.description})
+		for _, r := range group.routes {
+			r.Method, r.Path, r.Tags = http.MethodGet, Prefix+r.path, []string{group.name}
+			a.policies["GET "+r.Path] = r.bound
+			r.register(a.huma, s, r.Operation)
+		}
+	}
+	a.describeAccess(a.huma.OpenAPI())
 	completeSchemas(registry)
 	a.document = writeDocument(a.huma.OpenAPI())
 	if o.Events != nil {
@@ -166,21 +166,23 @@ func sampled[T any](points []T, err error) (*response[series[T]], error) {
 	return current(&series[T]{Items: points}, err)
 }
 
-// The `read` function registers an operation that is served from one database snapshot.
-func read[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	register(a, s, op, s.q.Together, f)
+// A registration adds an operation and its handler to an API.
+type registration func(huma.API, *server, huma.Operation)
+
+// The `read` function serves an operation from one database snapshot.
+func read[I, O any](f func(context.Context, *I) (*O, error)) registration {
+	return func(a huma.API, s *server, op huma.Operation) { register(a, s, op, s.q.Together, f) }
 }
 
-// The `forward` function registers an operation that calls the node. It holds no database connection during the
-// call.
-func forward[I, O any](a huma.API, s *server, op huma.Operation, f func(context.Context, *I) (*O, error)) {
-	register(a, s, op, func(ctx context.Context, run func(context.Context) error) error { return run(ctx) }, f)
+// The `forward` function serves an operation that calls the node. It holds no database connection during the call.
+func forward[I, O any](f func(context.Context, *I) (*O, error)) registration {
+	direct := func(ctx context.Context, run func(context.Context) error) error { return run(ctx) }
+	return func(a huma.API, s *server, op huma.Operation) { register(a, s, op, direct, f) }
 }
 
 // register adds an operation that runs f inside the `scope` function, adds the height to f's response, and
 // converts errors to problem+json responses.
 func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(context.Context, func(context.Context) error) error, f func(context.Context, *I) (*O, error)) {
-	op.Method, op.Path = http.MethodGet, Prefix+op.Path
 	op.Errors = append(op.Errors, http.StatusBadRequest, http.StatusNotFound, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable)
 	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {

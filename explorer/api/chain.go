@@ -38,25 +38,6 @@ func (p *HashParam) resolve(context.Context, *server) (err error) {
 	return err
 }
 
-// server.chain registers the block and transaction operations.
-func (s *server) chain(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listBlocks", Path: "/blocks", Tags: []string{"Blocks"}, Summary: "List blocks by height"}, s.blocks)
-	read(a, s, huma.Operation{OperationID: "getBlock", Path: "/blocks/{block}", Tags: []string{"Blocks"}, Summary: "Get a block",
-		Description: "Blocks never change. A block requested by hash can be cached indefinitely. A block requested by height can be cached for an hour, because this server may later serve another network."}, s.block)
-	read(a, s, huma.Operation{OperationID: "listBlockTransactions", Path: "/blocks/{height}/transactions", Tags: []string{"Blocks"},
-		Summary: "List a block's transactions"}, s.blockTransactions)
-	read(a, s, huma.Operation{OperationID: "listBlockEvents", Path: "/blocks/{height}/events", Tags: []string{"Blocks"},
-		Summary: "List block-level events", Description: "These events belong to no transaction: scheduled actions, expiries, evidence and upgrades. For height 0, they describe the genesis state."}, s.blockEvents)
-	read(a, s, huma.Operation{OperationID: "listTransactions", Path: "/transactions", Tags: []string{"Transactions"}, Summary: "List transactions in chain order",
-		Description: "With several filters, a page can be short or empty without being the last. Continue until the `next` field is null."}, s.transactions)
-	read(a, s, huma.Operation{OperationID: "getTransaction", Path: "/transactions/{hash}", Tags: []string{"Transactions"}, Summary: "Get a transaction",
-		Description: "Returns the decoded and raw transaction, its signers and its first 100 events."}, s.transaction)
-	read(a, s, huma.Operation{OperationID: "listTransactionEvents", Path: "/transactions/{hash}/events", Tags: []string{"Transactions"},
-		Summary: "List a transaction's events"}, s.transactionEvents)
-	read(a, s, huma.Operation{OperationID: "getReceipt", Path: "/transactions/{hash}/receipt", Tags: []string{"Transactions"}, Summary: "Get a transaction's receipt",
-		Description: "Returns the same result as the JSON-RPC method ledger_getReceipt."}, s.receipt)
-}
-
 func (s *server) blocks(ctx context.Context, in *struct {
 	OrderedParams
 	PeriodParams
@@ -224,17 +205,6 @@ func (s *server) receipt(ctx context.Context, in *HashParam) (*response[wire.Rec
 
 // proofRetry is the Retry-After value, in seconds, while a proof needs the next block.
 const proofRetry = "2"
-
-// server.proof registers the proof operations, which call the node.
-func (s *server) proof(a huma.API) {
-	forward(a, s, huma.Operation{OperationID: "getReceiptProof", Path: "/transactions/{hash}/proof", Tags: []string{"Transactions"}, Summary: "Get a receipt proof",
-		Description: "The proof lets you verify a transaction's result without trusting this explorer or its node. Check it with `tally receipt verify`; docs/FORMATS.md specifies the format. " +
-			"The explorer fetches the proof from the node. The endpoint returns 409 with Retry-After until the next block exists, 410 if the node has pruned the block, and 502 if the node does not respond.",
-		Errors: []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.receiptProof)
-	forward(a, s, huma.Operation{OperationID: "getFullReceiptProof", Path: "/transactions/{hash}/full-proof", Tags: []string{"Transactions"}, Summary: "Get a full receipt proof",
-		Description: "A full proof also links the genesis document to the signing validators, so the genesis hash is enough to verify it: `tally receipt verify FILE --genesis-hash …`. The errors are the same as for a receipt proof.",
-		Errors:      []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.fullReceiptProof)
-}
 
 func (s *server) receiptProof(ctx context.Context, in *HashParam) (*response[wire.ReceiptProof], error) {
 	return serveProof(ctx, s, in, explorer.Prover.ReceiptProof)

@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
@@ -46,27 +44,6 @@ const (
 		"neither voted nor proposed, and which was long enough for two of its turns to propose. A halt is a gap of more than three heartbeats " +
 		"between blocks, and is listed once it has ended."
 )
-
-// server.govern registers the member, validator and proposal operations.
-func (s *server) govern(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listMembers", Path: "/members", Tags: []string{"Members"}, Summary: "List all current and former members by name"}, s.members)
-	read(a, s, huma.Operation{OperationID: "getMember", Path: "/members/{member}", Tags: []string{"Members"}, Summary: "Get a member"}, s.member)
-	read(a, s, huma.Operation{OperationID: "listMemberHistory", Path: "/members/{member}/history", Tags: []string{"Members"}, Summary: "List changes to a member"}, s.memberHistory)
-	read(a, s, huma.Operation{OperationID: "listValidators", Path: "/validators", Tags: []string{"Validators"}, Summary: "List validators with their power, uptime and missed blocks",
-		Description: "The block counts cover the last 1,000 blocks. A healthy validator can miss many blocks because its vote arrived slightly late, which does not reduce its uptime. " + uptimeDoc}, s.validators)
-	read(a, s, huma.Operation{OperationID: "getValidatorUptime", Path: "/validators/{validator}/uptime", Tags: []string{"Validators"}, Summary: "Get the uptime of a current or former validator",
-		Description: uptimeDoc}, s.uptime)
-	read(a, s, huma.Operation{OperationID: "listValidatorOutages", Path: "/validators/{validator}/outages", Tags: []string{"Validators"}, Summary: "List a validator's outages, newest first",
-		Description: "Includes the outages of the member's other consensus keys, and the halts while one of its keys was in the validator set. " + outageDoc}, s.validatorOutages)
-	read(a, s, huma.Operation{OperationID: "listOutages", Path: "/outages", Tags: []string{"Validators"}, Summary: "List the outages of all validators and the network's halts, newest first",
-		Description: outageDoc}, s.outages)
-	read(a, s, huma.Operation{OperationID: "getValidatorVotes", Path: "/validators/{validator}/votes", Tags: []string{"Validators"}, Summary: "Get a validator's votes on recent blocks"}, s.votes)
-	read(a, s, huma.Operation{OperationID: "listValidatorPower", Path: "/validators/{validator}/power", Tags: []string{"Validators"}, Summary: "List changes to a validator's power"}, s.power)
-	read(a, s, huma.Operation{OperationID: "listProposals", Path: "/proposals", Tags: []string{"Proposals"}, Summary: "List proposals and their votes, newest first"}, s.proposals)
-	read(a, s, huma.Operation{OperationID: "getProposal", Path: "/proposals/{proposal}", Tags: []string{"Proposals"}, Summary: "Get a proposal and its votes"}, s.proposal)
-	read(a, s, huma.Operation{OperationID: "getParameters", Path: "/parameters", Tags: []string{"Proposals"}, Summary: "Get the parameters that members can change by vote",
-		Description: "Returns the current values, or those at a past height or time."}, s.parameters)
-}
 
 func (s *server) members(ctx context.Context, _ *struct{}) (*response[members], error) {
 	list, err := s.q.Members(ctx)

@@ -13,18 +13,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// holderLists registers the operations for an asset's holders.
-func (s *server) holderLists(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listHolders", Path: "/assets/{asset}/holders", Tags: []string{"Assets"},
-		Summary: "List an asset's holders, now or at a record date",
-		Description: "Current holders are sorted by balance, largest first. With `day`, `time` or `height`, holders are sorted by " +
-			"address, and a page can be short or empty without being the last."}, s.holders)
-	read(a, s, huma.Operation{OperationID: "exportHolders", Path: "/assets/{asset}/holders.csv", Tags: []string{"Assets"},
-		Summary:     "Export an asset's holders as CSV",
-		Description: "Returns all holders, now or at a record date, sorted by address. Their totals add up to the supply.",
-		Responses:   fileResponse("The holders", "text/csv")}, s.holdersCSV)
-}
-
 // RecordDateParams select a moment in a time zone.
 type RecordDateParams struct {
 	Day    string `query:"day" maxLength:"10" example:"2026-01-31" doc:"The record date: the end of this day. Use only one of 'day', 'time' and 'height'"`

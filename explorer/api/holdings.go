@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 )
@@ -21,20 +19,6 @@ type AssetParam struct {
 func (p *AssetParam) resolve(ctx context.Context, s *server) (err error) {
 	p.address, err = s.asset(ctx, p.Asset)
 	return err
-}
-
-// server.holdings registers the asset and hold operations.
-func (s *server) holdings(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listAssets", Path: "/assets", Tags: []string{"Assets"}, Summary: "List assets by symbol"}, s.assets)
-	read(a, s, huma.Operation{OperationID: "getAsset", Path: "/assets/{asset}", Tags: []string{"Assets"}, Summary: "Get an asset"}, s.oneAsset)
-	read(a, s, huma.Operation{OperationID: "listAssetEvents", Path: "/assets/{asset}/events", Tags: []string{"Assets"}, Summary: "List an asset's events",
-		Description: "Includes pauses, changes of issuer and metadata, and holder approvals and freezes. Movements are listed separately."}, s.assetEvents)
-	read(a, s, huma.Operation{OperationID: "listAssetMovements", Path: "/assets/{asset}/movements", Tags: []string{"Assets"}, Summary: "List an asset's movements"}, s.assetMovements)
-	s.holderLists(a)
-	read(a, s, huma.Operation{OperationID: "getSupplySeries", Path: "/assets/{asset}/supply", Tags: []string{"Assets"}, Summary: "Get an asset's supply over time"}, s.supply)
-	read(a, s, huma.Operation{OperationID: "listHolds", Path: "/holds", Tags: []string{"Holds"}, Summary: "List holds",
-		Description: "A hold reserves an amount for a payee. The list includes open and ended holds."}, s.holds)
-	read(a, s, huma.Operation{OperationID: "getHold", Path: "/holds/{hold}", Tags: []string{"Holds"}, Summary: "Get a hold"}, s.hold)
 }
 
 func (s *server) assets(ctx context.Context, in *struct {

@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
 )
@@ -19,24 +17,6 @@ type AccountParam struct {
 func (p *AccountParam) resolve(context.Context, *server) (err error) {
 	p.address, err = address("account", p.Account)
 	return err
-}
-
-// server.money registers the account and movement operations.
-func (s *server) money(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listMovements", Path: "/movements", Tags: []string{"Movements"}, Summary: "List movements in chain order",
-		Description: "Movements are transfers, issues, redemptions, clawbacks and holds. With the `type` filter, a page can be short without being the last."}, s.movements)
-	read(a, s, huma.Operation{OperationID: "listAccounts", Path: "/accounts", Tags: []string{"Accounts"}, Summary: "List accounts"}, s.accounts)
-	read(a, s, huma.Operation{OperationID: "getAccount", Path: "/accounts/{account}", Tags: []string{"Accounts"}, Summary: "Get an account's keys, status and sponsoring member",
-		Description: "Returns the current state, or the state at a past height or time."}, s.account)
-	read(a, s, huma.Operation{OperationID: "listAccountHistory", Path: "/accounts/{account}/history", Tags: []string{"Accounts"},
-		Summary: "List changes to an account's keys, status and sponsoring member"}, s.accountHistory)
-	read(a, s, huma.Operation{OperationID: "listBalances", Path: "/accounts/{account}/balances", Tags: []string{"Accounts"}, Summary: "List an account's balances",
-		Description: "Returns the current balances, or those at a past height or time."}, s.balances)
-	read(a, s, huma.Operation{OperationID: "listAccountTransactions", Path: "/accounts/{account}/transactions", Tags: []string{"Accounts"},
-		Summary: "List transactions that an account sent or that affected it"}, s.accountTransactions)
-	read(a, s, huma.Operation{OperationID: "listAccountHolds", Path: "/accounts/{account}/holds", Tags: []string{"Accounts"}, Summary: "List holds with an account as payer or payee"}, s.accountHolds)
-	s.statements(a)
-	read(a, s, huma.Operation{OperationID: "getBalanceSeries", Path: "/accounts/{account}/series", Tags: []string{"Accounts"}, Summary: "Get a balance over time"}, s.balanceSeries)
 }
 
 func (s *server) movements(ctx context.Context, in *struct {

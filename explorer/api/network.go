@@ -2,25 +2,12 @@ package api
 
 import (
 	"context"
-	"net/http"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/tallystick/tallystick/explorer/query"
 )
-
-// server.network registers the status, statistics and search operations.
-func (s *server) network(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "getStatus", Path: "/status", Tags: []string{"Network"}, Summary: "Get the index status",
-		Description: "The `behind` field is true if the index lags enough to warn users. If the `differences` field is above 0, the index disagrees with a proof of the node's state."}, s.status)
-	read(a, s, huma.Operation{OperationID: "getTotals", Path: "/totals", Tags: []string{"Network"}, Summary: "Get network totals"}, s.totals)
-	read(a, s, huma.Operation{OperationID: "getStatistics", Path: "/statistics", Tags: []string{"Network"}, Summary: "Get network statistics over time",
-		Description: "Returns transaction and transfer counts, block intervals and block sizes for each period that contains a block. The result is limited to the newest 2,000 periods."}, s.statistics)
-	read(a, s, huma.Operation{OperationID: "listDifferences", Path: "/differences", Tags: []string{"Network"}, Summary: "List differences between the index and the node's proven state"}, s.differences)
-	read(a, s, huma.Operation{OperationID: "search", Path: "/search", Tags: []string{"Network"}, Summary: "Search the ledger, best match first",
-		Description: "Searches by payment ID, height, hash, address, asset symbol or name, member name, reference, memo word, amount, date, or proposal number or text. A hash or address can be complete, a prefix or shortened (0x1a5b…5bdc), and can be part of pasted text. To list every payment whose reference starts with a text, use `/payments?reference=`."}, s.search)
-}
 
 func (s *server) status(ctx context.Context, _ *struct{}) (*response[query.Status], error) {
 	return current(s.q.Status(ctx))
@@ -87,27 +74,24 @@ func (s *server) search(ctx context.Context, in *struct {
 }
 
 // describeEvents documents the event stream, which huma cannot derive from a handler.
-func describeEvents(o *huma.OpenAPI) {
-	o.AddOperation(&huma.Operation{
-		OperationID: "followEvents", Method: http.MethodGet, Path: Prefix + "/events", Tags: []string{"Network"},
-		Summary: "Stream live updates as server-sent events",
-		Description: "A `block` event is sent for each block, with the height as its ID and {block, transactions, more} as its data. " +
-			"The event has up to ten transactions, or fewer if several blocks arrive together; the `more` field counts the omitted transactions. " +
-			"For an API key that is bound to accounts, the data is {block: {height, time}, payments}, with all of the key's payments in the block, " +
-			"and a block without such payments can be skipped. " +
-			"A `status` event is sent when the index falls behind, catches up or finds a difference. " +
-			"A `reset` event means that more than 1,000 blocks were skipped, so reload your lists. " +
-			"To resume a stream, send the last ID in Last-Event-ID, as browsers do automatically.",
-		Parameters: []*huma.Param{
-			{Name: "Last-Event-ID", In: "header", Description: "The ID of the last event received", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
-			{Name: "after", In: "query", Description: "An alternative to Last-Event-ID, for clients that cannot send the header", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
-		},
-		Responses: map[string]*huma.Response{
-			"200": {Description: "The stream", Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}}}},
-			"422": problemResponse("Last-Event-ID is not a height"),
-			"429": problemResponse("Too many streams are open"),
-		},
-	})
+func describeEvents(a huma.API, _ *server, op huma.Operation) {
+	op.Description = "A `block` event is sent for each block, with the height as its ID and {block, transactions, more} as its data. " +
+		"The event has up to ten transactions, or fewer if several blocks arrive together; the `more` field counts the omitted transactions. " +
+		"For an API key that is bound to accounts, the data is {block: {height, time}, payments}, with all of the key's payments in the block, " +
+		"and a block without such payments can be skipped. " +
+		"A `status` event is sent when the index falls behind, catches up or finds a difference. " +
+		"A `reset` event means that more than 1,000 blocks were skipped, so reload your lists. " +
+		"To resume a stream, send the last ID in Last-Event-ID, as browsers do automatically."
+	op.Parameters = []*huma.Param{
+		{Name: "Last-Event-ID", In: "header", Description: "The ID of the last event received", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
+		{Name: "after", In: "query", Description: "An alternative to Last-Event-ID, for clients that cannot send the header", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
+	}
+	op.Responses = map[string]*huma.Response{
+		"200": {Description: "The stream", Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}}}},
+		"422": problemResponse("Last-Event-ID is not a height"),
+		"429": problemResponse("Too many streams are open"),
+	}
+	a.OpenAPI().AddOperation(&op)
 }
 
 const description = "A read-only API over an index of the ledger's committed blocks; submit transactions to a node's JSON-RPC API. " +
@@ -116,18 +100,3 @@ const description = "A read-only API over an index of the ledger's committed blo
 	"The Tally-Height header and the asOf field state the last block that a response reflects; all pages of a list of " +
 	"balances or payments reflect the same block. A request for a past time that the index has not reached returns 503. " +
 	"A 404 does not prove that a payment failed."
-
-var tags = []*huma.Tag{
-	{Name: "Network", Description: "Status, statistics, search and live updates"},
-	{Name: "Payments", Description: "Single payments, and filtered lists with counts and sums"},
-	{Name: "Blocks", Description: "Committed blocks"},
-	{Name: "Transactions", Description: "Transactions, receipts and proofs"},
-	{Name: "Movements", Description: "Transfers and other balance changes"},
-	{Name: "Accounts", Description: "Current and past balances, statements and keys"},
-	{Name: "Assets", Description: "Supply, holders and activity"},
-	{Name: "Holds", Description: "Amounts reserved for a payee"},
-	{Name: "Allowances", Description: "Limited rights to pay, issue or admit accounts for another account"},
-	{Name: "Members", Description: "The organisations that run the network"},
-	{Name: "Validators", Description: "Voting power and uptime"},
-	{Name: "Proposals", Description: "Governance proposals, votes and parameters"},
-}

@@ -10,21 +10,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// server.payments registers the payment operations.
-func (s *server) payments(a huma.API) {
-	tags := []string{"Payments"}
-	read(a, s, huma.Operation{OperationID: "listPayments", Path: "/payments", Tags: tags, Summary: "Find payments, with their count and sums",
-		Description: "Payments are the movements that change who owns an amount: transfers, captures, issues, redemptions and clawbacks. " +
-			"All filters can be combined, and both ends of the period are inclusive. A request checks at most 5,000 candidates. " +
-			"If there are more, `totals.exact` is false, `totals.sums` is null, and a page can be short without being the last."}, s.listPayments)
-	read(a, s, huma.Operation{OperationID: "exportPayments", Path: "/payments.csv", Tags: tags, Summary: "Export payments as CSV",
-		Description: "Returns all matching payments, oldest first, with amounts in whole units (RFC 4180, UTF-8). " +
-			"Text that a spreadsheet would run as a formula is prefixed with an apostrophe.",
-		Responses: fileResponse("The payments", "text/csv")}, s.paymentsCSV)
-	read(a, s, huma.Operation{OperationID: "getPayment", Path: "/payments/{id}", Tags: tags, Summary: "Get a payment",
-		Description: "Accepts the ID of any movement, including the placing and release of a hold."}, s.payment)
-}
-
 // PaymentParams select payments.
 type PaymentParams struct {
 	Asset      string      `query:"asset" maxLength:"42" example:"USD" doc:"Only payments in this asset (address or symbol)"`

@@ -26,15 +26,21 @@ func getAs(t *testing.T, a *API, account crypto.Address, method, target string) 
 }
 
 func TestEveryRouteDeclaresAPolicy(t *testing.T) {
-	declared := New(Options{}).Policies()
+	a := New(Options{})
+	declared := a.Policies()
 	for pattern, policy := range declared {
 		if policy == apikey.Undeclared {
-			t.Errorf("%s has no policy for bound keys: add it to the table in policy.go", pattern)
+			t.Errorf("%s has no policy for bound keys: add it to the table in routes.go", pattern)
 		}
 	}
-	for path := range policies {
-		if _, ok := declared["GET "+Prefix+path]; !ok {
-			t.Errorf("the table in policy.go has %s, which is not a route", path)
+	for path := range a.OpenAPI().Paths {
+		if _, ok := declared["GET "+path]; !ok {
+			t.Errorf("%s is missing from the table in routes.go", path)
+		}
+	}
+	for pattern := range declared {
+		if path := strings.TrimPrefix(pattern, "GET "); path != DocumentPath && a.OpenAPI().Paths[path] == nil {
+			t.Errorf("the table in routes.go has %s, which is not a route", path)
 		}
 	}
 }
@@ -59,7 +65,7 @@ func TestPolicies(t *testing.T) {
 	values := h.good()
 	values["account"] = alice.String()
 	for path, item := range h.OpenAPI().Paths {
-		policy, target := policyOf("GET "+path), h.fill(path, values)
+		policy, target := h.Policies()["GET "+path], h.fill(path, values)
 		if item.Get.Extensions[PolicyExtension] != policy.String() || item.Get.Responses["401"] == nil {
 			t.Errorf("%s: the document does not describe access", path)
 		}

@@ -13,25 +13,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// server.statements registers the operations for an account's statement.
-func (s *server) statements(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "getStatement", Path: "/accounts/{account}/statement", Tags: []string{"Accounts"},
-		Summary: "Get an account statement",
-		Description: "Every page has the opening and closing balances and the totals of the whole period. " +
-			"The `to` parameter is exclusive: that time belongs to the next period."}, s.statement)
-	read(a, s, huma.Operation{OperationID: "exportStatement", Path: "/accounts/{account}/statement.csv", Tags: []string{"Accounts"},
-		Summary: "Export an account statement as CSV",
-		Description: "Returns the opening balance and then all movements of the period, oldest first (RFC 4180, UTF-8). " +
-			"The `to` parameter is exclusive. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.",
-		Responses: fileResponse("The statement", "text/csv")}, s.statementCSV)
-	// This operation checks every page before it responds, so it must not hold one database connection throughout.
-	forward(a, s, huma.Operation{OperationID: "exportCamt053", Path: "/accounts/{account}/statement.xml", Tags: []string{"Accounts"},
-		Summary: "Export an account statement as ISO 20022 camt.053",
-		Description: "The `to` parameter is exclusive. A period that has not ended has interim balances instead of closing balances. " +
-			"If an amount needs more than five decimals or 18 digits, the response is 422.",
-		Responses: fileResponse("The statement", "application/xml")}, s.statementCamt)
-}
-
 // StatementParams select a statement.
 type StatementParams struct {
 	AccountParam
