@@ -16,13 +16,7 @@ func (s *server) listAllowances(ctx context.Context, in *struct {
 	Owner   string `query:"owner" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account granted"`
 	Spender string `query:"spender" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account received"`
 }) (*response[query.List[query.Allowance]], error) {
-	var f query.AllowanceFilter
-	var err error
-	if f.Owner, err = optionalAddress("owner", in.Owner); err != nil {
-		return nil, err
-	}
-	if f.Spender, err = optionalAddress("spender", in.Spender); err != nil {
-		return nil, err
-	}
-	return current(s.q.Allowances(ctx, f, in.page()))
+	p := s.parser(ctx)
+	f := query.AllowanceFilter{Owner: p.address("owner", in.Owner), Spender: p.address("spender", in.Spender)}
+	return list(p, s.q.Allowances, f, in.page())
 }

@@ -193,8 +193,9 @@ func register[I, O any](a huma.API, s *server, op huma.Operation, scope func(con
 				return err
 			}
 			if param, ok := any(in).(pathParam); ok {
-				if err := param.resolve(ctx, s); err != nil {
-					return err
+				p := s.parser(ctx)
+				if param.resolve(p); p.err != nil {
+					return p.err
 				}
 			}
 			if out, err = f(ctx, in); err != nil {

@@ -33,10 +33,7 @@ type HashParam struct {
 	hash crypto.Hash // set by resolve
 }
 
-func (p *HashParam) resolve(context.Context, *server) (err error) {
-	p.hash, err = hashOf("hash", p.Hash)
-	return err
-}
+func (in *HashParam) resolve(p *parser) { in.hash = required(p, "hash", in.Hash, crypto.ParseHash) }
 
 func (s *server) blocks(ctx context.Context, in *struct {
 	OrderedParams
@@ -44,49 +41,21 @@ func (s *server) blocks(ctx context.Context, in *struct {
 	Proposer string `query:"proposer" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only blocks proposed by this validator (consensus address)"`
 	NonEmpty bool   `query:"nonEmpty" doc:"Only blocks that contain transactions"`
 }) (*response[query.List[query.Block]], error) {
-	from, to, err := in.times()
-	if err != nil {
-		return nil, err
-	}
-	f := query.BlockFilter{From: from, To: to, NonEmpty: in.NonEmpty}
-	if in.Proposer != "" {
-		p, err := consensusOf("proposer", in.Proposer)
-		if err != nil {
-			return nil, err
-		}
-		f.Proposer = &p
-	}
-	return current(s.q.Blocks(ctx, f, in.OrderedParams.page()))
+	p := s.parser(ctx)
+	from, to := in.times(p)
+	f := query.BlockFilter{From: from, To: to, NonEmpty: in.NonEmpty, Proposer: optional(p, "proposer", in.Proposer, ParseConsensus)}
+	return list(p, s.q.Blocks, f, in.page())
 }
 
 func (s *server) block(ctx context.Context, in *BlockParam) (*response[query.Block], error) {
+	p := s.parser(ctx)
 	switch {
 	case in.Block == "latest":
-		status, err := s.q.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return current(s.q.Block(ctx, ledger.Height(status.Height)))
+		return current(s.q.LatestBlock(ctx))
 	case strings.HasPrefix(in.Block, "0x"):
-		h, err := hashOf("block", in.Block)
-		if err != nil {
-			return nil, err
-		}
-		b, err := s.q.BlockByHash(ctx, h)
-		if err != nil {
-			return nil, err
-		}
-		return &response[query.Block]{CacheControl: cacheImmutable, Body: *b}, nil
+		return get(p, s.q.BlockByHash, required(p, "block", in.Block, crypto.ParseHash), cacheImmutable)
 	}
-	n, err := number("block", in.Block)
-	if err != nil {
-		return nil, err
-	}
-	b, err := s.q.Block(ctx, ledger.Height(n))
-	if err != nil {
-		return nil, err
-	}
-	return &response[query.Block]{CacheControl: cacheOneHour, Body: *b}, nil
+	return get(p, s.q.Block, required(p, "block", in.Block, parseNumber[ledger.Height]), cacheOneHour)
 }
 
 func (s *server) blockTransactions(ctx context.Context, in *struct {
@@ -117,46 +86,20 @@ type TransactionParams struct {
 	Code    string `query:"code" pattern:"^[0-9]{1,5}$" doc:"Only transactions with this result code; docs/RPC.md lists the codes"`
 }
 
-func (p TransactionParams) filter() (f query.TransactionFilter, err error) {
-	if f.From, f.To, err = p.times(); err != nil {
-		return f, err
-	}
-	if p.Height != "" {
-		n, err := number("height", p.Height)
-		if err != nil {
-			return f, err
-		}
-		f.Height = new(ledger.Height(n))
-	}
-	if f.Account, err = optionalAddress("account", p.Account); err != nil {
-		return f, err
-	}
-	if f.Sender, err = optionalAddress("sender", p.Sender); err != nil {
-		return f, err
-	}
-	if p.Status != "" {
-		f.Refused = new(p.Status == "refused")
-	}
-	if p.Code != "" {
-		n, err := number("code", p.Code)
-		if err != nil {
-			return f, err
-		}
-		f.Code = new(ledger.Code(n))
-	}
-	f.Kind = p.Kind
-	if kinds := ledger.KindNames(); p.Kind != "" && !slices.Contains(kinds, p.Kind) {
-		return f, invalidParam("kind", p.Kind, "must be one of "+strings.Join(kinds, ", "))
-	}
-	return f, nil
-}
-
 func (s *server) transactions(ctx context.Context, in *TransactionParams) (*response[query.List[query.Transaction]], error) {
-	f, err := in.filter()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	f := query.TransactionFilter{Kind: in.Kind}
+	f.From, f.To = in.times(p)
+	f.Height = optional(p, "height", in.Height, parseNumber[ledger.Height])
+	f.Account, f.Sender = p.address("account", in.Account), p.address("sender", in.Sender)
+	f.Code = optional(p, "code", in.Code, parseNumber[ledger.Code])
+	if in.Status != "" {
+		f.Refused = new(in.Status == "refused")
 	}
-	return current(s.q.Transactions(ctx, f, in.OrderedParams.page()))
+	if kinds := ledger.KindNames(); in.Kind != "" && !slices.Contains(kinds, in.Kind) {
+		p.fail("kind", in.Kind, "must be one of "+strings.Join(kinds, ", "))
+	}
+	return list(p, s.q.Transactions, f, in.page())
 }
 
 // cachePolicy returns the Cache-Control value for a transaction's result. A transaction that did

@@ -15,9 +15,8 @@ type MemberParam struct {
 	address crypto.Address // set by resolve
 }
 
-func (p *MemberParam) resolve(context.Context, *server) (err error) {
-	p.address, err = address("member", p.Member)
-	return err
+func (in *MemberParam) resolve(p *parser) {
+	in.address = required(p, "member", in.Member, crypto.ParseAddress)
 }
 
 // ValidatorParam names a validator.
@@ -27,9 +26,8 @@ type ValidatorParam struct {
 	address ledger.ConsensusAddress // set by resolve
 }
 
-func (p *ValidatorParam) resolve(context.Context, *server) (err error) {
-	p.address, err = consensusOf("validator", p.Validator)
-	return err
+func (in *ValidatorParam) resolve(p *parser) {
+	in.address = required(p, "validator", in.Validator, ParseConsensus)
 }
 
 // The member list is not paginated, because the number of members is bounded.
@@ -99,11 +97,8 @@ func (s *server) proposals(ctx context.Context, in *struct {
 	Status   string `query:"status" pattern:"^[a-zA-Z]{1,32}$" example:"open" doc:"Only proposals with this status"`
 	Proposer string `query:"proposer" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only proposals by this member"`
 }) (*response[query.List[query.Proposal]], error) {
-	proposer, err := optionalAddress("proposer", in.Proposer)
-	if err != nil {
-		return nil, err
-	}
-	return current(s.q.Proposals(ctx, query.ProposalFilter{Status: in.Status, Proposer: proposer}, in.page()))
+	p := s.parser(ctx)
+	return list(p, s.q.Proposals, query.ProposalFilter{Status: in.Status, Proposer: p.address("proposer", in.Proposer)}, in.page())
 }
 
 func (s *server) proposal(ctx context.Context, in *struct {
@@ -113,9 +108,6 @@ func (s *server) proposal(ctx context.Context, in *struct {
 }
 
 func (s *server) parameters(ctx context.Context, in *MomentParams) (*response[query.Parameters], error) {
-	at, err := in.moment()
-	if err != nil {
-		return nil, err
-	}
-	return current(s.q.Parameters(ctx, at))
+	p := s.parser(ctx)
+	return get(p, s.q.Parameters, in.moment(p), cacheRevalidate)
 }

@@ -21,19 +21,12 @@ type RecordDateParams struct {
 	ZoneParam
 }
 
-func (p RecordDateParams) moment() (m query.Moment, z Zone, err error) {
-	if z, err = p.zone(); err != nil {
-		return m, z, err
+func (in RecordDateParams) moment(p *parser) query.Moment {
+	p.useZone(in.ZoneParam)
+	if in.Height != "" && in.Day+in.Time != "" {
+		p.fail("height", in.Height, "cannot be combined with day or time")
 	}
-	if p.Height == "" {
-		_, m.Time, err = z.timeOrDay("time", p.Time, "day", p.Day)
-		return m, z, err
-	}
-	if p.Day+p.Time != "" {
-		return m, z, invalidParam("height", p.Height, "cannot be combined with day or time")
-	}
-	n, err := number("height", p.Height)
-	return query.Moment{Height: new(ledger.Height(n))}, z, err
+	return MomentParams{Height: in.Height, Time: in.Time, Day: in.Day}.moment(p)
 }
 
 func (s *server) holders(ctx context.Context, in *struct {
@@ -41,9 +34,10 @@ func (s *server) holders(ctx context.Context, in *struct {
 	RecordDateParams
 	PageParams
 }) (*response[query.HolderList], error) {
-	at, _, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	return current(s.q.HoldersAt(ctx, in.address, at, in.page()))
 }
@@ -53,9 +47,10 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 	RecordDateParams
 	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets: start with a UTF-8 byte-order mark, and end with the supply"`
 }) (*huma.StreamResponse, error) {
-	at, zone, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	if at == (query.Moment{}) { // a cursor for current holders can expire, but a cursor for a height cannot
 		newest, err := s.q.AsOf(ctx)
@@ -71,7 +66,7 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 	// If the record date has not passed, the name must not claim it.
 	name := fmt.Sprintf("holders-%s-at-block-%d.csv", first.Symbol, first.AsOf.Height)
 	if at.Time != nil && !first.AsOf.Provisional {
-		name = fmt.Sprintf("holders-%s-at-%s.csv", first.Symbol, zone.fileTime(uint64(*at.Time), uint64(*at.Time)+1))
+		name = fmt.Sprintf("holders-%s-at-%s.csv", first.Symbol, p.zone.fileTime(uint64(*at.Time), uint64(*at.Time)+1))
 	}
 	return s.download(name, csvType, first.AsOf, func(ctx context.Context, w io.Writer) error {
 		return s.writeHolders(ctx, w, in.Spreadsheet, at, first)

@@ -14,9 +14,8 @@ type AccountParam struct {
 	address crypto.Address // set by resolve
 }
 
-func (p *AccountParam) resolve(context.Context, *server) (err error) {
-	p.address, err = address("account", p.Account)
-	return err
+func (in *AccountParam) resolve(p *parser) {
+	in.address = required(p, "account", in.Account, crypto.ParseAddress)
 }
 
 func (s *server) movements(ctx context.Context, in *struct {
@@ -27,18 +26,11 @@ func (s *server) movements(ctx context.Context, in *struct {
 	Reference string       `query:"reference" maxLength:"35" doc:"Only movements with this reference (case-insensitive)"`
 	Type      movementType `query:"type" doc:"Only movements of this type"`
 }) (*response[query.List[query.Movement]], error) {
-	from, to, err := in.times()
-	if err != nil {
-		return nil, err
-	}
-	f := query.MovementFilter{Reference: in.Reference, Type: string(in.Type), From: from, To: to}
-	if f.Account, err = optionalAddress("account", in.Account); err != nil {
-		return nil, err
-	}
-	if f.Asset, err = s.optionalAsset(ctx, in.Asset); err != nil {
-		return nil, err
-	}
-	return current(s.q.Movements(ctx, f, in.OrderedParams.page()))
+	p := s.parser(ctx)
+	f := query.MovementFilter{Reference: in.Reference, Type: string(in.Type)}
+	f.From, f.To = in.times(p)
+	f.Account, f.Asset = p.address("account", in.Account), p.optionalAsset(in.Asset)
+	return list(p, s.q.Movements, f, in.page())
 }
 
 func (s *server) accounts(ctx context.Context, in *struct {
@@ -46,20 +38,18 @@ func (s *server) accounts(ctx context.Context, in *struct {
 	Member string `query:"member" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only accounts sponsored by this member"`
 	Status string `query:"status" enum:"active,frozen,frozenByNetwork,frozenByBoth,closed" doc:"Only accounts with this status"`
 }) (*response[query.List[query.Account]], error) {
-	member, err := optionalAddress("member", in.Member)
-	if err != nil {
-		return nil, err
-	}
-	return current(s.q.Accounts(ctx, query.AccountFilter{Member: member, Status: in.Status}, in.page()))
+	p := s.parser(ctx)
+	return list(p, s.q.Accounts, query.AccountFilter{Member: p.address("member", in.Member), Status: in.Status}, in.page())
 }
 
 func (s *server) account(ctx context.Context, in *struct {
 	AccountParam
 	MomentParams
 }) (*response[query.Account], error) {
-	at, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	return current(s.q.Account(ctx, in.address, at))
 }
@@ -76,9 +66,10 @@ func (s *server) balances(ctx context.Context, in *struct {
 	MomentParams
 	PageParams
 }) (*response[query.List[query.Balance]], error) {
-	at, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	return current(s.q.Balances(ctx, in.address, at, in.page()))
 }
@@ -103,21 +94,10 @@ func (s *server) balanceSeries(ctx context.Context, in *struct {
 	SpanParams
 	Asset string `query:"asset" required:"true" maxLength:"42" example:"USD" doc:"The asset's address or symbol"`
 }) (*response[series[query.BalancePoint]], error) {
-	asset, err := s.asset(ctx, in.Asset)
-	if err != nil {
-		return nil, err
-	}
-	span, err := in.span()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	asset, span := p.asset(in.Asset), in.span(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	return sampled(s.q.BalanceSeries(ctx, in.address, asset, span))
-}
-
-func (s *server) optionalAsset(ctx context.Context, name string) (*crypto.Address, error) {
-	if name == "" {
-		return nil, nil
-	}
-	a, err := s.asset(ctx, name)
-	return &a, err
 }

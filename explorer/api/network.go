@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -28,9 +29,10 @@ func (s *server) statistics(ctx context.Context, in *struct {
 	PeriodParams
 	Period string `query:"period" enum:"minute,hour,day" default:"hour" doc:"The length of each period"`
 }) (*response[statistics], error) {
-	from, to, err := in.times()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	from, to := in.times(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: in.Period, From: from, To: to})
 	return current(&statistics{Period: in.Period, Items: list}, err)
@@ -48,23 +50,23 @@ type hits struct {
 	More  bool        `json:"more"` // there are more results
 }
 
-// MaxQueryBytes limits the length of a search query.
-const MaxQueryBytes = 256
-
-// CleanQuery removes NUL bytes, invalid UTF-8 and surrounding space from a search query. It reports whether the
-// cleaned query is neither empty nor too long.
-func CleanQuery(text string) (string, bool) {
+// CleanQuery removes NUL bytes, invalid UTF-8 and surrounding space from a search query. It fails if the cleaned
+// query is empty or too long.
+func CleanQuery(text string) (string, error) {
 	clean := strings.TrimSpace(strings.ReplaceAll(strings.ToValidUTF8(text, ""), "\x00", ""))
-	return clean, clean != "" && len(clean) <= MaxQueryBytes
+	if clean == "" || len(clean) > 256 {
+		return "", errors.New("must contain 1 to 256 bytes of text")
+	}
+	return clean, nil
 }
 
 func (s *server) search(ctx context.Context, in *struct {
 	Q     string `query:"q" required:"true" minLength:"1" maxLength:"256" example:"USD" doc:"The search text"`
 	Limit int    `query:"limit" minimum:"1" maximum:"50" default:"20" doc:"The maximum number of results"`
 }) (*response[hits], error) {
-	text, ok := CleanQuery(in.Q)
-	if !ok {
-		return nil, invalidParam("q", nil, "must contain 1 to 256 bytes of text")
+	text, err := CleanQuery(in.Q)
+	if err != nil {
+		return nil, invalidParam("q", nil, err.Error())
 	}
 	found, err := s.q.Search(ctx, text, in.Limit)
 	if err != nil {

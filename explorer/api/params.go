@@ -1,9 +1,10 @@
 package api
 
 import (
-	"context"
 	"encoding/hex"
+	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -43,35 +44,13 @@ type PeriodParams struct {
 }
 
 // times returns the period's bounds. The end is the last second of LastDay if that is set, and otherwise To.
-func (p PeriodParams) times() (from, to *ledger.UnixTime, err error) {
-	if from, err = timeOrDay("from", p.From, "firstDay", p.FirstDay); err != nil {
-		return nil, nil, err
-	}
-	if to, err = timeOrDay("to", p.To, "lastDay", p.LastDay); err != nil {
-		return nil, nil, err
-	}
-	if p.LastDay != "" {
-		*to += Day - 1
-	}
+func (in PeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
+	from, _ = p.timeOrDay("from", in.From, "firstDay", in.FirstDay)
+	_, to = p.timeOrDay("to", in.To, "lastDay", in.LastDay)
 	if from != nil && to != nil && *from > *to {
-		err = invalidParam("to", p.To+p.LastDay, "the period ends before it begins")
+		p.fail("to", in.To+in.LastDay, "the period ends before it begins")
 	}
-	return from, to, err
-}
-
-// timeOrDay parses a time parameter, or its alternative day parameter as midnight UTC.
-func timeOrDay(name, value, dayName, day string) (*ledger.UnixTime, error) {
-	switch {
-	case day == "":
-		return timeOf(name, value)
-	case value != "":
-		return nil, invalidParam(dayName, day, "cannot be combined with "+name)
-	}
-	t, ok := ParseDay(day)
-	if !ok {
-		return nil, invalidParam(dayName, day, "must be a date such as 2026-01-31")
-	}
-	return &t, nil
+	return from, to
 }
 
 // MomentParams select a past height or time.
@@ -81,16 +60,11 @@ type MomentParams struct {
 	Day    string `query:"day" maxLength:"10" example:"2026-01-31" doc:"Return the state at the end of this day (UTC)"`
 }
 
-func (p MomentParams) moment() (m query.Moment, err error) {
-	if p.Height != "" {
-		n, err := number("height", p.Height)
-		return query.Moment{Height: new(ledger.Height(n))}, err
+func (in MomentParams) moment(p *parser) (m query.Moment) {
+	if m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height]); m.Height == nil {
+		_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
 	}
-	m.Time, err = timeOrDay("time", p.Time, "day", p.Day)
-	if err == nil && p.Day != "" {
-		*m.Time += Day - 1
-	}
-	return m, err
+	return m
 }
 
 // SpanParams select a period and a number of samples.
@@ -99,16 +73,9 @@ type SpanParams struct {
 	Points int `query:"points" minimum:"1" maximum:"400" default:"100" doc:"The maximum number of samples"`
 }
 
-func (p SpanParams) span() (s query.Span, err error) {
-	from, to, err := p.times()
-	s.Points = p.Points
-	if from != nil {
-		s.From = *from
-	}
-	if to != nil {
-		s.To = *to
-	}
-	return s, err
+func (in SpanParams) span(p *parser) query.Span {
+	from, to := in.times(p)
+	return query.NewSpan(from, to, in.Points)
 }
 
 // Day is the number of seconds in a day. Block times have no leap seconds.
@@ -122,83 +89,41 @@ func ParseDay(value string) (ledger.UnixTime, bool) {
 
 // ParseTime parses Unix seconds, a date, or an RFC 3339 time. It also accepts a UTC time without
 // seconds, such as 2026-01-31T12:00.
-func ParseTime(value string) (*ledger.UnixTime, bool) {
-	if n, err := strconv.ParseUint(value, 10, 64); err == nil {
-		return new(ledger.UnixTime(n)), n <= ledger.MaxJSONInteger
+func ParseTime(value string) (ledger.UnixTime, error) {
+	if n, err := parseNumber[ledger.UnixTime](value); err == nil {
+		return n, nil
 	}
 	for _, form := range []string{time.DateOnly, time.RFC3339, "2006-01-02T15:04"} {
 		if t, err := time.Parse(form, value); err == nil && t.Unix() >= 0 {
-			return new(ledger.UnixTime(t.Unix())), true
+			return ledger.UnixTime(t.Unix()), nil
 		}
 	}
-	return nil, false
+	return 0, errors.New("must be Unix seconds, a date such as 2026-01-31, or an RFC 3339 time such as 2026-01-31T12:00:00Z")
 }
 
-func timeOf(name, value string) (*ledger.UnixTime, error) {
-	if value == "" {
-		return nil, nil
-	}
-	t, ok := ParseTime(value)
-	if !ok {
-		return nil, invalidParam(name, value, "must be Unix seconds, a date such as 2026-01-31, or an RFC 3339 time such as 2026-01-31T12:00:00Z")
-	}
-	return t, nil
-}
-
-func number(name, value string) (uint64, error) {
-	n, err := strconv.ParseUint(value, 10, 64)
-	if err != nil || n > ledger.MaxJSONInteger {
-		return 0, invalidParam(name, value, "must be an integer from 0 to 2^53 - 1")
-	}
-	return n, nil
-}
-
-// address parses a required address.
-func address(name, value string) (crypto.Address, error) {
-	a, err := crypto.ParseAddress(value)
+func parseNumber[T ~uint32 | ~uint64](value string) (T, error) {
+	n, err := strconv.ParseUint(value, 10, 53)
 	if err != nil {
-		return a, invalidParam(name, value, err.Error())
+		return 0, errors.New("must be an integer from 0 to 2^53 - 1")
 	}
-	return a, nil
+	return T(n), nil
 }
 
-// optionalAddress returns nil for an empty value.
-func optionalAddress(name, value string) (*crypto.Address, error) {
-	if value == "" {
-		return nil, nil
+// ParseConsensus parses a consensus address, which has no checksum: 0x and 40 case-insensitive hex digits.
+func ParseConsensus(value string) (ledger.ConsensusAddress, error) {
+	raw, err := hex.DecodeString(strings.TrimPrefix(value, "0x"))
+	if err != nil || len(value) != 42 || len(raw) != 20 {
+		return ledger.ConsensusAddress{}, errors.New("must be a consensus address: 0x and 40 hex digits")
 	}
-	a, err := address(name, value)
-	return &a, err
+	return ledger.ConsensusAddress(raw), nil
 }
 
-func hashOf(name, value string) (crypto.Hash, error) {
-	h, err := crypto.ParseHash(value)
-	if err != nil {
-		return h, invalidParam(name, value, err.Error())
+// ParseAsset parses an asset's address or its case-insensitive symbol. It returns only one of them.
+func ParseAsset(value string) (address crypto.Address, symbol string, err error) {
+	if strings.HasPrefix(value, "0x") {
+		address, err = crypto.ParseAddress(value)
+	} else if symbol = strings.ToUpper(value); !ledger.ValidSymbol(symbol) {
+		err = errors.New("must be an address, or a symbol of 1 to 12 letters and digits")
 	}
-	return h, nil
-}
-
-// consensusOf parses a consensus address, which has no checksum.
-func consensusOf(name, value string) (ledger.ConsensusAddress, error) {
-	a, ok := ParseConsensus(value)
-	if !ok {
-		return a, invalidParam(name, value, "must be a consensus address: 0x and 40 hex digits")
-	}
-	return a, nil
-}
-
-// ParseConsensus parses a consensus address: 0x and 40 case-insensitive hex digits.
-func ParseConsensus(value string) (a ledger.ConsensusAddress, ok bool) {
-	if len(value) != 42 || value[:2] != "0x" {
-		return a, false
-	}
-	_, err := hex.Decode(a[:], []byte(value[2:]))
-	return a, err == nil
-}
-
-// pathParam is implemented by a path parameter that several operations embed in their input.
-// register calls resolve before the handler, so that handlers receive the parsed value.
-type pathParam interface {
-	resolve(context.Context, *server) error
+	return address, symbol, err
 }

@@ -30,66 +30,48 @@ type paymentType string
 
 func (paymentType) Schema(huma.Registry) *huma.Schema { return enumOf(query.PaymentTypes) }
 
-func (s *server) paymentFilter(ctx context.Context, p PaymentParams) (f query.PaymentFilter, zone Zone, err error) {
-	f.Reference, f.Type = p.Reference, string(p.Type)
-	if f.From, f.To, zone, err = p.times(); err != nil {
-		return f, zone, err
-	}
-	for _, party := range []struct {
-		name, value string
-		into        **crypto.Address
-	}{{"payer", p.Payer, &f.Payer}, {"payee", p.Payee, &f.Payee}, {"account", p.Account, &f.Account}} {
-		if *party.into, err = optionalAddress(party.name, party.value); err != nil {
-			return f, zone, err
-		}
-	}
-	if f.Asset, err = s.optionalAsset(ctx, p.Asset); err != nil {
-		return f, zone, err
-	}
-	if f.Min, err = s.amountBound(ctx, "min", p.MinAmount, p.MinDecimal, f.Asset); err != nil {
-		return f, zone, err
-	}
-	if f.Max, err = s.amountBound(ctx, "max", p.MaxAmount, p.MaxDecimal, f.Asset); err != nil {
-		return f, zone, err
-	}
+func (in PaymentParams) filter(p *parser) query.PaymentFilter {
+	f := query.PaymentFilter{Reference: in.Reference, Type: string(in.Type)}
+	f.From, f.To = in.times(p)
+	f.Payer, f.Payee, f.Account = p.address("payer", in.Payer), p.address("payee", in.Payee), p.address("account", in.Account)
+	f.Asset = p.optionalAsset(in.Asset)
+	f.Min = p.amountBound("min", in.MinAmount, in.MinDecimal, f.Asset)
+	f.Max = p.amountBound("max", in.MaxAmount, in.MaxDecimal, f.Asset)
 	if f.Min != nil && f.Max != nil && f.Min.Cmp(f.Max) > 0 {
 		name := "maxAmount"
-		if p.MaxAmount == "" {
+		if in.MaxAmount == "" {
 			name = "maxDecimal"
 		}
-		err = invalidParam(name, p.MaxAmount+p.MaxDecimal, "must not be less than the least amount")
+		p.fail(name, in.MaxAmount+in.MaxDecimal, "must not be less than the least amount")
 	}
-	return f, zone, err
+	return f
 }
 
-// server.amountBound returns one end of an amount range in whole units, or nil if that end is open. The parameters'
+// amountBound returns one end of an amount range in whole units, or nil if that end is open. The parameters'
 // patterns have checked the digits.
-func (s *server) amountBound(ctx context.Context, end, amount, decimal string, asset *crypto.Address) (*big.Rat, error) {
+func (p *parser) amountBound(end, amount, decimal string, asset *crypto.Address) (bound *big.Rat) {
 	switch {
-	case amount == "" && decimal == "":
-		return nil, nil
+	case p.err != nil, amount == "" && decimal == "":
 	case amount == "":
-		bound, _ := new(big.Rat).SetString(decimal)
-		return bound, nil
+		bound, _ = new(big.Rat).SetString(decimal)
 	case decimal != "":
-		return nil, invalidParam(end+"Decimal", decimal, "cannot be combined with "+end+"Amount")
+		p.fail(end+"Decimal", decimal, "cannot be combined with "+end+"Amount")
 	case asset == nil:
-		return nil, invalidParam(end+"Amount", amount, "requires asset, because assets have different smallest units; or use "+end+"Decimal")
+		p.fail(end+"Amount", amount, "requires asset, because assets have different smallest units; or use "+end+"Decimal")
+	default:
+		ref, err := p.q.AssetRef(p.ctx, *asset)
+		units, _ := new(big.Int).SetString(amount, 10)
+		bound, p.err = ref.WholeUnits(units), err
 	}
-	ref, err := s.q.AssetRef(ctx, *asset)
-	units, _ := new(big.Int).SetString(amount, 10)
-	return ref.WholeUnits(units), err
+	return bound
 }
 
 func (s *server) listPayments(ctx context.Context, in *struct {
 	PaymentParams
 	OrderedParams
 }) (*response[query.PaymentList], error) {
-	f, _, err := s.paymentFilter(ctx, in.PaymentParams)
-	if err != nil {
-		return nil, err
-	}
-	return current(s.q.Payments(ctx, f, in.OrderedParams.page()))
+	p := s.parser(ctx)
+	return list(p, s.q.Payments, in.filter(p), in.page())
 }
 
 func (s *server) payment(ctx context.Context, in *struct {

@@ -22,9 +22,10 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 	PaymentParams
 	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets. The file then starts with a UTF-8 byte-order mark, and references that a spreadsheet would convert to numbers or dates are prefixed with an apostrophe"`
 }) (*huma.StreamResponse, error) {
-	f, zone, err := s.paymentFilter(ctx, in.PaymentParams)
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	f := in.filter(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	page := query.Page{Limit: query.MaxLimit, Ascending: true}
 	part, err := s.q.Payments(ctx, f, page)
@@ -36,7 +37,7 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 		out, text := newCSV(w, in.Spreadsheet, paymentColumns)
 		for {
 			for _, m := range part.Items {
-				out.Write(paymentRow(ctx, m, zone, part.AsOf, text)) // out.Error reports a failure
+				out.Write(paymentRow(ctx, m, p.zone, part.AsOf, text)) // out.Error reports a failure
 			}
 			if out.Flush(); out.Error() != nil || part.Next == nil {
 				return out.Error()

@@ -57,14 +57,6 @@ type ZoneParam struct {
 	TimeZone string `query:"timeZone" maxLength:"64" example:"Europe/Berlin" doc:"The IANA time zone of dates, and of times without an offset; defaults to UTC"`
 }
 
-func (p ZoneParam) zone() (Zone, error) {
-	z, err := ParseZone(p.TimeZone)
-	if err != nil {
-		return z, invalidParam("timeZone", p.TimeZone, err.Error())
-	}
-	return z, nil
-}
-
 // ZonedPeriodParams select a period of block times in a time zone.
 type ZonedPeriodParams struct {
 	From     string `query:"from" maxLength:"40" example:"2026-01-31" doc:"The start of the period, inclusive: Unix seconds, an RFC 3339 time, or a date (its first second)"`
@@ -75,49 +67,18 @@ type ZonedPeriodParams struct {
 	ZoneParam
 }
 
-// times returns the period's bounds and time zone. The end is To if that is set, and otherwise the last second of
-// the last day.
-func (p ZonedPeriodParams) times() (from, to *ledger.UnixTime, z Zone, err error) {
-	if z, err = p.zone(); err != nil {
-		return nil, nil, z, err
-	}
-	if p.Period != "" {
-		if p.From+p.To+p.FirstDay+p.LastDay != "" {
-			return nil, nil, z, invalidParam("period", p.Period, "cannot be combined with from, to, firstDay or lastDay")
+// ZonedPeriodParams.times is like PeriodParams.times, and sets the parser's time zone.
+func (in ZonedPeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
+	p.useZone(in.ZoneParam)
+	period := PeriodParams{From: in.From, To: in.To, FirstDay: in.FirstDay, LastDay: in.LastDay}
+	if in.Period != "" {
+		if period != (PeriodParams{}) {
+			p.fail("period", in.Period, "cannot be combined with from, to, firstDay or lastDay")
 		}
-		if p.FirstDay, p.LastDay, err = z.Preset(string(p.Period), time.Now()); err != nil {
-			return nil, nil, z, invalidParam("period", p.Period, err.Error())
+		var err error
+		if period.FirstDay, period.LastDay, err = p.zone.Preset(string(in.Period), time.Now()); err != nil {
+			p.fail("period", in.Period, err.Error())
 		}
 	}
-	if from, _, err = z.timeOrDay("from", p.From, "firstDay", p.FirstDay); err != nil {
-		return nil, nil, z, err
-	}
-	if _, to, err = z.timeOrDay("to", p.To, "lastDay", p.LastDay); err != nil {
-		return nil, nil, z, err
-	}
-	if from != nil && to != nil && *from > *to {
-		err = invalidParam("to", p.To+p.LastDay, "the period ends before it begins")
-	}
-	return from, to, z, err
-}
-
-// Zone.timeOrDay parses a time parameter or its alternative day parameter, and returns the first and last second
-// that the value covers. Both are nil if neither parameter is set.
-func (z Zone) timeOrDay(name, value, dayName, day string) (first, last *ledger.UnixTime, err error) {
-	switch {
-	case value != "" && day != "":
-		return nil, nil, invalidParam(dayName, day, "cannot be combined with "+name)
-	case value != "":
-		if first, err = z.ParseTime(value); err != nil {
-			return nil, nil, invalidParam(name, value, err.Error())
-		}
-		return first, first, nil
-	case day != "":
-		start, end, ok := z.ParseDay(day)
-		if !ok {
-			return nil, nil, invalidParam(dayName, day, "must be a date such as 2026-01-31")
-		}
-		return &start, new(end - 1), nil
-	}
-	return nil, nil, nil
+	return period.times(p)
 }

@@ -20,28 +20,22 @@ type StatementParams struct {
 	Asset string `query:"asset" required:"true" maxLength:"42" example:"USD" doc:"The asset's address or symbol"`
 }
 
-func (s *server) statementFilter(ctx context.Context, p StatementParams) (f query.StatementFilter, z Zone, err error) {
-	f.Account = p.address
-	if f.From, f.To, z, err = p.times(); err != nil {
-		return f, z, err
+func (in StatementParams) filter(p *parser) query.StatementFilter {
+	from, to := in.times(p)
+	if to != nil && in.To == "" {
+		*to++ // a statement's end is exclusive
 	}
-	if f.To != nil && p.To == "" {
-		*f.To++ // a statement's end is exclusive
-	}
-	f.Asset, err = s.asset(ctx, p.Asset)
-	return f, z, err
+	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
 }
 
 func (s *server) statement(ctx context.Context, in *struct {
 	StatementParams
 	OrderedParams
 }) (*response[query.Statement], error) {
-	f, _, err := s.statementFilter(ctx, in.StatementParams)
-	if err != nil {
-		return nil, err
-	}
+	p := s.parser(ctx)
+	f := in.filter(p)
 	f.SumUpTo = query.MaxSummedLines
-	return current(s.q.Statement(ctx, f, in.OrderedParams.page()))
+	return list(p, s.q.Statement, f, in.page())
 }
 
 // statementFile is a statement to export.
@@ -51,11 +45,14 @@ type statementFile struct {
 	zone             Zone
 }
 
-func (s *server) statementFile(ctx context.Context, p StatementParams) (f statementFile, err error) {
-	if f.filter, f.zone, err = s.statementFilter(ctx, p); err == nil {
-		f.Statement, err = s.q.Statement(ctx, f.filter, query.Page{Limit: query.MaxLimit, Ascending: true})
+func (s *server) statementFile(ctx context.Context, in StatementParams) (statementFile, error) {
+	p := s.parser(ctx)
+	f := in.filter(p)
+	if p.err != nil {
+		return statementFile{}, p.err
 	}
-	return f, err
+	first, err := s.q.Statement(ctx, f, query.Page{Limit: query.MaxLimit, Ascending: true})
+	return statementFile{first, f, p.zone}, err
 }
 
 // statementFile.name returns the file's name without an extension. If the period is unfinished, the name uses the

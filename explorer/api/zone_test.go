@@ -53,7 +53,7 @@ func TestTimesThatAClockChangeMakesAmbiguousAreRejected(t *testing.T) {
 	} {
 		got := ""
 		if at, err := berlin.ParseTime(text); err == nil {
-			got = Zone{}.At(uint64(*at)).Format(time.RFC3339)
+			got = Zone{}.At(uint64(at)).Format(time.RFC3339)
 		}
 		if got != want {
 			t.Errorf("%s is %q, want %q", text, got, want)

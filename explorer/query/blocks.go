@@ -151,6 +151,11 @@ func (r *Reader) Block(ctx context.Context, height ledger.Height) (*Block, error
 	return r.oneBlock(ctx, "WHERE height = ?", int64(height))
 }
 
+// LatestBlock returns the newest indexed block.
+func (r *Reader) LatestBlock(ctx context.Context) (*Block, error) {
+	return r.oneBlock(ctx, "ORDER BY height DESC LIMIT 1")
+}
+
 // BlockByHash returns a block by hash.
 func (r *Reader) BlockByHash(ctx context.Context, hash crypto.Hash) (*Block, error) {
 	return r.oneBlock(ctx, "WHERE hash = ? LIMIT 1", hash[:])

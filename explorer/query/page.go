@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -61,6 +62,12 @@ type Moment struct {
 type Span struct {
 	From, To ledger.UnixTime
 	Points   int // 1..MaxPoints; 0 is 100
+}
+
+// NewSpan returns the Span of a period whose ends may be nil.
+func NewSpan(from, to *ledger.UnixTime, points int) Span {
+	var omitted ledger.UnixTime
+	return Span{*cmp.Or(from, &omitted), *cmp.Or(to, &omitted), points}
 }
 
 // Place is a location in the chain.

@@ -179,14 +179,7 @@ func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (e
 	if d.Statement, err = s.statementCard(r, d.Address, d.Selected.Asset, d.Period, page); err != nil {
 		return err
 	}
-	span := query.Span{Points: 120}
-	if d.Period.First != nil {
-		span.From = *d.Period.First
-	}
-	if d.Period.Last != nil {
-		span.To = *d.Period.Last
-	}
-	points, err := s.q.BalanceSeries(r.Context(), d.Address, d.Selected.Asset, span)
+	points, err := s.q.BalanceSeries(r.Context(), d.Address, d.Selected.Asset, query.NewSpan(d.Period.First, d.Period.Last, 120))
 	if err != nil {
 		return err
 	}
@@ -211,15 +204,11 @@ func (s *site) holds(r *http.Request) (*view, error) {
 }
 
 func (s *site) hold(r *http.Request) (*view, error) {
-	address, err := addressIn(r, "hold")
+	h, err := lookUp(r, "hold", crypto.ParseAddress, s.q.Hold)
 	if err != nil {
 		return nil, err
 	}
-	h, err := s.q.Hold(r.Context(), address)
-	if err != nil {
-		return nil, err
-	}
-	return &view{name: "hold", Title: "Hold " + address.String()[:10] + "…", Nav: holdsNav(r), Data: h}, nil
+	return &view{name: "hold", Title: "Hold " + h.Hold.String()[:10] + "…", Nav: holdsNav(r), Data: h}, nil
 }
 
 // holdsNav returns the navigation entry of holds. Only customers have a separate entry.

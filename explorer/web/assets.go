@@ -2,10 +2,9 @@ package web
 
 import (
 	"net/http"
-	"regexp"
 	"strings"
 
-	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -32,21 +31,16 @@ func (d *assetData) Link() bool {
 	return strings.HasPrefix(d.URI, "https://") || strings.HasPrefix(d.URI, "http://")
 }
 
-var symbol = regexp.MustCompile(`^[A-Z0-9]{1,12}$`)
-
 // findAsset finds an asset by its address or symbol.
 func (s *site) findAsset(r *http.Request, name string) (*query.Asset, error) {
-	if strings.HasPrefix(name, "0x") {
-		a, err := crypto.ParseAddress(name)
-		if err != nil {
-			return nil, invalidParam("asset", err.Error())
-		}
-		return s.q.Asset(r.Context(), a)
+	address, symbol, err := api.ParseAsset(name)
+	switch {
+	case err != nil:
+		return nil, invalidParam("asset", err.Error())
+	case symbol != "":
+		return s.q.AssetBySymbol(r.Context(), symbol)
 	}
-	if upper := strings.ToUpper(name); symbol.MatchString(upper) {
-		return s.q.AssetBySymbol(r.Context(), upper)
-	}
-	return nil, invalidParam("asset", "must be an address, or a symbol of 1 to 12 letters and digits")
+	return s.q.Asset(r.Context(), address)
 }
 
 func (s *site) asset(r *http.Request) (*view, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -16,7 +17,7 @@ import (
 
 func (s *site) blocks(r *http.Request) (*view, error) {
 	p := parametersOf(r)
-	f := query.BlockFilter{From: p.time("from"), To: p.until("to"), Proposer: p.consensus("proposer"), NonEmpty: p.choice("nonempty", "1") != ""}
+	f := query.BlockFilter{From: p.time("from"), To: p.until("to"), Proposer: optional(p, "proposer", 42, api.ParseConsensus), NonEmpty: p.choice("nonempty", "1") != ""}
 	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, s.q.Blocks, f)
 }
 
@@ -67,26 +68,13 @@ func (s *site) block(r *http.Request) (*view, error) {
 
 // findBlock resolves the path's height, hash or "latest".
 func (s *site) findBlock(r *http.Request) (*query.Block, error) {
-	text := r.PathValue("block")
-	if text == "latest" {
-		status, err := s.q.Status(r.Context())
-		if err != nil {
-			return nil, err
-		}
-		return s.q.Block(r.Context(), ledger.Height(status.Height))
+	switch text := r.PathValue("block"); {
+	case text == "latest":
+		return s.q.LatestBlock(r.Context())
+	case strings.HasPrefix(text, "0x"):
+		return lookUp(r, "block", crypto.ParseHash, s.q.BlockByHash)
 	}
-	if strings.HasPrefix(text, "0x") {
-		h, err := hashIn(r, "block")
-		if err != nil {
-			return nil, err
-		}
-		return s.q.BlockByHash(r.Context(), h)
-	}
-	n, err := number("block", text)
-	if err != nil {
-		return nil, err
-	}
-	return s.q.Block(r.Context(), ledger.Height(n))
+	return lookUp(r, "block", parseNumber[ledger.Height], s.q.Block)
 }
 
 // validatorName returns the name of the member that currently uses a consensus address, or "".
@@ -199,11 +187,7 @@ func (d *transactionData) bothWays() bool {
 const maxRaw = 8 << 10
 
 func (s *site) transaction(r *http.Request) (*view, error) {
-	h, err := hashIn(r, "hash")
-	if err != nil {
-		return nil, err
-	}
-	t, err := s.q.Transaction(r.Context(), h)
+	t, err := lookUp(r, "hash", crypto.ParseHash, s.q.Transaction)
 	if err != nil {
 		return nil, err
 	}

@@ -49,14 +49,11 @@ func (d *memberData) Recoveries() []query.PendingRecovery { return membersData{*
 
 func (s *site) member(r *http.Request) (*view, error) {
 	ctx := r.Context()
-	address, err := addressIn(r, "member")
+	m, err := lookUp(r, "member", crypto.ParseAddress, s.q.Member)
 	if err != nil {
 		return nil, err
 	}
-	m, err := s.q.Member(ctx, address)
-	if err != nil {
-		return nil, err
-	}
+	address := m.Member
 	d := &memberData{Member: m}
 	history, err := s.q.MemberHistory(ctx, address, query.Page{Limit: rows})
 	if err != nil {
@@ -151,9 +148,9 @@ type validatorData struct {
 
 func (s *site) validator(r *http.Request) (*view, error) {
 	ctx := r.Context()
-	address, ok := api.ParseConsensus(r.PathValue("validator"))
-	if !ok {
-		return nil, invalidParam("validator", "must be a consensus address: 0x and 40 hex digits")
+	address, err := api.ParseConsensus(r.PathValue("validator"))
+	if err != nil {
+		return nil, invalidParam("validator", err.Error())
 	}
 	heatMap, err := s.q.HeatMap(ctx, address, query.UptimeWindow)
 	if err != nil {
@@ -225,11 +222,7 @@ func (d *proposalData) Recovers() *crypto.Address {
 }
 
 func (s *site) proposal(r *http.Request) (*view, error) {
-	n, err := number("proposal", r.PathValue("proposal"))
-	if err != nil {
-		return nil, err
-	}
-	p, err := s.q.Proposal(r.Context(), ledger.ProposalID(n))
+	p, err := lookUp(r, "proposal", parseNumber[ledger.ProposalID], s.q.Proposal)
 	if err != nil {
 		return nil, err
 	}
@@ -251,7 +244,7 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 		}
 	}
 	d.StatusText, d.Meter = proposalStatus(p), meter(p.Tally.Yes, p.Tally.No, p.Tally.Veto, p.Tally.Active, p.Tally.Needed)
-	return &view{name: "proposal", Title: fmt.Sprintf("Proposal %d", n), Nav: "proposals", Data: d}, nil
+	return &view{name: "proposal", Title: fmt.Sprintf("Proposal %d", p.Proposal), Nav: "proposals", Data: d}, nil
 }
 
 // proposalStatus describes a proposal's status.

@@ -37,15 +37,8 @@ func (s *site) holders(r *http.Request) (*view, error) {
 	if _, at.Time = p.seconds(d.Zone, "at", d.At); d.At != "" && d.Height != "" {
 		p.fail("height", "enter either a record date or a block, not both")
 	}
-	if p.err != nil {
+	if at.Height = optional(p, "height", 20, parseNumber[ledger.Height]); p.err != nil {
 		return nil, p.err
-	}
-	if d.Height != "" {
-		height, err := number("height", d.Height)
-		if err != nil {
-			return nil, err
-		}
-		at.Height = new(ledger.Height(height))
 	}
 	if d.HolderList, err = s.q.HoldersAt(r.Context(), asset.Asset, at, page); err != nil {
 		return nil, err

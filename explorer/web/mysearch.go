@@ -7,7 +7,6 @@ import (
 	"net/url"
 
 	"github.com/tallystick/tallystick/crypto/pasted"
-	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -33,18 +32,11 @@ type paymentGroup struct {
 // mySearch searches a customer's own accounts, payments, transactions and holds. It cannot use query.Reader.Search,
 // which covers the whole ledger.
 func (s *site) mySearch(r *http.Request) (*view, error) {
-	ctx, p := r.Context(), parametersOf(r)
-	if p.err != nil {
-		return nil, p.err
-	}
-	d := &mySearchData{}
+	text, err := searchText(r)
+	ctx, d := r.Context(), &mySearchData{Query: text}
 	v := &view{name: "mysearch", Title: "Search", Data: d}
-	if p.values.Get("q") == "" {
-		return v, nil
-	}
-	var ok bool
-	if d.Query, ok = api.CleanQuery(p.values.Get("q")); !ok {
-		return nil, errInvalidSearch
+	if text == "" {
+		return v, err
 	}
 	switch path, err := s.identified(ctx, d.Query); {
 	case err == nil:

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -68,16 +69,27 @@ func (p *parameters) choice(name string, words ...string) string {
 	return v
 }
 
-func (p *parameters) time(name string) *ledger.UnixTime {
-	v := p.text(name, 40)
-	if v == "" {
+// The `optional` function converts a parameter of at most `limit` bytes with `parse`, whose error is the reason for
+// the user. It returns nil if the parameter is empty.
+func optional[T any](p *parameters, name string, limit int, parse func(string) (T, error)) *T {
+	text := p.text(name, limit)
+	if text == "" {
 		return nil
 	}
-	t, ok := api.ParseTime(v)
-	if !ok {
-		p.fail(name, "must be a date or time such as 2026-01-31 or 2026-01-31T12:00")
+	v, err := parse(text)
+	if err != nil {
+		p.fail(name, err.Error())
 	}
-	return t
+	return &v
+}
+
+func (p *parameters) time(name string) *ledger.UnixTime {
+	return optional(p, name, 40, func(text string) (t ledger.UnixTime, err error) {
+		if t, err = api.ParseTime(text); err != nil {
+			err = errors.New("must be a date or time such as 2026-01-31 or 2026-01-31T12:00")
+		}
+		return t, err
+	})
 }
 
 // parameters.until parses an inclusive end time. A date means the last second of that day.
@@ -97,29 +109,11 @@ func (p *parameters) reference(name string) string {
 	return v
 }
 
-func (p *parameters) address(name string) *crypto.Address {
-	v := p.text(name, 256) // allows a pasted link
-	if v == "" {
-		return nil
-	}
-	a, err := pasted.Address(v)
-	if err != nil {
-		p.fail(name, err.Error())
-		return nil
-	}
-	return &a
-}
+// maxAccountBytes limits a parameter that names an account. It allows a pasted link.
+const maxAccountBytes = 256
 
-func (p *parameters) consensus(name string) *ledger.ConsensusAddress {
-	v := p.text(name, 42)
-	if v == "" {
-		return nil
-	}
-	a, ok := api.ParseConsensus(v)
-	if !ok {
-		p.fail(name, "must be a consensus address: 0x and 40 hex digits")
-	}
-	return &a
+func (p *parameters) address(name string) *crypto.Address {
+	return optional(p, name, maxAccountBytes, pasted.Address)
 }
 
 // page returns the requested page of a list.
@@ -127,13 +121,21 @@ func (p *parameters) page() query.Page {
 	return query.Page{Limit: rows, Cursor: p.text("cursor", 1024)}
 }
 
-// number parses an integer from the path.
-func number(part, text string) (uint64, error) {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n > ledger.MaxJSONInteger {
-		return 0, invalidParam(part, "must be a whole number")
+func parseNumber[T ~uint64](text string) (T, error) {
+	n, err := strconv.ParseUint(text, 10, 53)
+	if err != nil {
+		return 0, errors.New("must be a whole number")
 	}
-	return n, nil
+	return T(n), nil
+}
+
+// lookUp converts a part of the path with `parse`, and reads the object that it names.
+func lookUp[K, T any](r *http.Request, part string, parse func(string) (K, error), read func(context.Context, K) (*T, error)) (*T, error) {
+	key, err := parse(r.PathValue(part))
+	if err != nil {
+		return nil, invalidParam(part, err.Error())
+	}
+	return read(r.Context(), key)
 }
 
 func addressIn(r *http.Request, part string) (crypto.Address, error) {
@@ -142,14 +144,6 @@ func addressIn(r *http.Request, part string) (crypto.Address, error) {
 		return a, invalidParam(part, err.Error())
 	}
 	return a, nil
-}
-
-func hashIn(r *http.Request, part string) (crypto.Hash, error) {
-	h, err := crypto.ParseHash(r.PathValue(part))
-	if err != nil {
-		return h, invalidParam(part, err.Error())
-	}
-	return h, nil
 }
 
 // pager holds a list's navigation links. First is empty on the first page, and Next on the last.

@@ -65,15 +65,7 @@ func (s *site) payments(r *http.Request) (*view, error) {
 
 // site.party parses a parameter that names an account. It returns nil if the parameter is empty.
 func (s *site) party(r *http.Request, p *parameters, name string) *crypto.Address {
-	text := p.text(name, 256) // allows a pasted link
-	if text == "" {
-		return nil
-	}
-	account, err := s.accountNamed(r, text)
-	if err != nil {
-		p.fail(name, err.Error())
-	}
-	return &account
+	return optional(p, name, maxAccountBytes, func(text string) (crypto.Address, error) { return s.accountNamed(r, text) })
 }
 
 // Typed returns a field of the form as the user typed it.

@@ -35,8 +35,9 @@ func (p *parameters) seconds(z api.Zone, name, text string) (first, last *ledger
 	t, err := z.ParseTime(text)
 	if err != nil {
 		p.fail(name, err.Error())
+		return nil, nil
 	}
-	return t, t
+	return &t, &t
 }
 
 // parameters.zonedPeriod parses `period`, `from`, `to` and `timeZone`. A form submits all four, so a preset replaces

@@ -62,22 +62,25 @@ func redirectTarget(hits []hit) (path string, ok bool) {
 	return hits[0].Path, true
 }
 
-var errInvalidSearch = invalidParam("q", "must contain 1 to 256 bytes of text")
+// searchText returns the text to search for, or "" if the request has none.
+func searchText(r *http.Request) (string, error) {
+	p := parametersOf(r)
+	if p.err != nil || p.values.Get("q") == "" {
+		return "", p.err
+	}
+	text, err := api.CleanQuery(p.values.Get("q"))
+	if err != nil {
+		return "", invalidParam("q", err.Error())
+	}
+	return text, nil
+}
 
 func (s *site) search(r *http.Request) (*view, error) {
-	p := parametersOf(r)
-	if p.err != nil {
-		return nil, p.err
-	}
-	raw := p.values.Get("q")
-	d := &searchData{Query: raw}
+	text, err := searchText(r)
+	d := &searchData{Query: text}
 	v := &view{name: "search", Title: "Search", Data: d}
-	if raw == "" {
-		return v, nil
-	}
-	text, ok := api.CleanQuery(raw)
-	if !ok {
-		return nil, errInvalidSearch
+	if text == "" {
+		return v, err
 	}
 	found, err := s.q.Search(r.Context(), text, query.MaxHits)
 	if err != nil {
@@ -93,6 +96,6 @@ func (s *site) search(r *http.Request) (*view, error) {
 	if path, ok := redirectTarget(d.Hits); ok {
 		return &view{location: path}, nil
 	}
-	d.Query, v.Title = text, "Search: "+text
+	v.Title = "Search: " + text
 	return v, nil
 }
