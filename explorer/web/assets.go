@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 
@@ -55,23 +56,14 @@ func (s *site) asset(r *http.Request) (*view, error) {
 		return nil, p.err
 	}
 	page.Limit = 15
-	d := &assetData{Asset: a}
-	points, err := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
-	if err != nil {
+	points, pointsErr := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
+	holders, holdersErr := s.q.Holders(ctx, a.Asset, query.Page{Limit: 10})
+	movements, movementsErr := s.q.Movements(ctx, query.MovementFilter{Asset: &a.Asset}, page)
+	events, err := s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10})
+	if err := cmp.Or(pointsErr, holdersErr, movementsErr, err); err != nil {
 		return nil, err
 	}
-	d.SupplyChart = supplyChart(points, a)
-	if d.Holding, err = s.q.Holders(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
-	movements, err := s.q.Movements(ctx, query.MovementFilter{Asset: &a.Asset}, page)
-	if err != nil {
-		return nil, err
-	}
-	d.Movements, d.Pager = movements.Items, pagerOf(r, movements.Next, movements.AsOf)
-	if d.Events, err = s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
+	d := &assetData{a, supplyChart(points, a), holders, movements.Items, pagerOf(r, movements.Next, movements.AsOf), events}
 	return &view{name: "asset", Title: a.Symbol, Nav: "assets", Data: d}, nil
 }
 

@@ -30,10 +30,7 @@ func (d membersData) Recoveries() (list []query.PendingRecovery) {
 
 func (s *site) members(r *http.Request) (*view, error) {
 	list, err := s.q.Members(r.Context())
-	if err != nil {
-		return nil, err
-	}
-	return &view{name: "members", Title: "Members", Nav: "members", Data: membersData(list)}, nil
+	return &view{name: "members", Title: "Members", Nav: "members", Data: membersData(list)}, err
 }
 
 type memberData struct {
@@ -53,25 +50,16 @@ func (s *site) member(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	address := m.Member
-	d := &memberData{Member: m}
-	history, err := s.q.MemberHistory(ctx, address, query.Page{Limit: rows})
-	if err != nil {
-		return nil, err
-	}
-	if d.Accounts, err = s.q.Accounts(ctx, query.AccountFilter{Member: &address}, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
-	if d.Proposals, err = s.q.Proposals(ctx, query.ProposalFilter{Proposer: &address}, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
-	d.History = changesOf(history.Items)
+	history, historyErr := s.q.MemberHistory(ctx, m.Member, query.Page{Limit: rows})
+	accounts, accountsErr := s.q.Accounts(ctx, query.AccountFilter{Member: &m.Member}, query.Page{Limit: 10})
+	proposals, proposalsErr := s.q.Proposals(ctx, query.ProposalFilter{Proposer: &m.Member}, query.Page{Limit: 10})
 	validators, err := s.q.Validators(ctx)
-	if err != nil {
+	if err := cmp.Or(historyErr, accountsErr, proposalsErr, err); err != nil {
 		return nil, err
 	}
+	d := &memberData{Member: m, History: changesOf(history.Items), Accounts: accounts, Proposals: proposals}
 	for i := range validators.Items {
-		if v := &validators.Items[i]; v.Member != nil && *v.Member == address {
+		if v := &validators.Items[i]; v.Member != nil && *v.Member == m.Member {
 			d.Validator = v
 		}
 	}
@@ -127,23 +115,18 @@ func (s *site) validators(r *http.Request) (*view, error) {
 		return nil, err
 	}
 	outages, err := s.outages(r, nil)
-	if err != nil {
-		return nil, err
-	}
-	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: &validatorsData{v, outages}}, nil
+	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: &validatorsData{v, outages}}, err
 }
 
 type validatorData struct {
 	*query.HeatMap
-	Now      *query.Validator // nil if the key is not in the current validator set
-	Uptime   *query.ValidatorUptime
-	Outages  *outageList
-	Heat     template.HTML
-	To       uint64
-	Counts   map[string]int // occurrences of each heat map letter
-	Power    *query.List[query.PowerPoint]
-	Summary  string
-	Recorded int // blocks for which the key was in the validator set
+	Now     *query.Validator // nil if the key is not in the current validator set
+	Uptime  *query.ValidatorUptime
+	Outages *outageList
+	Heat    template.HTML
+	To      uint64
+	Power   *query.List[query.PowerPoint]
+	Summary string
 }
 
 func (s *site) validator(r *http.Request) (*view, error) {
@@ -156,20 +139,15 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := votesOf(heatMap)
-	if d.Uptime, err = s.q.Uptime(ctx, address); err != nil {
-		return nil, err
-	}
-	if d.Outages, err = s.outages(r, &address); err != nil {
-		return nil, err
-	}
-	if d.Power, err = s.q.PowerHistory(ctx, address, query.Page{Limit: rows}); err != nil {
-		return nil, err
-	}
+	uptime, uptimeErr := s.q.Uptime(ctx, address)
+	outages, outagesErr := s.outages(r, &address)
+	power, powerErr := s.q.PowerHistory(ctx, address, query.Page{Limit: rows})
 	all, err := s.q.Validators(ctx)
-	if err != nil {
+	if err := cmp.Or(uptimeErr, outagesErr, powerErr, err); err != nil {
 		return nil, err
 	}
+	d := &validatorData{HeatMap: heatMap, Uptime: uptime, Outages: outages, Power: power, Summary: summarizeVotes(heatMap.Votes)}
+	d.Heat, d.To = heat(heatMap.From, heatMap.Votes), heatMap.From+uint64(max(1, len(heatMap.Votes)))-1
 	for i := range all.Items {
 		if v := &all.Items[i]; string(v.ConsensusAddress) == string(address[:]) {
 			d.Now = v
@@ -182,17 +160,11 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	return &view{name: "validator", Title: title, Nav: "validators", Data: d}, nil
 }
 
-// votesOf draws and summarizes a validator's recent votes.
-func votesOf(heatMap *query.HeatMap) *validatorData {
-	d := &validatorData{HeatMap: heatMap, Counts: map[string]int{}}
-	for _, letter := range []byte("smnp-") {
-		d.Counts[string(letter)] = strings.Count(heatMap.Votes, string(letter))
-	}
-	d.Recorded = len(heatMap.Votes) - d.Counts["-"]
-	d.Heat, d.To = heat(heatMap.From, heatMap.Votes), heatMap.From+uint64(max(1, len(heatMap.Votes)))-1
-	d.Summary = fmt.Sprintf("Of %d blocks, this validator signed %d (including %d that it proposed), missed %d and voted nil on %d.",
-		d.Recorded, d.Counts["s"]+d.Counts["p"], d.Counts["p"], d.Counts["m"], d.Counts["n"])
-	return d
+// summarizeVotes describes the letters of a query.HeatMap in one sentence.
+func summarizeVotes(votes string) string {
+	n := func(letter string) int { return strings.Count(votes, letter) }
+	return fmt.Sprintf("Of %d blocks, this validator signed %d (including %d that it proposed), missed %d and voted nil on %d.",
+		len(votes)-n("-"), n("s")+n("p"), n("p"), n("m"), n("n"))
 }
 
 var proposalStatuses = []string{"open", "waiting", "executed", "failed", "rejected", "vetoed", "expired", "withdrawn"}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,33 +52,21 @@ func (s *site) home(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks, err := s.q.Blocks(ctx, query.BlockFilter{}, query.Page{Limit: homeBlocks})
-	if err != nil {
+	blocks, blocksErr := s.q.Blocks(ctx, query.BlockFilter{}, query.Page{Limit: homeBlocks})
+	transactions, transactionsErr := s.q.Transactions(ctx, query.TransactionFilter{}, query.Page{Limit: homeRows})
+	payments, paymentsErr := s.latestPayments(ctx, nil, homePayments)
+	totals, totalsErr := s.q.Totals(ctx)
+	validators, validatorsErr := s.q.Validators(ctx)
+	recoveries, recoveriesErr := s.q.Recoveries(ctx)
+	throughput, err := s.throughput(ctx, status)
+	if err := cmp.Or(blocksErr, transactionsErr, paymentsErr, totalsErr, validatorsErr, recoveriesErr, err); err != nil {
 		return nil, err
 	}
-	transactions, err := s.q.Transactions(ctx, query.TransactionFilter{}, query.Page{Limit: homeRows})
-	if err != nil {
-		return nil, err
+	d := &homeData{
+		Payments: payments, Transactions: transactions.Items, Blocks: blocks.Items[:min(homeRows, len(blocks.Items))],
+		Totals: totals, Validators: validators, Recoveries: recoveries, Throughput: throughput,
+		Intervals: intervalChart(blocks.Items), Health: healthOf(status, blocks.Items, validators, time.Now()),
 	}
-	payments, err := s.latestPayments(ctx, nil, homePayments)
-	if err != nil {
-		return nil, err
-	}
-	d := &homeData{Payments: payments, Transactions: transactions.Items, Blocks: blocks.Items[:min(homeRows, len(blocks.Items))]}
-	if d.Totals, err = s.q.Totals(ctx); err != nil {
-		return nil, err
-	}
-	if d.Validators, err = s.q.Validators(ctx); err != nil {
-		return nil, err
-	}
-	if d.Recoveries, err = s.q.Recoveries(ctx); err != nil {
-		return nil, err
-	}
-	if d.Throughput, err = s.throughput(ctx, status); err != nil {
-		return nil, err
-	}
-	d.Intervals = intervalChart(blocks.Items)
-	d.Health = healthOf(status, blocks.Items, d.Validators, time.Now())
 	return &view{name: "home", Title: status.NetworkID + " explorer", Nav: "home", Live: true, Data: d}, nil
 }
 

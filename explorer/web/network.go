@@ -28,27 +28,17 @@ func (s *site) network(r *http.Request) (*view, error) {
 	if p.err != nil {
 		return nil, p.err
 	}
-	ctx := r.Context()
-	d := &networkData{Period: period}
-	var err error
-	if d.Status, err = s.q.Status(ctx); err != nil {
-		return nil, err
-	}
-	if d.Totals, err = s.q.Totals(ctx); err != nil {
-		return nil, err
-	}
-	if d.Parameters, err = s.q.Parameters(ctx, query.Moment{}); err != nil {
-		return nil, err
-	}
-	if d.Differences, err = s.q.Differences(ctx, query.Page{Limit: rows}); err != nil {
-		return nil, err
-	}
 	const limit = 120 // periods per chart
-	list, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: period, Newest: limit})
-	if err != nil {
+	ctx := r.Context()
+	status, statusErr := s.q.Status(ctx)
+	totals, totalsErr := s.q.Totals(ctx)
+	parameters, parametersErr := s.q.Parameters(ctx, query.Moment{})
+	differences, differencesErr := s.q.Differences(ctx, query.Page{Limit: rows})
+	statistics, err := s.q.Statistics(ctx, query.StatisticsFilter{Period: period, Newest: limit})
+	if err := cmp.Or(statusErr, totalsErr, parametersErr, differencesErr, err); err != nil {
 		return nil, err
 	}
-	d.Charts = statisticsCharts(list)
+	d := &networkData{status, totals, parameters, differences, statisticsCharts(statistics), period}
 	return &view{name: "network", Title: "Network", Nav: "network", Data: d}, nil
 }
 
