@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -92,7 +91,7 @@ var typeNames = map[reflect.Type]string{
 // isInput reports whether t is an input type, for which the server rejects unknown
 // fields.
 func isInput(t reflect.Type) bool {
-	return slices.Contains(native.OperationTypes, t) || slices.Contains(native.ActionTypes, t) ||
+	return slices.Contains(operationTypes, t) || slices.Contains(actionTypes, t) ||
 		slices.Contains([]string{"Page", "PendingFilter", "AllowanceID", "AllowanceFilter", "Leg", "Key", "Capture", "Hold"}, t.Name())
 }
 
@@ -140,7 +139,7 @@ func (g *schemas) structure(name string, t reflect.Type) schema {
 	}
 	var properties schema
 	required := []string{}
-	for _, f := range native.Fields(t) {
+	for _, f := range jsonFields(t) {
 		key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if key == "" {
 			panic("rpc: no JSON name for " + t.String() + "." + f.Name)

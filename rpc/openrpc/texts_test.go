@@ -3,12 +3,10 @@ package openrpc
 import (
 	"slices"
 	"testing"
-
-	"github.com/tallystick/tallystick/rpc/native"
 )
 
 func TestEveryOperationAndActionIsDescribed(t *testing.T) {
-	for _, typ := range slices.Concat(native.OperationTypes, native.ActionTypes) {
+	for _, typ := range slices.Concat(operationTypes, actionTypes) {
 		if typeTexts[typ.Name()] == "" {
 			t.Errorf("typeTexts has no description of %s", typ.Name())
 		}

@@ -5,14 +5,13 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/native"
 )
 
 // messageSchema returns the schema of each operation's EIP-712 message. All
 // fields are required, and numbers wider than 32 bits are decimal strings.
 func messageSchema(g *schemas) schema {
 	var one []schema
-	for _, t := range native.OperationTypes {
+	for _, t := range operationTypes {
 		one = append(one, g.ref("Typed"+t.Name(), func(g *schemas) schema {
 			common := schema{
 				{"sender", refTo[crypto.Address](g)}, {"nonce", named("DecimalUint64")(g)},
@@ -30,11 +29,11 @@ func messageSchema(g *schemas) schema {
 // typedPropose returns the properties of a proposal's EIP-712 message. There is one array for each kind of
 // action, and a further property that lists each action's kind in order.
 func typedPropose(g *schemas) (properties schema) {
-	for i, name := range native.ActionNames() {
-		properties = append(properties, member{name, schema{{"type", "array"}, {"items", typedItem(g, native.ActionTypes[i])}, {"maxItems", ledger.MaxActions}}})
+	for i, name := range actionNames() {
+		properties = append(properties, member{name, schema{{"type", "array"}, {"items", typedItem(g, actionTypes[i])}, {"maxItems", ledger.MaxActions}}})
 	}
 	return append(properties,
-		member{"order", schema{{"type", "array"}, {"items", integer(1, uint64(len(native.ActionTypes)))}, {"maxItems", ledger.MaxActions}}},
+		member{"order", schema{{"type", "array"}, {"items", integer(1, uint64(len(actionTypes)))}, {"maxItems", ledger.MaxActions}}},
 		member{"votingPeriod", named("DecimalUint64")(g)}, member{"delay", named("DecimalUint64")(g)})
 }
 
@@ -46,7 +45,7 @@ func typedItem(g *schemas, t reflect.Type) schema {
 // typedFields returns a struct's fields in typed data form: numbers wider than
 // 32 bits are strings, roles are a bit mask, and an absent key is all zeros.
 func typedFields(g *schemas, t reflect.Type) (properties schema) {
-	for _, f := range native.Fields(t) {
+	for _, f := range jsonFields(t) {
 		key := jsonKey(f)
 		var of schema
 		switch {

@@ -78,7 +78,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"ErrorData.name":        fixed(oneOf(ErrorNames()...)),
 		"ErrorData.code":        named("ResultCode"),
 		"TypedData.message":     named("TypedMessage"),
-		"TypedData.primaryType": fixed(oneOf(typeNamesOf(native.OperationTypes)...)),
+		"TypedData.primaryType": fixed(oneOf(typeNamesOf(operationTypes)...)),
 		"Key.weight":            fixed(integer(1, 1<<32-1)),
 		"SetKeys.threshold":     fixed(integer(0, maxThreshold)),
 		"SetKeys.keys": func(g *schemas) schema {
@@ -146,7 +146,7 @@ func bodySchema(g *schemas) schema {
 	}
 	var one []schema
 	for i, name := range ledger.KindNames() {
-		properties = append(properties, member{name, g.of(native.OperationTypes[i])})
+		properties = append(properties, member{name, g.of(operationTypes[i])})
 		one = append(one, schema{{"required", []string{name}}})
 	}
 	return schema{
@@ -267,7 +267,7 @@ func addGovernance() {
 		"SetRolesAction.roles":            rolesSchema,
 		"SetPowerAction.power":            power,
 		"SetParameterAction.name":         fixed(oneOf(ledger.AllParameterNames()...)),
-		"SetThresholdAction.action":       fixed(oneOf(native.ActionNames()...)),
+		"SetThresholdAction.action":       fixed(oneOf(actionNames()...)),
 		"ScheduleUpgradeAction.name":      fixed(textSchema(1, ledger.MaxNameBytes)),
 		"ResolutionAction.text":           fixed(textSchema(1, ledger.MaxResolutionBytes)),
 	} {

@@ -1,4 +1,4 @@
-package native
+package openrpc
 
 import (
 	"reflect"
@@ -7,33 +7,33 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// OperationTypes are the Go types of the operations, in the order of
+// operationTypes are the Go types of the operations, in the order of
 // ledger.KindNames.
-var OperationTypes = func() (types []reflect.Type) {
+var operationTypes = func() (types []reflect.Type) {
 	for _, k := range ledger.Kinds() {
 		types = append(types, reflect.TypeOf(ledger.NewOperation(k)).Elem())
 	}
 	return types
 }()
 
-// ActionTypes are the Go types of the actions, in the order of ActionKinds.
-var ActionTypes = func() (types []reflect.Type) {
+// actionTypes are the Go types of the actions, in the order of ActionKinds.
+var actionTypes = func() (types []reflect.Type) {
 	for _, k := range ledger.ActionKinds() {
 		types = append(types, reflect.TypeOf(ledger.NewAction(k)).Elem())
 	}
 	return types
 }()
 
-// ActionNames returns the names of the actions, in the same order.
-func ActionNames() (names []string) {
+// actionNames returns the names of the actions, in the same order.
+func actionNames() (names []string) {
 	for _, k := range ledger.ActionKinds() {
 		names = append(names, k.String())
 	}
 	return names
 }
 
-// Fields returns the fields of a struct that appear in JSON: all except the
+// jsonFields returns the fields of a struct that appear in JSON: all except the
 // embedded structs themselves.
-func Fields(t reflect.Type) []reflect.StructField {
+func jsonFields(t reflect.Type) []reflect.StructField {
 	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous })
 }

@@ -1,4 +1,4 @@
-package native
+package openrpc
 
 import (
 	"reflect"
@@ -9,10 +9,10 @@ import (
 
 func TestOperationTypesFollowTheLedger(t *testing.T) {
 	names := ledger.KindNames()
-	if len(names) != len(OperationTypes) {
-		t.Fatalf("%d kinds, %d types", len(names), len(OperationTypes))
+	if len(names) != len(operationTypes) {
+		t.Fatalf("%d kinds, %d types", len(names), len(operationTypes))
 	}
-	for i, typ := range OperationTypes {
+	for i, typ := range operationTypes {
 		op, ok := reflect.New(typ).Interface().(ledger.Operation)
 		if !ok || op.Kind().String() != names[i] {
 			t.Errorf("%s stands where %s must", typ, names[i])
