@@ -15,7 +15,8 @@ import (
 
 // Request is a call as its handler sees it. Its parsing methods consume the
 // parameters in order. The first error is stored in Err, and later parameters
-// parse as zero values.
+// parse as zero values. The methods that are given a raw value return false if it is
+// nil, as it is for an omitted parameter.
 type Request struct {
 	server  *Server
 	message *message
@@ -49,14 +50,17 @@ func (req *Request) Fail(format string, args ...any) {
 		param.Name, req.next, len(req.method.Params), req.method.Name, fmt.Sprintf(format, args...), param.Form.Expects)
 }
 
-// Text takes a string parameter. ok is false if it is omitted or invalid.
-func (req *Request) Text() (s string, ok bool) {
-	raw := req.Take()
-	if raw == nil {
-		return "", false
+// Request.is reports whether raw has the type that TypeName calls `want`. It records an error for any other type.
+func (req *Request) is(want string, raw []byte) bool {
+	if raw != nil && TypeName(raw) != want {
+		req.Fail("is %s", TypeName(raw))
+		return false
 	}
-	return req.TextOf(raw)
+	return raw != nil
 }
+
+// Text takes a string parameter. ok is false if it is omitted or invalid.
+func (req *Request) Text() (s string, ok bool) { return req.TextOf(req.Take()) }
 
 // TextOf parses a JSON string.
 func (req *Request) TextOf(raw []byte) (s string, ok bool) {
@@ -66,8 +70,7 @@ func (req *Request) TextOf(raw []byte) (s string, ok bool) {
 
 // contentOf is like TextOf, but its result may be a subslice of raw.
 func (req *Request) contentOf(raw []byte) (text []byte, ok bool) {
-	if raw[0] != '"' {
-		req.Fail("is %s", TypeName(raw))
+	if !req.is("a string", raw) {
 		return nil, false
 	}
 	return unquote(raw), true
@@ -78,8 +81,7 @@ const maxInteger = 1<<53 - 1
 
 // NumberOf parses a non-negative integer up to 2^53 - 1.
 func (req *Request) NumberOf(raw []byte) (n uint64, ok bool) {
-	if raw[0] != '-' && (raw[0] < '0' || raw[0] > '9') {
-		req.Fail("is %s", TypeName(raw))
+	if !req.is("a number", raw) {
 		return 0, false
 	}
 	for _, c := range raw {
@@ -143,11 +145,7 @@ func (req *Request) HashOf(s string) crypto.Hash {
 
 // Bytes takes a byte string parameter: 0x followed by hex digits.
 func (req *Request) Bytes() (b wire.Bytes) {
-	raw := req.Take()
-	if raw == nil {
-		return nil
-	}
-	text, ok := req.contentOf(raw)
+	text, ok := req.contentOf(req.Take())
 	if !ok {
 		return nil
 	}
@@ -174,8 +172,7 @@ func (req *Request) OneOf(words ...string) string {
 // Object decodes a JSON object into a struct. It rejects unknown and duplicate fields, and field names are
 // case-sensitive. jsonfile.SchemaOf defines which fields are required.
 func (req *Request) Object(raw []byte, into any) bool {
-	if raw[0] != '{' {
-		req.Fail("is %s", TypeName(raw))
+	if !req.is("an object", raw) {
 		return false
 	}
 	err := jsonfile.UnmarshalStrict(raw, jsonfile.SchemaOf(into), into)

@@ -15,7 +15,7 @@ import (
 )
 
 func takeAllowanceID(req *jsonrpc.Request) (id ledger.AllowanceID) {
-	if raw := req.Take(); raw != nil && req.Object(raw, &id) && !id.Valid() {
+	if req.Object(req.Take(), &id) && !id.Valid() {
 		req.Fail("does not identify an allowance")
 	}
 	return id
@@ -31,7 +31,7 @@ func takeOwnAllowanceID(req *jsonrpc.Request) ledger.AllowanceID {
 }
 
 func takeAllowanceFilter(req *jsonrpc.Request) (f wire.AllowanceFilter) {
-	if raw := req.Take(); raw != nil && req.Object(raw, &f) && f.Owner == nil && f.Spender == nil {
+	if req.Object(req.Take(), &f) && f.Owner == nil && f.Spender == nil {
 		req.Fail("has neither an owner nor a spender")
 	}
 	return f

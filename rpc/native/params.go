@@ -17,11 +17,10 @@ func takeNonce(req *jsonrpc.Request) ledger.Nonce { return ledger.Nonce(takeWhol
 
 // takeTimeout takes a timeout in milliseconds, which defaults to UsualWait.
 func takeTimeout(req *jsonrpc.Request) time.Duration {
-	raw := req.Take()
-	if raw == nil {
+	n, ok := req.NumberOf(req.Take())
+	if !ok {
 		return req.Wait(UsualWait)
 	}
-	n, _ := req.NumberOf(raw)
 	return req.Wait(time.Duration(min(n, 1<<32)) * time.Millisecond)
 }
 
@@ -54,14 +53,11 @@ func takeBlock(req *jsonrpc.Request) (name blockName) {
 		return name
 	}
 	if raw[0] == '"' {
-		if s, ok := req.TextOf(raw); ok {
-			name.hash = new(req.HashOf(s))
-		}
-		return name
+		text, _ := req.TextOf(raw)
+		return blockName{hash: new(req.HashOf(text))}
 	}
 	n, _ := req.NumberOf(raw)
-	name.height = (*ledger.Height)(&n)
-	return name
+	return blockName{height: (*ledger.Height)(&n)}
 }
 
 // assetName identifies an asset by symbol or, if symbol is empty, by address.
@@ -117,15 +113,11 @@ func takeNumberPage(req *jsonrpc.Request) page[uint64] {
 func takePage[C any](req *jsonrpc.Request, parse func(cursor string) (after C, ok bool)) (p page[C]) {
 	const usual, most = 100, 1000
 	p.limit = usual
-	raw := req.Take()
-	if raw == nil {
-		return p
-	}
 	var given struct {
 		Limit  *json.RawMessage `json:"limit"`
 		Cursor *string          `json:"cursor"`
 	}
-	if !req.Object(raw, &given) {
+	if !req.Object(req.Take(), &given) {
 		return p
 	}
 	if given.Limit != nil {
@@ -144,11 +136,7 @@ func takePage[C any](req *jsonrpc.Request, parse func(cursor string) (after C, o
 }
 
 func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
-	raw := req.Take()
-	if raw == nil {
-		return 0
-	}
-	n, ok := req.NumberOf(raw)
+	n, ok := req.NumberOf(req.Take())
 	if ok && n == 0 {
 		req.Fail("is 0")
 	}
@@ -157,9 +145,7 @@ func takeProposal(req *jsonrpc.Request) ledger.ProposalID {
 
 // takeBody takes an unsigned transaction without validating it.
 func takeBody(req *jsonrpc.Request) (b ledger.Body) {
-	if raw := req.Take(); raw != nil {
-		req.Object(raw, &b)
-	}
+	req.Object(req.Take(), &b)
 	return b
 }
 
@@ -175,9 +161,8 @@ type sentSignature struct {
 }
 
 func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignature) {
-	raw := req.Take()
 	var given sentTransaction
-	if raw == nil || !req.Object(raw, &given) {
+	if !req.Object(req.Take(), &given) {
 		return body, nil
 	}
 	if given.Tx == nil || given.Signatures == nil {
@@ -199,11 +184,7 @@ func takeSigned(req *jsonrpc.Request) (body ledger.Body, signatures []sentSignat
 
 // takeWholeNumber takes a non-negative integer, which defaults to 0.
 func takeWholeNumber(req *jsonrpc.Request) uint64 {
-	raw := req.Take()
-	if raw == nil {
-		return 0
-	}
-	n, _ := req.NumberOf(raw)
+	n, _ := req.NumberOf(req.Take())
 	return n
 }
 
@@ -216,13 +197,9 @@ type subject struct {
 
 func takeSubject(req *jsonrpc.Request) (of subject) {
 	raw := req.Take()
-	if raw == nil {
-		return of
-	}
-	if raw[0] == '"' {
-		if text, ok := req.TextOf(raw); ok {
-			of.Account = new(req.AddressOf(text))
-		}
+	if raw != nil && raw[0] == '"' {
+		text, _ := req.TextOf(raw)
+		of.Account = new(req.AddressOf(text))
 		return of
 	}
 	var given struct {
@@ -260,14 +237,10 @@ func takeSubject(req *jsonrpc.Request) (of subject) {
 
 // takePendingFilter takes {account}. It returns nil for all accounts.
 func takePendingFilter(req *jsonrpc.Request) *crypto.Address {
-	raw := req.Take()
-	if raw == nil {
-		return nil
-	}
 	var given struct {
 		Account *string `json:"account"`
 	}
-	if !req.Object(raw, &given) || given.Account == nil {
+	if !req.Object(req.Take(), &given) || given.Account == nil {
 		return nil
 	}
 	return new(req.AddressOf(*given.Account))

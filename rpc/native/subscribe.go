@@ -93,9 +93,8 @@ type sentCursor struct {
 
 // takeSubscribeOptions parses the options parameter for the given kind of subscription.
 func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter, cursor *wire.Cursor) {
-	raw := req.Take()
 	var given sentOptions
-	if raw == nil || !req.Object(raw, &given) {
+	if !req.Object(req.Take(), &given) {
 		return filter, nil
 	}
 	filter = feed.Filter{Account: given.Account, Asset: given.Asset, Member: given.Member, Reference: given.Reference}
