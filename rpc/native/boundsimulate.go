@@ -2,53 +2,13 @@ package native
 
 import (
 	"bytes"
-	"context"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
-	"github.com/tallystick/tallystick/rpc/visible"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
-
-func (a *API) boundSimulate(_ context.Context, req *jsonrpc.Request, body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
-	if err := checkOperation(req, body.Op); err != nil {
-		return nil, err
-	}
-	height, err := a.reached(asked)
-	if err != nil {
-		return nil, err
-	}
-	state, time, err := a.node.StateAt(height)
-	if err == nil {
-		err = a.checkProtocol(&body, height)
-	}
-	if err != nil {
-		return nil, err
-	}
-	b := req.Binding()
-	if ledger.CheckBody(a.node.Network(), &body) == ledger.Applied { // an invalid body is rejected regardless of state
-		if state, err = StateFor(b, state, &body); err != nil {
-			return nil, err
-		}
-		if state == nil {
-			return nil, jsonrpc.KindBound.Plain()
-		}
-	}
-	out, at, err := a.simulateOn(b, state, height, time, &body)
-	if err != nil {
-		return nil, err
-	}
-	if e := PayeeRefusal(ledger.Code(out.Code), at); e != nil {
-		out.Code, out.Message = e.Data.Code, e.Message
-	}
-	out.Events = slices.DeleteFunc(out.Events, func(e wire.Event) bool {
-		return e.Type == ledger.EventAccountCreated && !visible.Event(b, &e.Event)
-	})
-	return out, nil
-}
 
 // StateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
 // accounts, holds and allowances, on public data such as assets, and on whether the payees can receive. If that

@@ -257,7 +257,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Description: "Runs the transaction as if it were alone in the next block, ignoring pending transactions and scheduled items such as hold expiries. The `authorisers` field lists the accounts that must sign, starting with the sender.",
 			Params:      []jsonrpc.Param{jsonrpc.Required("tx", formBody, "The unsigned transaction."), paramHeight},
 			Result:      jsonrpc.Returns("simulation", jsonrpc.SchemaOf[wire.Simulation]()), Errors: []int{wire.CodeNotFound},
-			Bound: jsonrpc.Check(jsonrpc.With2(takeBody, takeHeight, a.boundSimulate)),
+			Bound: jsonrpc.Check(jsonrpc.With2(takeBody, takeHeight, a.simulate)),
 		},
 
 		// Subscriptions.

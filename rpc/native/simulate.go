@@ -1,16 +1,19 @@
 package native
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // simulate reports what an unsigned transaction would do if it ran on the state at a given height. It rejects
-// an operation that the key cannot submit, so that the client does not sign it.
+// an operation that the key cannot submit, so that the client does not sign it. A bound key gets the state that
+// StateFor allows.
 func (a *API) simulate(_ context.Context, req *jsonrpc.Request, body ledger.Body, asked *ledger.Height) (*wire.Simulation, error) {
 	if err := checkOperation(req, body.Op); err != nil {
 		return nil, err
@@ -26,34 +29,43 @@ func (a *API) simulate(_ context.Context, req *jsonrpc.Request, body ledger.Body
 	if err != nil {
 		return nil, err
 	}
-	out, _, err := a.simulateOn(nil, state, height, time, &body)
+	b, net := req.Binding(), a.node.Network()
+	valid := ledger.CheckBody(net, &body) == ledger.Applied
+	if valid { // an invalid body is rejected regardless of state
+		if state, err = StateFor(b, state, &body); err != nil || state == nil {
+			return nil, cmp.Or[error](err, jsonrpc.KindBound.Plain())
+		}
+	}
+	result, at, err := a.dryRun(b, state, time, &body)
+	if err != nil {
+		return nil, err
+	}
+	out := simulationOf(b, height, result, at)
+	if valid { // an invalid body has no hash or authorisers to report
+		out.BodyHash = net.BodyHash(&body)
+		out.Authorisers, err = authorisersOf(state, &body)
+	}
 	return out, err
 }
 
-// simulateOn implements simulate on the given state. It also returns the location of a rejection.
-func (a *API) simulateOn(b *apikey.Binding, state ledger.Reader, height ledger.Height, time ledger.UnixTime,
-	body *ledger.Body) (*wire.Simulation, ledger.Location, error) {
-	net := a.node.Network()
-	result, at, err := a.dryRun(b, state, time, body)
-	if err != nil {
-		return nil, at, err
-	}
+// simulationOf returns what a key with the binding learns from the result of dryRun.
+func simulationOf(b *apikey.Binding, height ledger.Height, result ledger.TxResult, at ledger.Location) *wire.Simulation {
 	out := &wire.Simulation{
-		Height: uint64(height), Code: uint32(result.Code), Status: statusOf(result.Code), Events: make([]wire.Event, len(result.Events)),
+		Height: uint64(height), Code: uint32(result.Code), Status: statusOf(result.Code), Events: []wire.Event{},
 		Authorisers: []wire.Authority{},
 	}
 	if result.Code != ledger.Applied {
 		out.Message, out.Leg, out.Address = describeRejection(result.Code, at)
 	}
-	for i, e := range result.Events {
-		out.Events[i] = wire.Event{Event: e}
+	if e := PayeeRefusal(result.Code, at); e != nil && b != nil {
+		out.Code, out.Message = e.Data.Code, e.Message
 	}
-	if ledger.CheckBody(net, body) != ledger.Applied {
-		return out, at, nil // an invalid body has no hash or authorisers to report
+	for _, e := range result.Events {
+		if e.Type != ledger.EventAccountCreated || visible.Event(b, &e) {
+			out.Events = append(out.Events, wire.Event{Event: e})
+		}
 	}
-	out.BodyHash = net.BodyHash(body)
-	out.Authorisers, err = authorisersOf(state, body)
-	return out, at, err
+	return out
 }
 
 // dryRun runs the mempool's admission checks on an unsigned transaction.
