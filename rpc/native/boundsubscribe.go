@@ -40,16 +40,8 @@ func (a *API) boundSubscribe(ctx context.Context, req *jsonrpc.Request) (any, er
 	if read == nil || filter.Member != nil || filter.Account != nil && !b.Allows(*filter.Account) {
 		return nil, jsonrpc.KindBound.Plain()
 	}
-	if err := req.NeedWebSocket(); err != nil {
-		return nil, err
-	}
 	if cursor == nil { // the default of CursorOf would reveal the number of transactions in the latest block
 		cursor = &wire.Cursor{Height: uint64(a.node.Height()), Index: wire.IndexBlockEnd}
 	}
-	behind, err := a.CursorOf(ctx, cursor)
-	if err != nil {
-		return nil, err
-	}
-	run := a.notices(read(a.Feed, b, &filter, behind), behind)
-	return req.Subscribe(jsonrpc.Subscription{Kind: kind, Method: noticeMethod, ReportsError: true, Run: run})
+	return a.follow(ctx, req, kind, cursor, func(behind wire.Cursor) *feed.Reader { return read(a.Feed, b, &filter, behind) })
 }

@@ -54,17 +54,8 @@ func (f *Follower) Items(pick feed.Pick, behind wire.Cursor) func(context.Contex
 	}
 }
 
-// Notices returns a Subscription.Run function that starts after a cursor and sends a wire.Notice for each item
-// that matches filter. If filter is nil, it sends one notice per block. The last notice says why the
-// subscription ended.
-func (f *Follower) Notices(filter *feed.Filter, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
-	if filter == nil {
-		return f.notices(f.Feed.Read((*feed.Block).Whole, behind), behind)
-	}
-	return f.notices(f.Feed.ReadNotices(filter, behind), behind)
-}
-
-// notices implements Notices for a reader that starts after the cursor.
+// notices returns a Subscription.Run function that sends the wire.Notice values of a reader, which starts after the
+// cursor. The last notice says why the subscription ended.
 func (f *Follower) notices(reader *feed.Reader, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
 		s := &chainSubscription{Follower: f, reader: reader, to: to, notices: true, sent: behind}

@@ -33,6 +33,16 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 	if req.Err != nil {
 		return nil, req.Err
 	}
+	return a.follow(ctx, req, kind, cursor, func(behind wire.Cursor) *feed.Reader {
+		if kind == FollowBlocks {
+			return a.Feed.Read((*feed.Block).Whole, behind)
+		}
+		return a.Feed.ReadNotices(&filter, behind)
+	})
+}
+
+// follow starts a subscription that sends the notices of a reader.
+func (a *API) follow(ctx context.Context, req *jsonrpc.Request, kind string, cursor *wire.Cursor, read func(behind wire.Cursor) *feed.Reader) (any, error) {
 	if err := req.NeedWebSocket(); err != nil {
 		return nil, err
 	}
@@ -40,11 +50,7 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 	if err != nil {
 		return nil, err
 	}
-	what := jsonrpc.Subscription{Kind: kind, Method: noticeMethod, ReportsError: true, Run: a.Notices(nil, behind)}
-	if kind == FollowReceipts {
-		what.Run = a.Notices(&filter, behind)
-	}
-	return req.Subscribe(what)
+	return req.Subscribe(jsonrpc.Subscription{Kind: kind, Method: noticeMethod, ReportsError: true, Run: a.notices(read(behind), behind)})
 }
 
 func (a *API) unsubscribe(_ context.Context, req *jsonrpc.Request, id string) (any, error) {
