@@ -90,11 +90,7 @@ type imaginaryFunds struct {
 func (f *imaginaryFunds) add(use *ledger.AllowanceUse) error {
 	spare, known := f.spare[use.Asset]
 	if !known {
-		value, err := f.state.Get(ledger.KeyAsset(use.Asset))
-		if err != nil {
-			return err
-		}
-		asset, err := ledger.DecodeAsset(value)
+		asset, err := readRecord(f.state, ledger.KeyAsset(use.Asset), ledger.DecodeAsset)
 		if err != nil {
 			return err
 		}

@@ -77,11 +77,7 @@ func (m *maskedState) maskHold(b *apikey.Binding, id crypto.Address) error {
 // unfreeze shows an existing account as active and approved, with no member that could be suspended and no freeze.
 func (m *maskedState) unfreeze(address, asset crypto.Address) error {
 	key := ledger.KeyAccount(address)
-	value, err := m.Get(key)
-	if err != nil {
-		return err
-	}
-	account, err := ledger.DecodeAccount(value)
+	account, err := readRecord(m, key, ledger.DecodeAccount)
 	if err != nil {
 		return err
 	}

@@ -87,22 +87,25 @@ func (a *API) listValidators(state ledger.Reader, _ none) (*wire.Validators, err
 	if err != nil {
 		return nil, err
 	}
-	members, err := ledger.ReadMembers(state)
-	if err != nil {
-		return nil, err
-	}
-	for _, address := range members {
-		m, _, err := ledger.ReadMember(state, address)
-		if err != nil {
-			return nil, err
-		}
+	return out, forEachMember(state, func(address crypto.Address, m *ledger.Member) {
 		for i := range out.Items {
 			if v := &out.Items[i]; string(v.ConsensusKey) == string(m.Key[:]) {
 				v.Member, v.Name, v.Target = &address, m.Name, m.Target
 			}
 		}
+	})
+}
+
+func forEachMember(r ledger.Reader, visit func(crypto.Address, *ledger.Member)) error {
+	members, err := ledger.ReadMembers(r)
+	for _, address := range members {
+		m, _, err := ledger.ReadMember(r, address)
+		if err != nil {
+			return err
+		}
+		visit(address, &m)
 	}
-	return out, nil
+	return err
 }
 
 // listProposals lists proposals, newest first.

@@ -7,6 +7,15 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
+// readRecord reads and decodes the state's value under a key.
+func readRecord[T any](r ledger.Reader, key []byte, decode func([]byte) (T, error)) (record T, err error) {
+	value, err := r.Get(key)
+	if err != nil {
+		return record, err
+	}
+	return decode(value)
+}
+
 // readAuthority returns an account's keys, or nil if the account does not
 // exist.
 func readAuthority(r ledger.Reader, address crypto.Address) (*wire.Authority, error) {
@@ -47,20 +56,12 @@ func takeHolder(req *jsonrpc.Request) wire.Holder {
 // readHolder fills in the controls that the asset's issuer has set on the
 // account.
 func readHolder(r ledger.Reader, of wire.Holder) (*wire.Holder, error) {
-	value, err := r.Get(ledger.KeyHolder(of.Asset, of.Account))
-	if err != nil {
-		return nil, err
-	}
-	h, err := ledger.DecodeHolder(value)
+	h, err := readRecord(r, ledger.KeyHolder(of.Asset, of.Account), ledger.DecodeHolder)
 	of.Approved, of.Frozen, of.FrozenAmount = h.Approved, h.Frozen, h.FrozenAmount
 	return &of, err
 }
 
 func readMetadata(r ledger.Reader, asset crypto.Address) (*wire.Metadata, error) {
-	value, err := r.Get(ledger.KeyMetadata(asset))
-	if err != nil {
-		return nil, err
-	}
-	m, err := ledger.DecodeMetadata(value)
+	m, err := readRecord(r, ledger.KeyMetadata(asset), ledger.DecodeMetadata)
 	return &wire.Metadata{Asset: asset, URI: m.URI, Hash: m.Hash}, err
 }

@@ -36,7 +36,7 @@ type PendingTx struct {
 }
 
 func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Address, part page[uint64]) (*wire.PendingPage, error) {
-	page, err := a.pendingPage(PendingQuery{Sender: sender, After: part.after, Limit: part.limit + 1})
+	found, err := a.node.Pending(PendingQuery{Sender: sender, After: part.after, Limit: part.limit + 1}) // one more shows whether a page follows
 	if err != nil {
 		return nil, err
 	}
@@ -45,20 +45,9 @@ func (a *API) pending(ctx context.Context, _ *jsonrpc.Request, sender *crypto.Ad
 	if err != nil {
 		return nil, err
 	}
-	page.Height, page.BlockTime, page.Halted = status.Height, status.BlockTime, status.Halted
-	return page, nil
-}
-
-// pendingPage builds a page. q.Limit includes one extra item, which shows
-// whether this is the last page.
-func (a *API) pendingPage(q PendingQuery) (*wire.PendingPage, error) {
-	found, err := a.node.Pending(q)
-	if err != nil {
-		return nil, err
-	}
-	page := &wire.PendingPage{Total: found.Total, Items: []wire.PendingItem{}}
+	page := &wire.PendingPage{Total: found.Total, Items: []wire.PendingItem{}, Height: status.Height, BlockTime: status.BlockTime, Halted: status.Halted}
 	for i := range found.Items {
-		if len(page.Items) == q.Limit-1 {
+		if i == part.limit {
 			page.Next = new(strconv.FormatUint(found.Items[i-1].Seq, 10))
 			break
 		}
@@ -101,21 +90,12 @@ func (a *API) peers(ctx context.Context, _ *jsonrpc.Request) (any, error) {
 
 // nameMembers sets the member that each peer belongs to.
 func nameMembers(r ledger.Reader, peers []wire.Peer) error {
-	members, err := ledger.ReadMembers(r)
-	if err != nil {
-		return err
-	}
-	for _, address := range members {
-		m, _, err := ledger.ReadMember(r, address)
-		if err != nil {
-			return err
-		}
+	return forEachMember(r, func(address crypto.Address, m *ledger.Member) {
 		for i := range peers {
 			listed := slices.ContainsFunc(m.Nodes, func(id ledger.NodeID) bool { return id.String() == peers[i].NodeID })
 			if listed && (peers[i].Member == nil || m.Status == ledger.MemberActive) {
 				peers[i].Member, peers[i].MemberName = &address, m.Name
 			}
 		}
-	}
-	return nil
+	})
 }

@@ -76,10 +76,7 @@ func (s *sponsoredScan) asset(address crypto.Address, value []byte) error {
 	if err != nil || asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused {
 		return err
 	}
-	if value, err = s.state.Get(ledger.KeyAccount(asset.Issuer)); err != nil {
-		return err
-	}
-	issuer, err := ledger.DecodeAccount(value)
+	issuer, err := readRecord(s.state, ledger.KeyAccount(asset.Issuer), ledger.DecodeAccount)
 	if issuer.Member == s.member {
 		s.out.Assets = append(s.out.Assets, address)
 	}
