@@ -104,11 +104,7 @@ func pickHead(n notifier) feed.Pick {
 
 // headJSON returns a block's header, which is encoded once per block.
 func (a *API) headJSON(b *feed.Block) ([]byte, error) {
-	head, err := b.Memo("newHeads", func() (any, error) { return encodeHeader(a.block(b.Height)) })
-	if err != nil {
-		return nil, err
-	}
-	return head.([]byte), nil
+	return feed.Memo(b, "newHeads", func() ([]byte, error) { return encodeHeader(a.block(b.Height)) })
 }
 
 // encodeHeader encodes the result of looking up a committed block, which is nil if the block has been pruned.
@@ -131,19 +127,14 @@ type blockLogs struct {
 
 // logsOfBlock returns a block's logs, which are computed once per block.
 func logsOfBlock(b *feed.Block) (*blockLogs, error) {
-	result, err := b.Memo("logs", func() (any, error) {
-		l := &blockLogs{of: map[common.Address]bool{}}
-		l.logs = NewLogs(&b.BlockResults)
+	return feed.Memo(b, "logs", func() (*blockLogs, error) {
+		l := &blockLogs{logs: NewLogs(&b.BlockResults), of: map[common.Address]bool{}}
 		l.texts = make([]feed.Fragment, len(l.logs))
 		for _, log := range l.logs {
 			l.of[log.Address] = true
 		}
 		return l, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return result.(*blockLogs), nil
 }
 
 func (l *blockLogs) matching(f *Filter) (out []int) {

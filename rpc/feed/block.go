@@ -44,12 +44,12 @@ type Block struct {
 }
 
 // Memo returns the value cached in the block under name, calling the `make` argument to compute the value on
-// first use.
-func (b *Block) Memo(name string, make func() (any, error)) (any, error) {
+// first use. All values of one name must have the same type.
+func Memo[T any](b *Block, name string, make func() (T, error)) (T, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if value, ok := b.memos[name]; ok {
-		return value, nil
+		return value.(T), nil
 	}
 	value, err := make()
 	if err == nil {

@@ -31,14 +31,14 @@ func (f *Feed) ReadBoundBlocks(binding *apikey.Binding, behind wire.Cursor) *Rea
 }
 
 func (b *Block) boundWhole(binding *apikey.Binding) ([]byte, error) {
-	header, err := b.Memo("boundHeader", func() (any, error) { // the same for every binding
+	header, err := Memo(b, "boundHeader", func() (*wire.Block, error) { // the same for every binding
 		block, err := b.header()
 		return visible.Block(binding, block), err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(wire.Notice{Cursor: b.opaqueEnd(), Block: header.(*wire.Block), Own: b.boundEvents(binding, &Filter{})})
+	return json.Marshal(wire.Notice{Cursor: b.opaqueEnd(), Block: header, Own: b.boundEvents(binding, &Filter{})})
 }
 
 // ReadBoundNotices is like ReadNotices, but returns only the parts that a key with the binding sees, and matches
