@@ -131,10 +131,10 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 	}
 	var transfers, approvals []uint32
 	if accepts(0, TransferTopic) && accepts(1, common.Hash{}) { // every opening balance is an issue
-		transfers = intersection(numbers, x.transfers)
+		transfers = feed.Intersection(numbers, x.transfers)
 	}
 	if accepts(0, ApprovalTopic) {
-		if approvals = intersection(numbers, x.approvals); len(topics[1]) > 0 {
+		if approvals = feed.Intersection(numbers, x.approvals); len(topics[1]) > 0 {
 			approvals, err = involving(o, approvals, topicSubjects(topics[1]))
 		}
 	}
@@ -157,24 +157,7 @@ func topicSubjects(topics []common.Hash) []feed.Subject {
 // involving returns those of the event numbers whose events involve at least one of the subjects.
 func involving(o feed.Opening, numbers []uint32, subjects []feed.Subject) ([]uint32, error) {
 	found, err := feed.FindAny(o, subjects)
-	return intersection(numbers, found), err
-}
-
-// intersection returns, in a new list, the numbers that two ascending lists have in common.
-func intersection(a, b []uint32) (both []uint32) {
-	if len(a) > len(b) {
-		a, b = b, a
-	}
-	for _, n := range a {
-		if len(b) > 0 && b[0] < n {
-			skip, _ := slices.BinarySearch(b, n)
-			b = b[skip:]
-		}
-		if len(b) > 0 && b[0] == n {
-			both, b = append(both, n), b[1:]
-		}
-	}
-	return both
+	return feed.Intersection(numbers, found), err
 }
 
 // genesisContent returns block 0 with the logs that a key sees. If there are more than MaxOpeningLogs in a

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -342,19 +343,26 @@ func (b *Block) places(f *Filter) (places, error) {
 	}
 	common := lists[0]
 	for _, list := range lists[1:] {
-		common = intersect(common, list)
+		common = Intersection(common, list)
 	}
 	return common, nil
 }
 
-func intersect(a, b places) places {
-	var out places
-	for _, place := range a {
-		if _, found := slices.BinarySearch(b, place); found {
-			out = append(out, place)
+// Intersection returns, in a new list, the numbers that two ascending lists have in common.
+func Intersection[T cmp.Ordered](a, b []T) (both []T) {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	for _, n := range a {
+		if len(b) > 0 && b[0] < n {
+			skip, _ := slices.BinarySearch(b, n)
+			b = b[skip:]
+		}
+		if len(b) > 0 && b[0] == n {
+			both, b = append(both, n), b[1:]
 		}
 	}
-	return out
+	return both
 }
 
 // Block.chosen returns the indexes of the block-level events that meet all of the filter's conditions.
