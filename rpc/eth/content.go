@@ -54,9 +54,6 @@ var (
 // Genesis returns the content of block 0, whose events belong to its synthetic
 // transaction.
 func Genesis(hash crypto.Hash, time ledger.UnixTime, events []ledger.Event) *Content {
-	r := &wire.Receipt{Hash: hash, BlockHash: hash, BlockTime: uint64(time), Events: make([]wire.Event, len(events))}
-	for i := range events {
-		r.Events[i].Event = events[i]
-	}
+	r := &wire.Receipt{Hash: hash, BlockHash: hash, BlockTime: uint64(time), Events: feed.WireEvents(events)}
 	return &Content{BlockResults: feed.BlockResults{Hash: hash, Time: time, Receipts: []*wire.Receipt{r}}, Raw: [][]byte{genesisRaw}}
 }

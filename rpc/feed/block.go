@@ -140,7 +140,7 @@ func (b *Block) everyNotice(after int64) []Item {
 	var items []Item
 	if after < wire.IndexOwnEvents && len(b.Events) > 0 {
 		items = append(items, b.item(wire.IndexOwnEvents, func() ([]byte, error) {
-			return b.own.Get(func() ([]byte, error) { return b.ownNotice(nil) })
+			return b.own.Get(func() ([]byte, error) { return b.ownNotice(Numbers(0, len(b.Events))) })
 		}))
 	}
 	for i := int(max(after+1, 0)); i < len(b.Receipts); i++ {
@@ -187,18 +187,22 @@ func (b *Block) wholeNotice() ([]byte, error) {
 	}
 	n := wire.Notice{Cursor: b.End(), Block: block}
 	if len(b.Events) > 0 {
-		own := b.ownEvents()
-		n.Own = &own
+		n.Own = new(b.ownEvents())
 	}
 	return json.Marshal(n)
 }
 
 func (b *Block) ownEvents() wire.BlockEvents {
-	own := wire.BlockEvents{Height: uint64(b.Height), BlockHash: b.Hash, BlockTime: uint64(b.Time), Events: make([]wire.Event, len(b.Events))}
-	for i, e := range b.Events {
-		own.Events[i].Event = e
+	return wire.BlockEvents{Height: uint64(b.Height), BlockHash: b.Hash, BlockTime: uint64(b.Time), Events: WireEvents(b.Events)}
+}
+
+// WireEvents wraps events for JSON. The result is never nil.
+func WireEvents(events []ledger.Event) []wire.Event {
+	out := make([]wire.Event, len(events))
+	for i := range events {
+		out[i].Event = events[i]
 	}
-	return own
+	return out
 }
 
 // receiptNotice encodes a wire.Notice exactly as encoding/json would, but
@@ -209,20 +213,11 @@ func (b *Block) receiptNotice(i int) ([]byte, error) {
 	return append(out, '}'), err
 }
 
-// ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include; nil
-// includes all events.
-func (b *Block) ownNotice(chosen []int) ([]byte, error) {
+// ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include.
+func (b *Block) ownNotice(chosen []uint32) ([]byte, error) {
 	out := appendCursor(nil, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
 	out = fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, b.Hash, b.Time)
-	count := len(chosen)
-	if chosen == nil {
-		count = len(b.Events)
-	}
-	for i := range count {
-		at := i
-		if chosen != nil {
-			at = chosen[i]
-		}
+	for i, at := range chosen {
 		text, err := b.events[at].Get(wire.Event{Event: b.Events[at]}.MarshalJSON)
 		if err != nil {
 			return nil, err
@@ -366,18 +361,16 @@ func Intersection[T cmp.Ordered](a, b []T) (both []T) {
 }
 
 // Block.chosen returns the indexes of the block-level events that meet all of the filter's conditions.
-func (b *Block) chosen(f *Filter) ([]int, error) {
+func (b *Block) chosen(f *Filter) (out []uint32, err error) {
 	var m *members
 	if f.Member != nil {
-		var err error
 		if m, err = b.members(); err != nil {
 			return nil, err
 		}
 	}
-	var out []int
 	for i := range b.Events {
 		if f.chooses(&b.Events[i], m) {
-			out = append(out, i)
+			out = append(out, uint32(i))
 		}
 	}
 	return out, nil

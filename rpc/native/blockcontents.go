@@ -60,9 +60,7 @@ func addOpening(out *wire.BlockContents, o feed.Opening, from uint64) error {
 		out.Next = &next
 	}
 	events, err := o.Read(feed.Numbers(int(from), int(next)))
-	for _, e := range events {
-		out.Events = append(out.Events, wire.Event{Event: e})
-	}
+	out.Events = feed.WireEvents(events)
 	return err
 }
 

@@ -194,12 +194,7 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 		if err != nil || len(some) == 0 {
 			return err
 		}
-		item := &wire.HistoryItem{
-			Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time), Events: make([]wire.Event, len(some)),
-		}
-		for i := range some {
-			item.Events[i].Event = some[i]
-		}
+		item := &wire.HistoryItem{Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time), Events: feed.WireEvents(some)}
 		if err := h.write(historyCursor{at, next}, item); err != nil || next == 0 {
 			return err
 		}
