@@ -32,7 +32,7 @@ type polledFilter struct {
 
 func (a *API) newFilter(_ context.Context, req *jsonrpc.Request, f *Filter) (id string, err error) {
 	filter := &polledFilter{logs: f, height: a.node.Height() + 1, words: f.Words()}
-	if f.FromGiven && !f.From.Latest {
+	if !f.From.Latest {
 		filter.height = max(filter.height, f.From.Height)
 	}
 	return a.filtersOf(req).add(filter)

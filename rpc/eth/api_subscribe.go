@@ -175,12 +175,12 @@ func (a *API) logItems(b *feed.Block, f *Filter) ([]feed.Item, error) {
 
 // outside reports whether a height is outside a filter's range.
 func outside(f *Filter, height ledger.Height) bool {
-	return f.FromGiven && !f.From.Latest && height < f.From.Height || above(f, height)
+	return !f.From.Latest && height < f.From.Height || above(f, height)
 }
 
 // above reports whether a height is past the end of a filter's range.
 func above(f *Filter, height ledger.Height) bool {
-	return f.ToGiven && !f.To.Latest && height > f.To.Height
+	return !f.To.Latest && height > f.To.Height
 }
 
 // Pending transactions are reported in batches, so that subscribers are not woken once per transaction.

@@ -1,6 +1,7 @@
 package eth
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,10 +22,8 @@ const (
 
 // Filter selects logs.
 type Filter struct {
-	Block     *crypto.Hash // a single block; nil for the range From..To
-	From, To  BlockID      // default to the latest block
-	FromGiven bool
-	ToGiven   bool
+	Block     *crypto.Hash     // a single block; nil for the range From..To
+	From, To  BlockID          // default to the latest block
 	Addresses []common.Address // matches any of these, sorted; empty matches all
 	Topics    [][]common.Hash  // per position: matches any of these, sorted; empty matches all
 }
@@ -45,7 +44,7 @@ func ParseFilter(raw []byte) (*Filter, error) {
 	if err := json.Unmarshal(raw, &given); err != nil {
 		return nil, errors.New("has topics that are not a list")
 	}
-	f := &Filter{From: Latest, To: Latest}
+	f := &Filter{}
 	if given.BlockHash != nil && (given.From != nil || given.To != nil) {
 		return nil, errors.New("cannot combine blockHash with fromBlock or toBlock")
 	}
@@ -56,29 +55,26 @@ func ParseFilter(raw []byte) (*Filter, error) {
 		}
 		f.Block = id.Hash
 	}
-	for _, end := range []struct {
-		name  string
-		raw   *json.RawMessage
-		to    *BlockID
-		given *bool
-	}{{"fromBlock", given.From, &f.From, &f.FromGiven}, {"toBlock", given.To, &f.To, &f.ToGiven}} {
-		if end.raw == nil {
-			continue
-		}
-		id, err := ParseBlockID(*end.raw)
-		if err != nil || id.Hash != nil {
-			return nil, fmt.Errorf("has a %s that is neither a number in hex nor a tag", end.name)
-		}
-		*end.to, *end.given = id, true
-	}
-	if err := f.parseAddresses(given.Address); err != nil {
-		return nil, err
-	}
-	if err := f.parseTopics(given.Topics); err != nil {
+	var fromErr, toErr error
+	f.From, fromErr = parseRangeEnd("fromBlock", given.From)
+	f.To, toErr = parseRangeEnd("toBlock", given.To)
+	if err := cmp.Or(fromErr, toErr, f.parseAddresses(given.Address), f.parseTopics(given.Topics)); err != nil {
 		return nil, err
 	}
 	f.sort()
 	return f, nil
+}
+
+// parseRangeEnd parses fromBlock or toBlock, which default to the latest block.
+func parseRangeEnd(name string, raw *json.RawMessage) (BlockID, error) {
+	if raw == nil {
+		return Latest, nil
+	}
+	id, err := ParseBlockID(*raw)
+	if err != nil || id.Hash != nil {
+		return id, fmt.Errorf("has a %s that is neither a number in hex nor a tag", name)
+	}
+	return id, nil
 }
 
 // sort sorts the addresses and topics for binary search. Matching must be fast
@@ -211,14 +207,17 @@ func (f *Filter) Parties() (parties []crypto.Address, ok bool) {
 		if n == 0 || ok && n >= len(parties) || slices.Contains(f.Topics[at], common.Hash{}) {
 			continue
 		}
-		parties, ok = nil, true
-		for _, topic := range f.Topics[at] {
-			var a crypto.Address
-			copy(a[:], topic[common.HashLength-len(a):])
-			if topicOf(a) == topic {
-				parties = append(parties, a)
-			}
-		}
+		parties, ok = topicAccounts(f.Topics[at]), true
 	}
 	return parties, ok
+}
+
+// topicAccounts returns the accounts that the topics name. A topic that is not a padded address matches no log.
+func topicAccounts(topics []common.Hash) (accounts []crypto.Address) {
+	for _, topic := range topics {
+		if a := crypto.Address(common.BytesToAddress(topic[:])); topicOf(a) == topic {
+			accounts = append(accounts, a)
+		}
+	}
+	return accounts
 }

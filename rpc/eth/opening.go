@@ -109,12 +109,12 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 		return len(topics[at]) == 0 || slices.Contains(topics[at], topic)
 	}
 	if len(topics[2]) > 0 {
-		if numbers, err = involving(o, numbers, topicSubjects(topics[2])); err != nil {
+		if numbers, err = involving(o, numbers, feed.AccountSubjects(topicAccounts(topics[2]))); err != nil {
 			return nil, err
 		}
 	}
 	if !accepts(1, common.Hash{}) {
-		if numbers, err = involving(o, numbers, topicSubjects(topics[1])); err != nil {
+		if numbers, err = involving(o, numbers, feed.AccountSubjects(topicAccounts(topics[1]))); err != nil {
 			return nil, err
 		}
 	}
@@ -135,23 +135,12 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 	}
 	if accepts(0, ApprovalTopic) {
 		if approvals = feed.Intersection(numbers, x.approvals); len(topics[1]) > 0 {
-			approvals, err = involving(o, approvals, topicSubjects(topics[1]))
+			approvals, err = involving(o, approvals, feed.AccountSubjects(topicAccounts(topics[1])))
 		}
 	}
 	numbers = append(transfers, approvals...)
 	slices.Sort(numbers)
 	return numbers, err
-}
-
-// topicSubjects returns the accounts that the topics name. A topic that is not a padded address matches no log.
-func topicSubjects(topics []common.Hash) []feed.Subject {
-	var accounts []crypto.Address
-	for _, topic := range topics {
-		if a := crypto.Address(common.BytesToAddress(topic[:])); topicOf(a) == topic {
-			accounts = append(accounts, a)
-		}
-	}
-	return feed.AccountSubjects(accounts)
 }
 
 // involving returns those of the event numbers whose events involve at least one of the subjects.
