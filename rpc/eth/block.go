@@ -2,6 +2,7 @@ package eth
 
 import (
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/bitutil"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/trie"
@@ -82,7 +83,7 @@ func assembleBlock(c *Content, fieldsAt func(i int) *fields) *Block {
 		b.Hashes[i] = common.Hash(r.Hash)
 		b.places[i] = place{gas, logs, f.kind, f.partial, f.to}
 		receipts[i] = consensusReceipt(&b.places[i], r)
-		orBloom(&bloom, &receipts[i].Bloom)
+		bitutil.ORBytes(bloom[:], bloom[:], receipts[i].Bloom[:])
 		logs += countLogs(r.Events)
 	}
 	b.Header = Header{

@@ -21,10 +21,9 @@ var Code = []byte{0x60, 0x00, 0x80, 0xfd}
 // function's signature.
 type selector [4]byte
 
-func selectorOf(signature string) (s selector) {
+func selectorOf(signature string) selector {
 	h := crypto.Keccak256([]byte(signature))
-	copy(s[:], h[:])
-	return s
+	return selector(h[:])
 }
 
 var (
@@ -146,10 +145,7 @@ func Revert(reason string) []byte {
 	return append(slices.Clone(selectorError[:]), abiString(reason)...)
 }
 
-func abiUint(v *uint256.Int) []byte {
-	word := v.Bytes32()
-	return word[:]
-}
+func abiUint(v *uint256.Int) []byte { return v.PaddedBytes(32) }
 
 func abiBool(b bool) []byte {
 	out := make([]byte, 32)

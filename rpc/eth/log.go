@@ -66,10 +66,7 @@ func (w *logPosition) log(e *ledger.Event, logIndex uint32) *Log {
 }
 
 // topicOf left-pads an address with zeros to a 32-byte topic.
-func topicOf(a crypto.Address) (h common.Hash) {
-	copy(h[common.HashLength-len(a):], a[:])
-	return h
-}
+func topicOf(a crypto.Address) common.Hash { return common.BytesToHash(a[:]) }
 
 // NewLogs returns a block's logs in order. It needs only the events, not the
 // raw transactions. Block-level events (in block 0, the genesis balances) come

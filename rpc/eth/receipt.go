@@ -87,10 +87,4 @@ func consensusReceipt(at *place, r *wire.Receipt) *types.Receipt {
 	return out
 }
 
-func orBloom(to, from *types.Bloom) {
-	for i := range to {
-		to[i] |= from[i]
-	}
-}
-
 func addressOf(a [common.AddressLength]byte) *common.Address { return (*common.Address)(&a) }
