@@ -41,20 +41,18 @@ func (a *API) getBlock(id BlockID, full bool) (any, error) {
 }
 
 func (a *API) countTransactions(id BlockID) (any, error) {
-	return a.count(id, func(b *Block) int { return len(b.Hashes) })
-}
-
-func (a *API) countUncles(id BlockID) (any, error) {
-	return a.count(id, func(*Block) int { return 0 })
-}
-
-// count calls the `measure` function on a block, and returns the result, or null if the block does not exist.
-func (a *API) count(id BlockID, measure func(*Block) int) (any, error) {
 	b, _, err := a.findBlock(id)
 	if err != nil || b == nil {
 		return nil, err
 	}
-	return hexutil.Uint64(measure(b)), nil
+	return hexutil.Uint64(len(b.Hashes)), nil
+}
+
+func (a *API) countUncles(id BlockID) (any, error) {
+	if b, _, err := a.findBlock(id); err != nil || b == nil {
+		return nil, err
+	}
+	return hexutil.Uint64(0), nil
 }
 
 func noUncle(BlockID, uint64) (any, error) { return nil, nil }

@@ -29,13 +29,10 @@ func (a *API) estimateGas(c *Call, id BlockID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if reason := a.checkFunction(c, height); reason != nil {
-		return nil, reason
-	}
-	if err := a.checkEstimate(c, height); err != nil {
+	if err := a.checkFunction(c, height); err != nil {
 		return nil, err
 	}
-	return hexutil.Uint64(GasOf(c.Data)), nil
+	return hexutil.Uint64(GasOf(c.Data)), a.checkEstimate(c, height)
 }
 
 // tryCall executes a call. As on Ethereum, an address without code accepts any call and does nothing. If the
@@ -132,12 +129,7 @@ func (a *API) checkFunction(c *Call, height ledger.Height) error {
 	if c.To == nil || len(c.Data) == 0 || IsTransfer(c.Data) {
 		return nil
 	}
-	view, err := a.node.View(height)
-	if err != nil {
-		return err
-	}
-	asset, err := view.Asset(crypto.Address(*c.To))
-	if err != nil || asset == nil {
+	if token, err := a.tokenAt(height, crypto.Address(*c.To)); token == nil {
 		return err
 	}
 	return a.checkSupported(c.Data)

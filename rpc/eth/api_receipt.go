@@ -28,19 +28,14 @@ func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, h
 	if receipt, err := a.receipt(ctx, req, hash); receipt != nil || err != nil {
 		return receipt, err
 	}
-	if err := a.awaitPending(ctx, req, hash); err != nil {
+	known, err := a.native.FindTransaction(ctx, hash)
+	if err != nil {
 		return nil, err
 	}
-	return a.receipt(ctx, req, hash)
-}
-
-// awaitPending waits for ReceiptDelay if the transaction is pending on this node.
-func (a *API) awaitPending(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) error {
-	known, err := a.native.FindTransaction(ctx, hash)
 	if known != nil && known.Height == 0 {
 		a.delay(ctx, req)
 	}
-	return err
+	return a.receipt(ctx, req, hash)
 }
 
 // delay waits until ReceiptDelay has passed since the call began. It returns immediately if half of the

@@ -52,8 +52,7 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw []byte) erro
 	if err != nil {
 		return err
 	}
-	own := verdict.HolderHash != nil && *verdict.HolderHash == verdict.Hash
-	if verdict.Code == ledger.Applied || own {
+	if verdict.Accepted() {
 		return nil
 	}
 	net := a.node.Network()

@@ -69,18 +69,12 @@ var functions = func() map[selector]*function {
 // interfaces lists the IDs that supportsInterface accepts: ERC-165 and ERC-20.
 var interfaces = []selector{{0x01, 0xff, 0xc9, 0xa7}, {0x36, 0x37, 0x2b, 0x07}}
 
-// The `refused` map lists the well-known token functions that assets do not support, each with the reason.
-var refused = func() map[selector]string {
-	const allowances = "an asset's allowances can be set only with approve, or with the native operation grantAllowance"
-	out := map[selector]string{}
-	for _, signature := range []string{
-		"increaseAllowance(address,uint256)", "decreaseAllowance(address,uint256)",
-		"permit(address,address,uint256,uint256,uint8,bytes32,bytes32)",
-	} {
-		out[selectorOf(signature)] = signature[:bytes.IndexByte([]byte(signature), '(')] + " is not possible: " + allowances
-	}
-	return out
-}()
+// The `refused` map names the well-known token functions that assets do not support.
+var refused = map[selector]string{
+	selectorOf("increaseAllowance(address,uint256)"):                            "increaseAllowance",
+	selectorOf("decreaseAllowance(address,uint256)"):                            "decreaseAllowance",
+	selectorOf("permit(address,address,uint256,uint256,uint8,bytes32,bytes32)"): "permit",
+}
 
 // IsTransfer reports whether data calls transfer, well formed or not.
 func IsTransfer(data []byte) bool { return bytes.HasPrefix(data, selectorTransfer[:]) }
@@ -107,8 +101,8 @@ func Refusal(data []byte) string {
 		return fmt.Sprintf("the call data has %d bytes, but must start with a 4-byte function selector", len(data))
 	}
 	s := selector(data)
-	if reason, ok := refused[s]; ok {
-		return reason
+	if name, ok := refused[s]; ok {
+		return name + " is not possible: an asset's allowances can be set only with approve, or with the native operation grantAllowance"
 	}
 	if functions[s] == nil && s != selectorTransfer && s != selectorApprove && s != selectorTransferFrom {
 		return fmt.Sprintf("an asset has no function 0x%x: only the ERC-20 functions and supportsInterface are supported", s)

@@ -179,9 +179,9 @@ type Verdict struct {
 	UpgradeHint string
 }
 
-// accepted reports whether the transaction is pending or committed. The transaction that uses the nonce can be
+// Accepted reports whether the transaction is pending or committed. The transaction that uses the nonce can be
 // this same one, and resending the same bytes is not an error.
-func (v *Verdict) accepted() bool {
+func (v *Verdict) Accepted() bool {
 	return v.Code == ledger.Applied || v.HolderHash != nil && *v.HolderHash == v.Hash
 }
 

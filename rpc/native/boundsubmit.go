@@ -112,7 +112,7 @@ func (a *API) offerCoSigned(ctx context.Context, b *apikey.Binding, tx *ledger.T
 	switch {
 	case !ownSender && (errors.Is(err, ErrAccountQuota) || errors.Is(err, ErrMemberQuota)):
 		return Verdict{}, ErrPoolFull
-	case err != nil || v.accepted():
+	case err != nil || v.Accepted():
 		return v, err
 	}
 	return Verdict{}, coSignedRefusal(v, tx.BodyHash, ownSender)

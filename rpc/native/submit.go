@@ -96,7 +96,7 @@ func (a *API) submit(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) 
 	if err != nil {
 		return crypto.Hash{}, err
 	}
-	if !verdict.accepted() {
+	if !verdict.Accepted() {
 		return crypto.Hash{}, refusalOf(verdict)
 	}
 	return verdict.Hash, nil
