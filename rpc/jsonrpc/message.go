@@ -161,9 +161,9 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 		return c, KindRequest.With("a call must be a JSON object, not %s", TypeName(raw))
 	}
 	var version, method json.RawMessage
-	for m := range members(raw) {
+	for key, value := range members(raw) {
 		var field *json.RawMessage
-		switch string(unquote(m.key)) {
+		switch string(unquote(key)) {
 		case "id":
 			field = &c.id
 		case "jsonrpc":
@@ -176,9 +176,9 @@ func readEnvelope(raw []byte) (c call, problem *Error) {
 			continue
 		}
 		if *field != nil {
-			return call{}, KindRequest.With("the call has the field %q twice", unquote(m.key))
+			return call{}, KindRequest.With("the call has the field %q twice", unquote(key))
 		}
-		*field = m.value
+		*field = value
 	}
 	switch {
 	case c.id != nil && bytes.IndexByte([]byte("{[tf"), c.id[0]) >= 0:

@@ -10,12 +10,6 @@ import (
 // them. They require UTF-8 input that json.Valid accepts, and yield subslices
 // of it. Unlike encoding/json, they let the caller detect duplicate fields and match names exactly.
 
-// objectMember is one member of an object.
-type objectMember struct {
-	key   []byte // as written, including the quotes
-	value []byte
-}
-
 // unquote returns the content of a JSON string. The result is a subslice of raw if nothing is escaped.
 func unquote(raw []byte) []byte {
 	if bytes.IndexByte(raw, '\\') < 0 {
@@ -28,15 +22,15 @@ func unquote(raw []byte) []byte {
 	return []byte(s)
 }
 
-// members yields the members of the object in raw.
-func members(raw []byte) iter.Seq[objectMember] {
-	return func(yield func(objectMember) bool) {
+// members yields the keys and values of the object in raw. A key is as written, including the quotes.
+func members(raw []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
 		i := skip(raw, skipBlanks(raw, 0)+1)
 		for i < len(raw) && raw[i] == '"' {
 			keyEnd := stringEnd(raw, i)
 			begin := skipBlanks(raw, skipBlanks(raw, keyEnd)+1) // after the colon
 			end := valueEnd(raw, begin)
-			if !yield(objectMember{raw[i:keyEnd], raw[begin:end]}) {
+			if !yield(raw[i:keyEnd], raw[begin:end]) {
 				return
 			}
 			i = skip(raw, end)

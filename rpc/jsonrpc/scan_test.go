@@ -49,7 +49,7 @@ func compareMembers(t *testing.T, raw []byte) {
 	if _, err := d.Token(); err != nil {
 		t.Fatal(err)
 	}
-	for got := range members(raw) {
+	for gotKey, gotValue := range members(raw) {
 		key, err := d.Token()
 		if err != nil {
 			t.Fatal(err)
@@ -58,8 +58,8 @@ func compareMembers(t *testing.T, raw []byte) {
 		if err := d.Decode(&want); err != nil {
 			t.Fatal(err)
 		}
-		if key != string(unquote(got.key)) || !bytes.Equal(want, got.value) {
-			t.Fatalf("member %q: %q in %q", got.key, got.value, raw)
+		if key != string(unquote(gotKey)) || !bytes.Equal(want, gotValue) {
+			t.Fatalf("member %q: %q in %q", gotKey, gotValue, raw)
 		}
 	}
 	if d.More() {

@@ -77,45 +77,36 @@ func (g Semaphore) InUse() int { return len(g.slots) }
 
 // tracker counts operations in progress, so that shutdown can wait for them.
 type tracker struct {
-	mu     sync.Mutex // guards the fields below
-	count  int
-	closed bool
-	idle   chan struct{} // created by close; closed once no operation is in progress
+	mu      sync.Mutex // guards closed, and is held while running is incremented
+	closed  bool
+	running sync.WaitGroup
 }
 
 // begin registers an operation. It returns false if the tracker is closed.
 func (t *tracker) begin() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed {
-		return false
+	if !t.closed {
+		t.running.Add(1)
 	}
-	t.count++
-	return true
+	return !t.closed
 }
 
 // end unregisters an operation.
-func (t *tracker) end() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.count--
-	if t.closed && t.count == 0 {
-		close(t.idle)
-	}
-}
+func (t *tracker) end() { t.running.Done() }
 
 // close prevents new operations, and returns a channel that is closed when the
 // last one has ended.
 func (t *tracker) close() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.closed {
-		t.closed, t.idle = true, make(chan struct{})
-		if t.count == 0 {
-			close(t.idle)
-		}
-	}
-	return t.idle
+	t.closed = true
+	idle := make(chan struct{})
+	go func() {
+		t.running.Wait()
+		close(idle)
+	}()
+	return idle
 }
 
 // workers is a pool of reusable goroutines for calls. A new goroutine per call

@@ -137,7 +137,7 @@ type Server struct {
 	opened   tracker // WebSockets that are open
 
 	mu    sync.Mutex // guards conns
-	conns map[string]*webSocket
+	conns map[*webSocket]bool
 }
 
 // NewServer creates a server, which serves the methods passed to Handle. It
@@ -149,7 +149,7 @@ func NewServer(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		options: o, workers: newWorkers(), conns: map[string]*webSocket{},
+		options: o, workers: newWorkers(), conns: map[*webSocket]bool{},
 		upgrader:      websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }}, // ServeHTTP has checked the origin
 		WaitingCalls:  NewSemaphore(o.MaxWaiting),
 		RunningCalls:  NewSemaphore(o.MaxConcurrent),
@@ -220,5 +220,5 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) connections() []*webSocket {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Collect(maps.Values(s.conns))
+	return slices.Collect(maps.Keys(s.conns))
 }

@@ -201,12 +201,10 @@ const maxPause = time.Second
 // Exclusive runs f while holding a lock shared by all subscriptions of the
 // connection.
 func (s *Subscriber) Exclusive(ctx context.Context, f func() error) error {
-	select {
-	case s.conn.exclusive <- struct{}{}:
-	case <-ctx.Done():
+	if !s.conn.exclusive.Acquire(ctx) {
 		return ctx.Err()
 	}
-	defer func() { <-s.conn.exclusive }()
+	defer s.conn.exclusive.Release()
 	return f()
 }
 

@@ -3,7 +3,6 @@ package jsonrpc
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"net/http"
@@ -24,7 +23,6 @@ type webSocket struct {
 	server *Server
 	socket *websocket.Conn
 	buffer *writeBuffer    // what socket writes to
-	id     string          // the peer's address and a number, unique in the process
 	ctx    context.Context // ends when either side disconnects
 	cancel context.CancelFunc
 
@@ -38,15 +36,13 @@ type webSocket struct {
 	readMu    sync.Mutex // guards finished and the read deadline
 	finished  bool
 	outbox    outbox
-	writers   atomic.Int32  // goroutines waiting to write a message
-	writeMu   sync.Mutex    // held while a message is written
-	exclusive chan struct{} // taken by the subscription that runs Subscriber.Exclusive
+	writers   atomic.Int32 // goroutines waiting to write a message
+	writeMu   sync.Mutex   // held while a message is written
+	exclusive Semaphore    // taken by the subscription that runs Subscriber.Exclusive
 
 	subscribersMu sync.Mutex // guards subscribers
 	subscribers   map[string]*Subscriber
 }
-
-var wsCount atomic.Uint64
 
 func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, who caller) {
 	if rateErr := who.charge(1); rateErr != nil {
@@ -81,8 +77,7 @@ func (s *Server) serveWebSocket(w http.ResponseWriter, r *http.Request, who call
 func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *webSocket {
 	c := &webSocket{
 		server: s, socket: socket, buffer: under, grant: g,
-		id:         fmt.Sprintf("%s#%d", socket.RemoteAddr(), wsCount.Add(1)),
-		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: make(chan struct{}, 1), subscribers: map[string]*Subscriber{},
+		unanswered: NewSemaphore(s.options.MaxWaiting + s.options.MaxConcurrent), exclusive: NewSemaphore(1), subscribers: map[string]*Subscriber{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.suspended.parked = map[*suspendedCall]struct{}{}
@@ -92,7 +87,7 @@ func (s *Server) newConn(socket *websocket.Conn, under *writeBuffer, g grant) *w
 	socket.SetReadLimit(DrainFactor * int64(s.options.MaxBodyBytes))
 	socket.SetPongHandler(func(string) error { return c.expectMore() })
 	s.mu.Lock()
-	s.conns[c.id] = c
+	s.conns[c] = true
 	s.mu.Unlock()
 	go c.ping()
 	return c
@@ -296,6 +291,6 @@ func (c *webSocket) close() {
 	c.sendClose(status, "")
 	c.nextReview.Stop()
 	c.server.mu.Lock()
-	delete(c.server.conns, c.id)
+	delete(c.server.conns, c)
 	c.server.mu.Unlock()
 }
