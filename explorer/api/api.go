@@ -257,16 +257,12 @@ func serveUnknown(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, ba
 
 // Problem writes a problem+json response for an error that occurs outside an operation.
 func Problem(w http.ResponseWriter, status int, detail string) {
-	body, err := json.Marshal(struct {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	json.NewEncoder(w).Encode(struct {
 		Title  string `json:"title"`
 		Status int    `json:"status"`
 		Detail string `json:"detail"`
 	}{http.StatusText(status), status, detail})
-	if err != nil {
-		panic("api: marshal problem: " + err.Error())
-	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(status)
-	w.Write(append(body, '\n'))
 }

@@ -83,12 +83,8 @@ func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool
 	var sum ledger.Amount
 	for {
 		for _, h := range part.Items {
-			member := ""
-			if h.Member != nil {
-				member = h.Member.String()
-			}
 			sum, _ = sum.Add(h.Total) // the comparison below detects an overflow
-			if err := out.Write([]string{h.Account.String(), member, decimal(h.Available), decimal(h.Held), decimal(h.Total),
+			if err := out.Write([]string{h.Account.String(), orEmpty(h.Member), decimal(h.Available), decimal(h.Held), decimal(h.Total),
 				strconv.FormatBool(h.Frozen), decimal(h.FrozenAmount), symbol, height, text(NameOf(ctx, &h.Account))}); err != nil {
 				return err
 			}

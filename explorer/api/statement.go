@@ -138,12 +138,7 @@ func (f statementFile) movementRow(ctx context.Context, l *query.StatementLine, 
 	for _, column := range amountColumns[l.Side] {
 		row[column] = describe.PlainDecimal(l.Amount, f.Decimals)
 	}
-	if l.Counterparty != nil {
-		row[8], row[18] = l.Counterparty.String(), text(NameOf(ctx, l.Counterparty))
-	}
-	if l.Hash != nil {
-		row[12] = l.Hash.String()
-	}
+	row[8], row[12], row[18] = orEmpty(l.Counterparty), orEmpty(l.Hash), text(NameOf(ctx, l.Counterparty))
 	row[9], row[13], row[15], row[16] = text(l.ShownReference()), text(l.Memo), l.EntryID, l.ID
 	return row
 }
