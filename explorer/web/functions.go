@@ -30,16 +30,9 @@ func parsePages(functions template.FuncMap) pageSet {
 	base := template.New("").Funcs(functions).Option("missingkey=error")
 	base = template.Must(base.ParseFS(templates, "templates/_*.html"))
 	set := pageSet{}
-	entries, err := fs.ReadDir(templates, "templates")
-	if err != nil {
-		panic("web: " + err.Error())
-	}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "_") {
-			continue
-		}
-		page := template.Must(template.Must(base.Clone()).ParseFS(templates, "templates/"+e.Name()))
-		set[strings.TrimSuffix(e.Name(), path.Ext(e.Name()))] = page
+	files, _ := fs.Glob(templates, "templates/[^_]*.html") // fails only for a malformed pattern
+	for _, file := range files {
+		set[strings.TrimSuffix(path.Base(file), ".html")] = template.Must(template.Must(base.Clone()).ParseFS(templates, file))
 	}
 	return set
 }

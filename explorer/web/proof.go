@@ -26,7 +26,6 @@ type proofData struct {
 	File      string // link to the proof
 	Genesis   string // the genesis hash
 	SizeBytes uint64
-	Links     int
 	Count     int             // number of QR codes
 	Codes     []template.HTML // empty if Count exceeds maxProofCodes
 }
@@ -57,7 +56,7 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	codes := proof.Codes(file)
 	d := &proofData{
 		transactionData: t, Generated: uint64(time.Now().Unix()), File: api.Prefix + "/transactions/" + t.Hash.String() + "/full-proof",
-		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: uint64(len(file)), Links: len(p.Links), Count: len(codes),
+		Genesis: fmt.Sprintf("%x", sha256.Sum256([]byte(p.Genesis))), SizeBytes: uint64(len(file)), Count: len(codes),
 	}
 	if len(codes) <= maxProofCodes {
 		for i, code := range codes {
