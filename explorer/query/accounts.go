@@ -76,7 +76,7 @@ func status[S fmt.Stringer](q *reading, name string, all []S) (found S) {
 
 // accountColumns selects from the accounts table (alias d) and adds current counts, each capped at 1,000. Pass
 // zeroAmount for its one placeholder.
-const accountColumns = "d.account, d.record, b.time_ms, (SELECT name FROM members WHERE member = d.member)," +
+const accountColumns = "d.account, d.record, b.time_ms, coalesce((SELECT name FROM members WHERE member = d.member), '')," +
 	" (SELECT count(*) FROM (SELECT 1 FROM balances x WHERE x.account = d.account AND x.total > ? LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payer = d.account AND x.status = 1 LIMIT 1000) y)," +
 	" (SELECT count(*) FROM (SELECT 1 FROM holds x WHERE x.payee = d.account AND x.status = 1 LIMIT 1000) y)," +
@@ -90,17 +90,13 @@ var zeroAmount = store.AmountBytes(ledger.Amount{})
 func scanAccount(scan store.Scanner) (Account, error) {
 	var a Account
 	var r store.AccountRecord
-	var name *string
 	var ms int64
 	var payer, payee, member uint64
-	if err := scan(store.Bytes(a.Address[:]), store.Record(&r), &ms, &name, &a.Assets, &payer, &payee, &a.Issues, &member); err != nil {
+	if err := scan(store.Bytes(a.Address[:]), store.Record(&r), &ms, &a.MemberName, &a.Assets, &payer, &payee, &a.Issues, &member); err != nil {
 		return a, err
 	}
 	a.Holds, a.IsMember = payer+payee, member > 0
 	a.Created = placeOf(int64(r.Created), ms)
-	if name != nil {
-		a.MemberName = *name
-	}
 	a.set(&r)
 	return a, nil
 }

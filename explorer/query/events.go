@@ -18,6 +18,14 @@ type Event struct {
 	Event wire.Event   `json:"event"`
 }
 
+// PaymentID returns the ID of the event's movement, or "" if the event moves no funds.
+func (e Event) PaymentID() string {
+	if !slices.Contains(ledger.MovementTypes(), e.Event.Type) {
+		return ""
+	}
+	return paymentID(e.Place, e.Order)
+}
+
 // eventsAt lists the events at one position, in order. It merges the stored events with those that
 // are reconstructed from movements.
 func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {

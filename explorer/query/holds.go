@@ -44,7 +44,7 @@ func (r *Reader) Holds(ctx context.Context, f HoldFilter, p Page) (*List[Hold], 
 		p := q.pin(p)
 		rows := page(q, q.holdList(f), p, scanHold)
 		if q.outdated() {
-			for i, record := range pinnedRecords[store.HoldRecord](q, store.KindHold, rows.Items, func(h holdRow) []byte { return h.hold[:] }) {
+			for i, record := range recordsAt[store.HoldRecord](q, q.pinned.Height, store.KindHold, rows.Items, func(h holdRow) []byte { return h.hold[:] }) {
 				rows.Items[i].HoldRecord = record
 			}
 			rows.Items = slices.DeleteFunc(rows.Items, func(h holdRow) bool { return f.Status != "" && h.Status.String() != f.Status })

@@ -15,12 +15,7 @@ func (q *reading) countUpTo(limit int, rows string, args ...any) (n int) {
 	return n
 }
 
-// pinnedRecords returns each item's record as of the pinned block, or the zero record if none existed then.
-func pinnedRecords[R, T any](q *reading, kind store.RecordKind, items []T, keyOf func(T) []byte) []R {
-	return recordsAt[R](q, q.pinned.Height, kind, items, keyOf)
-}
-
-// recordsAt is like pinnedRecords, for the block at any height.
+// recordsAt returns each item's record as of the block at a height, or the zero record if none existed then.
 func recordsAt[R, T any](q *reading, height uint64, kind store.RecordKind, items []T, keyOf func(T) []byte) []R {
 	records, keys, index := make([]R, len(items)), make([]any, len(items)), map[string]int{}
 	for i, item := range items {

@@ -428,21 +428,19 @@ func (s *search) resolutions(text string) {
 		return
 	}
 	const with = "SELECT proposal FROM proposal_words WHERE word = ?"
-	var query strings.Builder
-	var args []any
 	last := len(wanted) - 1
-	for _, w := range wanted[:last] {
-		query.WriteString(with + " INTERSECT ")
+	query := strings.Repeat(with+" INTERSECT ", last)
+	var args []any
+	for _, w := range wanted {
 		args = append(args, []byte(w))
 	}
-	if begins := []byte(wanted[last]); utf8.RuneCount(begins) < store.MinPrefix {
-		query.WriteString(with)
-		args = append(args, begins)
+	if utf8.RuneCountInString(wanted[last]) < store.MinPrefix {
+		query += with
 	} else {
-		query.WriteString("SELECT proposal FROM proposal_words WHERE word >= ? AND word <= ?")
-		args = append(args, begins, append(slices.Clone(begins), 0xff))
+		query += "SELECT proposal FROM proposal_words WHERE word >= ? AND word <= ?"
+		args = append(args, append([]byte(wanted[last]), 0xff))
 	}
-	s.proposals(scoreProposal, "SELECT proposal, record FROM proposals WHERE proposal IN ("+query.String()+") ORDER BY proposal DESC", args...)
+	s.proposals(scoreProposal, "SELECT proposal, record FROM proposals WHERE proposal IN ("+query+") ORDER BY proposal DESC", args...)
 }
 
 // keyText formats a state key as its prefix followed by hex.

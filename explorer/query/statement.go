@@ -79,7 +79,7 @@ func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Sta
 		p := q.pin(p)
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
-			numbers: []string{"position", "line"}, span: s.period(q, f), columns: "d.side, d.available, d.held, t.memo, " + movementColumns,
+			numbers: []string{"position", "line"}, span: s.period(q, f), columns: "d.side, d.available, d.held, coalesce(t.memo, ''), " + movementColumns,
 			joins: "JOIN movements m ON m.position = d.position AND m.n = d.n " + movementJoins}
 		shown := page(q, l, p, scanLine)
 		s.Stamp, s.Items, s.Next = shown.Stamp, shown.Items, shown.Next
@@ -148,9 +148,8 @@ const lines = "(SELECT *, n * 8 + side AS line FROM entries) e"
 
 func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	var side uint64
-	var memo *string // NULL for a block-level movement
 	m, err := scanMovement(func(into ...any) error {
-		return scan(append([]any{&side, store.Amount(&line.Available), store.Amount(&line.Held), &memo}, into...)...)
+		return scan(append([]any{&side, store.Amount(&line.Available), store.Amount(&line.Held), &line.Memo}, into...)...)
 	})
 	if err != nil {
 		return line, err
@@ -159,9 +158,6 @@ func scanLine(scan store.Scanner) (line StatementLine, err error) {
 		return line, errCorrupt
 	}
 	line.Place, line.Order, line.Hash, line.Type, line.Amount, line.Reference = m.Place, m.Order, m.Hash, m.Type, m.Amount, m.Reference
-	if memo != nil {
-		line.Memo = *memo
-	}
 	line.Side, line.Counterparty = sideNames[side], m.To
 	line.ID, line.EntryID, line.HoldReference = m.ID, m.ID+"-"+line.Side, m.HoldReference
 	line.Spender, line.DirectDebit = m.Spender, m.DirectDebit()
