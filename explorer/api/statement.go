@@ -13,25 +13,6 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-// server.statements registers the operations for an account's statement.
-func (s *server) statements(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "getStatement", Path: "/accounts/{account}/statement", Tags: []string{"Accounts"},
-		Summary: "Get an account statement",
-		Description: "Every page has the opening and closing balances and the totals of the whole period. " +
-			"The `to` parameter is exclusive: that time belongs to the next period."}, s.statement)
-	read(a, s, huma.Operation{OperationID: "exportStatement", Path: "/accounts/{account}/statement.csv", Tags: []string{"Accounts"},
-		Summary: "Export an account statement as CSV",
-		Description: "Returns the opening balance and then all movements of the period, oldest first (RFC 4180, UTF-8). " +
-			"The `to` parameter is exclusive. Text that a spreadsheet would run as a formula is prefixed with an apostrophe.",
-		Responses: fileResponse("The statement", "text/csv")}, s.statementCSV)
-	// This operation checks every page before it responds, so it must not hold one database connection throughout.
-	forward(a, s, huma.Operation{OperationID: "exportCamt053", Path: "/accounts/{account}/statement.xml", Tags: []string{"Accounts"},
-		Summary: "Export an account statement as ISO 20022 camt.053",
-		Description: "The `to` parameter is exclusive. A period that has not ended has interim balances instead of closing balances. " +
-			"If an amount needs more than five decimals or 18 digits, the response is 422.",
-		Responses: fileResponse("The statement", "application/xml")}, s.statementCamt)
-}
-
 // StatementParams select a statement.
 type StatementParams struct {
 	AccountParam
@@ -39,28 +20,22 @@ type StatementParams struct {
 	Asset string `query:"asset" required:"true" maxLength:"42" example:"USD" doc:"The asset's address or symbol"`
 }
 
-func (s *server) statementFilter(ctx context.Context, p StatementParams) (f query.StatementFilter, z Zone, err error) {
-	f.Account = p.address
-	if f.From, f.To, z, err = p.times(); err != nil {
-		return f, z, err
+func (in StatementParams) filter(p *parser) query.StatementFilter {
+	from, to := in.times(p)
+	if to != nil && in.To == "" {
+		*to++ // a statement's end is exclusive
 	}
-	if f.To != nil && p.To == "" {
-		*f.To++ // a statement's end is exclusive
-	}
-	f.Asset, err = s.asset(ctx, p.Asset)
-	return f, z, err
+	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
 }
 
 func (s *server) statement(ctx context.Context, in *struct {
 	StatementParams
 	OrderedParams
 }) (*response[query.Statement], error) {
-	f, _, err := s.statementFilter(ctx, in.StatementParams)
-	if err != nil {
-		return nil, err
-	}
+	p := s.parser(ctx)
+	f := in.filter(p)
 	f.SumUpTo = query.MaxSummedLines
-	return current(s.q.Statement(ctx, f, in.OrderedParams.page()))
+	return list(p, s.q.Statement, f, in.page())
 }
 
 // statementFile is a statement to export.
@@ -70,11 +45,14 @@ type statementFile struct {
 	zone             Zone
 }
 
-func (s *server) statementFile(ctx context.Context, p StatementParams) (f statementFile, err error) {
-	if f.filter, f.zone, err = s.statementFilter(ctx, p); err == nil {
-		f.Statement, err = s.q.Statement(ctx, f.filter, query.Page{Limit: query.MaxLimit, Ascending: true})
+func (s *server) statementFile(ctx context.Context, in StatementParams) (statementFile, error) {
+	p := s.parser(ctx)
+	f := in.filter(p)
+	if p.err != nil {
+		return statementFile{}, p.err
 	}
-	return f, err
+	first, err := s.q.Statement(ctx, f, query.Page{Limit: query.MaxLimit, Ascending: true})
+	return statementFile{first, f, p.zone}, err
 }
 
 // statementFile.name returns the file's name without an extension. If the period is unfinished, the name uses the
@@ -160,12 +138,7 @@ func (f statementFile) movementRow(ctx context.Context, l *query.StatementLine, 
 	for _, column := range amountColumns[l.Side] {
 		row[column] = describe.PlainDecimal(l.Amount, f.Decimals)
 	}
-	if l.Counterparty != nil {
-		row[8], row[18] = l.Counterparty.String(), text(NameOf(ctx, l.Counterparty))
-	}
-	if l.Hash != nil {
-		row[12] = l.Hash.String()
-	}
+	row[8], row[12], row[18] = orEmpty(l.Counterparty), orEmpty(l.Hash), text(NameOf(ctx, l.Counterparty))
 	row[9], row[13], row[15], row[16] = text(l.ShownReference()), text(l.Memo), l.EntryID, l.ID
 	return row
 }

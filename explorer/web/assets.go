@@ -1,11 +1,11 @@
 package web
 
 import (
+	"cmp"
 	"net/http"
-	"regexp"
 	"strings"
 
-	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -32,21 +32,16 @@ func (d *assetData) Link() bool {
 	return strings.HasPrefix(d.URI, "https://") || strings.HasPrefix(d.URI, "http://")
 }
 
-var symbol = regexp.MustCompile(`^[A-Z0-9]{1,12}$`)
-
 // findAsset finds an asset by its address or symbol.
 func (s *site) findAsset(r *http.Request, name string) (*query.Asset, error) {
-	if strings.HasPrefix(name, "0x") {
-		a, err := crypto.ParseAddress(name)
-		if err != nil {
-			return nil, invalidParam("asset", err.Error())
-		}
-		return s.q.Asset(r.Context(), a)
+	address, symbol, err := api.ParseAsset(name)
+	switch {
+	case err != nil:
+		return nil, invalidParam("asset", err.Error())
+	case symbol != "":
+		return s.q.AssetBySymbol(r.Context(), symbol)
 	}
-	if upper := strings.ToUpper(name); symbol.MatchString(upper) {
-		return s.q.AssetBySymbol(r.Context(), upper)
-	}
-	return nil, invalidParam("asset", "must be an address, or a symbol of 1 to 12 letters and digits")
+	return s.q.Asset(r.Context(), address)
 }
 
 func (s *site) asset(r *http.Request) (*view, error) {
@@ -61,23 +56,14 @@ func (s *site) asset(r *http.Request) (*view, error) {
 		return nil, p.err
 	}
 	page.Limit = 15
-	d := &assetData{Asset: a}
-	points, err := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
-	if err != nil {
+	points, pointsErr := s.q.SupplySeries(ctx, a.Asset, query.Span{From: ledger.UnixTime(a.Created.Time), Points: 120})
+	holders, holdersErr := s.q.Holders(ctx, a.Asset, query.Page{Limit: 10})
+	movements, movementsErr := s.q.Movements(ctx, query.MovementFilter{Asset: &a.Asset}, page)
+	events, err := s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10})
+	if err := cmp.Or(pointsErr, holdersErr, movementsErr, err); err != nil {
 		return nil, err
 	}
-	d.SupplyChart = supplyChart(points, a)
-	if d.Holding, err = s.q.Holders(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
-	movements, err := s.q.Movements(ctx, query.MovementFilter{Asset: &a.Asset}, page)
-	if err != nil {
-		return nil, err
-	}
-	d.Movements, d.Pager = movements.Items, pagerOf(r, movements.Next, movements.AsOf)
-	if d.Events, err = s.q.AssetEvents(ctx, a.Asset, query.Page{Limit: 10}); err != nil {
-		return nil, err
-	}
+	d := &assetData{a, supplyChart(points, a), holders, movements.Items, pagerOf(r, movements.Next, movements.AsOf), events}
 	return &view{name: "asset", Title: a.Symbol, Nav: "assets", Data: d}, nil
 }
 

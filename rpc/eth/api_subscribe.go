@@ -104,11 +104,7 @@ func pickHead(n notifier) feed.Pick {
 
 // headJSON returns a block's header, which is encoded once per block.
 func (a *API) headJSON(b *feed.Block) ([]byte, error) {
-	head, err := b.Memo("newHeads", func() (any, error) { return encodeHeader(a.block(b.Height)) })
-	if err != nil {
-		return nil, err
-	}
-	return head.([]byte), nil
+	return feed.Memo(b, "newHeads", func() ([]byte, error) { return encodeHeader(a.block(b.Height)) })
 }
 
 // encodeHeader encodes the result of looking up a committed block, which is nil if the block has been pruned.
@@ -131,19 +127,14 @@ type blockLogs struct {
 
 // logsOfBlock returns a block's logs, which are computed once per block.
 func logsOfBlock(b *feed.Block) (*blockLogs, error) {
-	result, err := b.Memo("logs", func() (any, error) {
-		l := &blockLogs{of: map[common.Address]bool{}}
-		l.logs = NewLogs(&b.BlockResults)
+	return feed.Memo(b, "logs", func() (*blockLogs, error) {
+		l := &blockLogs{logs: NewLogs(&b.BlockResults), of: map[common.Address]bool{}}
 		l.texts = make([]feed.Fragment, len(l.logs))
 		for _, log := range l.logs {
 			l.of[log.Address] = true
 		}
 		return l, nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return result.(*blockLogs), nil
 }
 
 func (l *blockLogs) matching(f *Filter) (out []int) {
@@ -184,12 +175,12 @@ func (a *API) logItems(b *feed.Block, f *Filter) ([]feed.Item, error) {
 
 // outside reports whether a height is outside a filter's range.
 func outside(f *Filter, height ledger.Height) bool {
-	return f.FromGiven && !f.From.Latest && height < f.From.Height || above(f, height)
+	return !f.From.Latest && height < f.From.Height || above(f, height)
 }
 
 // above reports whether a height is past the end of a filter's range.
 func above(f *Filter, height ledger.Height) bool {
-	return f.ToGiven && !f.To.Latest && height > f.To.Height
+	return !f.To.Latest && height > f.To.Height
 }
 
 // Pending transactions are reported in batches, so that subscribers are not woken once per transaction.

@@ -109,12 +109,12 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 		return len(topics[at]) == 0 || slices.Contains(topics[at], topic)
 	}
 	if len(topics[2]) > 0 {
-		if numbers, err = involving(o, numbers, topicSubjects(topics[2])); err != nil {
+		if numbers, err = involving(o, numbers, feed.AccountSubjects(topicAccounts(topics[2]))); err != nil {
 			return nil, err
 		}
 	}
 	if !accepts(1, common.Hash{}) {
-		if numbers, err = involving(o, numbers, topicSubjects(topics[1])); err != nil {
+		if numbers, err = involving(o, numbers, feed.AccountSubjects(topicAccounts(topics[1]))); err != nil {
 			return nil, err
 		}
 	}
@@ -131,11 +131,11 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 	}
 	var transfers, approvals []uint32
 	if accepts(0, TransferTopic) && accepts(1, common.Hash{}) { // every opening balance is an issue
-		transfers = intersection(numbers, x.transfers)
+		transfers = feed.Intersection(numbers, x.transfers)
 	}
 	if accepts(0, ApprovalTopic) {
-		if approvals = intersection(numbers, x.approvals); len(topics[1]) > 0 {
-			approvals, err = involving(o, approvals, topicSubjects(topics[1]))
+		if approvals = feed.Intersection(numbers, x.approvals); len(topics[1]) > 0 {
+			approvals, err = involving(o, approvals, feed.AccountSubjects(topicAccounts(topics[1])))
 		}
 	}
 	numbers = append(transfers, approvals...)
@@ -143,38 +143,10 @@ func (x *openingLogs) candidates(o feed.Opening, numbers []uint32, f *Filter) (_
 	return numbers, err
 }
 
-// topicSubjects returns the accounts that the topics name. A topic that is not a padded address matches no log.
-func topicSubjects(topics []common.Hash) []feed.Subject {
-	var accounts []crypto.Address
-	for _, topic := range topics {
-		if a := crypto.Address(common.BytesToAddress(topic[:])); topicOf(a) == topic {
-			accounts = append(accounts, a)
-		}
-	}
-	return feed.AccountSubjects(accounts)
-}
-
 // involving returns those of the event numbers whose events involve at least one of the subjects.
 func involving(o feed.Opening, numbers []uint32, subjects []feed.Subject) ([]uint32, error) {
 	found, err := feed.FindAny(o, subjects)
-	return intersection(numbers, found), err
-}
-
-// intersection returns, in a new list, the numbers that two ascending lists have in common.
-func intersection(a, b []uint32) (both []uint32) {
-	if len(a) > len(b) {
-		a, b = b, a
-	}
-	for _, n := range a {
-		if len(b) > 0 && b[0] < n {
-			skip, _ := slices.BinarySearch(b, n)
-			b = b[skip:]
-		}
-		if len(b) > 0 && b[0] == n {
-			both, b = append(both, n), b[1:]
-		}
-	}
-	return both
+	return feed.Intersection(numbers, found), err
 }
 
 // genesisContent returns block 0 with the logs that a key sees. If there are more than MaxOpeningLogs in a

@@ -1,6 +1,7 @@
 package feed
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,12 +45,12 @@ type Block struct {
 }
 
 // Memo returns the value cached in the block under name, calling the `make` argument to compute the value on
-// first use.
-func (b *Block) Memo(name string, make func() (any, error)) (any, error) {
+// first use. All values of one name must have the same type.
+func Memo[T any](b *Block, name string, make func() (T, error)) (T, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if value, ok := b.memos[name]; ok {
-		return value, nil
+		return value.(T), nil
 	}
 	value, err := make()
 	if err == nil {
@@ -139,7 +140,7 @@ func (b *Block) everyNotice(after int64) []Item {
 	var items []Item
 	if after < wire.IndexOwnEvents && len(b.Events) > 0 {
 		items = append(items, b.item(wire.IndexOwnEvents, func() ([]byte, error) {
-			return b.own.Get(func() ([]byte, error) { return b.ownNotice(nil) })
+			return b.own.Get(func() ([]byte, error) { return b.ownNotice(Numbers(0, len(b.Events))) })
 		}))
 	}
 	for i := int(max(after+1, 0)); i < len(b.Receipts); i++ {
@@ -186,18 +187,22 @@ func (b *Block) wholeNotice() ([]byte, error) {
 	}
 	n := wire.Notice{Cursor: b.End(), Block: block}
 	if len(b.Events) > 0 {
-		own := b.ownEvents()
-		n.Own = &own
+		n.Own = new(b.ownEvents())
 	}
 	return json.Marshal(n)
 }
 
 func (b *Block) ownEvents() wire.BlockEvents {
-	own := wire.BlockEvents{Height: uint64(b.Height), BlockHash: b.Hash, BlockTime: uint64(b.Time), Events: make([]wire.Event, len(b.Events))}
-	for i, e := range b.Events {
-		own.Events[i].Event = e
+	return wire.BlockEvents{Height: uint64(b.Height), BlockHash: b.Hash, BlockTime: uint64(b.Time), Events: WireEvents(b.Events)}
+}
+
+// WireEvents wraps events for JSON. The result is never nil.
+func WireEvents(events []ledger.Event) []wire.Event {
+	out := make([]wire.Event, len(events))
+	for i := range events {
+		out[i].Event = events[i]
 	}
-	return own
+	return out
 }
 
 // receiptNotice encodes a wire.Notice exactly as encoding/json would, but
@@ -208,20 +213,11 @@ func (b *Block) receiptNotice(i int) ([]byte, error) {
 	return append(out, '}'), err
 }
 
-// ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include; nil
-// includes all events.
-func (b *Block) ownNotice(chosen []int) ([]byte, error) {
+// ownNotice encodes a notice of block-level events. `chosen` lists the indexes of the events to include.
+func (b *Block) ownNotice(chosen []uint32) ([]byte, error) {
 	out := appendCursor(nil, wire.Cursor{Height: uint64(b.Height), Index: wire.IndexOwnEvents})
 	out = fmt.Appendf(out, `,"own":{"height":%d,"blockHash":"%s","blockTime":%d,"events":[`, b.Height, b.Hash, b.Time)
-	count := len(chosen)
-	if chosen == nil {
-		count = len(b.Events)
-	}
-	for i := range count {
-		at := i
-		if chosen != nil {
-			at = chosen[i]
-		}
+	for i, at := range chosen {
 		text, err := b.events[at].Get(wire.Event{Event: b.Events[at]}.MarshalJSON)
 		if err != nil {
 			return nil, err
@@ -342,34 +338,39 @@ func (b *Block) places(f *Filter) (places, error) {
 	}
 	common := lists[0]
 	for _, list := range lists[1:] {
-		common = intersect(common, list)
+		common = Intersection(common, list)
 	}
 	return common, nil
 }
 
-func intersect(a, b places) places {
-	var out places
-	for _, place := range a {
-		if _, found := slices.BinarySearch(b, place); found {
-			out = append(out, place)
+// Intersection returns, in a new list, the numbers that two ascending lists have in common.
+func Intersection[T cmp.Ordered](a, b []T) (both []T) {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	for _, n := range a {
+		if len(b) > 0 && b[0] < n {
+			skip, _ := slices.BinarySearch(b, n)
+			b = b[skip:]
+		}
+		if len(b) > 0 && b[0] == n {
+			both, b = append(both, n), b[1:]
 		}
 	}
-	return out
+	return both
 }
 
 // Block.chosen returns the indexes of the block-level events that meet all of the filter's conditions.
-func (b *Block) chosen(f *Filter) ([]int, error) {
+func (b *Block) chosen(f *Filter) (out []uint32, err error) {
 	var m *members
 	if f.Member != nil {
-		var err error
 		if m, err = b.members(); err != nil {
 			return nil, err
 		}
 	}
-	var out []int
 	for i := range b.Events {
 		if f.chooses(&b.Events[i], m) {
-			out = append(out, i)
+			out = append(out, uint32(i))
 		}
 	}
 	return out, nil
