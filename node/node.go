@@ -261,10 +261,8 @@ func (n *Node) openAPI() error {
 	if err != nil {
 		return err
 	}
-	first := g.BlockResults(n.Network())
-	first.Opening = backend.Opening(n.data.Index)
 	n.backend = &backend.Backend{
-		Net: n.Network(), Genesis: first, Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
+		Net: n.Network(), Genesis: backend.GenesisBlock(g, n.data.Index), Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
 		App: n.app, Store: n.data.Ledger, Index: n.data.Index,
 		History: backend.History{Genesis: g.Text(), Predecessor: g.Ledger.Predecessor, Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
 			return chainproof.Links(n.home.LinksDir()).Until(chain, height)

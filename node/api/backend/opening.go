@@ -2,16 +2,20 @@ package backend
 
 import (
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc/feed"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Opening returns the opening events that the index stores, or nil if the network is not a successor.
-func Opening(x *index.Index) feed.Opening {
-	if x.OpeningLen() == 0 {
-		return nil
+// GenesisBlock presents the genesis as block 0. A successor's block has no events, and reads its opening events from
+// the index instead.
+func GenesisBlock(g *genesis.Document, x *index.Index) *feed.BlockResults {
+	b := &feed.BlockResults{Hash: g.BlockHash(), Time: ledger.UnixTime(g.Doc.GenesisTime.Unix()), Receipts: []*wire.Receipt{}, Events: g.Events}
+	if x.OpeningLen() > 0 {
+		b.Opening = opening{x}
 	}
-	return opening{x}
+	return b
 }
 
 // opening adapts the index to feed.Opening.

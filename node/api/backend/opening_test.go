@@ -86,7 +86,7 @@ func newSuccessor(t testing.TB, state *ledger.GenesisState) *successor {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { x.Close() })
-	b := &Backend{Net: state.Network, Protocol: ledger.Protocol, Genesis: &feed.BlockResults{Hash: genesisHash, Opening: Opening(x)}, Index: x}
+	b := &Backend{Net: state.Network, Protocol: ledger.Protocol, Genesis: &feed.BlockResults{Hash: genesisHash, Opening: opening{x}}, Index: x}
 	server, err := rpc.NewServer(b, jsonrpc.Options{})
 	if err != nil {
 		t.Fatal(err)

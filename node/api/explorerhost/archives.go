@@ -117,7 +117,7 @@ func (s *ArchiveSource) begin(ctx context.Context) error {
 	if s.replay, err = replay.OpenArchives(s.dirs); err != nil {
 		return archiveError(err)
 	}
-	if g := s.replay.Genesis; g.BlockResults(g.Network).Hash != first.Hash {
+	if s.replay.Genesis.BlockHash() != first.Hash {
 		return fmt.Errorf("%w: the archive %s belongs to a different network than the node", explorer.ErrPruned, strings.Join(s.dirs, ", "))
 	}
 	for {

@@ -27,8 +27,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
-	"github.com/tallystick/tallystick/rpc/feed"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // MinValidatorPower is the minimum voting power of a founding validator. Powers are large numbers,
@@ -153,18 +151,14 @@ type Document struct {
 	Validators int // the number of initial validators
 }
 
-// BlockResults presents the genesis as an unsigned block 0, whose hash commits to the network and its
-// initial events. For a successor, the document's hash takes the place of the events' digest, and the result has no
-// events: the node sets its Opening field.
-func (g *Document) BlockResults(net *ledger.Network) *feed.BlockResults {
+// BlockHash returns the hash of the unsigned block 0 as which the APIs present the genesis. It commits to the network
+// and its initial events. For a successor, the document's hash takes the place of the events' digest.
+func (g *Document) BlockHash() crypto.Hash {
 	digest := ledger.BlockEventsDigest(g.Events)
 	if g.Ledger.Predecessor != nil {
 		digest = g.Hash
 	}
-	return &feed.BlockResults{
-		Hash: crypto.Keccak256([]byte("tallystick/genesis"), net.Hash[:], digest[:]),
-		Time: ledger.UnixTime(g.Doc.GenesisTime.Unix()), Receipts: []*wire.Receipt{}, Events: g.Events,
-	}
+	return crypto.Keccak256([]byte("tallystick/genesis"), g.Network.Hash[:], digest[:])
 }
 
 // Text returns the text that Hash covers.
