@@ -330,8 +330,8 @@ func (n *Node) runIndex(ctx context.Context) error {
 }
 
 // source returns the committed blocks with their results.
-func (n *Node) source() *backend.Source {
-	return &backend.Source{
+func (n *Node) source() *replay.Source {
+	return &replay.Source{
 		Executed: n.app.Executed, Decode: n.app.Decode, Blocks: n.engine.Chain.BlockStore, Results: n.engine.Chain.States, Index: n.data.Index,
 		Committed: func() ledger.Height { return ledger.Height(n.settled.Load()) },
 	}

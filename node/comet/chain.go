@@ -10,6 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	cosmosdb "github.com/cosmos/cosmos-db"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
@@ -53,6 +54,20 @@ func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
 		return fast.LoadValidatorsFast(height)
 	}
 	return s.LoadValidators(height)
+}
+
+// LoadBlock reads a committed block from CometBFT's block store, and converts that store's panics to errors.
+func LoadBlock(s sm.BlockStore, height ledger.Height) (meta *types.BlockMeta, block *types.Block, err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("read block %d from the block store: %v", height, r)
+		}
+	}()
+	meta, block = s.LoadBlockMeta(int64(height)), s.LoadBlock(int64(height))
+	if meta == nil || block == nil {
+		return nil, nil, fmt.Errorf("block %d is committed but missing from the block store, which has blocks %d to %d", height, s.Base(), s.Height())
+	}
+	return meta, block, nil
 }
 
 // LoadCommit returns a block's commit, or nil. For the latest block, it returns the commit that this node

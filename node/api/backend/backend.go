@@ -1,6 +1,5 @@
-// Package backend adapts a node to its readers: the JSON-RPC server (rpc.Backend) and the receipt index
-// (index.Source). It combines data from the application, the committed state, the receipt index and
-// CometBFT's stores, and takes no part in consensus.
+// Package backend adapts a node to the JSON-RPC server (rpc.Backend). It combines data from the application, the
+// committed state, the receipt index and CometBFT's stores, and takes no part in consensus.
 package backend
 
 import (
@@ -17,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -310,7 +310,7 @@ func (b *Backend) Raw(height ledger.Height) ([][]byte, error) {
 
 // load reads an indexed block. A read error stops the node unless the block has been pruned.
 func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
-	meta, block, err := loadBlock(b.Blocks, height)
+	meta, block, err := comet.LoadBlock(b.Blocks, height)
 	if err := b.checkRetained(height); err != nil { // the index is pruned before the block store
 		return nil, nil, err
 	}

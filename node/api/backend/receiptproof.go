@@ -47,7 +47,7 @@ func (b *Backend) Pruned(height ledger.Height) bool {
 }
 
 func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof, error) {
-	_, block, err := loadBlock(b.Blocks, height)
+	_, block, err := comet.LoadBlock(b.Blocks, height)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof
 	if next == nil {
 		return nil, fmt.Errorf("block %d is not in the block store", height+1)
 	}
-	all, err := results(b.Index, height, len(block.Txs))
+	all, err := b.Index.Results(height, len(block.Txs))
 	if err != nil {
 		return nil, err
 	}

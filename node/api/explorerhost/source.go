@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api/backend"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/storage/replay"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -19,13 +20,13 @@ import (
 // serves. It never blocks consensus or waits for it.
 type nodeSource struct {
 	*backend.Backend // provides Network and WaitHeight
-	chain            *backend.Source
+	chain            *replay.Source
 	genesis          *genesis.Document
 	proving          chan struct{} // a semaphore that allows one receipt proof at a time
 }
 
 // NewSource returns the source for an embedded explorer.
-func NewSource(b *backend.Backend, chain *backend.Source, g *genesis.Document) explorer.Source {
+func NewSource(b *backend.Backend, chain *replay.Source, g *genesis.Document) explorer.Source {
 	return &nodeSource{b, chain, g, make(chan struct{}, 1)}
 }
 

@@ -297,3 +297,22 @@ func nextPrefix(p []byte) []byte {
 	}
 	return nil
 }
+
+// Results returns the transaction results of an indexed block that has the given number of transactions.
+func (x *Index) Results(height ledger.Height, txs int) ([]ledger.TxResult, error) {
+	receipts, err := x.Receipts(height)
+	if err != nil {
+		return nil, err
+	}
+	if len(receipts) != txs {
+		return nil, fmt.Errorf("block %d has %d transactions, but the receipt index has %d", height, txs, len(receipts))
+	}
+	out := make([]ledger.TxResult, txs)
+	for i, r := range receipts {
+		out[i] = ledger.TxResult{Code: ledger.Code(r.Code), BodyHash: r.BodyHash}
+		for _, e := range r.Events {
+			out[i].Events = append(out[i].Events, e.Event)
+		}
+	}
+	return out, nil
+}

@@ -1,5 +1,6 @@
-// Package replay executes committed blocks again to recover their results, which archives do not contain
-// and CometBFT's stores keep only for recent blocks. Each state root is compared with the next header.
+// Package replay supplies committed blocks with their results (Source). It executes blocks again to recover results,
+// which archives do not contain and CometBFT's stores keep only for recent blocks. Each state root is compared with
+// the next header.
 package replay
 
 import (

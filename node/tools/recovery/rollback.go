@@ -9,9 +9,9 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/api/backend"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/replay"
 )
 
 // RollBack undoes the execution of a stopped node's last block, and returns that block. The next start executes
@@ -49,7 +49,7 @@ func (n *offline) rollBackChain(ctx context.Context) (before ledger.UnixTime, er
 		return 0, err
 	}
 	if n.Index.Height() == height {
-		source := backend.Source{Blocks: chain.BlockStore, Results: chain.States, Decode: n.app.Decode, Index: n.Index}
+		source := replay.Source{Blocks: chain.BlockStore, Results: chain.States, Decode: n.app.Decode, Index: n.Index}
 		block, err := source.Stored(height)
 		if err != nil {
 			return 0, err

@@ -1,4 +1,4 @@
-package backend
+package replay
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
@@ -47,7 +48,7 @@ func (s *Source) Block(height ledger.Height) (*ledger.ExecutedBlock, error) {
 
 // Stored is like Block, but reads only from disk.
 func (s *Source) Stored(height ledger.Height) (*ledger.ExecutedBlock, error) {
-	meta, block, err := loadBlock(s.Blocks, height)
+	meta, block, err := comet.LoadBlock(s.Blocks, height)
 	if err != nil {
 		return nil, err
 	}
@@ -74,48 +75,16 @@ func (s *Source) indexed(height ledger.Height, meta *types.BlockMeta, block *typ
 	if info == nil {
 		return nil, fmt.Errorf("the receipt index does not have block %d", height)
 	}
-	out := &ledger.ExecutedBlock{Height: height, Hash: hash32(meta.BlockID.Hash), Time: info.Time, Root: info.Root, Txs: make([]*ledger.Tx, len(block.Txs))}
+	out := &ledger.ExecutedBlock{Height: height, Time: info.Time, Root: info.Root, Txs: make([]*ledger.Tx, len(block.Txs))}
+	copy(out.Hash[:], meta.BlockID.Hash)
 	if out.Events, err = s.Index.BlockEvents(height); err != nil {
 		return nil, err
 	}
 	for i, raw := range block.Txs {
 		out.Txs[i] = s.Decode(raw)
 	}
-	out.Results, err = results(s.Index, height, len(block.Txs))
+	out.Results, err = s.Index.Results(height, len(block.Txs))
 	return out, err
-}
-
-// results reads a block's transaction results from the index.
-func results(x *index.Index, height ledger.Height, txs int) ([]ledger.TxResult, error) {
-	receipts, err := x.Receipts(height)
-	if err != nil {
-		return nil, err
-	}
-	if len(receipts) != txs {
-		return nil, fmt.Errorf("block %d has %d transactions, but the receipt index has %d", height, txs, len(receipts))
-	}
-	out := make([]ledger.TxResult, txs)
-	for i, r := range receipts {
-		out[i] = ledger.TxResult{Code: ledger.Code(r.Code), BodyHash: r.BodyHash}
-		for _, e := range r.Events {
-			out[i].Events = append(out[i].Events, e.Event)
-		}
-	}
-	return out, nil
-}
-
-// loadBlock reads a block from CometBFT's block store, and converts that store's panics to errors.
-func loadBlock(s sm.BlockStore, height ledger.Height) (meta *types.BlockMeta, block *types.Block, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("read block %d from the block store: %v", height, r)
-		}
-	}()
-	meta, block = s.LoadBlockMeta(int64(height)), s.LoadBlock(int64(height))
-	if meta == nil || block == nil {
-		return nil, nil, fmt.Errorf("block %d is committed but missing from the block store, which has blocks %d to %d", height, s.Base(), s.Height())
-	}
-	return meta, block, nil
 }
 
 // block combines a block with the results that CometBFT saved.
@@ -129,13 +98,13 @@ func (s *Source) block(height ledger.Height, meta *types.BlockMeta, block *types
 	}
 	out := &ledger.ExecutedBlock{
 		Height:  height,
-		Hash:    hash32(meta.BlockID.Hash),
 		Time:    ledger.UnixTime(meta.Header.Time.Unix()),
-		Root:    hash32(saved.AppHash),
 		Txs:     make([]*ledger.Tx, len(block.Txs)),
 		Results: make([]ledger.TxResult, len(block.Txs)),
 		Events:  own,
 	}
+	copy(out.Hash[:], meta.BlockID.Hash)
+	copy(out.Root[:], saved.AppHash)
 	for i, raw := range block.Txs {
 		out.Txs[i] = s.Decode(raw)
 		result, err := app.ResultFromABCI(saved.TxResults[i])
