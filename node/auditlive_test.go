@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -35,7 +36,7 @@ func TestAuditAfterRollBack(t *testing.T) {
 		devnettest.Quick(i, c)
 		c.Consensus.SkipUpgrades = []uint64{uint64(upgrade)}
 	}
-	undone, err := recovery.RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)), recovery.Options{Log: n.log})
+	undone, err := recovery.RollBack(t.Context(), n.o.Configuration(0, n.files.Identities), string(n.files.Home(0)), recovery.Options{Log: n.log}, explorerhost.RollBack)
 	if err != nil || undone.Height != upgrade-1 {
 		t.Fatalf("block %v is undone, and not %d: %v", undone, upgrade-1, err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
@@ -65,7 +66,7 @@ func TestRollBack(t *testing.T) {
 	}
 	for i := range net.nodes {
 		for range 2 { // which comes to the same
-			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), recovery.Options{Log: net.log})
+			undone, err := recovery.RollBack(context.Background(), net.o.Configuration(i, net.files.Identities), string(net.files.Home(i)), recovery.Options{Log: net.log}, explorerhost.RollBack)
 			if err != nil || undone.Height != last {
 				t.Fatalf("block %v is undone, and not %d: %v", undone, last, err)
 			}
@@ -155,6 +156,6 @@ func TestRollBackExplainsACorruptDatabase(t *testing.T) {
 		}
 		noErrors(t, os.WriteFile(table, data, 0o600))
 	}
-	_, err = recovery.RollBack(t.Context(), net.o.Configuration(0, net.files.Identities), string(home), recovery.Options{Log: net.log})
+	_, err = recovery.RollBack(t.Context(), net.o.Configuration(0, net.files.Identities), string(home), recovery.Options{Log: net.log}, explorerhost.RollBack)
 	errorContains(t, err, "check the disk, then move")
 }

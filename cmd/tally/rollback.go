@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/node"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
 
@@ -19,7 +20,7 @@ func newRollback() *cobra.Command {
 	}
 	return localCommand(c, func(n localNode, _ []string) error {
 		log := node.NewLogger(c.ErrOrStderr(), n.settings.Log)
-		reverted, err := recovery.RollBack(context.WithoutCancel(c.Context()), n.settings, n.home, recovery.Options{Log: log, Version: readBuild().Version})
+		reverted, err := recovery.RollBack(context.WithoutCancel(c.Context()), n.settings, n.home, recovery.Options{Log: log, Version: readBuild().Version}, explorerhost.RollBack)
 		if err != nil {
 			return err
 		}

@@ -9,22 +9,25 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/replay"
 )
 
+// ExplorerRollBack removes the blocks above a height from the index of the embedded explorer.
+type ExplorerRollBack func(context.Context, config.Explorer, nodehome.Dir, ledger.Height) error
+
 // RollBack undoes the execution of a stopped node's last block, and returns that block. The next start executes
 // the block again, which can give different results if the binary has been replaced. The block, the WAL, the
-// evidence and the last-sign state are kept.
+// evidence and the last-sign state are kept. The `explorer` argument is explorerhost.RollBack, which this package
+// does not import, to keep the explorer out of the consensus-critical code.
 //
 // Derived stores are rolled back first and the ledger last. After a crash, each derived store is
 // therefore behind the data that it is built from, or the ledger is one block ahead of CometBFT's
 // state. The node recovers from both cases, and RollBack can be run again.
-func RollBack(ctx context.Context, c config.Config, home string, o Options) (undone *Block, err error) {
+func RollBack(ctx context.Context, c config.Config, home string, o Options, explorer ExplorerRollBack) (undone *Block, err error) {
 	var before ledger.UnixTime
 	err = withOffline(c, home, o, func(n *offline) error {
-		if before, err = n.rollBackChain(ctx); err == nil {
+		if before, err = n.rollBackChain(ctx, explorer); err == nil {
 			undone, err = lastStored(n.engine.Chain)
 		}
 		return err
@@ -36,7 +39,7 @@ func RollBack(ctx context.Context, c config.Config, home string, o Options) (und
 }
 
 // rollBackChain rolls back every store except the ledger, and returns the time of the previous block.
-func (n *offline) rollBackChain(ctx context.Context) (before ledger.UnixTime, err error) {
+func (n *offline) rollBackChain(ctx context.Context, explorer ExplorerRollBack) (before ledger.UnixTime, err error) {
 	height, chain := n.Ledger.Height(), n.engine.Chain
 	previous := chain.LoadBlockMeta(int64(height) - 1)
 	if _, err := n.Ledger.RootAt(height - 1); err != nil || previous == nil {
@@ -45,7 +48,7 @@ func (n *offline) rollBackChain(ctx context.Context) (before ledger.UnixTime, er
 	if err := n.OpenIndex(chain, n.app.Network()); err != nil {
 		return 0, err
 	}
-	if err := explorerhost.RollBack(ctx, n.Config.Explorer, n.Home, height-1); err != nil {
+	if err := explorer(ctx, n.Config.Explorer, n.Home, height-1); err != nil {
 		return 0, err
 	}
 	if n.Index.Height() == height {
