@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 
 	"github.com/cometbft/cometbft/libs/protoio"
@@ -153,4 +154,38 @@ func Find(archives []*Archive, height ledger.Height) (*Archive, Range, error) {
 		}
 	}
 	return nil, Range{}, damaged
+}
+
+// Archived is a block with the archive and the range from which it was read.
+type Archived struct {
+	*Block
+	Archive *Archive
+	Range   Range
+}
+
+// Walk yields consecutive blocks, starting at height `from`. Each comes from the first archive whose file matches its
+// manifest. The sequence ends with an error if every copy of a block is damaged, and without one at the first height
+// that no archive has. Walk does not verify links or signatures; see Follower.
+func Walk(archives []*Archive, from ledger.Height) iter.Seq2[Archived, error] {
+	stopped := errors.New("iteration stopped")
+	return func(yield func(Archived, error) bool) {
+		for next := from; ; {
+			a, r, err := Find(archives, next)
+			if a != nil {
+				err = a.Blocks(r, func(b *Block) error {
+					if ledger.Height(b.Height) >= next && !yield(Archived{b, a, r}, nil) {
+						return stopped
+					}
+					return nil
+				})
+			}
+			if err != nil && err != stopped {
+				yield(Archived{}, err)
+			}
+			if err != nil || a == nil {
+				return
+			}
+			next = r.Last + 1
+		}
+	}
 }

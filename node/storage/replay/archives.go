@@ -33,7 +33,7 @@ type Archives struct {
 	follower *archive.Follower
 	state    *State
 
-	next func() (*archive.Block, error, bool) // nil if the files must be reopened
+	next func() (archive.Archived, error, bool) // nil if the files must be reopened
 	stop func()
 }
 
@@ -146,51 +146,24 @@ func (r *Archives) Next(ctx context.Context) (*archive.Block, error) {
 // read returns the next block. It can be retried after an error, because the files may be repaired.
 func (r *Archives) read() (*archive.Block, error) {
 	if r.next == nil {
-		r.next, r.stop = iter.Pull2(r.blocks)
+		r.next, r.stop = iter.Pull2(archive.Walk(r.archives, r.Height()+1))
 	}
 	b, err, ok := r.next()
-	if err != nil || !ok {
-		r.pause()
-		return nil, errors.Join(err, r.Reload())
+	if !ok {
+		err = &MissingError{r.dirs, r.Height() + 1}
+	} else if err == nil {
+		if err = r.follower.Take(b.Block); err == nil {
+			return b.Block, nil
+		}
+		err = fmt.Errorf("%s: %w", b.Archive.File(b.Range), err)
 	}
-	return b, nil
+	r.pause()
+	return nil, errors.Join(err, r.Reload())
 }
 
 func (r *Archives) pause() {
 	if r.next != nil {
 		r.stop()
 		r.next = nil
-	}
-}
-
-// The `blocks` method yields the blocks after Height, and ends with an error if a block is missing or invalid.
-func (r *Archives) blocks(yield func(*archive.Block, error) bool) {
-	stopped := errors.New("iteration stopped")
-	for next := r.Height() + 1; ; {
-		a, blocks, err := archive.Find(r.archives, next)
-		if a == nil && err == nil {
-			err = &MissingError{r.dirs, next}
-		}
-		if err == nil {
-			err = a.Blocks(blocks, func(b *archive.Block) error {
-				if ledger.Height(b.Height) < next {
-					return nil
-				}
-				if err := r.follower.Take(b); err != nil {
-					return fmt.Errorf("%s: %w", a.File(blocks), err)
-				}
-				next++
-				if !yield(b, nil) {
-					return stopped
-				}
-				return nil
-			})
-		}
-		if err != nil {
-			if !errors.Is(err, stopped) {
-				yield(nil, err)
-			}
-			return
-		}
 	}
 }

@@ -66,19 +66,24 @@ func (s Archives) Blocks(ctx context.Context, from, to ledger.Height, use func(*
 
 // The `blocks` method verifies the range's whole file, and then reads the blocks between heights `from` and `to`.
 func (p part) blocks(ctx context.Context, from, to ledger.Height, use func(*archive.Block) error) error {
-	if err := p.of.Check(p.Range); err != nil {
-		return err
-	}
-	return p.of.Blocks(p.Range, func(b *archive.Block) error {
+	for b, err := range archive.Walk([]*archive.Archive{p.of}, from) {
+		if err != nil {
+			return err
+		}
 		height := ledger.Height(b.Height)
-		if height == p.Last && (crypto.Hash(b.Hash()) != p.Block || b.Time.Unix() != int64(p.Time)) {
-			return differs(b.Height, Record, "the manifest of %s has a different hash or time for the block", p.of.Dir)
+		switch {
+		case height == p.Last && (crypto.Hash(b.Hash()) != p.Block || b.Time.Unix() != int64(p.Time)):
+			err = differs(b.Height, Record, "the manifest of %s has a different hash or time for the block", p.of.Dir)
+		case height > to:
+			err = ctx.Err()
+		default:
+			err = use(b.Block)
 		}
-		if height < from || height > to {
-			return ctx.Err()
+		if err != nil || height == p.Last {
+			return err
 		}
-		return use(b)
-	})
+	}
+	return nil
 }
 
 // Compare implements Source. An archive contains only blocks.

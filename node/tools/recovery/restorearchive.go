@@ -69,14 +69,17 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 	if err := signer.PauseRestored(n.Home.ValidatorPauseFile()); err != nil {
 		return err
 	}
-	for next := r.next(); next <= r.last; next = r.next() {
-		a, blocks, err := r.find(next)
+	for b, err := range archive.Walk(r.archives, ledger.Height(r.state.LastBlockHeight)+1) {
 		if err != nil {
 			return err
 		}
-		if err := a.Blocks(blocks, func(b *archive.Block) error { return r.apply(ctx, b) }); err != nil {
-			return fmt.Errorf("archive %s: %w", a.Dir, err)
+		if err := r.apply(ctx, b.Block); err != nil {
+			return fmt.Errorf("archive %s: %w", b.Archive.Dir, err)
 		}
+	}
+	if last := ledger.Height(r.state.LastBlockHeight); last < r.last {
+		return fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
+			"or start from a snapshot (`tally join`, `tally snapshot import`)", last, last+1)
 	}
 	return r.checkHistory() // several archives may contradict each other
 }
@@ -104,21 +107,9 @@ func differentHistory(height int64) error {
 		"(`tally block show %[1]d`); if the archive is right, restore it into a node without blocks", height)
 }
 
-func (r *archiveRestore) next() ledger.Height { return ledger.Height(r.state.LastBlockHeight) + 1 }
-
-// find returns an intact range that contains a block.
-func (r *archiveRestore) find(height ledger.Height) (*archive.Archive, archive.Range, error) {
-	a, blocks, err := archive.Find(r.archives, height)
-	if a == nil && err == nil {
-		err = fmt.Errorf("the node's last block is %d, and no archive has block %d: add an archive that has it, "+
-			"or start from a snapshot (`tally join`, `tally snapshot import`)", height-1, height)
-	}
-	return a, blocks, err
-}
-
 // apply verifies and executes a block, as CometBFT does during block sync.
 func (r *archiveRestore) apply(ctx context.Context, b *archive.Block) error {
-	if ctx.Err() != nil || b.Height <= r.state.LastBlockHeight {
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if !b.LastBlockID.Equals(r.state.LastBlockID) {
