@@ -30,12 +30,7 @@ const remedy = "move the directory aside and start the node, which rebuilds the 
 // openPebble opens a store's database. The store relies on its atomic batches, durable
 // WriteSync and snapshot iterators.
 func openPebble(dir string, bufferBytes int64) (db dbm.DB, err error) {
-	defer func() {
-		// Pebble panics on some kinds of corruption.
-		if r := recover(); r != nil {
-			db, err = nil, fmt.Errorf("pebble cannot read its files: %v", r)
-		}
-	}()
+	defer pebbledb.Recover(&err, "pebble cannot read its files")
 	return pebbledb.Open(dbName, dir, bufferBytes)
 }
 

@@ -58,11 +58,7 @@ func LoadValidatorsFast(s sm.Store, height int64) (*types.ValidatorSet, error) {
 
 // LoadBlock reads a committed block from CometBFT's block store, and converts that store's panics to errors.
 func LoadBlock(s sm.BlockStore, height ledger.Height) (meta *types.BlockMeta, block *types.Block, err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("read block %d from the block store: %v", height, r)
-		}
-	}()
+	defer pebbledb.Recover(&err, "read block %d from the block store", height)
 	meta, block = s.LoadBlockMeta(int64(height)), s.LoadBlock(int64(height))
 	if meta == nil || block == nil {
 		return nil, nil, fmt.Errorf("block %d is committed but missing from the block store, which has blocks %d to %d", height, s.Base(), s.Height())

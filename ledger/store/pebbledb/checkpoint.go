@@ -1,7 +1,6 @@
 package pebbledb
 
 import (
-	"fmt"
 	"io"
 	"math"
 
@@ -30,11 +29,7 @@ func OpenAtRest(name, dir string) (*DB, error) {
 // OpenReadOnly opens an existing database without modifying it, so the disk may be read-only.
 // It takes no lock: the caller must ensure that no other process has the database open.
 func OpenReadOnly(name, dir string) (db *DB, err error) {
-	defer func() {
-		if r := recover(); r != nil { // pebble panics on some kinds of corruption
-			db, err = nil, fmt.Errorf("pebble cannot read its files: %v", r)
-		}
-	}()
+	defer Recover(&err, "pebble cannot read its files")
 	o := options(DefaultBufferBytes)
 	o.ReadOnly, o.FS = true, unlocked{o.FS}
 	return open(name, dir, o)

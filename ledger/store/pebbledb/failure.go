@@ -191,3 +191,11 @@ func (d *DB) Close() error {
 	}
 	return err
 }
+
+// Recover must be deferred. Pebble, and CometBFT's stores on top of it, panic on some kinds of corruption. Recover
+// converts a panic to an error that starts with the formatted text.
+func Recover(err *error, format string, values ...any) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("%s: %v", fmt.Sprintf(format, values...), r)
+	}
+}

@@ -9,11 +9,7 @@ import (
 // process may open the database meanwhile and remove its files. Inspect then returns an error, whereas pebble
 // would normally end the process.
 func Inspect(name, dir string, read func(*DB) error) (err error) {
-	defer func() {
-		if r := recover(); r != nil {
-			err = fmt.Errorf("pebble cannot read its files: %v", r)
-		}
-	}()
+	defer Recover(&err, "pebble cannot read its files")
 	o := options(DefaultBufferBytes)
 	o.ReadOnly, o.FS, o.Logger = true, unlocked{o.FS}, panickingLogger{}
 	db, err := open(name, dir, o)

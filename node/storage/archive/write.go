@@ -23,6 +23,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
@@ -279,11 +280,7 @@ func (s *byteCounter) Write(p []byte) (int, error) {
 
 // The `blocks` method writes a range's blocks, validator sets and last commit as protobuf messages.
 func (w *Writer) blocks(messages protoio.Writer, r *Range) (err error) {
-	defer func() { // CometBFT panics if a store is damaged
-		if p := recover(); p != nil {
-			err = fmt.Errorf("cannot archive blocks %d to %d: the node's own copy is damaged: %v", r.First, r.Last, p)
-		}
-	}()
+	defer pebbledb.Recover(&err, "cannot archive blocks %d to %d: the node's own copy is damaged", r.First, r.Last)
 	if err := w.validators(messages, r.First); err != nil {
 		return err
 	}

@@ -15,11 +15,7 @@ import (
 // Table verifies the footer and every checksum of a Pebble table, without its database or any cache. It calls `pace`
 // before each read, and stops if that fails.
 func Table(path string, pace func(bytes int) error) (err error) {
-	defer func() {
-		if r := recover(); r != nil { // Pebble panics on some kinds of corruption
-			err = fmt.Errorf("its structure is corrupt: %v", r)
-		}
-	}()
+	defer pebbledb.Recover(&err, "its structure is corrupt")
 	if err := checkFooter(path); err != nil {
 		return err
 	}

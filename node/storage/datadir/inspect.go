@@ -2,7 +2,6 @@ package datadir
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/wal"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -48,15 +48,8 @@ func ReadChain(home nodehome.Dir, use func(comet.Chain) error) error {
 }
 
 func openChain(dbs *comet.Databases) (_ comet.Chain, err error) {
-	defer recoverDamage(dbs.Dir, &err)
+	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
 	return dbs.Chain()
-}
-
-// recoverDamage must be deferred. It converts a panic in CometBFT's stores to an error.
-func recoverDamage(dir string, err *error) {
-	if r := recover(); r != nil {
-		*err = fmt.Errorf("the databases in %s are damaged: %v", dir, r)
-	}
 }
 
 // HasBlockStore reports whether a node has ever opened the chain in home.
@@ -82,7 +75,7 @@ func BlockRange(home nodehome.Dir, c config.State) (first, last int64, err error
 	}
 	dbs := &comet.Databases{Dir: home.DataDir(), BufferBytes: c.BufferBytes}
 	defer func() { err = errors.Join(err, dbs.Close()) }()
-	defer recoverDamage(dbs.Dir, &err)
+	defer pebbledb.Recover(&err, "the databases in %s are damaged", dbs.Dir)
 	blocks, err := dbs.Open(comet.BlockDB)
 	if err != nil {
 		return 0, 0, err

@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/storage/archive"
 )
@@ -85,11 +86,7 @@ func same(a, b proto.Message) bool {
 // the height of the stored CometBFT state or ledger state, Compare checks that state too.
 func (s *Home) Compare(o *Outcome) (err error) {
 	height := int64(o.Height)
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("the records of block %d cannot be read: the node's copy is damaged: %v", height, p)
-		}
-	}()
+	defer pebbledb.Recover(&err, "the records of block %d cannot be read: the node's copy is damaged", height)
 	if meta := s.Chain.LoadBlockMeta(height); meta == nil || !meta.BlockID.Equals(o.State.LastBlockID) || !bytes.Equal(meta.Header.Hash(), meta.BlockID.Hash) {
 		return differs(height, Record, "the stored header differs from the block's header")
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -84,11 +85,7 @@ func OfHome(ctx context.Context, home nodehome.Dir, o Request) (report *Report, 
 }
 
 func homeSource(home nodehome.Dir, chain comet.Chain) (s *Home, err error) {
-	defer func() { // CometBFT panics if a store is damaged
-		if p := recover(); p != nil {
-			err = fmt.Errorf("the databases in %s are damaged: %v", home.DataDir(), p)
-		}
-	}()
+	defer pebbledb.Recover(&err, "the databases in %s are damaged", home.DataDir())
 	s = &Home{Chain: chain.BlockStore, StateDB: chain.StateDB, Databases: map[string]cometdb.DB{
 		comet.DBPath(home.DataDir(), comet.BlockDB): chain.BlockDB, comet.DBPath(home.DataDir(), comet.StateDB): chain.StateDB,
 	}}

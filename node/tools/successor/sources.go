@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -113,11 +114,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 // inspect passes the chain of a home to `use`.
 func (s *Source) inspect(use func(comet.Chain) error) (err error) {
 	err = datadir.Inspect(nodehome.Dir(s.Path), func(chain comet.Chain) (err error) {
-		defer func() { // CometBFT panics if a store is damaged
-			if p := recover(); p != nil {
-				err = fmt.Errorf("the databases in %s are damaged: %v", s.Path, p)
-			}
-		}()
+		defer pebbledb.Recover(&err, "the databases in %s are damaged", s.Path)
 		return use(chain)
 	})
 	if errors.Is(err, store.ErrLocked) {
