@@ -109,3 +109,24 @@ func TestGrowingValuesUseBoundedMemory(t *testing.T) {
 		t.Errorf("each record has taken %d bytes of the arena", each)
 	}
 }
+
+// inUse returns the number of allocated cells.
+func (a *keyArena) inUse() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.cells
+}
+
+// inUse returns the number of allocated nodes.
+func (a *nodeArena) inUse() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	n := int(a.next)
+	if n > 0 {
+		n-- // number 0
+	}
+	for _, b := range a.free {
+		n -= len(b)
+	}
+	return n
+}

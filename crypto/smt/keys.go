@@ -121,10 +121,3 @@ func (a *keyArena) give(refs []keyRef) {
 		a.cells -= int(n)
 	}
 }
-
-// inUse returns the number of allocated cells.
-func (a *keyArena) inUse() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.cells
-}

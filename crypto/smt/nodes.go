@@ -116,17 +116,3 @@ func (a *nodeArena) give(blocks [][]uint32) {
 		}
 	}
 }
-
-// inUse returns the number of allocated nodes.
-func (a *nodeArena) inUse() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	n := int(a.next)
-	if n > 0 {
-		n-- // number 0
-	}
-	for _, b := range a.free {
-		n -= len(b)
-	}
-	return n
-}
