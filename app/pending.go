@@ -238,18 +238,6 @@ func (p *pendingTable) get(hash crypto.Hash) *ledger.Tx {
 	return nil
 }
 
-// byNonce returns the pending transaction with the given sender and nonce, or nil.
-func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledger.Tx {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if s := p.senders[sender]; s != nil {
-		if e := s.nonces[nonce]; e != nil {
-			return e.tx
-		}
-	}
-	return nil
-}
-
 // The `after` method calls f for each pending transaction that arrived after seq, in order of arrival, until f
 // returns false. It returns the sequence number from which to resume. If f returned false, that number is just
 // before the entry that f rejected; otherwise it is the newest entry's number. f must be fast and must not call

@@ -320,3 +320,22 @@ func TestLargeRemovedTransactionsAreReleased(t *testing.T) {
 		}
 	}
 }
+
+// PendingByNonce returns the transaction in this node's mempool with the given sender
+// and nonce.
+func (a *Application) PendingByNonce(sender crypto.Address, nonce ledger.Nonce) (*ledger.Tx, bool) {
+	tx := a.pending.byNonce(sender, nonce)
+	return tx, tx != nil
+}
+
+// byNonce returns the pending transaction with the given sender and nonce, or nil.
+func (p *pendingTable) byNonce(sender crypto.Address, nonce ledger.Nonce) *ledger.Tx {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if s := p.senders[sender]; s != nil {
+		if e := s.nonces[nonce]; e != nil {
+			return e.tx
+		}
+	}
+	return nil
+}

@@ -18,13 +18,6 @@ func (a *Application) Pending(hash crypto.Hash) ([]byte, bool) {
 	return nil, false
 }
 
-// PendingByNonce returns the transaction in this node's mempool with the given sender
-// and nonce.
-func (a *Application) PendingByNonce(sender crypto.Address, nonce ledger.Nonce) (*ledger.Tx, bool) {
-	tx := a.pending.byNonce(sender, nonce)
-	return tx, tx != nil
-}
-
 // Waiting is a transaction in this node's mempool.
 type Waiting struct {
 	Tx     *ledger.Tx     // shared; must not be modified
