@@ -84,11 +84,19 @@ func (a *Application) Arrivals() <-chan struct{} { return a.pending.added }
 
 // HasRoom reports whether the mempool has capacity. It becomes false when a transaction
 // is rejected because the pool is full, and true again when the pool is half empty.
-func (a *Application) HasRoom() bool { return a.pending.hasRoom() }
+func (a *Application) HasRoom() bool {
+	a.pending.mu.Lock()
+	defer a.pending.mu.Unlock()
+	return !a.pending.filled
+}
 
 // QuotaReleases counts how many times an account or member has exceeded its quota and then dropped to half of
 // that quota. Transactions that were rejected for a quota can be offered again when the count increases.
-func (a *Application) QuotaReleases() uint64 { return a.pending.quotaReleases() }
+func (a *Application) QuotaReleases() uint64 {
+	a.pending.mu.Lock()
+	defer a.pending.mu.Unlock()
+	return a.pending.releases
+}
 
 // WaitReason explains why a pending transaction is not yet in a block. It is based on
 // the block that this node would propose; other validators have their own mempools.

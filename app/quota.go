@@ -217,20 +217,6 @@ func (p *pendingTable) releaseQuota(g *group) {
 	}
 }
 
-// hasRoom implements Application.HasRoom.
-func (p *pendingTable) hasRoom() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return !p.filled
-}
-
-// quotaReleases implements Application.QuotaReleases.
-func (p *pendingTable) quotaReleases() uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.releases
-}
-
 // largest returns the highest number of pending transactions of any one member.
 func (p *pendingTable) largest() (txs int) {
 	p.mu.Lock()

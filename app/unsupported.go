@@ -7,7 +7,7 @@ import (
 )
 
 // This file contains the ABCI methods that the application does not support. Vote
-// extensions are disabled too, and are handled by the embedded BaseApplication.
+// extensions and ReapTxs are handled by the embedded BaseApplication.
 
 // OfferSnapshot rejects every snapshot, because a node restores its snapshot before it
 // creates the application.
@@ -24,9 +24,4 @@ func (*Application) ApplySnapshotChunk(context.Context, *abci.RequestApplySnapsh
 // interface, which this application does not use, so an accepted transaction would be lost.
 func (*Application) InsertTx(context.Context, *abci.RequestInsertTx) (*abci.ResponseInsertTx, error) {
 	return &abci.ResponseInsertTx{Code: CodeUnsupported}, nil
-}
-
-// ReapTxs returns no transactions, because InsertTx accepts none.
-func (*Application) ReapTxs(context.Context, *abci.RequestReapTxs) (*abci.ResponseReapTxs, error) {
-	return &abci.ResponseReapTxs{}, nil
 }
