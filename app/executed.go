@@ -1,6 +1,7 @@
 package app
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -25,24 +26,17 @@ const (
 type recentTable struct {
 	mu     sync.Mutex
 	blocks []ledger.ExecutedBlock // consecutive heights, ascending; guarded by mu
-	sizes  []int                  // size of each block in bytes; guarded by mu
-	bytes  int                    // sum of sizes; guarded by mu
+	bytes  int                    // their total size; guarded by mu
 }
 
 // add caches b and evicts the oldest blocks while the cache exceeds its limits.
 func (r *recentTable) add(b ledger.ExecutedBlock) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	size := sizeOf(&b)
-	r.blocks, r.sizes, r.bytes = append(r.blocks, b), append(r.sizes, size), r.bytes+size
-	drop := 0
-	for drop < len(r.blocks) && (len(r.blocks)-drop > recentBlocks || r.bytes > recentBytes) {
-		r.bytes -= r.sizes[drop]
-		drop++
-	}
-	if drop > 0 { // copy, so that the evicted blocks can be garbage collected
-		r.blocks = append([]ledger.ExecutedBlock(nil), r.blocks[drop:]...)
-		r.sizes = append([]int(nil), r.sizes[drop:]...)
+	r.blocks, r.bytes = append(r.blocks, b), r.bytes+sizeOf(&b)
+	for len(r.blocks) > recentBlocks || r.bytes > recentBytes {
+		r.bytes -= sizeOf(&r.blocks[0])
+		r.blocks = slices.Delete(r.blocks, 0, 1)
 	}
 }
 
