@@ -55,18 +55,24 @@ func orIndex[T any](s *stateView, v T, err error, past func() (T, error)) (T, er
 	return v, err
 }
 
+// readRecord returns the record at a state key, or the zero value and false if there is none.
+func readRecord[T any](state ledger.Reader, key []byte, decode func([]byte) (T, error)) (record T, found bool, err error) {
+	raw, err := state.Get(key)
+	if err != nil || raw == nil {
+		return record, false, err
+	}
+	record, err = decode(raw)
+	return record, err == nil, err
+}
+
 func (v *stateView) Account(address crypto.Address) (*wire.Account, error) {
 	account, err := v.account(address)
 	return orIndex(v, account, err, func() (*wire.Account, error) { return v.past.Account(address) })
 }
 
 func (v *stateView) account(address crypto.Address) (*wire.Account, error) {
-	raw, err := v.state.Get(ledger.KeyAccount(address))
-	if err != nil || raw == nil {
-		return nil, err
-	}
-	record, err := ledger.DecodeAccount(raw)
-	if err != nil {
+	record, found, err := readRecord(v.state, ledger.KeyAccount(address), ledger.DecodeAccount)
+	if !found {
 		return nil, err
 	}
 	held, err := v.held(address)
@@ -78,17 +84,8 @@ func (v *stateView) account(address crypto.Address) (*wire.Account, error) {
 }
 
 func (v *stateView) Member(account crypto.Address) (crypto.Address, error) {
-	member, err := v.member(account)
-	return orIndex(v, member, err, func() (crypto.Address, error) { return v.past.Member(account) })
-}
-
-func (v *stateView) member(account crypto.Address) (crypto.Address, error) {
-	raw, err := v.state.Get(ledger.KeyAccount(account))
-	if err != nil || raw == nil {
-		return crypto.Address{}, err
-	}
-	record, err := ledger.DecodeAccount(raw)
-	return record.Member, err
+	record, _, err := readRecord(v.state, ledger.KeyAccount(account), ledger.DecodeAccount)
+	return orIndex(v, record.Member, err, func() (crypto.Address, error) { return v.past.Member(account) })
 }
 
 // held lists an account's balances, ascending by asset.
@@ -107,33 +104,16 @@ func (v *stateView) held(address crypto.Address) ([]index.HeldAsset, error) {
 }
 
 func (v *stateView) Balance(account, asset crypto.Address) (ledger.Balance, error) {
-	b, err := v.balance(account, asset)
+	b, _, err := readRecord(v.state, ledger.KeyBalance(account, asset), ledger.DecodeBalance)
 	return orIndex(v, b, err, func() (ledger.Balance, error) { return v.past.Balance(account, asset) })
 }
 
-func (v *stateView) balance(account, asset crypto.Address) (ledger.Balance, error) {
-	raw, err := v.state.Get(ledger.KeyBalance(account, asset))
-	if err != nil {
-		return ledger.Balance{}, err
-	}
-	return ledger.DecodeBalance(raw)
-}
-
 func (v *stateView) Asset(asset crypto.Address) (*wire.Asset, error) {
-	a, err := v.asset(asset)
-	return orIndex(v, a, err, func() (*wire.Asset, error) { return v.past.Asset(asset) })
-}
-
-func (v *stateView) asset(asset crypto.Address) (*wire.Asset, error) {
-	raw, err := v.state.Get(ledger.KeyAsset(asset))
-	if err != nil || raw == nil {
-		return nil, err
+	record, found, err := readRecord(v.state, ledger.KeyAsset(asset), ledger.DecodeAsset)
+	if found {
+		return newAsset(asset, &record), nil
 	}
-	record, err := ledger.DecodeAsset(raw)
-	if err != nil {
-		return nil, err
-	}
-	return newAsset(asset, &record), nil
+	return orIndex(v, nil, err, func() (*wire.Asset, error) { return v.past.Asset(asset) })
 }
 
 // AssetBySymbol and Assets find assets in the index, but read them from the state, because only the state counts
