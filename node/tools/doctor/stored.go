@@ -1,24 +1,18 @@
 package doctor
 
 import (
-	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-
-	cmtstore "github.com/cometbft/cometbft/proto/tendermint/store"
+	cometstore "github.com/cometbft/cometbft/store"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 )
-
-// blockRangeKey is the key under which CometBFT's block store keeps its first and last height.
-const blockRangeKey = "blockStore"
 
 // storedChain is the chain state read from a stopped node's databases.
 type storedChain struct {
@@ -59,19 +53,16 @@ func readStoredChain(home nodehome.Dir) (s storedChain) {
 }
 
 // lastBlock returns the height of the block store, which is 0 if the store is missing.
-func lastBlock(home nodehome.Dir) (ledger.Height, error) {
-	if _, err := os.Stat(filepath.Join(home.DataDir(), "blockstore.db")); errors.Is(err, fs.ErrNotExist) {
+func lastBlock(home nodehome.Dir) (height ledger.Height, err error) {
+	if !datadir.HasBlockStore(home) {
 		return 0, nil
 	}
-	var blocks cmtstore.BlockStoreState
-	err := pebbledb.Inspect("blockstore", home.DataDir(), func(db *pebbledb.DB) error {
-		value, err := db.Get([]byte(blockRangeKey))
-		if err != nil {
-			return err
-		}
-		return blocks.Unmarshal(value)
+	err = pebbledb.Inspect(comet.BlockDB, home.DataDir(), func(db *pebbledb.DB) (err error) {
+		defer pebbledb.Recover(&err, "read the height of the block store")
+		height = ledger.Height(cometstore.LoadBlockStoreState(comet.NewDB(comet.BlockDB, db)).Height)
+		return nil
 	})
-	return ledger.Height(blocks.Height), err
+	return height, err
 }
 
 // votingPowers returns the members' powers. On a network without members, it returns the genesis
