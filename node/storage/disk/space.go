@@ -4,6 +4,8 @@ package disk
 import (
 	"fmt"
 	"io/fs"
+	"path/filepath"
+	"time"
 
 	"github.com/dustin/go-humanize"
 )
@@ -45,4 +47,22 @@ func CheckSpare(dir, purpose, remedy string) error {
 			purpose, dir, humanize.IBytes(s.Free), humanize.IBytes(2*s.Reserve), remedy)
 	}
 	return nil
+}
+
+// Usage returns the total size of all files under dir, and the size of those modified after the time `since`.
+func Usage(dir string, since time.Time) (all, recent int64) {
+	// Ignore errors, because a database may delete a file at any time.
+	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return nil
+		}
+		if info, err := entry.Info(); err == nil {
+			all += info.Size()
+			if info.ModTime().After(since) {
+				recent += info.Size()
+			}
+		}
+		return nil
+	})
+	return all, recent
 }

@@ -2,12 +2,12 @@ package doctor
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
 const (
@@ -61,8 +61,8 @@ func (e *evidence) diskDays() (left float64, known bool) {
 		return 0, false
 	}
 	period := min(age, growthPeriod)
-	blocks, recent := sizes(filepath.Join(e.home.DataDir(), "blockstore.db"), e.now.Add(-period))
-	all, _ := sizes(e.home.DataDir(), e.now)
+	blocks, recent := disk.Usage(filepath.Join(e.home.DataDir(), "blockstore.db"), e.now.Add(-period))
+	all, _ := disk.Usage(e.home.DataDir(), e.now)
 	if recent == 0 {
 		return 0, false
 	}
@@ -74,22 +74,4 @@ func (e *evidence) diskDays() (left float64, known bool) {
 func (e *evidence) mayBePruning(age time.Duration) bool {
 	keep, _ := config.ParseKeep(e.settings.Storage.Keep)
 	return keep.Blocks > 0 || keep.Period > 0 && age > keep.Period
-}
-
-// sizes returns the total size of all files under dir, and the size of those modified after the time `since`.
-func sizes(dir string, since time.Time) (all, recent int64) {
-	// Ignore errors, because a database may delete a file at any time.
-	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return nil
-		}
-		if info, err := entry.Info(); err == nil {
-			all += info.Size()
-			if info.ModTime().After(since) {
-				recent += info.Size()
-			}
-		}
-		return nil
-	})
-	return all, recent
 }

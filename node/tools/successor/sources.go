@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/dustin/go-humanize"
@@ -222,17 +223,8 @@ const spaceFactor = 4
 func (p *predecessor) checkSpace(work string) error {
 	var largest uint64
 	for _, s := range p.sources {
-		var size uint64
-		_ = filepath.WalkDir(nodehome.Dir(s.Path).LedgerDir(), func(_ string, entry fs.DirEntry, err error) error { // an archive has no such directory
-			if err != nil {
-				return err
-			}
-			if info, err := entry.Info(); err == nil {
-				size += uint64(info.Size())
-			}
-			return nil
-		})
-		largest = max(largest, size)
+		size, _ := disk.Usage(nodehome.Dir(s.Path).LedgerDir(), time.Now()) // an archive has no such directory
+		largest = max(largest, uint64(size))
 	}
 	if space, known := disk.SpaceOf(work); known {
 		return checkSpace(filepath.Dir(work), space, largest)
