@@ -2,7 +2,6 @@ package successor
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // Report describes a successor's genesis, and what the successor changes or does not carry over. Sources, LaterBlocks
@@ -250,9 +250,5 @@ func (r *Report) write(dir string) error {
 			return err
 		}
 	}
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	return atomicfile.WriteFile(filepath.Join(dir, ReportName), 0o644, append(text, '\n'))
+	return nodehome.WriteJSON(filepath.Join(dir, ReportName), 0o644, r)
 }
