@@ -1,9 +1,8 @@
 package webhook
 
 import (
-	"fmt"
-
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
 // StuckMetric is a gauge with the labels reason and webhook. It is 1 while a webhook makes
@@ -27,30 +26,22 @@ type metrics struct {
 	stuck    *prometheus.GaugeVec
 }
 
-func newMetrics(r prometheus.Registerer, s *Sender) (*metrics, error) {
+// newMetrics registers the metrics in r, unless r is nil.
+func newMetrics(r prometheus.Registerer, s *Sender) *metrics {
 	const namespace, subsystem = "tallystick", "webhook"
-	m := &metrics{prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: namespace, Subsystem: subsystem, Name: "attempts_total",
-		Help: "Delivery attempts, by webhook and outcome (taken: the receiver accepted the delivery; failed: it did not).",
-	}, []string{"webhook", "outcome"}), prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: StuckMetric, Help: "1 while a webhook makes no progress, by webhook and reason.",
-	}, []string{"webhook", "reason"})}
-	if r == nil {
-		return m, nil
-	}
-	collectors := []prometheus.Collector{m.attempts, m.stuck}
+	f := promauto.With(r)
 	for _, w := range s.hooks {
-		collectors = append(collectors, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		f.NewGaugeFunc(prometheus.GaugeOpts{
 			Namespace: namespace, Subsystem: subsystem, Name: "lag_blocks",
 			Help: "Number of blocks after a webhook's cursor.", ConstLabels: prometheus.Labels{"webhook": w.Name},
-		}, w.lag))
+		}, w.lag)
 	}
-	for _, c := range collectors {
-		if err := r.Register(c); err != nil {
-			return nil, fmt.Errorf("webhook: register metrics: %w", err)
-		}
-	}
-	return m, nil
+	return &metrics{f.NewCounterVec(prometheus.CounterOpts{
+		Namespace: namespace, Subsystem: subsystem, Name: "attempts_total",
+		Help: "Delivery attempts, by webhook and outcome (taken: the receiver accepted the delivery; failed: it did not).",
+	}, []string{"webhook", "outcome"}), f.NewGaugeVec(prometheus.GaugeOpts{
+		Name: StuckMetric, Help: "1 while a webhook makes no progress, by webhook and reason.",
+	}, []string{"webhook", "reason"})}
 }
 
 // lag returns the number of blocks after the cursor. If no blocks match the webhook's filter, the cursor

@@ -107,9 +107,8 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		w.height.Store(acked.Height)
 		s.hooks = append(s.hooks, w)
 	}
-	var err error
-	s.metrics, err = newMetrics(o.Metrics, s)
-	return s, err
+	s.metrics = newMetrics(o.Metrics, s)
+	return s, nil
 }
 
 // Needs returns, by webhook name, the highest block that the webhook no longer needs.
