@@ -76,7 +76,7 @@ type auditCommand struct {
 }
 
 func (a *auditCommand) run(c *cobra.Command, home string, dirs []string, f *nodeFlags) (*audit.Report, error) {
-	o := audit.Request{From: ledger.Height(a.from), To: ledger.Height(a.to), Progress: auditProgress(newProgress(c))}
+	o := audit.Request{From: ledger.Height(a.from), To: ledger.Height(a.to), Progress: auditProgress(c, "Adding up the balances and reading any remaining databases.")}
 	var err error
 	if a.genesis != "" {
 		if o.Genesis, err = genesis.Read(a.genesis); err != nil {
@@ -120,15 +120,16 @@ func (a *auditCommand) run(c *cobra.Command, home string, dirs []string, f *node
 	return audit.OfHome(c.Context(), nodehome.Dir(home), o)
 }
 
-// auditProgress reports progress while blocks are verified and during the final checks, which are slow for a
+// auditProgress reports progress while blocks are verified. It then announces the final steps, which are slow for a
 // large state.
-func auditProgress(p *progress) func(now, last ledger.Height) {
+func auditProgress(c *cobra.Command, finalSteps string) func(now, last ledger.Height) {
+	p := newProgress(c)
 	verified := counter[ledger.Height](p, "Verified block %d of %d")
 	return func(now, last ledger.Height) {
 		if now < last {
 			verified(now, last)
 		} else if p.last != "" { // a quick audit prints nothing
-			p.notify("All blocks are valid. Adding up the balances and reading any remaining databases.")
+			p.notify("All blocks are valid. " + finalSteps)
 		}
 	}
 }

@@ -88,15 +88,7 @@ func forExport(c *cobra.Command, o successor.Options) successor.Options {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(node.WholeStateHeapPercent)
 	}
-	p := newProgress(c)
-	verified := counter[ledger.Height](p, "Verified block %d of %d")
-	o.Progress = func(now, last ledger.Height) {
-		if now < last {
-			verified(now, last)
-		} else if p.last != "" { // a quick export prints nothing
-			p.notify("All blocks are valid. Checking the remaining data and writing the state.")
-		}
-	}
+	o.Progress = auditProgress(c, "Checking the remaining data and writing the state.")
 	return o
 }
 
