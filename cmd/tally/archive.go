@@ -183,7 +183,7 @@ func newArchiveRestore() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if _, err := genesis.Check(n.dir().GenesisFile()); err != nil {
+		if _, err := genesis.Read(n.dir().GenesisFile()); err != nil {
 			return homeFailure(err, n.home, fmt.Sprintf("compare the hash of the archive's genesis document with another member's, then install it with `tally genesis install --home %s %s`",
 				shellWord(n.home), shellWord(archives[0].GenesisFile())))
 		}

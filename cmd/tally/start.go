@@ -50,7 +50,7 @@ func runNode(c *cobra.Command, home string, prepare func() (config.Config, error
 	} else if err != nil {
 		return homeFailure(err, home, "`tally init` generates a node's keys only once, and backups do not contain them; restore your own copy, or create a new node in another --home")
 	}
-	if _, err := genesis.Check(nodehome.Dir(home).GenesisFile()); err != nil {
+	if _, err := genesis.Read(nodehome.Dir(home).GenesisFile()); err != nil {
 		return homeFailure(err, home, "get genesis.json from another member and install it with `tally genesis install`")
 	}
 	log, level := node.NewLeveledLogger(c.ErrOrStderr(), settings.Log)

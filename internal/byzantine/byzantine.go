@@ -63,11 +63,11 @@ func run(home nodehome.Dir, recordPath string) (err error) {
 	if err != nil {
 		return err
 	}
-	genesis, err := genesis.Check(home.GenesisFile())
+	genesis, err := genesis.Read(home.GenesisFile())
 	if err != nil {
 		return err
 	}
-	state, err := genesis.Build()
+	state, err := genesis.Ledger.Build()
 	if err != nil {
 		return err
 	}

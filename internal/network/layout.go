@@ -182,11 +182,11 @@ func (n *Network) layOut(o Options) {
 			n.t.Fatal(err)
 		}
 	}
-	founded, err := genesis.Check(n.validators[0].home.GenesisFile())
+	founded, err := genesis.Read(n.validators[0].home.GenesisFile())
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	state, err := founded.Build()
+	state, err := founded.Ledger.Build()
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -77,11 +77,11 @@ var damages = []damage{
 	{"amount too large", replace(nodehome.Dir.GenesisFile, `"1000000000000"`, `"1`+strings.Repeat("0", 40)+`"`), []string{"genesis.json"}},
 	{"unknown policy", replace(nodehome.Dir.GenesisFile, `"open"`, `"ajar"`), []string{"genesis.json", "accountPolicy"}},
 	{"number of Ethereum", func(t *testing.T, home nodehome.Dir) {
-		g, err := genesis.Check(home.GenesisFile())
+		g, err := genesis.Read(home.GenesisFile())
 		if err != nil {
 			t.Fatal(err)
 		}
-		replace(nodehome.Dir.GenesisFile, fmt.Sprintf(`"chainId": %d`, g.ChainID), `"chainId": 1`)(t, home)
+		replace(nodehome.Dir.GenesisFile, fmt.Sprintf(`"chainId": %d`, g.Ledger.ChainID), `"chainId": 1`)(t, home)
 	}, []string{"genesis.json", "Ethereum"}},
 	{"another genesis", replace(nodehome.Dir.GenesisFile, `"1000000000000"`, `"1000000000001"`), []string{"genesis.json", "not the one", "test-", "tally genesis verify"}},
 

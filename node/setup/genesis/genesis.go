@@ -177,15 +177,6 @@ func (g *Document) Founders() (*types.ValidatorSet, error) {
 	return types.NewValidatorSet(validators), nil
 }
 
-// Check validates the genesis document at path and returns its app_state.
-func Check(path string) (*ledger.Genesis, error) {
-	g, err := Read(path)
-	if err != nil {
-		return nil, err
-	}
-	return g.Ledger, nil
-}
-
 // Read reads and validates the genesis document at path. It normalises the encoding and line endings, so
 // that all members compute the same hash.
 func Read(path string) (*Document, error) {

@@ -172,7 +172,7 @@ func change(t *testing.T, table map[string]any, path []string, value any) {
 }
 
 func TestGenesisFileMissing(t *testing.T) {
-	if _, err := Check(filepath.Join(t.TempDir(), "genesis.json")); err == nil {
+	if _, err := Read(filepath.Join(t.TempDir(), "genesis.json")); err == nil {
 		t.Error("no error")
 	}
 }

@@ -119,10 +119,10 @@ func (f *Files) checkProtocol(requested uint64) error {
 	if requested == 0 {
 		return nil
 	}
-	state, err := genesis.Check(f.Home(0).GenesisFile())
-	if err == nil && state.InitialProtocol() != requested {
+	g, err := genesis.Read(f.Home(0).GenesisFile())
+	if err == nil && g.Ledger.InitialProtocol() != requested {
 		err = fmt.Errorf("the existing network was created with protocol %d, not %d: omit --protocol to resume it, or start over with --reset",
-			state.InitialProtocol(), requested)
+			g.Ledger.InitialProtocol(), requested)
 	}
 	return err
 }

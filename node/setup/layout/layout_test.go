@@ -107,7 +107,7 @@ func TestReset(t *testing.T) {
 		t.Fatal(err)
 	}
 	files.Unlock()
-	if g, err := genesis.Check(files.Home(3).GenesisFile()); err != nil || g.NetworkID == "old" {
+	if g, err := genesis.Read(files.Home(3).GenesisFile()); err != nil || g.Ledger.NetworkID == "old" {
 		t.Errorf("%v, %v", g, err)
 	}
 }
