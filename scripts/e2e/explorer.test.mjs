@@ -13,7 +13,7 @@ import path from "node:path";
 import { after, before, test } from "node:test";
 import jsQR from "jsqr";
 import { chromium } from "playwright-core";
-import { verifyReceipt } from "../../docs/examples/typescript/build/receipt.js";
+import { verifyReceiptProof } from "../../client/typescript/dist/index.js";
 import { again, binary, patience, startDevnet, until } from "./devnet.mjs";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -548,7 +548,7 @@ test("a receipt proof is saved by the page's link, with and without JavaScript, 
     await whole.saveAs(file);
     const genesisHash = createHash("sha256").update(readFileSync(path.join(devnet.dir, "node0", "genesis.json"))).digest("hex");
     assert.equal(JSON.parse(verify(file, "--genesis-hash", genesisHash).out).trust.by, "genesis");
-    assert.equal(verifyReceipt(readFileSync(file, "utf8"), genesisHash).hash, tx.hash);
+    assert.equal(verifyReceiptProof(readFileSync(file, "utf8"), genesisHash).hash, tx.hash);
     assert.ok((await page.locator(".proofcodes .qr").count()) > 1);
     await page.context().close();
   }

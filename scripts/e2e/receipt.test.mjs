@@ -1,15 +1,15 @@
-// The verifier of docs/examples/typescript takes and refuses the proofs that client/proof does.
+// The TypeScript verifier accepts and rejects the same proofs as client/proof.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-const { verifyReceipt } = await import(new URL("../../docs/examples/typescript/build/receipt.js", import.meta.url));
+const { verifyReceiptProof } = await import("../../client/typescript/dist/index.js");
 const read = (name) => readFileSync(new URL(`../../client/proof/testdata/full/${name}`, import.meta.url));
 const vectors = JSON.parse(read("vectors.json"));
 
 for (const v of vectors) {
   test(`${v.proves ? "takes" : "refuses"} ${v.file}: ${v.what}`, () => {
-    const check = () => verifyReceipt(read(v.file), v.genesisHash);
+    const check = () => verifyReceiptProof(read(v.file), v.genesisHash);
     if (v.proves) assert.equal(check().hash, v.proves);
     else assert.throws(check);
   });
@@ -23,7 +23,7 @@ test("no changed byte verifies", () => {
     for (let i = bytes.indexOf(from); i < (to ? bytes.indexOf(to) : bytes.length); i += stride) {
       const was = bytes[i];
       bytes[i] ^= i % 2 ? 1 : 32; // another digit, and another case
-      assert.throws(() => verifyReceipt(bytes, genesisHash), `byte ${i}`);
+      assert.throws(() => verifyReceiptProof(bytes, genesisHash), `byte ${i}`);
       bytes[i] = was;
     }
   }
@@ -35,14 +35,14 @@ test("bytes that are no text are not read as the character for such bytes", () =
   const at = bytes.indexOf("\ufffd");
   assert.ok(at > 0);
   bytes[at] = 0xf0; // the beginning of another character, without its end
-  assert.throws(() => verifyReceipt(bytes, genesisHash));
+  assert.throws(() => verifyReceiptProof(bytes, genesisHash));
 });
 
 test("no value of another type verifies", () => {
   const { genesisHash } = vectors.find((v) => v.file === "events.json");
   const proof = JSON.parse(read("events.json"));
   const escaped = () => JSON.stringify(proof).replace(/[<>&\u2028\u2029]/g, (c) => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
-  assert.ok(verifyReceipt(escaped(), genesisHash));
+  assert.ok(verifyReceiptProof(escaped(), genesisHash));
   let tried = 0;
   const walk = (object, path) => {
     for (const [key, value] of Object.entries(object)) {
@@ -51,7 +51,7 @@ test("no value of another type verifies", () => {
         if (JSON.stringify(other) === JSON.stringify(value)) continue;
         object[key] = other;
         tried++;
-        assert.throws(() => verifyReceipt(escaped(), genesisHash), `${path}.${key}: ${JSON.stringify(other).slice(0, 80)}`);
+        assert.throws(() => verifyReceiptProof(escaped(), genesisHash), `${path}.${key}: ${JSON.stringify(other).slice(0, 80)}`);
       }
       object[key] = value;
       if (value && typeof value === "object") walk(value, `${path}.${key}`);

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { HDNodeWallet, Wallet, id, keccak256, sha256, toUtf8Bytes } from "ethers";
 import { privateKeyToAccount } from "viem/accounts";
 import { getEncodedEip712Data } from "web3-eth-abi";
-import { verifyReceipt } from "../../../docs/examples/typescript/build/receipt.js";
+import { stringifyJson, verifyReceiptProof } from "../../../client/typescript/dist/index.js";
 import { call } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
@@ -176,7 +176,8 @@ test("the TypeScript verifier accepts proofs of allowance and recovery events", 
   for (const type of ["allowanceGranted", "allowanceUsed", "allowanceEnded", "recoveryStarted", "recoveryEnded"]) {
     const { hash, events } = receiptWith[type];
     const proof = await call(node, "ledger_getFullReceiptProof", hash);
-    assert.deepEqual(verifyReceipt(JSON.stringify(proof), sha256(toUtf8Bytes(proof.genesis))).events, events);
+    const proven = verifyReceiptProof(JSON.stringify(proof), sha256(toUtf8Bytes(proof.genesis)));
+    assert.deepEqual(JSON.parse(stringifyJson(proven.events)), events);
   }
 });
 

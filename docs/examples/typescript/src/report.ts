@@ -1,19 +1,14 @@
-import type { Receipt } from "./ledger.js";
-import type { Outcome } from "./pay.js";
-import { paymentId } from "./settings.js";
+import { PaymentError, type Receipt } from "@tallystick/client";
+import { idempotencyKey } from "./settings.js";
 
-// report prints an outcome with its hash. It returns the receipt if paid, and exits otherwise.
-export function report(result: Outcome): Receipt {
-  switch (result.outcome) {
-    case "paid":
-      console.log(`paid: ${result.hash} in block ${result.receipt.height}`);
-      return result.receipt;
-    case "failed":
-      console.log(`failed: ${result.hash} can never be paid: ${result.message}`);
-      return process.exit(7);
-    case "unknown":
-      console.log(`outcome unknown: ${result.hash}: ${result.message}`);
-      console.log(`Do not start a new payment. Run this program again with PAYMENT_ID=${paymentId}`);
-      return process.exit(8);
+// report prints a payment's outcome, and exits with the command line's codes unless it was paid.
+export async function report(payment: Promise<Receipt>): Promise<void> {
+  try {
+    const { hash, height } = await payment;
+    console.log(`paid: ${hash} in block ${height}`);
+  } catch (error) {
+    if (!(error instanceof PaymentError)) throw error;
+    console.log(`${error.message}\nTo try again, run this program with IDEMPOTENCY_KEY=${idempotencyKey}`);
+    process.exit(error.outcome === "failed" ? 7 : 8);
   }
 }

@@ -1,0 +1,180 @@
+import { randomBytes } from "@noble/hashes/utils.js";
+import { parseAddress } from "./address.js";
+import { toHex } from "./bytes.js";
+import { type DepositBatch, type DepositOptions, followDeposits } from "./deposits.js";
+import type { Draft } from "./draft.js";
+import { invalidArgument, PaymentError, TallystickError } from "./errors.js";
+import { checkKey, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
+import { Nodes } from "./nodes.js";
+import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, Receipt, Status } from "./openrpc.js";
+import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
+import { checkOperation, Payment, withOutcome } from "./pay.js";
+import { Preparer } from "./prepare.js";
+import { canonicalProof } from "./proof/verify.js";
+import { submit } from "./submit.js";
+import { bodyHash, encodeTransaction, type SignedTransaction } from "./transaction.js";
+import type { Method, Params, Result } from "./transport.js";
+import type { Network } from "./typed-data.js";
+import { Semaphore, withTimeout } from "./waiting.js";
+
+export interface ClientOptions {
+  /** The HTTP or HTTPS URLs of one network's nodes. If a node fails, the client uses the next one. */
+  nodes: readonly string[];
+  /** Sent to every node whose URL does not end in `/key/KEY`. */
+  apiKey?: string;
+  /** The network that the nodes must belong to. Defaults to the network of the first node that answers. */
+  network?: Network;
+  /** Stores idempotency keys. With a store, every `pay` and `execute` needs a key. */
+  store?: IdempotencyStore;
+}
+
+// Further payments wait. With the nonces that a payment can skip, this keeps a client inside an account's nonce window.
+const maxPaymentsInFlight = 512;
+
+/** Creates a client. It holds no connection that needs closing, and any number of calls can use it at once. */
+export async function connect({ nodes, apiKey, network, store }: ClientOptions): Promise<Client> {
+  return new Client(await Nodes.connect(nodes, apiKey, network), store);
+}
+
+export class Client {
+  readonly #nodes: Nodes;
+  readonly #store: IdempotencyStore | undefined;
+  readonly #preparer: Preparer;
+  readonly #payments = new Semaphore(maxPaymentsInFlight);
+
+  /** @internal */
+  constructor(nodes: Nodes, store: IdempotencyStore | undefined) {
+    this.#nodes = nodes;
+    this.#store = store;
+    this.#preparer = new Preparer(nodes);
+  }
+
+  get network(): Network {
+    return this.#nodes.network;
+  }
+
+  /** Calls a native JSON-RPC method. Amounts are bigints in both the parameters and the result. */
+  call<M extends Method>(method: M, ...params: Params<M>): Promise<Result<M>> {
+    return this.#nodes.call(method, params);
+  }
+
+  status(): Promise<Status> {
+    return this.call("ledger_status");
+  }
+
+  /** Finds an asset by its symbol or address. */
+  async asset(symbolOrAddress: string): Promise<Asset> {
+    return found(await this.call("ledger_getAsset", symbolOrAddress), `the asset ${symbolOrAddress}`);
+  }
+
+  /** Returns an account with all of its balances, or null if it does not exist. */
+  account(address: string): Promise<Account | null> {
+    return this.call("ledger_getAccount", address);
+  }
+
+  /** Returns an account's balance of the asset with the given address. */
+  balance(account: string, asset: string): Promise<Balance> {
+    return this.call("ledger_getBalance", account, asset);
+  }
+
+  /** Lists the history of an account, asset or reference, newest first. It throws if it reaches blocks that every node has pruned. */
+  async *history(subject: HistorySubject): AsyncGenerator<HistoryItem, void> {
+    let cursor: string | undefined;
+    do {
+      const page = await this.call("ledger_getHistory", subject, { cursor });
+      yield* page.items;
+      cursor = page.next ?? undefined;
+    } while (cursor !== undefined);
+  }
+
+  /** Returns the text of a transaction's full receipt proof, for `verifyReceiptProof`. */
+  async receiptProof(hash: string): Promise<string> {
+    return canonicalProof(found(await this.call("ledger_getFullReceiptProof", hash), `the transaction ${hash}`));
+  }
+
+  /**
+   * Follows the deposits to a set of accounts, in order, and reconnects to any node as necessary. Store each batch's cursor
+   * atomically with its deposits, and pass the last one after a restart: no deposit is then missed or repeated.
+   */
+  deposits(options: DepositOptions): AsyncGenerator<DepositBatch, void> {
+    return followDeposits(this.#nodes, options);
+  }
+
+  /**
+   * Transfers an asset, and returns the receipt. With an idempotency key, it pays at most once, however often and however
+   * concurrently it is called. Without a key, every call is a separate payment.
+   *
+   * @throws {PaymentError} whose outcome is `failed` or `unknown`.
+   * @throws {IdempotencyConflictError} if the key belongs to a different payment.
+   */
+  async pay({ from, to, asset, amount, reference, ...options }: PayOptions): Promise<Receipt> {
+    return this.#execute({ ...options, sender: from }, (sender) => {
+      if ("sender" in options) throw invalidArgument("pay has no option sender; use from");
+      return { transfer: { legs: [{ from: sender, to, asset, amount, reference }] } };
+    });
+  }
+
+  /** Like `pay`, for any operation. */
+  async execute(operation: Operation, options: ExecuteOptions): Promise<Receipt> {
+    return this.#execute(options, () => operation);
+  }
+
+  /** Builds an unsigned transaction for `signDraft` and `send`. Each call reserves a nonce, and so starts a separate payment. */
+  async build(operation: Operation, options: BuildOptions): Promise<Draft> {
+    const sender = parseAddress(options.sender, "the sender");
+    const unnumbered = {
+      ...checkOperation(operation),
+      sender,
+      nonce: options.nonce ?? 0,
+      validUntil: expiryOf(options),
+      memo: options.memo,
+    };
+    bodyHash(this.network, unnumbered); // validates the fields
+    const tx = structuredClone(unnumbered);
+    await this.#preparer.checkFields(tx);
+    if (options.nonce === undefined) {
+      tx.nonce = this.#preparer.nonces.reserve(sender, (await this.account(sender))?.nextNonce ?? 0, 0, tx.validUntil);
+    }
+    return { ...this.network, tx, signatures: [] };
+  }
+
+  /**
+   * Sends a signed draft, or the `transaction` of a PaymentError, and returns the receipt. It never signs, so it is safe to
+   * repeat. Copies of a draft with different signatures are one payment.
+   *
+   * @throws {PaymentError} whose outcome is `failed` or `unknown`.
+   */
+  async send(signed: Draft | SignedTransaction, options: SendOptions = {}): Promise<Receipt> {
+    let transaction: SignedTransaction | undefined;
+    try {
+      const encoded = "raw" in signed ? signed : encodeTransaction(signed, signed.tx, signed.signatures);
+      transaction = encoded;
+      if (encoded.bodyHash !== bodyHash(this.network, encoded.tx)) {
+        throw new TallystickError("network", `the transaction was not signed for ${this.network.networkId}`);
+      }
+      return await withTimeout(timeoutOf(options), options.signal, (signal) => submit(this.#nodes, encoded, signal));
+    } catch (error) {
+      throw error instanceof PaymentError ? error : withOutcome("unknown", error, transaction); // an earlier call may have sent it
+    }
+  }
+
+  #execute(options: ExecuteOptions, operationOf: (sender: string) => Operation): Promise<Receipt> {
+    const payment = new Payment(this.#nodes, this.#preparer, this.#journal(options.idempotencyKey), options);
+    return this.#payments.run(options.signal, () => payment.run(operationOf));
+  }
+
+  #journal(key: string | undefined): Journal {
+    // A random key keeps equal payments apart, although wallets sign deterministically.
+    if (key === undefined && !this.#store) return new Journal(new MemoryStore(), toHex(randomBytes(16)), this.network);
+    if (key === undefined)
+      throw new PaymentError("failed", "idempotencyKey", "a client with a store needs an idempotencyKey for each payment");
+    checkKey(key);
+    if (!this.#store) throw new PaymentError("failed", "idempotencyKey", "an idempotency key needs a store; pass one to connect");
+    return new Journal(this.#store, key, this.network);
+  }
+}
+
+function found<T>(result: T | null, subject: string): T {
+  if (result === null) throw new TallystickError("notFound", `${subject} was not found on the ledger`);
+  return result;
+}

@@ -1,0 +1,184 @@
+// Follows the deposits to a set of accounts, across reconnections and changes of node.
+import { parseAddress } from "./address.js";
+import { CursorPrunedError, invalidArgument, type NodeError, TallystickError } from "./errors.js";
+import { asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
+import type { Cursor, Receipt } from "./openrpc.js";
+import { subscribe } from "./subscription.js";
+import type { Endpoint } from "./transport.js";
+import { Backoff } from "./waiting.js";
+
+/** An amount that an applied transaction credited to an account. It is final. */
+export interface Deposit {
+  /** Identifies the deposit permanently. It does not depend on the node, the API key or the set of accounts. */
+  id: string;
+  /** The explorer's payment ID, such as `P812-4-0`. It is undefined if the API key cannot see the whole transaction. */
+  explorerId: string | undefined;
+  type: "transfer" | "issue" | "holdCaptured" | "clawback";
+  /** The payer, which is undefined for an issue. It can be another of the followed accounts. */
+  from: string | undefined;
+  to: string;
+  /** The asset's address. Anyone who can create an asset can send it, so check this field. */
+  asset: string;
+  amount: bigint;
+  reference: string;
+  /** The transaction's hash. */
+  hash: string;
+  height: number;
+  blockTime: number;
+}
+
+export interface DepositBatch {
+  /** The deposits of one transaction. The list is empty in the first batch, and in batches that only report progress. */
+  deposits: Deposit[];
+  /** The position after these deposits. It is valid on every node of the network. */
+  cursor: string;
+}
+
+export interface DepositOptions {
+  accounts: Iterable<string>;
+  /** The cursor of the last batch that was processed. */
+  cursor?: string | null;
+  /** The first block to read if there is no cursor. Defaults to the next block. */
+  fromHeight?: number;
+  /** Ends the iteration, without an error. */
+  signal?: AbortSignal;
+  /** Receives each error after which the client tries again or uses another node, for logging. */
+  onRetry?: (error: NodeError) => void;
+}
+
+const blockStart = -2; // the cursor index before everything in a block
+const progressIntervalMs = 5_000;
+
+/** Returns a receipt's deposits to the given accounts. A payment to oneself and an amount of zero are not deposits. */
+export function depositsIn(receipt: Receipt, accounts: Iterable<string>): Deposit[] {
+  return select(receipt, addressSet(accounts));
+}
+
+function select({ hash, height, index, blockTime, events, partial }: Receipt, accounts: Set<string>): Deposit[] {
+  const counts = new Map<string, number>();
+  return events.flatMap((event, position) => {
+    if (event.type !== "transfer" && event.type !== "issue" && event.type !== "holdCaptured" && event.type !== "clawback")
+      return [];
+    const { type, to, asset, amount, reference } = event;
+    const from = "from" in event ? event.from : undefined;
+    if (!accounts.has(to) || from === to || amount === 0n) return [];
+    // A bound API key sees only some events, but always all deposits to its accounts. The ID therefore counts only those.
+    const count = counts.get(to) ?? 0;
+    counts.set(to, count + 1);
+    const explorerId = partial ? undefined : `P${height}-${index + 1}-${position}`;
+    return [
+      {
+        id: `${hash}-${to.toLowerCase()}-${count}`,
+        explorerId,
+        type,
+        from,
+        to,
+        asset,
+        amount,
+        reference,
+        hash,
+        height,
+        blockTime,
+      },
+    ];
+  });
+}
+
+function addressSet(accounts: Iterable<string>): Set<string> {
+  const set = new Set(
+    Array.from(typeof accounts === "string" ? [] : (accounts ?? []), (account) => parseAddress(account, "an account")),
+  );
+  if (set.size === 0) throw invalidArgument("accounts must list at least one address");
+  return set;
+}
+
+export async function* followDeposits(nodes: Nodes, options: DepositOptions): AsyncGenerator<DepositBatch, void> {
+  const { signal, onRetry } = options;
+  const follower = new Follower(nodes, addressSet(options.accounts), startOf(nodes, options), signal);
+  for (let backoff = new Backoff(); !signal?.aborted; ) {
+    const errors: NodeError[] = [];
+    const before = follower.cursor;
+    for (const endpoint of nodes.endpoints) {
+      try {
+        yield* follower.follow(endpoint);
+      } catch (error) {
+        if (signal?.aborted) return;
+        errors.push(asNodeError(error));
+        onRetry?.(asNodeError(error));
+      }
+    }
+    if (follower.cursor !== before) backoff = new Backoff();
+    else if (!errors.some((error) => error.temporary || error.code === "halted")) throw permanentError(errors, follower.cursor);
+    await backoff.pause(signal, retryAfterMs(errors));
+  }
+}
+
+function permanentError(errors: NodeError[], cursor = ""): TallystickError {
+  const pruned = errors.find(({ code }) => code === "notKept" || code === "blockPruned");
+  return pruned ? new CursorPrunedError(cursor, pruned) : clearest(errors);
+}
+
+// A cursor names its network, because heights restart on a successor.
+function startOf({ network }: Nodes, { cursor, fromHeight }: DepositOptions): Cursor | undefined {
+  if (cursor === undefined || cursor === null) {
+    if (fromHeight === undefined) return undefined;
+    if (!Number.isSafeInteger(fromHeight) || fromHeight < 1) throw invalidArgument("fromHeight must be a whole number from 1");
+    return { height: fromHeight, index: blockStart };
+  }
+  const [, networkId, height, index] = /^([\w.-]{1,50}):(\d{1,15}):(-[12]|\d{1,10})$/.exec(cursor) ?? [];
+  if (!networkId) throw invalidArgument("the cursor is invalid; pass the cursor of a batch unchanged");
+  if (networkId !== network.networkId) {
+    throw new TallystickError(
+      "network",
+      `the cursor belongs to the network ${networkId}, but the nodes belong to ${network.networkId}`,
+    );
+  }
+  return { height: Number(height), index: Number(index) };
+}
+
+class Follower {
+  readonly #unchecked = new Map<Endpoint, Set<string>>();
+  #reportedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    private readonly nodes: Nodes,
+    private readonly accounts: Set<string>,
+    private position: Cursor | undefined, // every deposit up to here has been yielded
+    private readonly signal: AbortSignal | undefined,
+  ) {}
+
+  get cursor(): string | undefined {
+    return this.position && `${this.nodes.network.networkId}:${this.position.height}:${this.position.index}`;
+  }
+
+  /** Follows one node until the connection ends, and then throws. */
+  async *follow(endpoint: Endpoint): AsyncGenerator<DepositBatch, void> {
+    await this.#checkAccess(endpoint);
+    // A subscription can filter by only one account. For several accounts, the client filters all receipts.
+    const [account] = this.accounts.size === 1 ? this.accounts : [];
+    for await (const { cursor, receipt } of subscribe(this.nodes, endpoint, { account, cursor: this.position }, this.signal)) {
+      this.signal?.throwIfAborted();
+      const isNew = !this.position || (cursor.height - this.position.height || cursor.index - this.position.index) > 0;
+      const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
+      if (isNew) this.position = cursor;
+      if (deposits.length === 0 && performance.now() - this.#reportedAt < progressIntervalMs) continue;
+      this.#reportedAt = performance.now();
+      yield { deposits, cursor: this.cursor as string };
+    }
+  }
+
+  // A subscription with a bound API key silently omits other accounts, which would be a gap. The HTTP request also gives
+  // the reason for a rejected key, which a failed WebSocket handshake does not.
+  async #checkAccess(endpoint: Endpoint): Promise<void> {
+    const block = await this.nodes.callOn(endpoint, "ledger_getBlock", ["latest"], this.signal);
+    if (!block?.partial) return;
+    // A rate limit can interrupt the checks, so the next connection continues them.
+    const unchecked = this.#unchecked.get(endpoint) ?? new Set(this.accounts);
+    this.#unchecked.set(endpoint, unchecked);
+    for (const account of unchecked) {
+      await endpoint.call("ledger_getAuthority", [account], this.signal);
+      unchecked.delete(account);
+    }
+    this.#unchecked.delete(endpoint); // the key's accounts can change before the next connection
+  }
+}

@@ -1,0 +1,20 @@
+// JSON as the node writes it, in which amounts are decimal strings. In memory they are bigints.
+import { amountFields } from "./openrpc.js";
+
+/** Like `JSON.stringify`, but writes each bigint as a decimal string. */
+export function stringifyJson(value: unknown, indent?: number): string {
+  return JSON.stringify(value, (_, item) => (typeof item === "bigint" ? item.toString() : item), indent);
+}
+
+/** Like `JSON.parse`, but reads the API's amount fields as bigints. */
+export function parseJson(text: string): unknown {
+  return JSON.parse(text, (name, item) => {
+    if (!amountFields.has(name)) return item;
+    if (typeof item !== "string" || !/^(0|[1-9]\d{0,38})$/.test(item)) throw new SyntaxError(`${name} is not an amount`);
+    return BigInt(item);
+  });
+}
+
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}

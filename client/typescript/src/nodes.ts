@@ -1,0 +1,112 @@
+// Failover between the nodes of one network.
+import { invalidArgument, NodeError, rpcCodes } from "./errors.js";
+import type { Status } from "./openrpc.js";
+import { Endpoint, type Method, type Params, type Result } from "./transport.js";
+import { type Network, sameNetwork } from "./typed-data.js";
+import { Backoff } from "./waiting.js";
+
+const readRounds = 3;
+const maxRetryAfterMs = 5_000;
+
+export class Nodes {
+  #endpoints: Endpoint[]; // the node that answered last comes first
+  readonly #identified = new Set<Endpoint>();
+
+  private constructor(
+    endpoints: Endpoint[],
+    readonly network: Network,
+  ) {
+    this.#endpoints = endpoints;
+  }
+
+  /** Without a network, it adopts the network of the first node that answers. */
+  static async connect(urls: readonly string[], apiKey?: string, network?: Network): Promise<Nodes> {
+    if (!Array.isArray(urls) || urls.length === 0) throw invalidArgument("nodes must be an array of at least one URL");
+    const endpoints = urls.map((url) => new Endpoint(url, apiKey));
+    if (network) return new Nodes(endpoints, Object.freeze({ networkId: network.networkId, chainId: network.chainId }));
+    return firstResult(endpoints, undefined, async (endpoint) => {
+      const { networkId, chainId } = await endpoint.call("ledger_status", []);
+      const nodes = new Nodes(endpoints, Object.freeze({ networkId, chainId }));
+      nodes.#identified.add(endpoint);
+      nodes.prefer(endpoint);
+      return nodes;
+    });
+  }
+
+  get endpoints(): readonly Endpoint[] {
+    return this.#endpoints;
+  }
+
+  prefer(endpoint: Endpoint): void {
+    const at = this.#endpoints.indexOf(endpoint);
+    this.#endpoints = [...this.#endpoints.slice(at), ...this.#endpoints.slice(0, at)];
+  }
+
+  /** Returns the first node's result, and tries the other nodes if that node cannot answer. */
+  call<M extends Method>(method: M, params: Params<M>, signal?: AbortSignal): Promise<Result<M>> {
+    return firstResult(this.#endpoints, signal, async (endpoint) => {
+      const result = await this.callOn(endpoint, method, params, signal);
+      this.prefer(endpoint);
+      return result;
+    });
+  }
+
+  /** Calls one node. Before the first call, it checks the node's network. */
+  async callOn<M extends Method>(endpoint: Endpoint, method: M, params: Params<M>, signal?: AbortSignal): Promise<Result<M>> {
+    if (!this.#identified.has(endpoint)) await this.status(endpoint, signal);
+    return endpoint.call(method, params, signal);
+  }
+
+  async status(endpoint: Endpoint, signal?: AbortSignal): Promise<Status> {
+    const status = await endpoint.call("ledger_status", [], signal);
+    this.checkNetwork(endpoint, status);
+    this.#identified.add(endpoint);
+    return status;
+  }
+
+  checkNetwork(endpoint: Endpoint, found: Network): void {
+    if (sameNetwork(found, this.network)) return;
+    this.#identified.delete(endpoint);
+    const name = ({ networkId, chainId }: Network) => `${networkId} (chain ${chainId})`;
+    throw new NodeError("network", `node ${endpoint.url} belongs to ${name(found)}, not to ${name(this.network)}`, {
+      node: endpoint.url,
+    });
+  }
+}
+
+/** Reports whether a node understood a call and rejected it, so that another node would do the same. */
+export const isRejection = (error: NodeError) => error.rpcCode === rpcCodes.rejected || error.rpcCode === rpcCodes.invalidParams;
+
+/** Returns a NodeError, and throws anything else. */
+export function asNodeError(error: unknown): NodeError {
+  if (error instanceof NodeError) return error;
+  throw error;
+}
+
+/** Returns the error that explains most: a node's own answer, if there is one. */
+export const clearest = (errors: NodeError[]) => (errors.findLast((error) => error.rpcCode) ?? errors.at(-1)) as NodeError;
+
+/** Returns the delay that rate-limiting nodes have requested. */
+export const retryAfterMs = (errors: NodeError[]) =>
+  Math.min(Math.max(0, ...errors.map((error) => Number(error.data.retryAfterMs) || 0)), maxRetryAfterMs);
+
+async function firstResult<T>(
+  endpoints: Endpoint[],
+  signal: AbortSignal | undefined,
+  ask: (endpoint: Endpoint) => Promise<T>,
+): Promise<T> {
+  const backoff = new Backoff();
+  for (let round = 1; ; round++) {
+    const errors = [];
+    for (const endpoint of endpoints) {
+      try {
+        return await ask(endpoint);
+      } catch (error) {
+        if (isRejection(asNodeError(error))) throw error;
+        errors.push(asNodeError(error));
+      }
+    }
+    if (round === readRounds || signal?.aborted || !errors.some((error) => error.temporary)) throw clearest(errors);
+    await backoff.pause(signal, retryAfterMs(errors));
+  }
+}

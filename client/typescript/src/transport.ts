@@ -1,0 +1,111 @@
+// JSON-RPC over HTTP with one node.
+import { concat } from "./bytes.js";
+import { invalidArgument, messageOf, NodeError } from "./errors.js";
+import { isObject, parseJson, stringifyJson } from "./json.js";
+import { type Methods, type NoticeError, resultShapes } from "./openrpc.js";
+import { withTimeout } from "./waiting.js";
+
+export type Method = keyof Methods;
+export type Params<M extends Method> = Methods[M]["params"];
+export type Result<M extends Method> = Methods[M]["result"];
+
+export const requestTimeoutMs = 10_000;
+export const maxResponseBytes = 64 << 20;
+
+export class Endpoint {
+  /** The node's URL, without its API key. */
+  readonly url: string;
+  readonly #apiKey: string | undefined;
+
+  /** A key in the path, as in `https://HOST/key/KEY`, takes precedence over apiKey. */
+  constructor(address: string, apiKey?: string) {
+    const url = URL.canParse(address) ? new URL(address) : undefined;
+    if (!url || !["http:", "https:"].includes(url.protocol) || url.username || url.password) {
+      throw invalidArgument("a node must be an HTTP or HTTPS URL without a user name, such as http://127.0.0.1:8545");
+    }
+    const [, path, key] = /^(.*\/)key\/([^/]+)\/?$/.exec(url.pathname) ?? [];
+    if (path) url.pathname = path;
+    this.url = url.href;
+    this.#apiKey = key ?? apiKey;
+    if (this.#apiKey !== undefined && !/^[!-~]+$/.test(this.#apiKey))
+      throw invalidArgument("the API key is empty or has invalid characters");
+  }
+
+  get apiKey(): string | undefined {
+    return this.#apiKey;
+  }
+
+  /** Makes one request. Every failure is a NodeError. */
+  async call<M extends Method>(method: M, params: Params<M>, signal?: AbortSignal): Promise<Result<M>> {
+    const result = await this.request(method, params, signal);
+    const { nullable, fields } = resultShapes[method];
+    const valid = result === null ? nullable : fields.every((field) => isObject(result) && field in result);
+    if (!valid) throw this.invalidAnswer(`the result of ${method} is incomplete`);
+    return result as Result<M>;
+  }
+
+  /** Like call, without checking the parameters or the result. */
+  async request(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
+    const { status, text } = await this.#post(stringifyJson({ jsonrpc: "2.0", id: 1, method, params }), signal);
+    const reply = this.parse(text, `HTTP status ${status}`);
+    if (isObject(reply.error)) throw this.errorOf(reply.error);
+    if (status !== 200 || reply.result === undefined) throw this.invalidAnswer(`HTTP status ${status}, without a result`);
+    return reply.result;
+  }
+
+  parse(text: string, context: string): Record<string, unknown> {
+    try {
+      const message = parseJson(text);
+      if (!isObject(message)) throw new SyntaxError("not an object");
+      return message;
+    } catch (cause) {
+      throw this.invalidAnswer(`${context}, not in JSON-RPC format; check that the URL is a node's JSON-RPC endpoint`, cause);
+    }
+  }
+
+  /** Converts a JSON-RPC error. An error without a name comes from a gateway, and says nothing about the call. */
+  errorOf({ code, message, data }: Partial<NoticeError>): NodeError {
+    if (typeof data?.name !== "string") return this.invalidAnswer(`error ${code}: ${message}`);
+    return new NodeError(data.name, data.hint ? `${message}: ${data.hint}` : `${message}`, {
+      node: this.url,
+      rpcCode: code,
+      data,
+    });
+  }
+
+  invalidAnswer(problem: string, cause?: unknown): NodeError {
+    return new NodeError("answer", `node ${this.url} sent an invalid response: ${problem}`, { node: this.url, cause });
+  }
+
+  unreachable(cause: unknown): NodeError {
+    const reason = messageOf((cause as Error | undefined)?.cause ?? cause); // fetch wraps the system's error
+    return new NodeError("unreachable", `node ${this.url} did not respond: ${reason}`, { node: this.url, cause });
+  }
+
+  async #post(body: string, parent?: AbortSignal): Promise<{ status: number; text: string }> {
+    const headers = { "content-type": "application/json", ...(this.#apiKey && { authorization: `Bearer ${this.#apiKey}` }) };
+    try {
+      return await withTimeout(requestTimeoutMs, parent, async (signal) => {
+        const response = await fetch(this.url, { method: "POST", headers, body, signal });
+        return { status: response.status, text: await readText(response) };
+      });
+    } catch (cause) {
+      throw this.unreachable(cause);
+    }
+  }
+}
+
+async function readText(response: Response): Promise<string> {
+  const reader = response.body?.getReader();
+  const chunks = [];
+  for (let size = 0; ; ) {
+    const chunk = (await reader?.read())?.value;
+    if (!chunk) return new TextDecoder().decode(concat(chunks));
+    size += chunk.length;
+    if (size > maxResponseBytes) {
+      await reader?.cancel();
+      throw new RangeError("the response exceeds 64 MiB");
+    }
+    chunks.push(chunk);
+  }
+}

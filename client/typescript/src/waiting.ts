@@ -1,0 +1,76 @@
+// Timeouts, pauses and queues that an AbortSignal can end.
+
+/** Runs a task with a signal that aborts after a timeout, or when the parent signal does. */
+export async function withTimeout<T>(
+  ms: number,
+  parent: AbortSignal | undefined,
+  task: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const controller = new AbortController();
+  const abort = () => controller.abort(parent?.reason);
+  const maxDelayMs = 2 ** 31 - 1; // setTimeout fires immediately for a longer delay
+  const timer = setTimeout(
+    () => controller.abort(new DOMException(`timed out after ${ms} ms`, "TimeoutError")),
+    Math.min(ms, maxDelayMs),
+  );
+  if (parent?.aborted) abort();
+  parent?.addEventListener("abort", abort);
+  try {
+    return await task(controller.signal);
+  } finally {
+    clearTimeout(timer);
+    parent?.removeEventListener("abort", abort);
+  }
+}
+
+/** Resolves after a delay, or as soon as the signal aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return withTimeout(ms, signal, async (ended) => {
+    if (!ended.aborted) await new Promise((resolve) => ended.addEventListener("abort", resolve));
+  });
+}
+
+/** Randomised pauses between retries, which double up to two seconds. */
+export class Backoff {
+  #ms = 25;
+
+  pause(signal: AbortSignal | undefined, atLeastMs = 0): Promise<void> {
+    this.#ms = Math.min(2 * this.#ms, 2000);
+    return sleep(Math.max(atLeastMs, this.#ms * (0.5 + Math.random() / 2)), signal);
+  }
+}
+
+/** Limits how many tasks run at once. The others start in order of arrival. */
+export class Semaphore {
+  #free: number;
+  readonly #queue = new Set<() => void>();
+
+  constructor(limit: number) {
+    this.#free = limit;
+  }
+
+  /** A task whose signal aborts starts at once, so that it can report the cancellation in its own terms. */
+  async run<T>(signal: AbortSignal | undefined, task: () => Promise<T>): Promise<T> {
+    if (this.#free > 0 || signal?.aborted) this.#free--;
+    else await this.#wait(signal);
+    try {
+      return await task();
+    } finally {
+      const [next] = this.#queue;
+      if (++this.#free > 0) next?.();
+    }
+  }
+
+  #wait(signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve) => {
+      const start = () => {
+        this.#free--;
+        this.#queue.delete(start);
+        signal?.removeEventListener("abort", start);
+        resolve();
+      };
+      this.#queue.add(start);
+      signal?.addEventListener("abort", start);
+    });
+  }
+}
