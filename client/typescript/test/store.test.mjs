@@ -5,6 +5,7 @@ import path from "node:path";
 import { test } from "node:test";
 import { MemoryStore } from "@tallystick/client";
 import { DirectoryStore } from "@tallystick/client/node";
+import { taggedMemo } from "../dist/idempotency.js";
 import { checkStore } from "./store-contract.mjs";
 
 function temporary(t) {
@@ -37,6 +38,13 @@ test("DirectoryStore keeps records private, ignores a killed writer's file and b
   assert.deepEqual(await store.load("key"), { version: 1, record: "record" });
   truncateSync(path.join(directory, "1.json"), 17 << 20);
   await assert.rejects(store.load("key"), /16 MiB/);
+});
+
+test("a key has the same directory and tag as in the Go client", async (t) => {
+  const root = temporary(t);
+  await new DirectoryStore(root).create("invoice-17", 1, "record");
+  assert.deepEqual(readdirSync(root), ["139faf691fe1c4da51581d02383694d84aecfe13616b572dae26fa68fa6d2eca"]);
+  assert.equal(taggedMemo("invoice-17", "March"), "March idem:139faf691fe1c4da51581d02383694d8");
 });
 
 test("an unusable directory is an error, not an empty store", async (t) => {

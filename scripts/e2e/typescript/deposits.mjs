@@ -103,23 +103,31 @@ test("an unusable cursor or list of accounts is an error, and an abort ends the 
   for await (const _ of client.deposits({ accounts: [customer], signal: controller.signal })) setImmediate(() => controller.abort());
 });
 
-// startPruningNode starts a new chain whose only node retains very few blocks, and posts each block to a webhook.
-async function startPruningNode(t, webhook, secret) {
-  const [directory, port] = [newDirectory(), basePort + 400];
-  await (await startDevnet(port, "--validators", "1", "--dir", directory)).stop();
+const port = basePort + 10;
+
+// newPruningHome sets up a new chain whose only node retains very few blocks, and posts each block to a webhook.
+async function newPruningHome(webhook, secret) {
+  const directory = newDirectory();
+  await (await startDevnet(port, "--validators", "1", "--protocol", "latest", "--dir", directory)).stop();
   const inHome = (name) => path.join(directory, "node0", name);
   for (const name of ["data", "chain-started"]) rmSync(inHome(name), { recursive: true });
   writeFileSync(inHome("genesis.json"), readFileSync(inHome("genesis.json"), "utf8").replace(/("max_age_\w+": *)"\d+"/g, '$1"2"'));
   writeFileSync(inHome("hook.secret"), `${secret}\n`, { mode: 0o600 });
   writeFileSync(inHome("webhooks.toml"), `[[webhook]]\nname = "test"\nurl = "${webhook}"\nsecret_file = "hook.secret"\nkind = "newBlocks"\n`);
-  const settings = { TALLY_STORAGE_KEEP: "1 blocks", TALLY_SNAPSHOT_INTERVAL: "1s", TALLY_CONSENSUS_HEARTBEAT_INTERVAL: "1s", TALLY_WEBHOOKS_FILE: inHome("webhooks.toml") };
-  const child = spawn(binary, ["start", "--home", inHome(".")], { env: { ...process.env, ...settings }, stdio: ["ignore", "ignore", "pipe"] });
+  return inHome(".");
+}
+
+async function startNode(t, home) {
+  const settings = { TALLY_STORAGE_KEEP: "1 blocks", TALLY_SNAPSHOT_INTERVAL: "1s", TALLY_WEBHOOKS_FILE: path.join(home, "webhooks.toml") };
+  const child = spawn(binary, ["start", "--home", home], { env: { ...process.env, ...settings }, stdio: ["ignore", "ignore", "pipe"] });
   const [log, exited] = [buffer(child.stderr), once(child, "exit")];
-  t.after(() => (child.kill("SIGINT"), exited));
-  return until("the node answers", async () => {
+  const stop = () => (child.kill("SIGINT"), exited);
+  t.after(stop);
+  const client = await until("the node answers", async () => {
     if (child.exitCode !== null) assert.fail(String(await log));
     return connect({ nodes: [`http://127.0.0.1:${port}`] }).catch(() => undefined);
   });
+  return { client, stop };
 }
 
 test("a node's webhook is verified, and a pruned cursor is a clear error", async (t) => {
@@ -131,14 +139,17 @@ test("a node's webhook is verified, and a pruned cursor is a clear error", async
   });
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   t.after(() => receiver.close().closeAllConnections());
-  const pruning = await startPruningNode(t, `http://127.0.0.1:${receiver.address().port}`, secret);
-
-  await until("a delivery", () => request);
-  assert.equal(verifyWebhook({ ...request, secret }).networkId, pruning.network.networkId);
+  const home = await newPruningHome(`http://127.0.0.1:${receiver.address().port}`, secret);
+  const { client: pruning, stop } = await startNode(t, home);
 
   await until("the node has pruned blocks", async () => {
     await pruning.pay(payment({ asset: (await pruning.asset("USD")).asset })); // makes a block
     return (await pruning.status()).earliestHeight > 1;
   });
+  await until("a delivery", () => request);
+  assert.equal(verifyWebhook({ ...request, secret }).networkId, pruning.network.networkId);
+
+  await stop(); // a running node can still serve pruned blocks from its cache
+  await startNode(t, home);
   await assert.rejects(follow(t, pruning, { accounts: [customer], fromHeight: 1 }).next(), CursorPrunedError);
 });

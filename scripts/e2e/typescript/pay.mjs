@@ -1,6 +1,7 @@
 // pay() pays at most once for each key, and reports the true outcome.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { keccak256 } from "ethers";
 import { IdempotencyConflictError, MemoryStore, PaymentError } from "../../../client/typescript/dist/index.js";
 import { DirectoryStore } from "../../../client/typescript/dist/directory-store.js";
 import { patience, until } from "../devnet.mjs";
@@ -116,6 +117,22 @@ test("after a refused simulation or an expiry, the same key pays", async (t) => 
     return (await client.status()).blockTime > lost.transaction.tx.validUntil;
   });
   if (lost.outcome === "unknown") await assert.rejects(payer.pay(request), { code: "expired", outcome: "failed" });
+  await payer.pay(request);
+  assert.equal(await balance(request.to), 1n);
+});
+
+test("a refusal in a block is a failure with its receipt, after which the same key pays", async (t) => {
+  const [store, request] = [new MemoryStore(), keyed()];
+  const template = await client.pay(payment());
+  const refuse = async () => {
+    const { tx, bodyHash, raw } = JSON.parse((await store.load(request.idempotencyKey)).record);
+    const result = { ...template, hash: keccak256(raw), bodyHash, nonce: tx.nonce, status: "refused", code: 102, events: [] };
+    return JSON.stringify({ result });
+  };
+  const error = await (await through(t, { [send]: refuse }, { store })).pay(request).catch((e) => e);
+  assert.deepEqual([error.outcome, error.code, error.receipt.status], ["failed", "assetPaused", "refused"]);
+  const payer = await open({ store });
+  await assert.rejects(payer.pay({ ...request, amount: 2n }), IdempotencyConflictError);
   await payer.pay(request);
   assert.equal(await balance(request.to), 1n);
 });

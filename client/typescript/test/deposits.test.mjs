@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
+import { test } from "node:test";
+import { connect } from "@tallystick/client";
+import { WebSocketServer } from "ws";
+import { resultShapes } from "../dist/openrpc.js";
+
+const account = `0x${"1".repeat(40)}`;
+const network = { networkId: "test", chainId: 7077 };
+const status = { ...Object.fromEntries(resultShapes.ledger_status.fields.map((name) => [name, 0])), ...network };
+const blocks = 24;
+
+// startNode serves a chain with one deposit in each block. Its notices are large, and it sends them all at once.
+async function startNode(t) {
+  const server = createServer(async (request, response) => {
+    response.end(JSON.stringify({ result: (await json(request)).method === "ledger_status" ? status : null }));
+  });
+  const sockets = new WebSocketServer({ server }).on("connection", (socket) => {
+    socket.on("message", (text) => {
+      const { id, method, params } = JSON.parse(text);
+      socket.send(JSON.stringify({ id, result: method === "ledger_status" ? network : "0x1" }));
+      if (method !== "ledger_subscribe") return;
+      for (let { height } = params[1].cursor; height <= blocks; height++) {
+        const events = [{ type: "issue", to: account, amount: String(height) }];
+        const result = { cursor: { height, index: 0 }, receipt: { height, events, message: "x".repeat(1 << 19) } };
+        socket.send(JSON.stringify({ method: "ledger_subscription", params: { result } }));
+      }
+    });
+  });
+  const closed = once(sockets, "connection").then(([socket]) => once(socket, "close"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  return { url: `http://127.0.0.1:${server.address().port}`, closed };
+}
+
+test("a slow consumer's buffer is bounded, and it misses and repeats nothing", async (t) => {
+  const { url, closed } = await startNode(t);
+  const client = await connect({ nodes: [url], network });
+  const [amounts, retries] = [[], []];
+  for await (const { deposits } of client.deposits({
+    accounts: [account],
+    fromHeight: 1,
+    onRetry: (e) => retries.push(e.message),
+  })) {
+    await closed;
+    amounts.push(...deposits.map(({ amount }) => Number(amount)));
+    if (amounts.at(-1) === blocks) break;
+  }
+  assert.deepEqual(
+    amounts,
+    Array.from({ length: blocks }, (_, i) => i + 1),
+  );
+  assert.match(retries[0], /fell behind/);
+});
