@@ -5,7 +5,8 @@
 //
 // Pay builds, signs and submits an operation in one step and waits for the receipt.
 // Any number of goroutines and machines can pay from one account without managing
-// nonces, and every success is a separate payment.
+// nonces. Give each payment an idempotency key (PayOptions.IdempotencyKey), and repeat
+// the call until it is paid or has failed. Without a key, every success is a separate payment.
 //
 // If the signers are in different places, use Build, Sign and SubmitAndWait instead.
 // Such a transaction keeps its nonce and is identified by its body hash: submitting
@@ -18,7 +19,7 @@
 // # Outcomes and retries
 //
 // A payment is paid, has failed, or has an unknown outcome. After an error, Error.Outcome says whether it
-// failed or is unknown. Only wire.OutcomeFailed makes it safe to sign the payment again. After
+// failed or is unknown. Without an idempotency key, only wire.OutcomeFailed makes it safe to sign the payment again. After
 // wire.OutcomeUnknown, resend the same bytes: with ResumePayment if they came from Pay, and otherwise with
 // SubmitAndWait. To survive a crash, store the bytes before they are sent (PayOptions.Record).
 // docs/PAYMENTS.md explains the rule.

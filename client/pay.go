@@ -30,11 +30,15 @@ type PayOptions struct {
 	Record func(tx *ledger.Tx) error
 	// Nonces, if not nil, replaces the client's in-memory allocator.
 	Nonces NonceAllocator
+	// IdempotencyKey identifies the payment among all callers that share Store: see Pay. Set both fields or neither.
+	// They cannot be combined with Record.
+	IdempotencyKey string
+	Store          IdempotencyStore
 }
 
 // Pay builds, simulates, signs and submits an operation, and waits for its receipt.
-// Every successful call is a separate payment, even if other goroutines or machines
-// make identical calls with the same key. If another transaction takes the nonce, Pay
+// Without an idempotency key, every successful call is a separate payment, even if other goroutines or machines
+// make identical calls for the same account. If another transaction takes the nonce, Pay
 // signs again under a new nonce, but only once the first attempt can never be paid.
 //
 // A nil error means that the operation was applied. Otherwise the error is an *Error,
@@ -46,15 +50,32 @@ type PayOptions struct {
 //     until the outcome is known. If the error's name is NamePredecessor, only the
 //     records of the predecessor network can show the outcome.
 //
-// Pay tells identical payments apart by their randomised signatures. With an external signer that is
-// deterministic, identical payments from two Clients may result in a single payment; give each payment a
-// unique reference or memo in that case.
-func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Operation, o PayOptions, signers ...Signer) (*wire.Receipt, error) {
+// With an idempotency key, Pay is safe to repeat after any result or crash, and concurrently. It pays at most once, and
+// returns the first receipt. After an unknown outcome, call Pay again instead of ResumePayment. Using the key for a
+// different payment fails with NameIdempotencyConflict, which has no Outcome. A call without signers finishes a stored
+// payment, and fails with ledger.CodeUnauthorized if it would have to sign.
+//
+// Without a key, Pay tells identical payments apart by their randomised signatures. With an external signer that is
+// deterministic, identical payments from two Clients may then result in a single payment.
+func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Operation, o PayOptions, signers ...Signer) (_ *wire.Receipt, err error) {
+	keyed := o.IdempotencyKey != "" || o.Store != nil
+	if keyed {
+		if o.Store == nil || o.Record != nil {
+			return nil, invalidKey("PayOptions.IdempotencyKey needs Store, and cannot be combined with Record")
+		}
+		if o.Memo, err = TagMemo(o.Memo, o.IdempotencyKey); err != nil {
+			return nil, err
+		}
+	}
 	select {
 	case c.paymentSlots <- struct{}{}:
 		defer func() { <-c.paymentSlots }()
 	case <-ctx.Done():
-		return nil, notSent(&Error{Name: NameTimeout, Message: "the context ended before the payment was signed", cause: ctx.Err()})
+		e := notSent(&Error{Name: NameTimeout, Message: "the context ended before the payment was signed", cause: ctx.Err()})
+		if keyed { // an earlier call may have paid
+			e.Outcome, e.Hint = wire.OutcomeUnknown, sameKeyHint
+		}
+		return nil, e
 	}
 	if o.ValidUntil == 0 {
 		o.ValidUntil = validUntil(o.ValidFor)
@@ -66,20 +87,20 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 	if e := c.checkBody(&p.body); e != nil {
 		return nil, notSent(e)
 	}
-	if len(signers) == 0 {
-		return nil, notSent(Rejected(ledger.CodeUnauthorized))
-	}
-	if err := c.CheckSubmitScope(ctx); err != nil {
-		return nil, notSent(asError(ctx, "", err))
+	if keyed {
+		return p.payWithKey(ctx)
 	}
 	for {
-		receipt, e := p.attempt(ctx)
-		lostNonce := e != nil && e.Outcome == wire.OutcomeFailed && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
-		if !lostNonce || e.Submitted == nil {
-			return paymentResult(receipt, e)
+		if receipt, e := paymentResult(p.attempt(ctx)); e == nil || !e.lostNonce() {
+			return plain(receipt, e)
 		}
 		p.widenSkip()
 	}
+}
+
+// lostNonce reports whether a sent transaction failed because other transactions took or skipped its nonce.
+func (e *Error) lostNonce() bool {
+	return e.Outcome == wire.OutcomeFailed && e.Submitted != nil && (e.LedgerCode == ledger.CodeNonceSpent || e.LedgerCode == ledger.CodeNonceTooLow)
 }
 
 // SignPayment signs a body as Pay does, with randomised signatures. It is for callers that choose nonces
@@ -98,13 +119,13 @@ func (c *Client) ResumePayment(ctx context.Context, raw []byte) (*wire.Receipt, 
 	if e != nil && e.Outcome == wire.OutcomeUnknown {
 		e.raw = string(raw)
 	}
-	return paymentResult(receipt, e)
+	return plain(paymentResult(receipt, e))
 }
 
 // paymentResult turns a refusal in a block into an error.
-func paymentResult(receipt *wire.Receipt, e *Error) (*wire.Receipt, error) {
+func paymentResult(receipt *wire.Receipt, e *Error) (*wire.Receipt, *Error) {
 	if e != nil || ledger.Code(receipt.Code) == ledger.Applied {
-		return plain(receipt, e)
+		return receipt, e
 	}
 	e = Rejected(ledger.Code(receipt.Code))
 	e.Hash, e.Submitted, e.Outcome = &receipt.Hash, &receipt.Hash, wire.OutcomeFailed
@@ -126,13 +147,9 @@ func (p *payCall) widenSkip() { p.maxSkip = min(max(4*p.maxSkip, 16), maxNonceSk
 
 // attempt makes the payment under one nonce.
 func (p *payCall) attempt(ctx context.Context) (*wire.Receipt, *Error) {
-	if e := p.prepare(ctx); e != nil {
-		return nil, notSent(e)
-	}
-	tx, e := p.sign(ctx)
+	tx, e := p.signAttempt(ctx)
 	if e != nil {
-		p.options.Nonces.Release(p.body.Sender, p.body.Nonce)
-		return nil, notSent(e)
+		return nil, e
 	}
 	s := p.client.newSubmission(tx.Raw, bySignatures)
 	receipt, e := s.wait(ctx)
@@ -144,6 +161,25 @@ func (p *payCall) attempt(ctx context.Context) (*wire.Receipt, *Error) {
 		e.Outcome = wire.OutcomeFailed
 	}
 	return receipt, e
+}
+
+// signAttempt signs the payment under a new nonce. After an error, the attempt has failed.
+func (p *payCall) signAttempt(ctx context.Context) (*ledger.Tx, *Error) {
+	if len(p.signers) == 0 {
+		return nil, notSent(Rejected(ledger.CodeUnauthorized))
+	}
+	if err := p.client.CheckSubmitScope(ctx); err != nil {
+		return nil, notSent(asError(ctx, "", err))
+	}
+	if e := p.prepare(ctx); e != nil {
+		return nil, notSent(e)
+	}
+	tx, e := p.sign(ctx)
+	if e != nil {
+		p.options.Nonces.Release(p.body.Sender, p.body.Nonce)
+		return nil, notSent(e)
+	}
+	return tx, nil
 }
 
 // prepare reserves a nonce under which the payment passes simulation on some node. A rejection at this stage

@@ -33,6 +33,7 @@ type submission struct {
 	method   string // the call that waits for the receipt
 	argument any    // its first parameter
 
+	keyed     bool // the transaction is an attempt under an idempotency key
 	inDoubt   bool // a node may have admitted the transaction
 	ambiguous bool // a committed transaction may be this payment, and no node can tell
 }
@@ -93,7 +94,7 @@ func (s *submission) round(ctx context.Context) (receipt *wire.Receipt, failure 
 // transient reports whether resending the same bytes after e can lead to a final outcome.
 func (s *submission) transient(e *Error) bool {
 	nonceConflict := e.LedgerCode == ledger.CodeDuplicateNonce || e.LedgerCode == ledger.CodeNonceSpent
-	if s.identity == bySignatures { // Pay waits for conflicts to resolve, and for lagging nodes
+	if s.identity == bySignatures || s.keyed { // Pay waits for conflicts to resolve, and for lagging nodes
 		return e.retryable() || nonceConflict || e.LedgerCode == ledger.CodeNonceTooHigh
 	}
 	sameBody := s.tx != nil && e.BodyHash != nil && *e.BodyHash == s.tx.BodyHash

@@ -76,7 +76,7 @@ func (c *Client) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Recei
 // The plain function converts a nil *Error to a nil error.
 func plain(receipt *wire.Receipt, e *Error) (*wire.Receipt, error) {
 	if e != nil {
-		return nil, e
+		return receipt, e
 	}
 	return receipt, nil
 }

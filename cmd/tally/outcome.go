@@ -26,6 +26,7 @@ type paymentReport struct {
 	Outcome string          `json:"outcome,omitempty"` // wire.OutcomeFailed or wire.OutcomeUnknown
 	Hash    *crypto.Hash    `json:"hash,omitempty"`    // of the bytes that were sent
 	File    string          `json:"file,omitempty"`    // the file with which `tally tx send` retries
+	Key     string          `json:"idempotencyKey,omitempty"`
 	Leg     *int            `json:"leg,omitempty"`
 	Address *crypto.Address `json:"address,omitempty"`
 }
@@ -47,6 +48,8 @@ func (f *failure) advice() string {
 	switch {
 	case p.Outcome != wire.OutcomeUnknown || f.name == client.NamePredecessor: // resending or waiting cannot help
 		return ""
+	case p.Key != "":
+		return "run the same command again, which cannot pay twice"
 	case p.File != "":
 		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", shellWord(p.File))
 	case p.Hash != nil && f.code == exitPending:

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -33,6 +34,8 @@ type sendFlags struct {
 	yes      bool
 	out      string
 	record   string
+	key      string // --idempotency-key
+	store    client.DirectoryStore
 }
 
 func addSendFlags(c *cobra.Command) *sendFlags {
@@ -45,14 +48,19 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().BoolVar(&f.yes, "yes", false, "sign without asking for confirmation")
 	c.Flags().StringVar(&f.out, "build", "", "write the unsigned transaction to `FILE` instead of signing and sending it")
 	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to a new `FILE` before sending it, so that it can be retried safely after a crash")
-	c.MarkFlagsMutuallyExclusive("record", "build")
-	c.MarkFlagsMutuallyExclusive("record", "nonce")
+	c.Flags().StringVar(&f.key, "idempotency-key", "", "unique `TEXT` that identifies the transaction; repeating the command with it pays at most once, and prints the first receipt")
+	c.Flags().StringVar((*string)(&f.store), "idempotency-store", nodehome.UserPath("idempotency"), "`DIR` that holds the idempotency keys")
+	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
+	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
 	return f
 }
 
 // send builds a transaction, asks the user to confirm it, signs and sends it, and waits
 // for the receipt. With --build, it only writes a draft.
 func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *operationBuilder) ledger.Operation) (err error) {
+	if f.key == "" && c.Flags().Changed("idempotency-store") {
+		return exitError(exitUsage, errors.New("--idempotency-store needs --idempotency-key"), "")
+	}
 	record := &txfile.RecordWriter{Path: f.record}
 	defer record.Close()
 	if err := checkRecordUnused(record); err != nil {
@@ -70,12 +78,12 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 		}
 	}()
 	op := build(o)
-	if !o.connected() {
-		return o.err
+	var body ledger.Body
+	if o.connected() {
+		body, o.err = f.body(o.ctx, c, o.node, o.from.Address, op)
 	}
-	body, err := f.body(o.ctx, c, o.node, o.from.Address, op)
-	if err != nil {
-		return err
+	if o.err != nil {
+		return keyFailure(f.key, f.resumeBuilt(o))
 	}
 	warnOfAllowances(o.ctx, c, o.node, &body)
 	switch {
@@ -84,6 +92,8 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 		return writeDraft(c, f.out, o.node.Network(), &body, c.Flags().Changed("nonce"))
 	case c.Flags().Changed("nonce"):
 		return withKindHint(op.Kind(), f.sendWithNonce(o, body))
+	case f.key != "":
+		return keyFailure(f.key, withKindHint(op.Kind(), f.payWithKey(o, body)))
 	}
 	return withKindHint(op.Kind(), f.pay(o, body, record))
 }
@@ -96,6 +106,9 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 	body.Nonce = allocator.First
 	confirmed, signers, err := f.authorise(o, body)
 	if err != nil {
+		if found, outcome := f.resume(o, body); found { // a concurrent command's payment may have spent the balance
+			return outcome
+		}
 		return err
 	}
 	var latest *ledger.Tx
@@ -105,6 +118,12 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 		}
 		return record.Write(txfile.FromTx(network, tx, true))
 	}}
+	if f.key != "" {
+		if err := f.saveBuilt(body); err != nil {
+			return exitError(exitConfig, fmt.Errorf("--idempotency-store: %w", err), "")
+		}
+		options = client.PayOptions{Nonces: allocator, IdempotencyKey: f.key, Store: f.store}
+	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()
 	receipt, err := confirmed.pay(ctx, o.node, options, signers...)
@@ -114,7 +133,7 @@ func (f *sendFlags) pay(o *operationBuilder, body ledger.Body, record *txfile.Re
 		}
 	}
 	return reportOutcome(o.c, clearsign.Online(ctx, o.node), receipt, err, func() string {
-		if f.record != "" {
+		if f.record != "" || f.key != "" {
 			return f.record
 		}
 		return saveUnresolved(network, latest, true)
@@ -265,6 +284,9 @@ func (f *sendFlags) signingKeys(ctx context.Context, node *client.Client, body l
 // sufficientKeys is like signingKeys, but also fails if the keys cannot authorise the transaction. Commands that
 // sign many transactions call it with a sample.
 func (f *sendFlags) sufficientKeys(ctx context.Context, node *client.Client, body ledger.Body, from keyFile) ([]keyFile, error) {
+	if f.key != "" {
+		return nil, exitError(exitUsage, errors.New("--idempotency-key applies to a single transaction, not to a file of rows"), "omit it: running the command again finishes an interrupted run")
+	}
 	keys, err := f.signingKeys(ctx, node, body, from)
 	if err != nil {
 		return nil, err

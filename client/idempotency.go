@@ -1,0 +1,208 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const (
+	maxKeyBytes     = 255
+	keyRecordFormat = "tallystick-idempotency-record-1"
+)
+
+// keyRecord is the latest attempt under an idempotency key. docs/FORMATS.md specifies it.
+type keyRecord struct {
+	Format   string        `json:"format"`
+	Key      string        `json:"key"`
+	Tx       ledger.Body   `json:"tx"`
+	BodyHash crypto.Hash   `json:"bodyHash"`
+	Raw      wire.Bytes    `json:"raw"`
+	Outcome  string        `json:"outcome"`
+	Receipt  *wire.Receipt `json:"receipt,omitempty"`
+}
+
+func keyDigest(key string) crypto.Hash {
+	return crypto.Keccak256([]byte("tallystick/idempotency" + key))
+}
+
+// TagMemo returns the memo that Pay signs under an idempotency key: memo, followed by a tag derived from the key
+// unless it already ends with that tag. The tag keeps the transactions of different keys distinct, even if they have
+// the same nonce and a deterministic signer. The error is an *Error with the name NameIdempotencyKey.
+func TagMemo(memo, key string) (string, error) {
+	if key == "" || len(key) > maxKeyBytes || !utf8.ValidString(key) || strings.ContainsFunc(key, unicode.IsControl) {
+		return "", invalidKey("an idempotency key must be 1 to %d bytes of UTF-8 without control characters", maxKeyBytes)
+	}
+	digest := keyDigest(key)
+	tag := fmt.Sprintf("idem:%x", digest[:16])
+	switch {
+	case memo == "":
+		return tag, nil
+	case strings.HasSuffix(memo, tag):
+		return memo, nil
+	case len(memo)+1+len(tag) > ledger.MaxMemoBytes:
+		return "", invalidKey("with an idempotency key, the memo is limited to %d bytes", ledger.MaxMemoBytes-1-len(tag))
+	}
+	return memo + " " + tag, nil
+}
+
+func invalidKey(format string, args ...any) *Error {
+	return &Error{Name: NameIdempotencyKey, Message: fmt.Sprintf(format, args...), Outcome: wire.OutcomeFailed}
+}
+
+// payWithKey makes the payment at most once among all callers that share the store. Only stored bytes are sent, and a
+// new attempt is stored only as the successor of a failed one, so at most one attempt can be paid. The store is read
+// again before any failure is reported, because a concurrent caller's payment may have caused or superseded it.
+func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
+	var refusal *wire.Receipt
+	var failure *Error // stands unless the store has a version after failedAt
+	var failedAt int
+	for {
+		r, version, e := p.load(ctx)
+		switch {
+		case e != nil:
+			return nil, e
+		case r.Outcome == wire.OutcomePaid:
+			return r.Receipt, nil
+		case failure != nil && version <= failedAt:
+			return refusal, failure
+		case r.Outcome != wire.OutcomeUnknown:
+			refusal, failure, failedAt = nil, p.storeAttempt(ctx, version+1), version
+			continue
+		}
+		receipt, e := p.finishAttempt(ctx, r, version+1)
+		if e == nil || e.Outcome != wire.OutcomeFailed {
+			return plain(receipt, e)
+		}
+		if refusal, failure, failedAt = receipt, e, version+1; e.lostNonce() {
+			failure = nil
+			p.widenSkip()
+		}
+	}
+}
+
+// storeAttempt signs the payment and stores it as the given version. It sends nothing.
+func (p *payCall) storeAttempt(ctx context.Context, version int) *Error {
+	tx, e := p.signAttempt(ctx)
+	if e != nil {
+		return e
+	}
+	r := keyRecord{keyRecordFormat, p.options.IdempotencyKey, tx.Body, tx.BodyHash, tx.Raw, wire.OutcomeUnknown, nil}
+	created, e := p.store(ctx, r, version)
+	if created || e != nil {
+		return e
+	}
+	p.options.Nonces.Release(tx.Sender, tx.Nonce)
+	return p.storeError(fmt.Errorf("version %d exists, but the store does not return it", version))
+}
+
+// finishAttempt sends a stored attempt, and stores its final outcome as the given version.
+func (p *payCall) finishAttempt(ctx context.Context, r keyRecord, version int) (*wire.Receipt, *Error) {
+	s := p.client.newSubmission(r.Raw, byBody)
+	s.keyed, s.inDoubt = true, true // any caller may have sent the bytes
+	receipt, e := paymentResult(s.wait(ctx))
+	switch {
+	case e == nil:
+		r.Outcome, r.Receipt = wire.OutcomePaid, receipt
+		_, _ = p.store(ctx, r, version) // if this fails, the next call gets the receipt from a node
+	case e.Outcome == wire.OutcomeFailed:
+		r.Outcome = wire.OutcomeFailed
+		if _, unstored := p.store(ctx, r, version); unstored != nil {
+			return nil, unstored
+		}
+	case e.Name != NamePredecessor:
+		e.Hint = sameKeyHint
+	}
+	return receipt, e
+}
+
+func (p *payCall) store(ctx context.Context, r keyRecord, version int) (created bool, e *Error) {
+	data, err := json.Marshal(r)
+	if err == nil {
+		created, err = p.options.Store.Create(ctx, r.Key, version, data)
+	}
+	if err != nil {
+		return false, p.storeError(err)
+	}
+	return created, nil
+}
+
+// load returns the key's latest record, which is zero if the key is unused. It rejects a record of another payment.
+func (p *payCall) load(ctx context.Context) (r keyRecord, version int, e *Error) {
+	data, version, err := p.options.Store.Load(ctx, p.options.IdempotencyKey)
+	if err == nil && version == 0 {
+		return r, 0, nil
+	}
+	if err == nil {
+		r, err = parseKeyRecord(data, p.options.IdempotencyKey)
+	}
+	if err != nil {
+		return r, 0, p.storeError(err)
+	}
+	network, hash := p.client.network, crypto.Keccak256(r.Raw)
+	if network.BodyHash(&r.Tx) != r.BodyHash {
+		return r, 0, r.conflict("on another network", "find its outcome on that network before you use a new key")
+	}
+	if tx, code := ledger.Decode(network, r.Raw); code != ledger.Applied || tx.BodyHash != r.BodyHash ||
+		r.Outcome == wire.OutcomePaid && r.Receipt.BodyHash != r.BodyHash && r.Receipt.Hash != hash {
+		return r, 0, p.storeError(errors.New("the record's fields describe different transactions"))
+	}
+	if network.BodyHash(withTimesOf(p.body, &r.Tx)) != r.BodyHash {
+		return r, 0, r.conflict("for a different payment", "repeat the original payment, or give a new payment a new key")
+	}
+	return r, version, nil
+}
+
+func parseKeyRecord(data []byte, key string) (r keyRecord, err error) {
+	if len(data) > maxKeyRecordBytes {
+		return r, fmt.Errorf("the record exceeds %d bytes", maxKeyRecordBytes)
+	}
+	if err := json.Unmarshal(data, &r); err != nil {
+		return r, fmt.Errorf("the record is corrupt: %w", err)
+	}
+	paid := r.Outcome == wire.OutcomePaid && r.Receipt != nil && r.Receipt.Code == 0 && validReceipt(r.Receipt)
+	if r.Format != keyRecordFormat || r.Key != key || r.Tx.Op == nil || !paid && r.Outcome != wire.OutcomeFailed && r.Outcome != wire.OutcomeUnknown {
+		return r, errors.New("the record is corrupt, or was written by a newer release")
+	}
+	return r, nil
+}
+
+// withTimesOf returns body with the fields of first that change when a caller repeats a request: the nonce, and the
+// deadlines that callers compute from their clocks.
+func withTimesOf(body ledger.Body, first *ledger.Body) *ledger.Body {
+	body.Nonce, body.ValidUntil = first.Nonce, first.ValidUntil
+	switch recorded := first.Op.(type) {
+	case *ledger.CreateHold:
+		if op, same := body.Op.(*ledger.CreateHold); same {
+			hold := *op
+			hold.Expiry, body.Op = recorded.Expiry, &hold
+		}
+	case *ledger.GrantAllowance:
+		if op, same := body.Op.(*ledger.GrantAllowance); same {
+			grant := *op
+			grant.Expiry, body.Op = recorded.Expiry, &grant
+		}
+	}
+	return &body
+}
+
+// conflict returns an error without an outcome: "failed" would invite a second payment, and "unknown" endless repeats.
+func (r keyRecord) conflict(use, hint string) *Error {
+	return &Error{Name: NameIdempotencyConflict, Hint: hint,
+		Message: fmt.Sprintf("the idempotency key %q was already used %s, in transaction %s", r.Key, use, crypto.Keccak256(r.Raw))}
+}
+
+func (p *payCall) storeError(err error) *Error {
+	return &Error{Name: NameIdempotencyStore, Message: fmt.Sprintf("the store of the idempotency key %q: %v", p.options.IdempotencyKey, err),
+		Hint: "repair the store without deleting the key's records", Outcome: wire.OutcomeUnknown, cause: err}
+}
+
+const sameKeyHint = "repeat the call with the same idempotency key, which cannot pay twice"
