@@ -50,6 +50,7 @@ func addSendFlags(c *cobra.Command) *sendFlags {
 	c.Flags().StringVar(&f.record, "record", "", "save the signed transaction to a new `FILE` before sending it, so that it can be retried safely after a crash")
 	c.Flags().StringVar(&f.key, "idempotency-key", "", "unique `TEXT` that identifies the transaction; repeating the command with it pays at most once, and prints the first receipt")
 	c.Flags().StringVar((*string)(&f.store), "idempotency-store", nodehome.UserPath("idempotency"), "`DIR` that holds the idempotency keys")
+	c.Flags().Lookup("idempotency-store").DefValue = "~/.tallystick/idempotency" // the full path may not fit on a line of help
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "build")
 	c.MarkFlagsMutuallyExclusive("idempotency-key", "record", "nonce")
 	return f

@@ -74,6 +74,8 @@ var packages = []pkg{
 		"commands only parse and print"},
 	{"internal", []string{everyPackage},
 		"system tests may inspect everything"},
+	{"docs/examples", nil,
+		"readers copy an example into their own programs"},
 	{"scripts", nil,
 		"scripts drive the binaries, not the code"},
 }

@@ -12,7 +12,7 @@ import (
 func TestPayments(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/PAYMENTS.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
-	for _, want := range []string{"outcome     paid", " 1000012.34", "outcome     failed: nonce 9 was spent"} {
+	for _, want := range []string{"idem:139faf69", " 1000012.34", "outcome     failed: nonce 9 was spent"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing from:\n%s", want, out)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,12 +36,14 @@ const (
 const (
 	intentAccounts = 4 // the last one runs out of money
 	intentSenders  = 40
+	intentGroup    = 8 // identical payments
 )
 
 // Every payment that a sender reports as paid is on the ledger exactly once, and no other
 // payment is, whatever happens to the senders and their requests.
 func TestIntents(t *testing.T) {
 	t.Parallel()
+	buildTypeScript(t)
 	n, random := newIntentNetwork(t), Random(t)
 	url := func(i int) string { return "http://" + n.validators[i].rpc }
 	gateway := newFaultyGateway(rand.New(rand.NewPCG(random.Uint64(), 0)), url(fullNode), url(fullNode), url(prunedNode), url(prunedNode), url(laggingNode))
@@ -56,7 +59,14 @@ func TestIntents(t *testing.T) {
 		t.Fatal(err)
 	}
 	var kills atomic.Int64
-	intents := planIntents(random, Rounds(t, 60, 300, 10_000), asset.Asset, n.newMachines(direct, &kills, server.URL+"/a", server.URL+"/b"))
+	keyed := Rounds(t, 1, 3, 2000/intentGroup) * intentGroup
+	machines := n.newMachines(direct, &kills, server.URL+"/a", server.URL+"/b")
+	intents := planIntents(random, Rounds(t, 60, 280, 10_000)+keyed, asset.Asset, machines)
+	assignKeys(t, random, intents, keyed, machines)
+	// These intents bypass the gateway, because a client may reject a receipt that another client stored with a flipped bit.
+	shared := *intents[0]
+	shared.machine, shared.validFor = n.newMachines(direct, &kills, url(fullNode))[0], time.Minute
+	intents = append(intents, sharedKeyIntents(t, shared)...)
 	n.runIntents(intents)
 
 	// A failure must be permanent: deliver every transaction that was ever sent once more.
@@ -69,6 +79,15 @@ func TestIntents(t *testing.T) {
 		paid, len(intents), len(gateway.submitted), gateway.faults, kills.Load())
 	if paid < len(intents)/2 || paid == len(intents) || kills.Load() == 0 {
 		t.Error("the run did not exercise successes, failures and kills")
+	}
+	keyedPaid := 0
+	for _, in := range intents {
+		if in.store != "" && in.id >= 0 && in.receipt != nil {
+			keyedPaid++
+		}
+	}
+	if t.Logf("%d transfers in %d intents with idempotency keys", keyedPaid, keyed); keyedPaid == 0 {
+		t.Error("no intent with an idempotency key was paid")
 	}
 }
 
@@ -142,7 +161,7 @@ func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 // planIntents makes groups of eight identical payments, spread over machines and senders.
 func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []*machine) (intents []*intent) {
 	for id := range count {
-		group, at := id/8, random.IntN(len(machines))
+		group, at := id/intentGroup, random.IntN(len(machines))
 		in := &intent{id: id, account: group % intentAccounts, machine: machines[at], validFor: 8 * time.Second, tries: 3,
 			random: rand.New(rand.NewPCG(random.Uint64(), 0)), send: (*intent).payInGo}
 		in.leg = ledger.Leg{From: address(in.account), To: ledgertest.Address("payee"), Asset: asset,
@@ -164,6 +183,18 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 		intents = append(intents, in)
 	}
 	return intents
+}
+
+// assignKeys gives idempotency keys to count intents, in whole groups chosen at random.
+// The intents of a group are identical, but have separate stores.
+func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine) {
+	stores, groups := t.TempDir(), random.Perm(len(intents)/intentGroup)
+	for i := range count {
+		group := groups[i/intentGroup]
+		in := intents[group*intentGroup+i%intentGroup]
+		in.leg.Reference = fmt.Sprint("group ", group)
+		in.useKey(filepath.Join(stores, fmt.Sprint(i)), keyedCalls[i%len(keyedCalls)], machines[random.IntN(len(machines))])
+	}
 }
 
 // runIntents sends all intents. Meanwhile the lagging node is alternately cut off from

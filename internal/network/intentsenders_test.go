@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -32,12 +33,13 @@ type intent struct {
 	machine  *machine
 	random   *rand.Rand
 	send     func(*intent, context.Context) (*wire.Receipt, error)
+	store    client.DirectoryStore // empty if the intent has no idempotency key
 
 	signed  []byte        // the latest transaction of a Go sender
 	receipt *wire.Receipt // what the sender was finally told
 }
 
-// machine is a sender's computer. Machines share only the keys.
+// machine is a sender's computer. Machines share only the signing keys, and some idempotency stores.
 type machine struct {
 	program, home, keys, rpc string
 	client                   *client.Client
@@ -120,16 +122,26 @@ func (in *intent) draftInGo(ctx context.Context) (*wire.Receipt, error) {
 const (
 	exitKilled  = -1
 	exitPaid    = 0
+	exitUsage   = 2
+	exitConfig  = 3
 	exitFailed  = 7
 	exitUnknown = 8
 )
 
-// run runs a command once, and returns its exit code and the receipt of a payment.
 func (in *intent) run(ctx context.Context, arguments ...string) (*wire.Receipt, int) {
+	return in.execute(ctx, nil, in.machine.program, append(arguments, "--json")...)
+}
+
+// execute runs a program once, and returns its exit code and the receipt of a payment.
+func (in *intent) execute(ctx context.Context, stderr io.Writer, program string, arguments ...string) (*wire.Receipt, int) {
 	ctx, cancel := in.lifetime(ctx)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, in.machine.program, append(arguments, "--json")...)
+	cmd := exec.CommandContext(ctx, program, arguments...)
 	cmd.Env = append(cleanEnvironment(), "HOME="+in.machine.home, "TALLY_RPC="+in.machine.rpc, "TALLY_PASSPHRASE="+passphrase)
+	if program != in.machine.program {
+		cmd.Env = append(cmd.Env, fmt.Sprintf("TALLY_PRIVATE_KEY=%x", key(in.account).Bytes()))
+	}
+	cmd.Stderr = stderr
 	out, _ := cmd.Output()
 	code := cmd.ProcessState.ExitCode()
 	if code == exitKilled {
@@ -145,14 +157,14 @@ func (in *intent) run(ctx context.Context, arguments ...string) (*wire.Receipt, 
 
 func (in *intent) file() string { return filepath.Join(in.machine.home, fmt.Sprint(in.id, ".json")) }
 
-func (in *intent) runTransfer(ctx context.Context, fileFlag string) (*wire.Receipt, int) {
-	return in.run(ctx, "transfer", "--yes", "--keys", in.machine.keys, "--from", in.leg.From.String(), "--to", in.leg.To.String(),
+func (in *intent) runTransfer(ctx context.Context, flags ...string) (*wire.Receipt, int) {
+	return in.run(ctx, append([]string{"transfer", "--yes", "--keys", in.machine.keys, "--from", in.leg.From.String(), "--to", in.leg.To.String(),
 		"--asset", Second, "--amount", client.FormatDecimal(in.leg.Amount, 2), "--reference", in.leg.Reference,
-		"--valid-for", in.validFor.String(), fileFlag, in.file())
+		"--valid-for", in.validFor.String()}, flags...)...)
 }
 
 func (in *intent) payByCommand(ctx context.Context) (*wire.Receipt, error) {
-	if r, code := in.runTransfer(ctx, "--record"); code != exitUnknown && code != exitKilled {
+	if r, code := in.runTransfer(ctx, "--record", in.file()); code != exitUnknown && code != exitKilled {
 		return r, nil
 	}
 	if _, err := os.Stat(in.file()); errors.Is(err, fs.ErrNotExist) {
@@ -162,7 +174,7 @@ func (in *intent) payByCommand(ctx context.Context) (*wire.Receipt, error) {
 }
 
 func (in *intent) draftByCommand(ctx context.Context) (*wire.Receipt, error) {
-	_, code := in.runTransfer(ctx, "--build")
+	_, code := in.runTransfer(ctx, "--build", in.file())
 	if code == 0 {
 		_, code = in.run(ctx, "tx", "sign", in.file(), "--yes", "--keys", in.machine.keys, "--from", in.leg.From.String())
 	}

@@ -1,0 +1,158 @@
+//go:build long
+
+package network
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"sync"
+	"testing"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// keyedCall makes one call with an intent's idempotency key. Its answer is final if the
+// payment is paid, and then has a receipt, or if it has failed.
+type keyedCall func(*intent, context.Context) (r *wire.Receipt, final bool, err error)
+
+var keyedCalls = []keyedCall{(*intent).keyInGo, (*intent).keyByCommand, (*intent).keyInTypeScript}
+
+func buildTypeScript(t *testing.T) {
+	if out, err := exec.Command("../../scripts/build-typescript").CombinedOutput(); err != nil {
+		t.Fatalf("build the TypeScript package, which needs Node.js 20 and npm: %v\n%s", err, out)
+	}
+}
+
+// useKey makes the intent pay with an idempotency key, in a store of its own. One time in
+// three, a second machine shares the store and repeats the payment concurrently.
+func (in *intent) useKey(store string, call keyedCall, other *machine) {
+	in.store = client.DirectoryStore(store)
+	machines := []*machine{in.machine}
+	if in.random.IntN(3) == 0 {
+		machines = append(machines, other)
+	}
+	in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
+		receipts, errs := make([]*wire.Receipt, len(machines)), make([]error, len(machines))
+		var callers sync.WaitGroup
+		for i, m := range machines {
+			caller := *in
+			caller.machine, caller.random = m, rand.New(rand.NewPCG(in.random.Uint64(), 0))
+			callers.Go(func() { receipts[i], errs[i] = caller.repeat(ctx, call) })
+		}
+		callers.Wait()
+		if err := errors.Join(errs...); err != nil {
+			return nil, err
+		}
+		return in.checkAnswers(ctx, call, receipts)
+	}
+}
+
+// repeat is all that a sender with a key does: it repeats its call until it has an answer.
+func (in *intent) repeat(ctx context.Context, call keyedCall) (*wire.Receipt, error) {
+	var problem error
+	r, err := untilFinal(ctx, func() (r *wire.Receipt, final bool) {
+		r, final, problem = call(in, ctx)
+		return r, final || problem != nil
+	})
+	return r, cmp.Or(problem, err)
+}
+
+// checkAnswers returns the receipt that every successful caller and a later repeat got. If
+// all callers failed, it checks that the stored transaction cannot be paid.
+func (in *intent) checkAnswers(ctx context.Context, call keyedCall, receipts []*wire.Receipt) (*wire.Receipt, error) {
+	first := cmp.Or(receipts...)
+	if first == nil {
+		var record struct{ Raw wire.Bytes }
+		data, version, err := in.store.Load(ctx, in.idempotencyKey())
+		if err == nil && version > 0 {
+			if err = json.Unmarshal(data, &record); err == nil {
+				in.machine.checkFailure(record.Raw)
+			}
+		}
+		return nil, err
+	}
+	again, err := in.repeat(ctx, call)
+	if err == nil && again == nil {
+		err = errors.New("a repeat of a paid key failed")
+	}
+	for _, r := range append(receipts, again) {
+		if r != nil && r.Hash != first.Hash {
+			err = fmt.Errorf("one key has the receipts %s and %s", first.Hash, r.Hash)
+		}
+	}
+	return first, err
+}
+
+func (in *intent) idempotencyKey() string { return fmt.Sprint("intent ", in.id) }
+
+// deterministicSigner signs as Ethereum wallets do.
+type deterministicSigner struct{ *crypto.PrivateKey }
+
+func (s deterministicSigner) SignDigest(_ context.Context, digest crypto.Hash) (crypto.Signature, error) {
+	return s.Sign(digest), nil
+}
+
+func (in *intent) keyInGo(ctx context.Context) (*wire.Receipt, bool, error) {
+	ctx, cancel := in.lifetime(ctx)
+	defer cancel()
+	options := client.PayOptions{ValidFor: in.validFor, IdempotencyKey: in.idempotencyKey(), Store: in.store}
+	r, err := in.machine.client.Pay(ctx, in.leg.From, in.transfer(), options, deterministicSigner{key(in.account)})
+	e, failed := errors.AsType[*client.Error](err)
+	switch {
+	case ctx.Err() != nil:
+		in.machine.kills.Add(1)
+		return nil, false, nil
+	case !failed:
+		return r, true, nil
+	case e.Name == client.NameIdempotencyConflict || e.Name == client.NameIdempotencyStore:
+		return nil, false, e
+	}
+	return nil, e.Outcome == wire.OutcomeFailed, nil
+}
+
+func (in *intent) keyByCommand(ctx context.Context) (*wire.Receipt, bool, error) {
+	r, code := in.runTransfer(ctx, "--idempotency-key", in.idempotencyKey(), "--idempotency-store", string(in.store))
+	if code == exitUsage || code == exitConfig {
+		return nil, false, fmt.Errorf("tally exited with %d", code)
+	}
+	return r, code == exitPaid || code == exitFailed, nil
+}
+
+func (in *intent) keyInTypeScript(ctx context.Context) (*wire.Receipt, bool, error) {
+	var diagnostics bytes.Buffer
+	r, code := in.execute(ctx, &diagnostics, "node", "../../client/typescript/test/sender.mjs", "--store", string(in.store),
+		"--idempotency-key", in.idempotencyKey(), "--to", in.leg.To.String(), "--asset", in.leg.Asset.String(), "--amount", in.leg.Amount.String(),
+		"--reference", in.leg.Reference, "--valid-for-ms", fmt.Sprint(in.validFor.Milliseconds()))
+	if code != exitPaid && code != exitFailed && code != exitUnknown && code != exitKilled {
+		return nil, false, fmt.Errorf("the TypeScript sender exited with %d: %s", code, &diagnostics)
+	}
+	return r, code == exitPaid || code == exitFailed, nil
+}
+
+// sharedKeyIntents returns one intent for each client, which pays it. The other clients then
+// repeat it from the same store, and must return the same receipt.
+func sharedKeyIntents(t *testing.T, template intent) (intents []*intent) {
+	for i, first := range keyedCalls {
+		in := template
+		in.id, in.store, in.random = -1-i, client.DirectoryStore(t.TempDir()), rand.New(rand.NewPCG(template.random.Uint64(), 0))
+		in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
+			r, err := in.repeat(ctx, first)
+			for _, other := range keyedCalls {
+				if r != nil && err == nil {
+					_, err = in.checkAnswers(ctx, other, []*wire.Receipt{r})
+				}
+			}
+			return r, err
+		}
+		intents = append(intents, &in)
+	}
+	return intents
+}
