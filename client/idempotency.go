@@ -147,15 +147,15 @@ func (p *payCall) load(ctx context.Context) (r keyRecord, version int, e *Error)
 	if err != nil {
 		return r, 0, p.storeError(err)
 	}
-	network, hash := p.client.network, crypto.Keccak256(r.Raw)
-	if network.BodyHash(&r.Tx) != r.BodyHash {
+	network := p.client.network
+	tx, code := ledger.Decode(network, r.Raw)
+	rawMatches, bodyMatches := code == ledger.Applied && tx.BodyHash == r.BodyHash, network.BodyHash(&r.Tx) == r.BodyHash
+	switch {
+	case !rawMatches && !bodyMatches:
 		return r, 0, r.conflict("on another network", "find its outcome on that network before you use a new key")
-	}
-	if tx, code := ledger.Decode(network, r.Raw); code != ledger.Applied || tx.BodyHash != r.BodyHash ||
-		r.Outcome == wire.OutcomePaid && r.Receipt.BodyHash != r.BodyHash && r.Receipt.Hash != hash {
-		return r, 0, p.storeError(errors.New("the record's fields describe different transactions"))
-	}
-	if network.BodyHash(withTimesOf(p.body, &r.Tx)) != r.BodyHash {
+	case !rawMatches || !bodyMatches || r.Outcome == wire.OutcomePaid && r.Receipt.BodyHash != r.BodyHash && r.Receipt.Hash != tx.Hash:
+		return r, 0, p.storeError(errors.New("the record is corrupt: its fields describe different transactions"))
+	case network.BodyHash(withTimesOf(p.body, &r.Tx)) != r.BodyHash:
 		return r, 0, r.conflict("for a different payment", "repeat the original payment, or give a new payment a new key")
 	}
 	return r, version, nil

@@ -368,7 +368,7 @@ func TestACorruptRecordIsNeverTakenForAnUnusedKey(t *testing.T) {
 	corruptions := []string{"", "null", "{}", string(good[:len(good)/2]), string(good) + strings.Repeat(" ", maxKeyRecordBytes)}
 	for _, change := range [][]string{
 		{"record-1", "record-2"}, {"invoice-17", "invoice-18"}, {`"paid"`, `"sent"`}, {`"paid"`, `""`}, {`"receipt"`, `"other"`},
-		{`"applied"`, `"refused"`}, {`"raw":"0x54`, `"raw":"0x55`}, {`"tx"`, `"other"`},
+		{`"applied"`, `"refused"`}, {`"raw":"0x54`, `"raw":"0x55`}, {`"tx"`, `"other"`}, {`"1250"`, `"1251"`},
 	} {
 		corruptions = append(corruptions, strings.Replace(string(good), change[0], change[1], 1))
 	}
