@@ -24,6 +24,14 @@ type Signer interface {
 	SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Signature, error)
 }
 
+// TypedDataSigner is a Signer that also receives what it signs, for example to show it on a device. For a
+// transaction under ledger.SchemeTypedData, the client calls SignTypedData instead of SignDigest.
+type TypedDataSigner interface {
+	Signer
+	// SignTypedData is like SignDigest. digest is the EIP-712 digest of data.
+	SignTypedData(ctx context.Context, digest crypto.Hash, data ledger.TypedData) (crypto.Signature, error)
+}
+
 // LocalSigner signs with a key in memory.
 type LocalSigner struct{ key *crypto.PrivateKey }
 
@@ -61,10 +69,9 @@ func (c *Client) Sign(ctx context.Context, body ledger.Body, scheme ledger.Schem
 	if len(signers) > ledger.MaxSignatures {
 		return nil, Rejected(ledger.CodeTooManySignatures)
 	}
-	digest := c.network.Digest(&body, scheme)
 	signatures := make([]ledger.Signature, len(signers))
 	for i, s := range signers {
-		signature, err := SignDigest(ctx, s, digest)
+		signature, err := SignBody(ctx, s, c.network, &body, scheme)
 		if err != nil {
 			return nil, err
 		}
@@ -77,10 +84,25 @@ func (c *Client) Sign(ctx context.Context, body ledger.Body, scheme ledger.Schem
 	return tx, nil
 }
 
+// SignBody is like SignDigest, but signs a transaction's body under scheme. It needs no node.
+func SignBody(ctx context.Context, s Signer, network *ledger.Network, body *ledger.Body, scheme ledger.Scheme) (crypto.Signature, error) {
+	digest := network.Digest(body, scheme)
+	if typed, ok := s.(TypedDataSigner); ok && scheme == ledger.SchemeTypedData {
+		signature, err := typed.SignTypedData(ctx, digest, network.TypedData(body))
+		return verified(s, digest, signature, err)
+	}
+	return SignDigest(ctx, s, digest)
+}
+
 // SignDigest asks one signer for a signature and verifies it. The error is an
 // *Error with the name NameSigner.
 func SignDigest(ctx context.Context, s Signer, digest crypto.Hash) (crypto.Signature, error) {
 	signature, err := s.SignDigest(ctx, digest)
+	return verified(s, digest, signature, err)
+}
+
+// verified checks the result of asking s to sign digest.
+func verified(s Signer, digest crypto.Hash, signature crypto.Signature, err error) (crypto.Signature, error) {
 	if err != nil {
 		return crypto.Signature{}, signerError(s, err)
 	}
@@ -99,10 +121,12 @@ func signerError(s Signer, err error) *Error {
 		return e
 	}
 	e := &Error{Name: NameSigner, Message: fmt.Sprintf("the signer of %s: %v", s.Address(), err), cause: err,
-		Hint: "nothing was sent"}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		Hint: "this transaction was not sent"}
+	if errors.Is(err, context.Canceled) {
+		e.Message = fmt.Sprintf("the signer of %s was interrupted", s.Address())
+	} else if errors.Is(err, context.DeadlineExceeded) {
 		e.Message = fmt.Sprintf("the signer of %s timed out", s.Address())
-		e.Hint = "nothing was sent; a late signature has no effect unless someone submits it"
+		e.Hint += "; a late signature has no effect unless someone submits it"
 	}
 	return e
 }

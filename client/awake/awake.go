@@ -6,6 +6,7 @@ package awake
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -20,9 +21,12 @@ func WithTimeout(parent context.Context, limit time.Duration) (context.Context, 
 	go func() {
 		step := time.NewTicker(max(limit/steps, 1))
 		defer step.Stop()
-		for range steps {
+		for left := steps; left > 0; {
 			select {
 			case <-step.C: // the ticker drops ticks missed during a suspension
+				if pauses(parent).Load() == 0 {
+					left--
+				}
 			case <-ctx.Done():
 				return
 			}
@@ -30,6 +34,29 @@ func WithTimeout(parent context.Context, limit time.Duration) (context.Context, 
 		cancel(context.DeadlineExceeded)
 	}()
 	return limited{ctx}, func() { cancel(context.Canceled) }
+}
+
+type pausesKey struct{}
+
+// Pausable returns a context under which Pause stops the timeouts of WithTimeout.
+func Pausable(parent context.Context) context.Context {
+	return context.WithValue(parent, pausesKey{}, new(atomic.Int32))
+}
+
+// Pause stops every timeout that has the same Pausable ancestor as ctx, until resume is called. It has no effect if
+// there is no such ancestor.
+func Pause(ctx context.Context) (resume func()) {
+	count := pauses(ctx)
+	count.Add(1)
+	return func() { count.Add(-1) }
+}
+
+// pauses returns the number of pauses that are in effect.
+func pauses(ctx context.Context) *atomic.Int32 {
+	if count, ok := ctx.Value(pausesKey{}).(*atomic.Int32); ok {
+		return count
+	}
+	return new(atomic.Int32)
 }
 
 // The limited type is a context whose Err distinguishes a timeout from a cancellation. context.Cause still

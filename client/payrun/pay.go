@@ -33,6 +33,8 @@ const (
 // PayOptions configure Pay.
 type PayOptions struct {
 	Signers []client.Signer
+	// Tag is appended to the memo of each new transaction. Unlike the plan's memo, it can change when a run resumes.
+	Tag string
 	// ValidFor is how long each transaction is valid after it is signed. 0 means no expiry.
 	ValidFor time.Duration
 	// Timeout is how long Pay waits for the next outcome of a transaction.
@@ -171,7 +173,7 @@ func (s *sender) sign(ctx context.Context) (*attempt, error) {
 		size = len(s.queue)
 	}
 	rows := s.queue[:size:size]
-	body := ledger.Body{Sender: s.Sender(), Nonce: s.nonce, Memo: s.Memo, Op: s.Transfer(rows)}
+	body := ledger.Body{Sender: s.Sender(), Nonce: s.nonce, Memo: s.Memo + s.options.Tag, Op: s.Transfer(rows)}
 	if s.options.ValidFor > 0 {
 		body.ValidUntil = ledger.UnixTime(time.Now().Add(s.options.ValidFor).Unix())
 	}

@@ -62,13 +62,19 @@ func (p program) homeFlag(c *cobra.Command) *string {
 type moduleFlags struct{ remotesigner.Module }
 
 func (p program) moduleFlags(c *cobra.Command) *moduleFlags {
-	f := new(moduleFlags)
 	if p.modules == nil {
-		return f
+		return new(moduleFlags)
 	}
-	c.Flags().StringVar(&f.Library, "module", "", "the HSM's PKCS #11 library `FILE`; if omitted, the key is stored in a file")
+	f := addModuleFlags(c, "validator")
+	c.Flags().Lookup("module").Usage += "; if omitted, the key is stored in a file"
+	return f
+}
+
+func addModuleFlags(c *cobra.Command, defaultLabel string) *moduleFlags {
+	f := new(moduleFlags)
+	c.Flags().StringVar(&f.Library, "module", "", "the HSM's PKCS #11 library `FILE`")
 	c.Flags().StringVar(&f.Token, "token", "", "the `LABEL` of the HSM's token")
-	c.Flags().StringVar(&f.Label, "key-label", "validator", "the `LABEL` of the key on the token")
+	c.Flags().StringVar(&f.Label, "key-label", defaultLabel, "the `LABEL` of the key on the token")
 	c.Flags().StringVar(&f.PINFile, "pin-file", "", "a `FILE` whose first line is the token's PIN; read at every start")
 	return f
 }

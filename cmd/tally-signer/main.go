@@ -1,5 +1,6 @@
-// Command tally-signer provides the tally signer commands for keys held in an HSM. It is a separate
-// binary because loading an HSM's library requires dynamic linking, and tally is static.
+// Command tally-signer provides the tally signer commands for consensus keys held in an HSM, and is a signer program
+// for account keys. It is a separate binary because loading an HSM's library requires dynamic linking, and tally
+// is static.
 package main
 
 import (
@@ -29,12 +30,13 @@ func main() {
 // execute runs one command line and returns its exit code. The codes match those of tally.
 func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	root := &cobra.Command{
-		Use: "tally-signer", Short: "Run a remote signer for a validator's consensus key in an HSM",
+		Use: "tally-signer", Short: "Sign with a validator's consensus key or an account key in an HSM",
 		SilenceErrors: true, SilenceUsage: true,
 	}
 	root.PersistentFlags().Bool("json", false, "print machine-readable JSON")
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(signing.Commands("tally-signer", pkcs11.Modules{})...)
+	root.AddCommand(signing.AccountCommands(pkcs11.OpenAccountKey))
 	helptext.Install(root)
 	root.SetArgs(arguments)
 	root.SetOut(out)

@@ -66,7 +66,7 @@ func newBench() *cobra.Command {
 	c.Flags().StringVar(&f.registrar, "registrar", "", "a registrar's admin `KEY`, by address or file, with which to admit the accounts first")
 	c.Flags().Uint32Var(&f.registrarIndex, "registrar-index", 0, "the `INDEX` of the registrar's admin account in --mnemonic, instead of --registrar")
 	c.MarkFlagsMutuallyExclusive("registrar", "registrar-index")
-	f.keys = addKeyFlags(c)
+	f.keys = addSigningFlags(c)
 	f.access.add(c)
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		if err := f.complete(c, &cfg); err != nil {

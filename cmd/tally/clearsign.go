@@ -65,5 +65,15 @@ func (r confirmedRun) pay(ctx context.Context, o payrun.PayOptions) error { retu
 
 // signature returns one signer's signature, without using a node.
 func (t confirmedTx) signature(ctx context.Context, scheme ledger.Scheme, signer client.Signer) (crypto.Signature, error) {
-	return client.SignDigest(ctx, signer, t.network.Digest(&t.body, scheme))
+	return client.SignBody(ctx, signer, t.network, &t.body, scheme)
+}
+
+// cardAdmin lets a signer make the admin signature of a member card, which is not a transaction.
+type cardAdmin struct {
+	client.Signer
+	ctx context.Context
+}
+
+func (a cardAdmin) SignCard(digest crypto.Hash) (crypto.Signature, error) {
+	return a.SignDigest(a.ctx, digest)
 }

@@ -31,6 +31,7 @@ func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
 	t.Setenv(homeVariable, "")
 	signer := &cobra.Command{Use: "tally-signer"}
 	signer.AddCommand(signing.Commands(signer.Use, struct{ remotesigner.Modules }{})...)
+	signer.AddCommand(signing.AccountCommands(nil))
 	helptext.Install(signer)
 	for queue := []*cobra.Command{newRoot(), signer}; len(queue) > 0; queue = queue[1:] {
 		queue[0].InitDefaultHelpFlag()

@@ -145,7 +145,7 @@ func (f *keyFlags) store(c *cobra.Command, keys []*crypto.PrivateKey, light bool
 		if err != nil {
 			return nil, exitError(exitFailed, err, "")
 		}
-		stored = append(stored, keyFile{key.Address(), path})
+		stored = append(stored, keyFile{Address: key.Address(), File: path})
 	}
 	return stored, nil
 }
@@ -295,7 +295,7 @@ func newKeyExport() *cobra.Command {
 			return err
 		}
 		if *plain {
-			key, err := f.unlock(c, arguments[0])
+			key, err := f.unlock(c, k)
 			if err != nil {
 				return err
 			}
@@ -353,7 +353,7 @@ func newKeyShow() *cobra.Command {
 		}
 		text := ""
 		if *check {
-			key, err := f.unlock(c, k.File)
+			key, err := f.unlock(c, k)
 			if err != nil {
 				return err
 			}

@@ -27,6 +27,7 @@ import (
 type keyFlags struct {
 	dir            string
 	passphraseFile string
+	external       signerCommand // zero if the command has no --signer-command
 }
 
 func addKeyFlags(c *cobra.Command) *keyFlags {
@@ -45,10 +46,12 @@ func defaultKeys() string {
 	return nodehome.UserPath("keys")
 }
 
-// keyFile identifies a stored key.
+// keyFile identifies a stored key, or the key of a signer program.
 type keyFile struct {
 	Address crypto.Address `json:"address"`
-	File    string         `json:"file"`
+	File    string         `json:"file"` // the name that selects the key: a path, or the address of a program's key
+
+	external bool // the signer program has the key
 }
 
 func (k keyFile) text() string { return fmt.Sprintf("address  %s\nfile     %s\n", k.Address, k.File) }
@@ -96,12 +99,12 @@ func keyFileAt(path string) (keyFile, error) {
 	if err != nil {
 		return keyFile{}, fmt.Errorf("%s: %w", path, err)
 	}
-	return keyFile{address, path}, nil
+	return keyFile{Address: address, File: path}, nil
 }
 
-// find returns the key file for name, which is an address or a path. An empty name selects the
+// findFile returns the key file for name, which is an address or a path. An empty name selects the
 // directory's only key.
-func (f *keyFlags) find(name string) (keyFile, error) {
+func (f *keyFlags) findFile(name string) (keyFile, error) {
 	address, notAddress := crypto.ParseAddress(name)
 	if name != "" && notAddress != nil {
 		const hint = "pass an address from `tally key list`, or the path of a key file"
@@ -141,50 +144,37 @@ func (f *keyFlags) find(name string) (keyFile, error) {
 	return keyFile{}, exitError(exitConfig, fmt.Errorf("there is no key for %s in %s", address, f.dir), listHint+"; if other keys control that account, pass them with --also-sign")
 }
 
-func (f *keyFlags) unlock(c *cobra.Command, name string) (*crypto.PrivateKey, error) {
-	k, err := f.find(name)
-	if err != nil {
-		return nil, err
-	}
+// unlock decrypts a key file.
+func (f *keyFlags) unlock(c *cobra.Command, k keyFile) (*crypto.PrivateKey, error) {
 	passphrase, err := f.passphrase(c, "passphrase for "+k.Address.String(), false)
 	if err != nil {
 		return nil, err
 	}
 	var key *crypto.PrivateKey
 	err = passphrase.try(func(p string) (err error) {
+		// Standard key derivation needs 256 MiB. Freeing memory beforehand lowers the peak. Freeing it afterwards stops
+		// the garbage collector from keeping a doubled heap target for the rest of a long command.
+		debug.FreeOSMemory()
+		defer debug.FreeOSMemory()
 		key, err = keystore.Load(k.File, p)
 		return err
 	})
 	return key, exitError(exitConfig, err, "")
 }
 
-// signer finds and decrypts a key, and returns a signer for it.
+// signer finds a key and returns a signer for it. It decrypts a key file.
 func (f *keyFlags) signer(c *cobra.Command, name string) (client.Signer, error) {
 	k, err := f.find(name)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case k.external:
+		return f.external.program()
+	case k.Address.IsZero():
+		return nil, exitError(exitConfig, fmt.Errorf("%s does not contain its address", k.File), "import it with `tally key import`")
 	}
-	var candidate string
-	s, err := client.OpenKeystore(k.File, k.Address, func(context.Context, crypto.Address) (string, error) { return candidate, nil })
-	if err != nil {
-		return nil, exitError(exitConfig, err, "")
-	}
-	passphrase, err := f.passphrase(c, "passphrase for "+s.Address().String(), false)
-	if err != nil {
-		return nil, err
-	}
-	err = passphrase.try(func(p string) error {
-		// Standard key derivation needs 256 MiB. Freeing memory beforehand lowers the peak. Freeing it afterwards stops
-		// the garbage collector from keeping a doubled heap target for the rest of a long command.
-		debug.FreeOSMemory()
-		defer debug.FreeOSMemory()
-		candidate = p
-		return s.Unlock(c.Context())
-	})
-	if err != nil {
-		return nil, exitError(exitConfig, err, "")
-	}
-	return s, nil
+	key, err := f.unlock(c, k)
+	return client.NewLocalSigner(key), err
 }
 
 // promptHidden prompts on the terminal without echo.

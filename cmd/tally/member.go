@@ -216,8 +216,8 @@ func newMemberCard() *cobra.Command {
 	c.Flags().StringVar(&f.networkID, "network-id", "", "restrict the card to the network with this `ID`; if omitted, the card is valid for any network")
 	c.Flags().StringSliceVar(&f.roles, "roles", []string{"validator", "issuer", "registrar"}, "comma-separated `ROLES` to request: validator, issuer, registrar or auditor")
 	c.Flags().Uint64Var(&f.power, "power", card.DefaultPower, "the consensus voting power, a `NUMBER` of at least 1000000, or 0 if the member is not a validator; from protocol 3, it must be even")
-	c.Flags().StringVar(&f.admin, "admin", "", "the admin `KEY`, by address or file; defaults to the key created by tally init")
-	f.keys = addKeyFlags(c)
+	c.Flags().StringVar(&f.admin, "admin", "", "the admin `KEY`, by address or file; defaults to the signer program's key, or the key created by tally init")
+	f.keys = addSigningFlags(c)
 	c.Flags().Lookup("keys").DefValue = "" // the fill method sets the default: the home's key directory
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		signed, err := f.sign(c, nodehome.Dir(*home))
@@ -255,19 +255,20 @@ func (f *cardFlags) sign(c *cobra.Command, home nodehome.Dir) (*card.Card, error
 		return nil, exitError(exitUsage, errors.New("the card needs the address at which peers reach the node, but none is configured"),
 			"pass --address host:port, or set p2p.external in "+home.ConfigFile())
 	}
-	admin, err := f.keys.unlock(c, f.admin)
+	signer, err := f.keys.signer(c, f.admin)
 	if err != nil {
 		return nil, err
 	}
+	admin := cardAdmin{signer, c.Context()}
 	if settings.Signer.Listen == "" {
-		signed, err := nodehome.SignCard(home, unsigned, admin)
+		signed, err := nodehome.SignCardWith(home, unsigned, admin, nil)
 		return signed, exitError(exitConfig, err, "")
 	}
 	return signCardRemotely(c, settings, home, unsigned, admin)
 }
 
 // signCardRemotely signs a card when a remote signer holds the consensus key.
-func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Dir, unsigned card.Card, admin *crypto.PrivateKey) (*card.Card, error) {
+func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Dir, unsigned card.Card, admin card.AdminKey) (*card.Card, error) {
 	fmt.Fprintf(c.ErrOrStderr(), "waiting for the validator's signer at %s\n", settings.Signer.Listen)
 	key, closeSigner, err := validator.CardSigner(settings, home, node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "error"}))
 	if err != nil {
@@ -298,7 +299,7 @@ func (f *cardFlags) fill(c *cobra.Command, home nodehome.Dir) error {
 		return exitError(exitConfig, err, "")
 	}
 	f.name = cmp.Or(f.name, o.Name)
-	if f.admin == "" && !o.Admin.IsZero() {
+	if f.admin == "" && !f.keys.external.isSet() && !o.Admin.IsZero() {
 		f.admin = o.Admin.String()
 	}
 	if f.name == "" {

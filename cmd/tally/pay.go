@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/payfile"
 	"github.com/tallystick/tallystick/client/payrun"
+	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
@@ -283,13 +285,20 @@ func (p *payCommand) build(ctx context.Context) error {
 // pay asks for confirmation, pays, and reports the results.
 func (p *payCommand) pay(ctx context.Context, review *payrun.Review) error {
 	f := p.flags
+	memo, err := f.tagMemo(f.memo)
+	if err != nil {
+		return err
+	}
+	if memo != f.memo && !asJSON(p.c) {
+		fmt.Fprintf(p.c.ErrOrStderr(), "memo        %s (public; the random tag keeps equal payments separate)\n", safetext.Quote(memo))
+	}
 	confirmed, signers, err := p.authorise(ctx, append(p.run.Remaining(), review.Resend...))
 	if err != nil {
 		return err
 	}
 	count, total := counter[int](p.progress, "Paid %d of %d rows"), len(p.run.Remaining())+len(review.Resend)
 	stopped := confirmed.pay(ctx, payrun.PayOptions{
-		Signers: signers, ValidFor: f.validFor, Timeout: f.node.timeout,
+		Signers: signers, Tag: strings.TrimPrefix(memo, f.memo), ValidFor: f.validFor, Timeout: f.node.timeout,
 		Reserved: nonceFile(p.node.Network(), p.from.Address).Reservations(),
 		Progress: func(paid int) { count(paid, total) },
 	})

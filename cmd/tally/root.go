@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/helptext"
 	"github.com/tallystick/tallystick/cmd/signing"
@@ -52,7 +53,7 @@ func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
 	defer comet.OnDatabaseFailure(func(cause error) {
 		err = exitError(exitFailed, cause, "check the disk, then recover the node with `tally restore` or `tally join`")
 	})
-	return root.ExecuteContext(ctx)
+	return root.ExecuteContext(awake.Pausable(ctx))
 }
 
 // keyDigits matches text that may be all or most of a private key.

@@ -36,7 +36,7 @@ type sendFlags struct {
 }
 
 func addSendFlags(c *cobra.Command) *sendFlags {
-	f := &sendFlags{command: c, node: addNodeFlags(c), keys: addKeyFlags(c)}
+	f := &sendFlags{command: c, node: addNodeFlags(c), keys: addSigningFlags(c)}
 	c.Flags().StringVar(&f.from, "from", "", "address or file of the sender's `KEY`; optional if there is only one key")
 	c.Flags().StringSliceVar(&f.also, "also-sign", nil, "additional `KEYS` to sign with, if the transaction needs them")
 	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "use exactly nonce `N`; defaults to the account's next free nonce")
@@ -84,6 +84,9 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 		return writeDraft(c, f.out, o.node.Network(), &body, c.Flags().Changed("nonce"))
 	case c.Flags().Changed("nonce"):
 		return withKindHint(op.Kind(), f.sendWithNonce(o, body))
+	}
+	if body.Memo, err = f.tagMemo(body.Memo); err != nil {
+		return err
 	}
 	return withKindHint(op.Kind(), f.pay(o, body, record))
 }

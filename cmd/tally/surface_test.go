@@ -15,7 +15,7 @@ import (
 // Command lines that were written for the released commit work.
 func TestCommandLineStays(t *testing.T) {
 	surface.CheckCommands(t, surface.DescribeCommands(t, newRoot, exitNames,
-		homeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable))
+		homeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
 }
 
 // Several people sign one transaction with the programs that each of them has: a file

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,20 +21,32 @@ func newTxShow() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "show FILE",
 		Short:   "Show what a transaction file does and who has signed it",
-		Long:    "Show what the transaction in FILE does and who has signed it. With --rpc, also show the assets, the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
+		Long:    "Show what the transaction in FILE does, who has signed it, and the hashes that a hardware wallet shows. With --rpc, also show the assets, the signature weights, and the outcome: paid, failed or unknown. The transaction is not submitted.",
 		Example: "  tally tx show swap.json\n  tally tx show swap.json --rpc http://127.0.0.1:8545",
 	}
 	f := addOptionalNodeFlags(c)
+	withData := c.Flags().Bool("typed-data", false, "also print the EIP-712 typed data that a wallet signs; --json always includes it")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		t, err := readFinal(c, arguments[0])
 		if err != nil {
 			return err
 		}
 		bodyHash, digest := t.Network.BodyHash(&t.Body), t.Network.TypedDataDigest(&t.Body)
-		hashes := fmt.Sprintf("body hash   %s\ndigest      %s (typed data)\n", bodyHash, digest)
+		domain, message := t.Network.TypedDataHashes(&t.Body)
+		hashes := fmt.Sprintf("body hash   %s\ndigest      %s (typed data)\ndomain      %s (EIP-712 domain separator)\nmessage     %s (EIP-712 struct hash)\n",
+			bodyHash, digest, domain, message)
+		typedData := t.Network.TypedData(&t.Body)
+		if *withData {
+			indented, err := json.MarshalIndent(typedData, "", "  ")
+			if err != nil {
+				return err
+			}
+			hashes += "typed data\n" + string(indented) + "\n"
+		}
 		v := map[string]any{
 			"networkId": t.Network.ID, "chainId": t.Network.ChainID, "tx": t.Body, "signatures": t.Signatures,
 			"bodyHash": bodyHash, "digest": digest, "needed": t.Body.Authorisers(),
+			"domainSeparator": domain, "structHash": message, "typedData": typedData,
 		}
 		return f.withOptional(c.Context(), func(ctx context.Context, node *client.Client) error {
 			if node == nil {

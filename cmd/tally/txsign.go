@@ -12,6 +12,8 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/pasted"
+	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -21,6 +23,7 @@ type signFlags struct {
 	node   *nodeFlags
 	keys   *keyFlags
 	from   string
+	given  string // --signature
 	scheme uint8
 	yes    bool
 }
@@ -31,11 +34,13 @@ func newTxSign() *cobra.Command {
 		Short: "Add a signature to a transaction file",
 		Long:  "Show what the transaction in FILE does, sign it, and add the signature to the file. No node is needed. With --rpc, the command also shows asset names and rejects a key that belongs to none of the accounts that must sign.",
 		Example: "  tally tx sign swap.json --from 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n" +
-			"  tally tx sign swap.json --rpc http://127.0.0.1:8545",
+			"  tally tx sign swap.json --rpc http://127.0.0.1:8545\n" +
+			"  tally tx sign swap.json --from 0x7E5F… --signature 0x8ca3…",
 	}
-	f := signFlags{node: addOptionalNodeFlags(c), keys: addKeyFlags(c)}
+	f := signFlags{node: addOptionalNodeFlags(c), keys: addSigningFlags(c)}
 	c.Flags().StringVar(&f.from, "from", "", "address or file of the `KEY` to sign with; optional if there is only one key")
 	c.Flags().Uint8Var(&f.scheme, "scheme", 0, "signature scheme `N`: 0 signs EIP-712 typed data, as wallets do; 1 signs the body hash")
+	c.Flags().StringVar(&f.given, "signature", "", "add this `SIGNATURE`, which the key of --from made elsewhere: 64 bytes, 65 bytes or DER, in hexadecimal")
 	c.Flags().BoolVar(&f.yes, "yes", false, "sign without asking for confirmation")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		t, err := readForUpdate(c, arguments[0])
@@ -46,6 +51,9 @@ func newTxSign() *cobra.Command {
 			return exitError(exitUsage, fmt.Errorf("--scheme %d: must be 0 or 1", f.scheme), "")
 		}
 		return f.node.withOptional(c.Context(), func(ctx context.Context, node *client.Client) error {
+			if f.given != "" {
+				return f.attach(ctx, c, node, arguments[0], t)
+			}
 			return f.sign(ctx, c, node, arguments[0], t)
 		})
 	})
@@ -57,17 +65,11 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 	if err != nil {
 		return err
 	}
-	if t.SignedBy(k.Address) {
-		return exitError(exitFailed, fmt.Errorf("%s has already signed %s", k.Address, name), "")
-	}
-	if len(t.Signatures) >= ledger.MaxSignatures {
-		return exitError(exitFailed, fmt.Errorf("%s already has the maximum of %d signatures", name, ledger.MaxSignatures), "")
+	if err := checkBeforeSigning(ctx, c, node, t, name, k.Address); err != nil {
+		return err
 	}
 	d := clearsign.Offline
 	if node != nil {
-		if err := checkBeforeSigning(ctx, c, node, t, name, k.Address); err != nil {
-			return err
-		}
 		d = clearsign.Online(ctx, node)
 	}
 	warnOfAllowances(ctx, c, node, &t.Body)
@@ -84,18 +86,39 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 	if err != nil {
 		return err
 	}
-	t.Add(ledger.Scheme(f.scheme), signature, signer.Address())
-	if err := writeTx(c, name, t); err != nil || name == "-" {
+	return f.save(c, node, name, t, signature, signer.Address())
+}
+
+// attach is like sign, for a signature from an offline device. The signer must be named, because a signature of other
+// data would recover to an unrelated address.
+func (f *signFlags) attach(ctx context.Context, c *cobra.Command, node *client.Client, name string, t *txfile.File) error {
+	signer, err := pasted.Address(f.from)
+	if err != nil {
+		return exitError(exitUsage, fmt.Errorf("--from: %w", err), "--signature needs the address of the key that signed")
+	}
+	signature, err := signerprogram.ParseSignature(f.given, t.Network.Digest(&t.Body, ledger.Scheme(f.scheme)), signer)
+	if err != nil {
+		return exitError(exitFailed, err, "nothing was written; check --from, and compare the device's hashes with those of `tally tx show`")
+	}
+	if err := checkBeforeSigning(ctx, c, node, t, name, signer); err != nil {
 		return err
 	}
-	return f.showSigned(c, node, name, t, signer.Address())
+	return f.save(c, node, name, t, signature, signer)
 }
 
 const unneededSignerHint = "nothing was signed; `tally tx show` with --rpc lists the keys that can sign"
 
-// checkBeforeSigning rejects a key that cannot authorise the transaction. It warns if the signature is not needed, or if
-// the transaction cannot be applied now.
+// checkBeforeSigning rejects a key whose signature cannot be added. If node is not nil, it also rejects a key that cannot
+// authorise the transaction, and warns if the signature is not needed or the transaction cannot be applied now.
 func checkBeforeSigning(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string, key crypto.Address) error {
+	switch {
+	case t.SignedBy(key):
+		return exitError(exitFailed, fmt.Errorf("%s has already signed %s", key, name), "")
+	case len(t.Signatures) >= ledger.MaxSignatures:
+		return exitError(exitFailed, fmt.Errorf("%s already has the maximum of %d signatures", name, ledger.MaxSignatures), "")
+	case node == nil:
+		return nil
+	}
 	status, err := readTxStatus(ctx, node, t, name)
 	if err != nil {
 		return err
@@ -170,7 +193,12 @@ func addressesOf(keys []keyFile) []crypto.Address {
 	return addresses
 }
 
-func (f *signFlags) showSigned(c *cobra.Command, node *client.Client, name string, t *txfile.File, signer crypto.Address) error {
+// save adds a signature to the file, and shows the progress.
+func (f *signFlags) save(c *cobra.Command, node *client.Client, name string, t *txfile.File, signature crypto.Signature, signer crypto.Address) error {
+	t.Add(ledger.Scheme(f.scheme), signature, signer)
+	if err := writeTx(c, name, t); err != nil || name == "-" {
+		return err
+	}
 	v := map[string]any{"file": name, "signer": signer, "signatures": len(t.Signatures)}
 	text := fmt.Sprintf("%s signed %s\n", signer, name)
 	if node == nil {

@@ -25,7 +25,7 @@ func keysOf(letter byte) Keys {
 		panic(err)
 	}
 	node := bytes.Repeat([]byte{letter, '.'}, 16)
-	return Keys{Admin: admin, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(node)}
+	return Keys{Admin: LocalAdmin{admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(node)}
 }
 
 // bank is what Bank A says of itself.
@@ -216,7 +216,7 @@ func TestKeyOfSmallOrder(t *testing.T) {
 	c := *signed(t, bank(), 'a')
 	c.ConsensusKey = ledger.ConsensusKey{1} // the neutral element
 	message := c.message()
-	admin := keysOf('a').Admin.Sign(crypto.Keccak256(message))
+	admin := keysOf('a').Admin.(LocalAdmin).Sign(crypto.Keccak256(message))
 	c.AdminSignature, c.NodeSignature = admin[:], ed25519.Sign(keysOf('a').Node, message)
 	forged := make([]byte, ed25519.SignatureSize)
 	forged[0] = 1 // R is the neutral element and s is 0

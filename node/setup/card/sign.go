@@ -19,9 +19,24 @@ const domain = "tallystick/card"
 
 const publicKeySize = ed25519.PublicKeySize
 
+// AdminKey is the key of an admin account. It may be in a device or another program.
+type AdminKey interface {
+	Address() crypto.Address
+	// SignCard signs the Keccak-256 hash of a card's message.
+	SignCard(digest crypto.Hash) (crypto.Signature, error)
+}
+
+// LocalAdmin is an AdminKey in memory.
+type LocalAdmin struct{ *crypto.PrivateKey }
+
+// SignCard implements AdminKey.
+func (a LocalAdmin) SignCard(digest crypto.Hash) (crypto.Signature, error) {
+	return a.Sign(digest), nil
+}
+
 // Keys are the private keys that sign a card.
 type Keys struct {
-	Admin     *crypto.PrivateKey
+	Admin     AdminKey
 	Consensus stdcrypto.Signer // Ed25519; may be a remote signer
 	Node      ed25519.PrivateKey
 }
@@ -38,7 +53,10 @@ func (c Card) Sign(k Keys) (*Card, error) {
 	c.NodeKey = Hex(k.Node.Public().(ed25519.PublicKey))
 	c.NodeID = nodeIDOf(c.NodeKey)
 	message := c.message()
-	admin := k.Admin.Sign(crypto.Keccak256(message))
+	admin, err := k.Admin.SignCard(crypto.Keccak256(message))
+	if err != nil {
+		return nil, fmt.Errorf("card of %q: %w", c.Name, err)
+	}
 	c.AdminSignature = admin[:]
 	signature, err := k.Consensus.Sign(nil, message, stdcrypto.Hash(0))
 	if err != nil {

@@ -23,7 +23,7 @@ func testKeys(t *testing.T, letter byte) card.Keys {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return card.Keys{Admin: admin, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{letter, '.'}, 16))}
+	return card.Keys{Admin: card.LocalAdmin{PrivateKey: admin}, Consensus: ed25519.NewKeyFromSeed(seed), Node: ed25519.NewKeyFromSeed(bytes.Repeat([]byte{letter, '.'}, 16))}
 }
 
 // testCard is the card of the founder with a letter, changed by change.

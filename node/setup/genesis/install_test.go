@@ -20,7 +20,7 @@ import (
 // founder is a home with its card.
 func founder(t *testing.T, letter byte) (nodehome.Dir, *card.Card) {
 	t.Helper()
-	home, admin := nodehome.Dir(t.TempDir()), testKeys(t, letter).Admin
+	home, admin := nodehome.Dir(t.TempDir()), testKeys(t, letter).Admin.(card.LocalAdmin).PrivateKey
 	o := nodehome.Organisation{Name: "Bank " + strings.ToUpper(string(letter)), Admin: admin.Address()}
 	if _, err := nodehome.InitMember(home, config.Default(), o, func(string) error { return nil }); err != nil {
 		t.Fatal(err)

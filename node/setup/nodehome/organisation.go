@@ -54,15 +54,18 @@ func CheckName(name string) error {
 
 // SignCard signs c with the keys in home and the admin key.
 func SignCard(home Dir, c card.Card, admin *crypto.PrivateKey) (*card.Card, error) {
-	validator, err := ReadValidatorKey(home)
-	if err != nil {
-		return nil, err
-	}
-	return SignCardWith(home, c, admin, stded25519.PrivateKey(validator.PrivKey.Bytes()))
+	return SignCardWith(home, c, card.LocalAdmin{PrivateKey: admin}, nil)
 }
 
-// SignCardWith is SignCard for a consensus key that is not stored in home.
-func SignCardWith(home Dir, c card.Card, admin *crypto.PrivateKey, validator stdcrypto.Signer) (*card.Card, error) {
+// SignCardWith is SignCard for keys that may be held elsewhere. If validator is nil, it uses the consensus key in home.
+func SignCardWith(home Dir, c card.Card, admin card.AdminKey, validator stdcrypto.Signer) (*card.Card, error) {
+	if validator == nil {
+		stored, err := ReadValidatorKey(home)
+		if err != nil {
+			return nil, err
+		}
+		validator = stded25519.PrivateKey(stored.PrivKey.Bytes())
+	}
 	node, err := ReadNodeKey(home)
 	if err != nil {
 		return nil, err

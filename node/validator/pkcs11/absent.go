@@ -6,6 +6,7 @@ import (
 	"crypto"
 	"errors"
 
+	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
@@ -16,3 +17,8 @@ func (Modules) Open(remotesigner.Module) (crypto.Signer, error) { return nil, er
 
 // Create implements remotesigner.Modules.
 func (Modules) Create(remotesigner.Module) (crypto.Signer, error) { return nil, errNoCgo }
+
+// OpenAccountKey always fails.
+func OpenAccountKey(remotesigner.Module, bool) (signerprogram.Key, error) {
+	return signerprogram.Key{}, errNoCgo
+}

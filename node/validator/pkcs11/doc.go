@@ -1,12 +1,11 @@
-// Package pkcs11 signs with Ed25519 keys in a hardware security module (HSM), through the vendor's PKCS
-// #11 3.0 library (CKM_EDDSA). The private key never leaves the HSM.
+// Package pkcs11 signs with keys in a hardware security module (HSM), through the vendor's PKCS #11 library:
+// Ed25519 consensus keys (CKM_EDDSA) and secp256k1 account keys (CKM_ECDSA). The private key never leaves the HSM.
 //
 // Loading the library requires cgo; without it, every call fails. Only cmd/tally-signer imports this
 // package, so that tally remains a static binary.
 package pkcs11
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
@@ -17,8 +16,6 @@ import (
 type Modules struct{}
 
 var _ remotesigner.Modules = Modules{}
-
-var errNoKey = errors.New("the token has no Ed25519 key with that label")
 
 // callTimeout limits a library call, which may never return if the HSM is disconnected. It is much longer
 // than the two seconds for which a node waits for a vote.

@@ -4,6 +4,7 @@ package pkcs11
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -18,38 +19,55 @@ import (
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// These PKCS #11 3.0 constants are missing from the Go library.
-const (
-	keyEdwards      = 0x40   // CKK_EC_EDWARDS
-	generateEdwards = 0x1055 // CKM_EC_EDWARDS_KEY_PAIR_GEN
-	signEdwards     = 0x1057 // CKM_EDDSA
-)
+// algorithm describes one kind of key to an HSM.
+type algorithm struct {
+	name           string
+	keyType        uint
+	generate, sign uint     // mechanisms
+	curves         [][]byte // the DER encodings that identify the curve; an HSM may accept only one of them
+	publicSize     int      // in bytes
+}
 
-// curves are the two DER encodings that identify the Ed25519 curve. Most HSMs accept only one of them.
-var curves = [][]byte{
-	append([]byte{0x13, 12}, "edwards25519"...), // by name
-	{0x06, 3, 0x2b, 0x65, 0x70},                 // 1.3.101.112
+// edwards uses PKCS #11 3.0 constants that are missing from the Go library.
+var edwards = algorithm{
+	name:     "Ed25519",
+	keyType:  0x40,   // CKK_EC_EDWARDS
+	generate: 0x1055, // CKM_EC_EDWARDS_KEY_PAIR_GEN
+	sign:     0x1057, // CKM_EDDSA
+	curves: [][]byte{
+		append([]byte{0x13, 12}, "edwards25519"...), // by name
+		{0x06, 3, 0x2b, 0x65, 0x70},                 // 1.3.101.112
+	},
+	publicSize: ed25519.PublicKeySize,
 }
 
 // key is a private key in a logged-in session.
 type key struct {
-	context *pkcs11.Ctx
-	session pkcs11.SessionHandle
-	private pkcs11.ObjectHandle
-	public  ed25519.PublicKey
-	name    string
+	context   *pkcs11.Ctx
+	session   pkcs11.SessionHandle
+	algorithm algorithm
+	private   pkcs11.ObjectHandle
+	public    []byte
+	name      string
 }
 
+// consensusKey is an Ed25519 key.
+type consensusKey struct{ *key }
+
 // Public implements crypto.Signer.
-func (k *key) Public() crypto.PublicKey { return k.public }
+func (k consensusKey) Public() crypto.PublicKey { return ed25519.PublicKey(k.public) }
 
 // Sign implements crypto.Signer. The message must not be prehashed.
-func (k *key) Sign(_ io.Reader, message []byte, o crypto.SignerOpts) ([]byte, error) {
+func (k consensusKey) Sign(_ io.Reader, message []byte, o crypto.SignerOpts) ([]byte, error) {
 	if o.HashFunc() != 0 {
 		return nil, errors.New("pkcs11: Ed25519 signs messages, not hashes")
 	}
+	return k.sign(message)
+}
+
+func (k *key) sign(message []byte) ([]byte, error) {
 	signature, err := withTimeout(callTimeout, func() ([]byte, error) {
-		if err := k.context.SignInit(k.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(signEdwards, nil)}, k.private); err != nil {
+		if err := k.context.SignInit(k.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(k.algorithm.sign, nil)}, k.private); err != nil {
 			return nil, err
 		}
 		return k.context.Sign(k.session, message)
@@ -61,30 +79,29 @@ func (k *key) Sign(_ io.Reader, message []byte, o crypto.SignerOpts) ([]byte, er
 }
 
 // Open implements remotesigner.Modules.
-func (Modules) Open(m remotesigner.Module) (crypto.Signer, error) {
-	return open(m, func(k *key) error { return k.find(m.Label) })
-}
+func (Modules) Open(m remotesigner.Module) (crypto.Signer, error) { return openConsensusKey(m, false) }
 
 // Create implements remotesigner.Modules.
-func (Modules) Create(m remotesigner.Module) (crypto.Signer, error) {
-	return open(m, func(k *key) error {
-		err := k.find(m.Label)
-		switch {
-		case err == nil:
-			return remotesigner.ErrKeyExists
-		case errors.Is(err, errNoKey):
-			return k.generate(m.Label)
-		}
-		return err
-	})
+func (Modules) Create(m remotesigner.Module) (crypto.Signer, error) { return openConsensusKey(m, true) }
+
+func openConsensusKey(m remotesigner.Module, create bool) (crypto.Signer, error) {
+	k, err := open(m, edwards, create)
+	if err != nil {
+		return nil, err
+	}
+	return consensusKey{k}, nil
 }
 
-// open logs in to an HSM and calls the `get` function to select a key.
-func open(m remotesigner.Module, get func(*key) error) (crypto.Signer, error) {
+// open logs in to an HSM and finds a key, or generates it if create is set.
+func open(m remotesigner.Module, a algorithm, create bool) (*key, error) {
 	k, err := withTimeout(callTimeout, func() (*key, error) {
-		k, err := connect(m)
-		if err == nil {
-			err = get(k)
+		k, err := connect(m, a)
+		switch {
+		case err != nil:
+		case create:
+			err = k.create(m.Label)
+		default:
+			err = k.find(m.Label)
 		}
 		if err != nil && k != nil {
 			_ = k.context.Finalize() // report the earlier error instead
@@ -98,6 +115,15 @@ func open(m remotesigner.Module, get func(*key) error) (crypto.Signer, error) {
 	return k, nil
 }
 
+// create generates a key, unless its label is in use.
+func (k *key) create(label string) error {
+	err := k.find(label)
+	if _, missing := errors.AsType[noKeyError](err); missing {
+		return k.generate(label)
+	}
+	return cmp.Or(err, remotesigner.ErrKeyExists)
+}
+
 // openError adds the HSM's name to err. The result wraps ErrHSMUnavailable if it is safe to retry by restarting the signer.
 func openError(m remotesigner.Module, err error) error {
 	if _, is := errors.AsType[pkcs11.Error](err); is && !errors.Is(err, errLogin) {
@@ -106,8 +132,13 @@ func openError(m remotesigner.Module, err error) error {
 	return fmt.Errorf("HSM %s, token %q, key %q: %w", m.Library, m.Token, m.Label, err)
 }
 
+// noKeyError is the name of an algorithm for which a token has no key with the requested label.
+type noKeyError string
+
+func (e noKeyError) Error() string { return "the token has no " + string(e) + " key with that label" }
+
 // connect logs in to a token.
-func connect(m remotesigner.Module) (*key, error) {
+func connect(m remotesigner.Module, a algorithm) (*key, error) {
 	pin, err := textfile.Read(m.PINFile, textfile.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the PIN: %w", err)
@@ -116,7 +147,7 @@ func connect(m remotesigner.Module) (*key, error) {
 	if _, err := os.Stat(m.Library); err != nil {
 		return nil, err
 	}
-	k := &key{context: pkcs11.New(m.Library), name: fmt.Sprintf("HSM %s, token %q", m.Library, m.Token)}
+	k := &key{context: pkcs11.New(m.Library), algorithm: a, name: fmt.Sprintf("HSM %s, token %q", m.Library, m.Token)}
 	if k.context == nil {
 		return nil, errors.New("the file cannot be loaded as a PKCS #11 library")
 	}
@@ -173,10 +204,10 @@ func (k *key) find(label string) error {
 	return k.read(public)
 }
 
-// object returns the only Ed25519 key with the given class and label.
+// object returns the only key of k's type with the given class and label.
 func (k *key) object(class uint, label string) (pkcs11.ObjectHandle, error) {
 	err := k.context.FindObjectsInit(k.session, []*pkcs11.Attribute{
-		pkcs11.NewAttribute(pkcs11.CKA_CLASS, class), pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, keyEdwards), pkcs11.NewAttribute(pkcs11.CKA_LABEL, label),
+		pkcs11.NewAttribute(pkcs11.CKA_CLASS, class), pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, k.algorithm.keyType), pkcs11.NewAttribute(pkcs11.CKA_LABEL, label),
 	})
 	if err != nil {
 		return 0, err
@@ -187,25 +218,25 @@ func (k *key) object(class uint, label string) (pkcs11.ObjectHandle, error) {
 	}
 	switch len(found) {
 	case 0:
-		return 0, errNoKey
+		return 0, noKeyError(k.algorithm.name)
 	case 1:
 		return found[0], nil
 	}
-	return 0, errors.New("the token has several Ed25519 keys with that label")
+	return 0, fmt.Errorf("the token has several %s keys with that label", k.algorithm.name)
 }
 
-// read reads the 32-byte public key, which may be wrapped in an OCTET STRING.
+// read reads the public key, which may be wrapped in an OCTET STRING.
 func (k *key) read(public pkcs11.ObjectHandle) error {
 	values, err := k.context.GetAttributeValue(k.session, public, []*pkcs11.Attribute{pkcs11.NewAttribute(pkcs11.CKA_EC_POINT, nil)})
 	if err != nil {
 		return err
 	}
-	point := values[0].Value
-	if len(point) == 2+ed25519.PublicKeySize && point[0] == 0x04 && point[1] == ed25519.PublicKeySize {
+	point, size := values[0].Value, k.algorithm.publicSize
+	if len(point) == 2+size && point[0] == 0x04 && int(point[1]) == size {
 		point = point[2:]
 	}
-	if len(point) != ed25519.PublicKeySize {
-		return fmt.Errorf("the public key has %d bytes, want %d", len(point), ed25519.PublicKeySize)
+	if len(point) != size {
+		return fmt.Errorf("the public key has %d bytes, want %d", len(point), size)
 	}
 	k.public = point
 	return nil
@@ -217,21 +248,21 @@ func (k *key) generate(label string) error {
 	_, _ = rand.Read(id) // never fails
 	common := []*pkcs11.Attribute{
 		pkcs11.NewAttribute(pkcs11.CKA_TOKEN, true), pkcs11.NewAttribute(pkcs11.CKA_LABEL, label), pkcs11.NewAttribute(pkcs11.CKA_ID, id),
-		pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, keyEdwards),
+		pkcs11.NewAttribute(pkcs11.CKA_KEY_TYPE, k.algorithm.keyType),
 	}
 	private := append(common[:len(common):len(common)],
 		pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_PRIVATE_KEY), pkcs11.NewAttribute(pkcs11.CKA_PRIVATE, true),
 		pkcs11.NewAttribute(pkcs11.CKA_SIGN, true), pkcs11.NewAttribute(pkcs11.CKA_SENSITIVE, true), pkcs11.NewAttribute(pkcs11.CKA_EXTRACTABLE, false))
 	var problems []error
-	for _, curve := range curves {
+	for _, curve := range k.algorithm.curves {
 		public := append(common[:len(common):len(common)],
 			pkcs11.NewAttribute(pkcs11.CKA_CLASS, pkcs11.CKO_PUBLIC_KEY), pkcs11.NewAttribute(pkcs11.CKA_VERIFY, true), pkcs11.NewAttribute(pkcs11.CKA_EC_PARAMS, curve))
-		publicHandle, privateHandle, err := k.context.GenerateKeyPair(k.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(generateEdwards, nil)}, public, private)
+		publicHandle, privateHandle, err := k.context.GenerateKeyPair(k.session, []*pkcs11.Mechanism{pkcs11.NewMechanism(k.algorithm.generate, nil)}, public, private)
 		if err == nil {
 			k.private = privateHandle
 			return k.read(publicHandle)
 		}
 		problems = append(problems, err)
 	}
-	return fmt.Errorf("generate an Ed25519 key: %w", errors.Join(problems...))
+	return fmt.Errorf("generate the %s key: %w", k.algorithm.name, errors.Join(problems...))
 }
