@@ -9,17 +9,14 @@ import (
 	"path/filepath"
 
 	dbm "github.com/cosmos/cosmos-db"
-	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
-// Names of the files in a store's directory.
-const (
-	lockName = "lock"
-	dbName   = "state" // cosmos-db's suffix is added
-)
+// dbName names the database in a store's directory. cosmos-db's suffix is added.
+const dbName = "state"
 
 // memoryBufferBytes is the memtable size of an in-memory store.
 const memoryBufferBytes = 4 << 20
@@ -63,16 +60,16 @@ func open(dir string, o Options) (*Store, error) {
 	if err := checkNames(dir); err != nil {
 		return nil, err
 	}
-	lock, err := lockDir(dir)
+	unlock, err := dirlock.Lock(dir)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{dir: dir, o: o, lock: lock, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
+	s := &Store{dir: dir, o: o, unlock: unlock, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
 	if s.db, err = o.openDB(dir); err != nil {
-		return nil, errors.Join(fmt.Errorf("database: %w: %s", err, remedy), lock.Unlock())
+		return nil, errors.Join(fmt.Errorf("database: %w: %s", err, remedy), unlock())
 	}
 	if err := s.load(); err != nil {
-		return nil, errors.Join(err, s.db.Close(), lock.Unlock())
+		return nil, errors.Join(err, s.db.Close(), unlock())
 	}
 	if db, ok := s.db.(*pebbledb.DB); ok && o.Failed != nil {
 		db.OnFailure(o.Failed)
@@ -83,7 +80,7 @@ func open(dir string, o Options) (*Store, error) {
 // OpenInMemory creates a temporary store that holds all values in memory, for replaying blocks.
 func OpenInMemory(o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{dir: "in memory", o: o, lock: flock.New(""), seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
+	s := &Store{dir: "in memory", o: o, unlock: func() error { return nil }, seed: maphash.MakeSeed(), cache: newCache(o.CacheBytes), undos: undoMemory{limit: undoMemoryBytes}}
 	var err error
 	if s.db, err = pebbledb.OpenInMemory(memoryBufferBytes); err != nil {
 		return nil, fmt.Errorf("open a store in memory: %w", err)
@@ -94,24 +91,14 @@ func OpenInMemory(o Options) (*Store, error) {
 	return s, nil
 }
 
-func lockDir(dir string) (*flock.Flock, error) {
-	lock := flock.New(filepath.Join(dir, lockName))
-	if locked, err := lock.TryLock(); err != nil {
-		return nil, fmt.Errorf("lock the directory: %w", err)
-	} else if !locked {
-		return nil, fmt.Errorf("%w: stop that process first, or use another directory", ErrLocked)
-	}
-	return lock, nil
-}
-
 // Lock prevents any process from opening the store in dir, which must exist, until the returned function is
 // called. It returns ErrLocked if the store is open.
 func Lock(dir string) (unlock func() error, err error) {
-	lock, err := lockDir(dir)
+	unlock, err = dirlock.Lock(dir)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", dir, err)
 	}
-	return lock.Unlock, nil
+	return unlock, nil
 }
 
 // checkNames checks the file names in the directory before anything is written there. Pebble creates its
@@ -147,7 +134,7 @@ func checkEmpty(dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.Name() != lockName {
+		if e.Name() != dirlock.FileName {
 			return fmt.Errorf("the directory is not a store and is not empty: it contains %q; use an empty or new directory", e.Name())
 		}
 	}

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	dbm "github.com/cosmos/cosmos-db"
-	"github.com/gofrs/flock"
 
 	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -28,7 +28,7 @@ var (
 	// ErrClosed: the store, or the staged changes, are closed.
 	ErrClosed = errors.New("closed")
 	// ErrLocked: another process has the store open.
-	ErrLocked = errors.New("another process has the store open")
+	ErrLocked = dirlock.ErrLocked
 	// ErrUnusable: a write failed and may or may not have persisted.
 	ErrUnusable = errors.New("unusable after a failed write; reopen it to recover")
 )
@@ -79,10 +79,10 @@ func (o Options) withDefaults() Options {
 
 // Store is the committed state. It is safe for concurrent use. Commits wait only for each other.
 type Store struct {
-	dir  string
-	o    Options
-	lock *flock.Flock
-	db   dbm.DB
+	dir    string
+	o      Options
+	unlock func() error
+	db     dbm.DB
 
 	// inUse is read-locked around every use of db except in Commit, which holds commitMu. Close write-locks
 	// inUse permanently. Readers use TryRLock, because a nested read (a Get inside a Scan) would otherwise
@@ -156,7 +156,7 @@ func (s *Store) Close() error {
 	}
 	s.history.Store(&p)
 	s.inUse.Lock()
-	err := errors.Join(s.db.Close(), s.lock.Unlock())
+	err := errors.Join(s.db.Close(), s.unlock())
 	if err != nil {
 		return fmt.Errorf("close store %s: %w", s.dir, err)
 	}

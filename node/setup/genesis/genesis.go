@@ -27,6 +27,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -36,7 +37,7 @@ import (
 const MinValidatorPower = 1_000_000
 
 // MaxBytes limits the size of the genesis file, which is read into memory.
-const MaxBytes = 256 << 20
+const MaxBytes = nodehome.MaxGenesisBytes
 
 // Evidence of double-signing is accepted until it is older than both a light client's trusting period and
 // evidenceBlocks blocks.

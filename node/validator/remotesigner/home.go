@@ -17,7 +17,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -73,7 +73,7 @@ type Identity struct {
 }
 
 // ErrInUse means that another process has locked the home.
-var ErrInUse = store.ErrLocked
+var ErrInUse = dirlock.ErrLocked
 
 // ErrNoSignState means that a key's last-sign state is missing or damaged, so the key must not sign.
 var ErrNoSignState = errors.New("this key has no usable last-sign state")
@@ -191,7 +191,7 @@ func Open(h Home, modules Modules, signedUpTo int64) (*Opened, error) {
 	if err := atomicfile.MkdirAll(h.dir().DataDir(), 0o700); err != nil { // the directory may have been lost
 		return nil, err
 	}
-	unlock, err := store.Lock(h.dir().DataDir())
+	unlock, err := dirlock.Lock(h.dir().DataDir())
 	if err != nil {
 		return nil, err
 	}

@@ -23,8 +23,7 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/jsonfile"
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/ledger/store"
-	"github.com/tallystick/tallystick/node/setup/genesis"
+	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
@@ -124,14 +123,14 @@ func Send(home nodehome.Dir, invitation string, log *slog.Logger) (*SealedKey, e
 
 // lock prevents a signer or node from running in home.
 func lock(home nodehome.Dir) (unlock func() error, err error) {
-	unlockSigner, err := store.Lock(home.DataDir())
+	unlockSigner, err := dirlock.Lock(home.DataDir())
 	if err != nil {
 		return nil, err
 	}
 	if _, err := os.Stat(home.LedgerDir()); errors.Is(err, fs.ErrNotExist) {
 		return unlockSigner, nil
 	}
-	unlockNode, err := store.Lock(home.LedgerDir())
+	unlockNode, err := dirlock.Lock(home.LedgerDir())
 	if err != nil {
 		return nil, errors.Join(err, unlockSigner())
 	}
@@ -258,14 +257,14 @@ func readLog(home nodehome.Dir, validator *privval.FilePV, lost error, log *slog
 	if _, err := os.Lstat(home.ValidatorPauseFile()); !errors.Is(err, fs.ErrNotExist) {
 		return lost, fmt.Errorf("the key cannot be moved while voting is paused; run the node until it votes again (see %s)", home.ValidatorPauseFile())
 	}
-	g, err := genesis.Read(home.GenesisFile())
+	networkID, err := nodehome.ReadNetworkID(home)
 	if errors.Is(err, fs.ErrNotExist) {
 		return lost, nil
 	}
 	if err != nil {
 		return lost, err
 	}
-	guard := signer.New(validator, signer.Options{StateFile: home.ValidatorStateFile(), ChainID: g.Doc.ChainID, Lost: lost != nil, Log: log})
+	guard := signer.New(validator, signer.Options{StateFile: home.ValidatorStateFile(), ChainID: networkID, Lost: lost != nil, Log: log})
 	if err := guard.ReadWAL(home.ConsensusLogFile(), 0); err != nil {
 		return lost, err
 	}
@@ -278,7 +277,7 @@ func readLog(home nodehome.Dir, validator *privval.FilePV, lost error, log *slog
 // Receive decrypts a key in the home that it was sealed for, and makes that home a signer. If m is not
 // nil, the HSM must contain the same key.
 func Receive(h Home, sealed *SealedKey, m *Module, modules Modules) (Identity, error) {
-	unlock, err := store.Lock(h.dir().DataDir())
+	unlock, err := dirlock.Lock(h.dir().DataDir())
 	if errors.Is(err, fs.ErrNotExist) {
 		return Identity{}, errUninvited(h, err)
 	}
