@@ -15,7 +15,7 @@ type OpenAccountKey func(m remotesigner.Module, create bool) (signerprogram.Key,
 // AccountCommands returns the commands of tally-signer for account and admin keys.
 func AccountCommands(open OpenAccountKey) *cobra.Command {
 	const flags = " --module /usr/lib/softhsm/libsofthsm2.so --token tally --pin-file /srv/pin"
-	group := &cobra.Command{Use: "account", Short: "Sign transactions with an account or admin key in an HSM", Args: cobra.NoArgs,
+	group := &cobra.Command{Use: "key", Short: "Sign transactions with an account or admin key in an HSM", Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
 	add := func(c *cobra.Command, create bool, action func(*cobra.Command, signerprogram.Key) error) {
 		f := addModuleFlags(c, "account")
@@ -29,10 +29,10 @@ func AccountCommands(open OpenAccountKey) *cobra.Command {
 		group.AddCommand(c)
 	}
 	add(&cobra.Command{Use: "new", Short: "Generate a key that cannot be exported, and print its address",
-		Example: "  tally-signer account new" + flags}, true, showAddress)
-	add(&cobra.Command{Use: "show", Short: "Print a key's address", Example: "  tally-signer account show" + flags}, false, showAddress)
+		Example: "  tally-signer key new" + flags}, true, showAddress)
+	add(&cobra.Command{Use: "show", Short: "Print a key's address", Example: "  tally-signer key show" + flags}, false, showAddress)
 	add(&cobra.Command{Use: "serve", Short: "Act as the program of tally's --signer-command",
-		Example: "  export TALLY_SIGNER_COMMAND='tally-signer account serve" + flags + "'"}, false, serve)
+		Example: "  export TALLY_SIGNER_COMMAND='tally-signer key serve" + flags + "'"}, false, serve)
 	return group
 }
 
@@ -45,7 +45,7 @@ func (f *moduleFlags) accountKey(open OpenAccountKey, create bool) (key signerpr
 		return key, err
 	}
 	if key, err = open(*m, create); errors.Is(err, remotesigner.ErrKeyExists) {
-		return key, exitError(exitConfig, err, "choose another --key-label, or print this key's address with `tally-signer account show`")
+		return key, exitError(exitConfig, err, "choose another --key-label, or print this key's address with `tally-signer key show`")
 	}
 	return key, homeFailure(err)
 }

@@ -3,7 +3,7 @@ A=0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266
 B=0x70997970C51812dc3A010C7d01b50e0d17dc79C8
 tally key import --light --count 2 words.txt
 . ./setup.sh
-KEY=$(tally-signer account show $HSM)
+KEY=$(tally-signer key show $HSM)
 
 # exits wants an exit code and a message from a command.
 exits() {
@@ -14,12 +14,12 @@ exits() {
 	test $code = "$want"
 	grep -q "$message" stderr
 }
-exits 3 'already exists' tally-signer account new $HSM
-test "$(tally-signer account show $HSM)" = "$KEY"
-exits 3 'no secp256k1 key with that label' tally-signer account show $HSM --key-label other
-exits 2 'module: missing' tally-signer account show
+exits 3 'already exists' tally-signer key new $HSM
+test "$(tally-signer key show $HSM)" = "$KEY"
+exits 3 'no secp256k1 key with that label' tally-signer key show $HSM --key-label other
+exits 2 'module: missing' tally-signer key show
 echo 4321 >wrong
-exits 3 'correct the PIN' tally proposal vote 1 yes --signer-command "tally-signer account serve ${HSM%pin}wrong"
+exits 3 'correct the PIN' tally proposal vote 1 yes --signer-command "tally-signer key serve ${HSM%pin}wrong"
 
 tally account admit "$KEY" --from $A --yes
 tally asset issue --asset USD --to "$KEY" --amount 250 --from $A --yes
