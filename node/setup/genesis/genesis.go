@@ -27,6 +27,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // MinValidatorPower is the minimum voting power of a founding validator. Powers are large numbers,
@@ -34,7 +35,7 @@ import (
 const MinValidatorPower = 1_000_000
 
 // MaxBytes limits the size of the genesis file, which is read into memory.
-const MaxBytes = 256 << 20
+const MaxBytes = nodehome.MaxGenesisBytes
 
 // Evidence of double-signing is accepted until it is older than both a light client's trusting period and
 // evidenceBlocks blocks.
