@@ -198,10 +198,6 @@ func newAccountKeysShow() *cobra.Command {
 }
 
 func authorityText(a *wire.Authority) string {
-	var t strings.Builder
-	fmt.Fprintf(&t, "threshold   %d\n", a.Threshold)
-	for _, k := range a.Keys {
-		fmt.Fprintf(&t, "key         %s  weight %d\n", k.Address, k.Weight)
-	}
-	return t.String()
+	keys := joinItems(a.Keys, "", func(k ledger.Key) string { return fmt.Sprintf("key         %s  weight %d\n", k.Address, k.Weight) })
+	return fmt.Sprintf("threshold   %d\n", a.Threshold) + keys
 }

@@ -244,11 +244,7 @@ func parseSetThreshold(text string) (ledger.Action, error) {
 		return nil, err
 	}
 	if _, known := ledger.ParseActionKind(action); !known {
-		var names []string
-		for _, k := range ledger.ActionKinds() {
-			names = append(names, k.String())
-		}
-		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, strings.Join(names, ", "))
+		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, joinItems(ledger.ActionKinds(), ", ", ledger.ActionKind.String))
 	}
 	n, d, err := cut(fraction, "/", form)
 	if err != nil {

@@ -47,11 +47,9 @@ func newAllowanceList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		d, texts := clearsign.Online(ctx, node), make([]string, len(list))
-		for i := range list {
-			texts[i] = allowanceText(d, f.book, list[i].Record())
-		}
-		return show(c, append([]wire.Allowance{}, list...), cmp.Or(strings.Join(texts, "\n"), "no allowances\n"))
+		d := clearsign.Online(ctx, node)
+		text := joinItems(list, "\n", func(a wire.Allowance) string { return allowanceText(d, f.book, a.Record()) })
+		return show(c, append([]wire.Allowance{}, list...), cmp.Or(text, "no allowances\n"))
 	})
 }
 

@@ -247,11 +247,7 @@ func summarizeAPIKey(k apikey.Key) apiKey {
 func (k apiKey) accessText() string {
 	text := "all accounts"
 	if k.Accounts != nil {
-		addresses := make([]string, len(k.Accounts))
-		for i, account := range k.Accounts {
-			addresses[i] = account.String()
-		}
-		text = "only " + strings.Join(addresses, ", ")
+		text = "only " + joinItems(k.Accounts, ", ", crypto.Address.String)
 	}
 	switch {
 	case k.Expired:

@@ -197,10 +197,7 @@ func reasonList(reasons map[string]uint64) string {
 	names := slices.SortedFunc(maps.Keys(reasons), func(a, b string) int {
 		return cmp.Or(cmp.Compare(reasons[b], reasons[a]), cmp.Compare(a, b))
 	})
-	for i, name := range names {
-		names[i] = fmt.Sprintf("%s %d", name, reasons[name])
-	}
-	return " (" + strings.Join(names, ", ") + ")"
+	return " (" + joinItems(names, ", ", func(name string) string { return fmt.Sprintf("%s %d", name, reasons[name]) }) + ")"
 }
 
 // benchScreen prints a run's progress: the current stage on standard error, and one table row

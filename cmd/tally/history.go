@@ -100,11 +100,8 @@ func historyCommand(c *cobra.Command, parse func(string) (wire.Subject, error)) 
 			return show(c, page, "")
 		}
 		d := clearsign.Online(ctx, node)
-		var t strings.Builder
-		for i := range page.Items {
-			t.WriteString(historyItemText(d, &page.Items[i]))
-		}
-		text := cmp.Or(t.String(), "no results\n") + nextPageText(page.Next)
+		items := joinItems(page.Items, "", func(h wire.HistoryItem) string { return historyItemText(d, &h) })
+		text := cmp.Or(items, "no results\n") + nextPageText(page.Next)
 		if page.Next == nil {
 			text += earlierHistoryText(ctx, node)
 		}

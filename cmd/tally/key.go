@@ -180,10 +180,7 @@ func newKeyImport() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		text := ""
-		for _, k := range stored {
-			text += k.text()
-		}
+		text := joinItems(stored, "", keyFile.text)
 		if c.Flags().Changed("count") {
 			return show(c, stored, text)
 		}
@@ -326,11 +323,8 @@ func newKeyList() *cobra.Command {
 		for _, reason := range skipped {
 			fmt.Fprintf(c.ErrOrStderr(), "tally: skipped %s\n", safetext.Escape(reason.Error()))
 		}
-		var b strings.Builder
-		for _, k := range keys {
-			fmt.Fprintf(&b, "%s  %s\n", k.Address, k.File)
-		}
-		return show(c, keys, cmp.Or(b.String(), "no keys in "+f.dir+": create one with `tally key new`\n"))
+		text := joinItems(keys, "", func(k keyFile) string { return fmt.Sprintf("%s  %s\n", k.Address, k.File) })
+		return show(c, keys, cmp.Or(text, "no keys in "+f.dir+": create one with `tally key new`\n"))
 	})
 }
 

@@ -172,14 +172,10 @@ func (p *payCommand) result(row int) rowResult {
 // printResults writes the result of every row to standard output.
 func (p *payCommand) printResults(review *payrun.Review) error {
 	if asJSON(p.c) {
-		rows := make([]rowResult, len(p.run.Rows))
-		for i := range rows {
-			rows[i] = p.result(i)
-		}
-		suspects := make([]map[string]any, len(review.Suspects))
-		for i, s := range review.Suspects {
-			suspects[i] = map[string]any{"line": rows[s.Row].Line, "hash": s.Hash, "reason": s.Reason}
-		}
+		rows := mapItems(p.run.AllRows(), p.result)
+		suspects := mapItems(review.Suspects, func(s payrun.Suspect) map[string]any {
+			return map[string]any{"line": rows[s.Row].Line, "hash": s.Hash, "reason": s.Reason}
+		})
 		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,

@@ -18,10 +18,7 @@ import (
 // warnOfFoundingPowers warns on standard error if the founders' voting powers are affected by the median-time
 // advisory in docs/SECURITY.md.
 func warnOfFoundingPowers(c *cobra.Command, cards []*card.Card) {
-	var powers []uint64
-	for _, founder := range cards {
-		powers = append(powers, founder.Power)
-	}
+	powers := mapItems(cards, func(founder *card.Card) uint64 { return founder.Power })
 	if warning := mediantime.Warning(powers); warning != "" && !asJSON(c) {
 		fmt.Fprintf(c.ErrOrStderr(), "Warning: %s. %s.\n", warning, mediantime.Advice)
 	}

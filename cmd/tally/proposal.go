@@ -159,11 +159,7 @@ func proposalsText(proposals []wire.Proposal) string {
 
 // actionNames lists the kinds of the actions.
 func actionNames(actions ledger.ActionList) string {
-	names := make([]string, len(actions))
-	for i, a := range actions {
-		names[i] = a.ActionKind().String()
-	}
-	return strings.Join(names, ", ")
+	return joinItems(actions, ", ", func(a ledger.Action) string { return a.ActionKind().String() })
 }
 
 // dueLabels gives the label for a pending proposal's due time, by the proposal's status.

@@ -285,14 +285,12 @@ type provenTrust struct {
 func provenJSON(p *proof.Proven, t *proof.Trust) provenDocument {
 	d := provenDocument{
 		Hash: p.Hash, NetworkID: p.NetworkID, Height: p.Height, BlockHash: p.BlockHash, BlockTime: uint64(p.Time), Code: uint32(p.Code), Status: "applied",
-		BodyHash: p.BodyHash, Events: []wire.Event{}, ValidatorsHash: p.ValidatorsHash, Power: p.Power, SignedPower: p.Signed,
+		BodyHash: p.BodyHash, ValidatorsHash: p.ValidatorsHash, Power: p.Power, SignedPower: p.Signed,
 	}
 	if p.Code != ledger.Applied {
 		d.Status, d.Message = "refused", p.Code.Info().Meaning
 	}
-	for _, e := range p.Events {
-		d.Events = append(d.Events, wire.Event{Event: e})
-	}
+	d.Events = mapItems(p.Events, func(e ledger.Event) wire.Event { return wire.Event{Event: e} })
 	if p.Tx != nil {
 		d.Tx = &p.Tx.Body
 	}

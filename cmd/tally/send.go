@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -187,11 +186,7 @@ func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedT
 }
 
 func signingQuestion(keys []keyFile) string {
-	addresses := make([]string, len(keys))
-	for i, k := range keys {
-		addresses[i] = k.Address.String()
-	}
-	return "Sign as " + strings.Join(addresses, " and ") + ", and send?"
+	return "Sign as " + joinItems(addressesOf(keys), " and ", crypto.Address.String) + ", and send?"
 }
 
 // unlock decrypts the keys.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,12 +38,10 @@ func newSnapshotList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		lines, text := make([]snapshotSummary, len(all)), new(strings.Builder)
-		for i, s := range all {
-			lines[i] = summarizeSnapshot(s)
-			fmt.Fprintf(text, "height %d  %s  %d keys  %s\n", s.Height, describe.UTC(uint64(s.Time)), s.Keys, s.Dir)
-		}
-		return show(c, lines, cmp.Or(text.String(), "There are no snapshots yet. A running node takes one every snapshot.interval.\n"))
+		text := joinItems(all, "", func(s *snapshot.Snapshot) string {
+			return fmt.Sprintf("height %d  %s  %d keys  %s\n", s.Height, describe.UTC(uint64(s.Time)), s.Keys, s.Dir)
+		})
+		return show(c, mapItems(all, summarizeSnapshot), cmp.Or(text, "There are no snapshots yet. A running node takes one every snapshot.interval.\n"))
 	})
 }
 

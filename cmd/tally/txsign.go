@@ -186,11 +186,7 @@ func neededKeys(c *cobra.Command, progress *txfile.Progress, keys []keyFile) []k
 }
 
 func addressesOf(keys []keyFile) []crypto.Address {
-	addresses := make([]crypto.Address, len(keys))
-	for i, k := range keys {
-		addresses[i] = k.Address
-	}
-	return addresses
+	return mapItems(keys, func(k keyFile) crypto.Address { return k.Address })
 }
 
 // save adds a signature to the file, and shows the progress.
