@@ -165,19 +165,15 @@ func assetText(a *wire.Asset, m *wire.Metadata) string {
 }
 
 func newAssetList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use:     "list",
 		Short:   "List all assets",
 		Example: "  tally asset list --json",
-	}, (*client.Client).AllAssets, assetsText)
+	}, (*client.Client).AllAssets, assetLine, "")
 }
 
-func assetsText(assets []wire.Asset) string {
-	var t strings.Builder
-	for _, a := range assets {
-		fmt.Fprintf(&t, "%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, client.FormatDecimal(a.Supply, a.Decimals), a.Name)
-	}
-	return t.String()
+func assetLine(a wire.Asset) string {
+	return fmt.Sprintf("%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, client.FormatDecimal(a.Supply, a.Decimals), a.Name)
 }
 
 // findAsset looks up an asset by a symbol or address from the command line.

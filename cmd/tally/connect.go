@@ -160,6 +160,11 @@ func readCommand[V any](c *cobra.Command, read func(*client.Client, context.Cont
 	return lookupCommand(c, noArgument, func(node *client.Client, ctx context.Context, _ struct{}) (V, error) { return read(node, ctx) }, text)
 }
 
+// listCommand is like readCommand, for a list with one line for each item. It prints empty if there are no items.
+func listCommand[T any](c *cobra.Command, read func(*client.Client, context.Context) ([]T, error), line func(T) string, empty string) *cobra.Command {
+	return readCommand(c, read, func(items []T) string { return cmp.Or(joinItems(items, "", line), empty) })
+}
+
 // queryCommand makes c parse its last argument, connect to a node and run query. If the argument is omitted, the
 // parse function receives "".
 func queryCommand[T any](c *cobra.Command, parse func(string) (T, error), query func(ctx context.Context, node *client.Client, key T) error) *cobra.Command {

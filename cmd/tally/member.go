@@ -30,17 +30,13 @@ import (
 )
 
 func newMemberList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use: "list", Short: "List all members, including removed ones", Example: "  tally member list --json",
-	}, (*client.Client).AllMembers, membersText)
+	}, (*client.Client).AllMembers, memberLine, "no members: the validators of this network are fixed\n")
 }
 
-func membersText(members []wire.Member) string {
-	var t strings.Builder
-	for _, m := range members {
-		fmt.Fprintf(&t, "%s  %s  power %d  %s  (%s)%s\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "), recoveryNote(&m))
-	}
-	return cmp.Or(t.String(), "no members: the validators of this network are fixed\n")
+func memberLine(m wire.Member) string {
+	return fmt.Sprintf("%s  %s  power %d  %s  (%s)%s\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "), recoveryNote(&m))
 }
 
 func newMemberShow() *cobra.Command {

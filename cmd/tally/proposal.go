@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,22 +138,17 @@ func newProposalShow() *cobra.Command {
 }
 
 func newProposalList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use: "list", Short: "List all proposals, newest first", Example: "  tally proposal list --json",
-	}, (*client.Client).AllProposals, proposalsText)
+	}, (*client.Client).AllProposals, proposalLine, "no proposals\n")
 }
 
-func proposalsText(proposals []wire.Proposal) string {
-	var t strings.Builder
-	for i := range proposals {
-		p := &proposals[i]
-		next := ""
-		if dueLabels[p.Status] != "" {
-			next = "; " + nextStepText(p)
-		}
-		fmt.Fprintf(&t, "%-4d %-9s  %s  by %s: %s%s\n", p.Proposal, p.Status, describe.UTC(p.Created), p.Proposer, actionNames(p.Actions), next)
+func proposalLine(p wire.Proposal) string {
+	next := ""
+	if dueLabels[p.Status] != "" {
+		next = "; " + nextStepText(&p)
 	}
-	return cmp.Or(t.String(), "no proposals\n")
+	return fmt.Sprintf("%-4d %-9s  %s  by %s: %s%s\n", p.Proposal, p.Status, describe.UTC(p.Created), p.Proposer, actionNames(p.Actions), next)
 }
 
 // actionNames lists the kinds of the actions.
