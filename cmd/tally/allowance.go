@@ -108,12 +108,9 @@ func (f *grantFlags) parsePayees() (payees []crypto.Address, err error) {
 	if f.anyPayee == (len(f.payees) > 0) {
 		return nil, exitError(exitUsage, errors.New("give either --payee or --any-payee"), "with --any-payee, the spender can also choose itself")
 	}
-	for _, text := range f.payees {
-		payee, err := f.account("--payee", text)
-		if err != nil {
-			return nil, err
-		}
-		payees = append(payees, payee)
+	payees, err = tryMapItems(f.payees, func(text string) (crypto.Address, error) { return f.account("--payee", text) })
+	if err != nil {
+		return nil, err
 	}
 	slices.SortFunc(payees, crypto.Address.Compare)
 	if payees = slices.Compact(payees); len(payees) > ledger.MaxPayees {

@@ -69,16 +69,6 @@ func openArchive(dir string) (*archive.Archive, error) {
 	return a, exitError(exitConfig, disk.Advise(err, dir), "")
 }
 
-func openArchives(dirs []string) (archives []*archive.Archive, err error) {
-	archives = make([]*archive.Archive, len(dirs))
-	for i, dir := range dirs {
-		if archives[i], err = openArchive(dir); err != nil {
-			return nil, err
-		}
-	}
-	return archives, nil
-}
-
 func newArchiveCreate() *cobra.Command {
 	c := &cobra.Command{
 		Use: "create DIR", Short: "Create, extend or repair an archive of a node's blocks",
@@ -179,7 +169,7 @@ func newArchiveRestore() *cobra.Command {
 		Example: "  tally archive restore --home /srv/tally /mnt/archive",
 	}
 	return localCommand(c, func(n localNode, arguments []string) error {
-		archives, err := openArchives(arguments)
+		archives, err := tryMapItems(arguments, openArchive)
 		if err != nil {
 			return err
 		}

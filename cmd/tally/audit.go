@@ -111,7 +111,7 @@ func (a *auditCommand) run(c *cobra.Command, home string, dirs []string, f *node
 		defer done()
 		return audit.OfNodes(c.Context(), nodes, o)
 	case len(dirs) > 0:
-		archives, err := openArchives(dirs)
+		archives, err := tryMapItems(dirs, openArchive)
 		if err != nil {
 			return nil, err
 		}

@@ -69,7 +69,7 @@ func newExplorer() *cobra.Command {
 		if s.database, err = databaseOf(*dbFlag); err != nil {
 			return err
 		}
-		if _, err := openArchives(s.archives); err != nil {
+		if _, err := tryMapItems(s.archives, openArchive); err != nil {
 			return err
 		}
 		if s.server, err = site.options(); err != nil {

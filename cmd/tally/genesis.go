@@ -67,7 +67,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if f.networkID == "" {
 		return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-1")
 	}
-	cards, err := readCards(files)
+	cards, err := tryMapItems(files, readCard)
 	if err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func newGenesisVerify() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
-		cards, err := readCards(arguments)
+		cards, err := tryMapItems(arguments, readCard)
 		if err != nil {
 			return err
 		}

@@ -54,13 +54,10 @@ func newGenesisExport() *cobra.Command {
 		if time.Until(terms.Time) > maxStartDelay {
 			return exitError(exitUsage, fmt.Errorf("--time %s is more than 30 days ahead", *at), "check the date: the successor commits nothing before that time")
 		}
-		sources.AbandonMembers = make([]crypto.Address, len(*abandoned))
-		for i, text := range *abandoned {
-			if sources.AbandonMembers[i], err = crypto.ParseAddress(text); err != nil {
-				return exitError(exitUsage, fmt.Errorf("--abandon-member: %w", err), "")
-			}
+		if sources.AbandonMembers, err = tryMapItems(*abandoned, crypto.ParseAddress); err != nil {
+			return exitError(exitUsage, fmt.Errorf("--abandon-member: %w", err), "")
 		}
-		if terms.Cards, err = readCards(files); err != nil {
+		if terms.Cards, err = tryMapItems(files, readCard); err != nil {
 			return err
 		}
 		report, err := successor.Export(c.Context(), forExport(c, *sources), terms, *output)

@@ -316,17 +316,10 @@ func peerAddress(s config.Config) string {
 	return ""
 }
 
-func readCards(files []string) ([]*card.Card, error) {
-	var cards []*card.Card
-	for _, file := range files {
-		c, err := genesis.ReadCard(file)
-		if errors.Is(err, os.ErrNotExist) {
-			return nil, exitError(exitConfig, err, "pass the founders' card files")
-		}
-		if err != nil {
-			return nil, exitError(exitConfig, err, "create the card with `tally member card`, and do not edit it")
-		}
-		cards = append(cards, c)
+func readCard(file string) (*card.Card, error) {
+	c, err := genesis.ReadCard(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, exitError(exitConfig, err, "pass the founders' card files")
 	}
-	return cards, nil
+	return c, exitError(exitConfig, err, "create the card with `tally member card`, and do not edit it")
 }

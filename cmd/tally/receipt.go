@@ -70,7 +70,7 @@ func proveFromArchives(c *cobra.Command, dirs []string, hash crypto.Hash, out st
 	if c.Flags().Changed("rpc") {
 		return exitError(exitUsage, errors.New("--archive and --rpc cannot be used together"), "")
 	}
-	archives, err := openArchives(dirs)
+	archives, err := tryMapItems(dirs, openArchive)
 	if err != nil {
 		return err
 	}

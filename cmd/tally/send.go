@@ -190,14 +190,8 @@ func signingQuestion(keys []keyFile) string {
 }
 
 // unlock decrypts the keys.
-func (f *sendFlags) unlock(c *cobra.Command, keys []keyFile) (signers []client.Signer, err error) {
-	signers = make([]client.Signer, len(keys))
-	for i, k := range keys {
-		if signers[i], err = f.keys.signer(c, k.File); err != nil {
-			return nil, err
-		}
-	}
-	return signers, nil
+func (f *sendFlags) unlock(c *cobra.Command, keys []keyFile) ([]client.Signer, error) {
+	return tryMapItems(keys, func(k keyFile) (client.Signer, error) { return f.keys.signer(c, k.File) })
 }
 
 // sender finds the key that --from names. With --build or --also-sign, an address without
