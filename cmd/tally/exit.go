@@ -70,6 +70,15 @@ func exitError(code int, err error, hint string) error {
 	return &failure{code: code, err: err, hint: hint}
 }
 
+// exitErrorIf is like exitError, but returns nil unless err matches target. Pass several results to cmp.Or to
+// select the first match.
+func exitErrorIf(err, target error, code int, hint string) error {
+	if !errors.Is(err, target) {
+		return nil
+	}
+	return exitError(code, err, hint)
+}
+
 // asFailure returns the failure in err. Any other error is a usage error from cobra.
 func asFailure(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {

@@ -284,15 +284,10 @@ func (s explorerService) connect(ctx context.Context, db *store.Store, f *nodeFl
 
 // explorerError adds a hint to a permanent error.
 func explorerError(err error) error {
-	switch {
-	case errors.Is(err, store.ErrBusy):
-		return exitError(exitFailed, err, "stop the other tally explorer, or pass another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds")
-	case errors.Is(err, index.ErrOtherNetwork):
-		return exitError(exitFailed, err, "pass another --db, or set --rpc to a node of the database's network")
-	case errors.Is(err, remote.ErrBoundKey):
-		return exitError(exitUsage, err, "give the explorer an unbound key with the read scope, and list its users' keys in --keys-file")
-	case errors.Is(err, explorer.ErrPruned):
-		return exitError(exitFailed, err, "set --rpc to a node with full history, or --archive to an archive that contains the pruned blocks")
-	}
-	return err
+	return cmp.Or(
+		exitErrorIf(err, store.ErrBusy, exitFailed, "stop the other tally explorer, or pass another --db; if its host has died, PostgreSQL releases the lock in about 30 seconds"),
+		exitErrorIf(err, index.ErrOtherNetwork, exitFailed, "pass another --db, or set --rpc to a node of the database's network"),
+		exitErrorIf(err, remote.ErrBoundKey, exitUsage, "give the explorer an unbound key with the read scope, and list its users' keys in --keys-file"),
+		exitErrorIf(err, explorer.ErrPruned, exitFailed, "set --rpc to a node with full history, or --archive to an archive that contains the pruned blocks"),
+		err)
 }

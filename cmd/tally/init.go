@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"net"
@@ -134,10 +133,7 @@ func (f *initFlags) createFrom(c *cobra.Command, home, old nodehome.Dir) error {
 }
 
 func initFailure(err error) error {
-	if errors.Is(err, fs.ErrExist) {
-		return exitError(exitConfig, err, "choose another --home, or remove the existing directory if its keys are no longer needed")
-	}
-	return err
+	return cmp.Or(exitErrorIf(err, fs.ErrExist, exitConfig, "choose another --home, or remove the existing directory if its keys are no longer needed"), err)
 }
 
 func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {

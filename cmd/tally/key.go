@@ -239,7 +239,9 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 			key, err = keystore.Decrypt([]byte(secret), p)
 			return err
 		})
-		return []*crypto.PrivateKey{key}, exitError(exitConfig, err, decryptHint(err))
+		return []*crypto.PrivateKey{key}, cmp.Or(
+			exitErrorIf(err, keystore.ErrPassphrase, exitConfig, "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
+			exitError(exitConfig, err, "export the key from its wallet again"))
 	default:
 		key, err = parseDigits(secret)
 	}
@@ -266,14 +268,6 @@ func parseDigits(secret string) (*crypto.PrivateKey, error) {
 			crypto.ErrPrivateKey, len(digits), wantDigits, missing)
 	}
 	return key, err
-}
-
-// decryptHint returns the hint for an imported key file that cannot be decrypted.
-func decryptHint(err error) string {
-	if errors.Is(err, keystore.ErrPassphrase) {
-		return "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"
-	}
-	return "export the key from its wallet again"
 }
 
 func newKeyExport() *cobra.Command {

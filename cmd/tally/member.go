@@ -276,13 +276,10 @@ func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Di
 
 // signerFailure adds an exit code and a hint to a remote signer's error.
 func signerFailure(err error) error {
-	switch {
-	case errors.Is(err, remotesigner.ErrWrongSigner):
-		return exitError(exitConfig, err, "correct the node's signer.key or signer.id, or the signer's flags")
-	case errors.Is(err, remotesigner.ErrUnreachable):
-		return exitError(exitFailed, err, "run `tally signer start` with this node's ID and signer.listen address")
-	}
-	return err
+	return cmp.Or(
+		exitErrorIf(err, remotesigner.ErrWrongSigner, exitConfig, "correct the node's signer.key or signer.id, or the signer's flags"),
+		exitErrorIf(err, remotesigner.ErrUnreachable, exitFailed, "run `tally signer start` with this node's ID and signer.listen address"),
+		err)
 }
 
 // fill reads the defaults of omitted flags from the node's home.

@@ -66,15 +66,12 @@ func newSnapshotCreate() *cobra.Command {
 
 // snapshotFailure adds advice to an error of recovery.CreateSnapshot.
 func snapshotFailure(err error) error {
-	switch {
-	case errors.Is(err, recovery.ErrNotRunning):
-		return exitError(exitConfig, err, "start the node with `tally start`, because a snapshot needs the votes in the next two blocks")
-	case errors.Is(err, control.ErrStopped), errors.Is(err, fs.ErrPermission):
-		return exitError(exitConfig, err, "")
-	case errors.Is(err, control.ErrTimeout):
-		return exitError(exitFailed, err, "if the chain is halted, a snapshot that has started is completed when blocks resume")
-	}
-	return err
+	return cmp.Or(
+		exitErrorIf(err, recovery.ErrNotRunning, exitConfig, "start the node with `tally start`, because a snapshot needs the votes in the next two blocks"),
+		exitErrorIf(err, control.ErrStopped, exitConfig, ""),
+		exitErrorIf(err, fs.ErrPermission, exitConfig, ""),
+		exitErrorIf(err, control.ErrTimeout, exitFailed, "if the chain is halted, a snapshot that has started is completed when blocks resume"),
+		err)
 }
 
 func newSnapshotExport() *cobra.Command {
