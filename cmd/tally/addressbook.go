@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -41,8 +39,6 @@ func (f *bookFlag) account(flag, text string) (address crypto.Address, err error
 	if err := f.load(); err != nil {
 		return address, err
 	}
-	if address, err = f.book.Resolve(text); err != nil {
-		return address, exitError(exitUsage, fmt.Errorf("%s: %w", flag, err), "")
-	}
-	return address, nil
+	address, err = f.book.Resolve(text)
+	return address, exitError(exitUsage, prefixError(flag, err), "")
 }

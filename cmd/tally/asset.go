@@ -65,9 +65,8 @@ func newAssetCreate() *cobra.Command {
 		case op.Decimals > ledger.MaxDecimals:
 			err = fmt.Errorf("--decimals %d: must be at most %d", op.Decimals, ledger.MaxDecimals)
 		default:
-			if op.Cap, err = client.ParseDecimal(*limit, op.Decimals); err != nil {
-				err = fmt.Errorf("--cap: %w", err)
-			}
+			op.Cap, err = client.ParseDecimal(*limit, op.Decimals)
+			err = prefixError("--cap", err)
 		}
 		o.fail(exitError(exitUsage, err, ""))
 		op.Flags, err = parseAssetFlags(*flags)
@@ -240,9 +239,8 @@ func newAssetMetadata() *cobra.Command {
 		op := &ledger.SetMetadata{URI: *uri}
 		if *hash != "" {
 			var err error
-			if op.Hash, err = pasted.Hash(*hash); err != nil {
-				o.fail(exitError(exitUsage, fmt.Errorf("--hash: %w", err), ""))
-			}
+			op.Hash, err = pasted.Hash(*hash)
+			o.fail(exitError(exitUsage, prefixError("--hash", err), ""))
 		}
 		if *none != (op.URI == "" && op.Hash == crypto.Hash{}) {
 			o.fail(exitError(exitUsage, errors.New("give --uri or --hash, or --none alone"), ""))

@@ -79,6 +79,14 @@ func exitErrorIf(err, target error, code int, hint string) error {
 	return exitError(code, err, hint)
 }
 
+// prefixError puts a subject, such as a flag or a file, before the message of err. It returns nil if err is nil.
+func prefixError(subject string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", subject, err)
+}
+
 // asFailure returns the failure in err. Any other error is a usage error from cobra.
 func asFailure(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {

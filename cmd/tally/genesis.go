@@ -103,10 +103,7 @@ func writeNew(path string, data []byte) error {
 		}
 		return fmt.Errorf("%s already exists with different content", path)
 	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
+	return prefixError("write "+path, err)
 }
 
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {

@@ -202,10 +202,7 @@ func readSecret(c *cobra.Command, name string) (string, error) {
 		return "", err
 	}
 	secret, err := textfile.Secret(data)
-	if err != nil {
-		return "", exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
-	}
-	return string(secret), nil
+	return string(secret), exitError(exitConfig, prefixError("read "+name, err), "")
 }
 
 const secretForms = "provide 64 hex digits, a mnemonic or a key file"

@@ -161,10 +161,8 @@ func newConsensusKey(text, file string) (key ledger.ConsensusKey, err error) {
 	if raw, err := base64.StdEncoding.DecodeString(text); err == nil && len(raw) == len(key) {
 		return ledger.ConsensusKey(raw), nil
 	}
-	if err := key.UnmarshalText([]byte(text)); err != nil {
-		return key, exitError(exitUsage, fmt.Errorf("--key: %w", err), "pass a valid public key, or use --key-file")
-	}
-	return key, nil
+	err = key.UnmarshalText([]byte(text))
+	return key, exitError(exitUsage, prefixError("--key", err), "pass a valid public key, or use --key-file")
 }
 
 // cooldownHint describes when a member's key rotation cooldown ends. It returns "" if the member

@@ -28,10 +28,8 @@ func readInput(c *cobra.Command, name string, limit int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if data, err = textfile.Decode(data); err != nil {
-		return nil, exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
-	}
-	return data, nil
+	data, err = textfile.Decode(data)
+	return data, exitError(exitConfig, prefixError("read "+name, err), "")
 }
 
 // readBytes is like readInput, but does not decode the text.
