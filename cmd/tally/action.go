@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -124,15 +123,9 @@ func assetAction(action func(crypto.Address) ledger.Action) func(string) (action
 func fileActions(parse func(data []byte, network *ledger.Network) (ledger.ActionList, error)) func(string) (actionBuilder, error) {
 	return func(name string) (actionBuilder, error) {
 		return func(_ context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			data, err := readInput(c, name, txfile.MaxBytes)
-			if err != nil {
-				return nil, err
-			}
-			list, err := parse(data, node.Network())
-			if err != nil {
-				return nil, exitError(exitConfig, fmt.Errorf("%s: %w", name, err), "see `tally proposal create --help` for the format")
-			}
-			return list, nil
+			return parseInput(c, name, name, "see `tally proposal create --help` for the format", func(data []byte) (ledger.ActionList, error) {
+				return parse(data, node.Network())
+			})
 		}, nil
 	}
 }

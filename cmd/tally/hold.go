@@ -14,7 +14,6 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -170,15 +169,10 @@ func newHoldSettle() *cobra.Command {
 	file := c.Flags().String("file", "", "read the settlement from `FILE`, or - for standard input")
 	required(c, "file")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
-		data, err := readInput(c, *file, txfile.MaxBytes)
-		if err != nil {
-			o.fail(err)
-			return nil
-		}
-		op, err := parseOperation(`"settle":%s`, "settle", data)
-		if err != nil {
-			o.fail(exitError(exitConfig, fmt.Errorf("settlement in %s: %w", *file, err), "see `tally hold settle --help` for the format"))
-		}
+		op, err := parseInput(c, *file, "settlement in "+*file, "see `tally hold settle --help` for the format", func(data []byte) (ledger.Operation, error) {
+			return parseOperation(`"settle":%s`, "settle", data)
+		})
+		o.fail(err)
 		return op
 	})
 }

@@ -32,6 +32,17 @@ func readInput(c *cobra.Command, name string, limit int) ([]byte, error) {
 	return data, exitError(exitConfig, prefixError("read "+name, err), "")
 }
 
+// parseInput reads a transaction file, or a part of a transaction, and parses it. subject and hint describe a
+// parsing error.
+func parseInput[T any](c *cobra.Command, name, subject, hint string, parse func([]byte) (T, error)) (v T, err error) {
+	data, err := readInput(c, name, txfile.MaxBytes)
+	if err != nil {
+		return v, err
+	}
+	v, err = parse(data)
+	return v, exitError(exitConfig, prefixError(subject, err), hint)
+}
+
 // readBytes is like readInput, but does not decode the text.
 func readBytes(c *cobra.Command, name string, limit int) (data []byte, err error) {
 	if name == "-" {
@@ -45,15 +56,7 @@ func readBytes(c *cobra.Command, name string, limit int) (data []byte, err error
 const unreadableTxHint = "if this file was ever sent, it may have been paid: check `tally account history` before you build another"
 
 func readTx(c *cobra.Command, name string) (*txfile.File, error) {
-	data, err := readInput(c, name, txfile.MaxBytes)
-	if err != nil {
-		return nil, err
-	}
-	t, err := txfile.Parse(data)
-	if err != nil {
-		return nil, exitError(exitConfig, fmt.Errorf("transaction file %s: %w", name, err), unreadableTxHint)
-	}
-	return t, nil
+	return parseInput(c, name, "transaction file "+name, unreadableTxHint, txfile.Parse)
 }
 
 // readDraft reads a file for a command that changes or copies signatures. It rejects payment records: a record
