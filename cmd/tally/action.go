@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -21,7 +19,7 @@ import (
 
 // actionBuilder builds the proposal actions that one flag specifies. It runs after the command has connected
 // to a node.
-type actionBuilder func(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error)
+type actionBuilder func(o *operationBuilder) ledger.ActionList
 
 // actionFlags collect a proposal's actions in command-line order.
 type actionFlags []actionBuilder
@@ -47,17 +45,6 @@ func (f *actionFlag) Append(text string) error {
 	}
 	*f.all = append(*f.all, builder)
 	return nil
-}
-
-func (f *actionFlags) build(ctx context.Context, c *cobra.Command, node *client.Client) (list ledger.ActionList, err error) {
-	for _, builder := range *f {
-		actions, err := builder(ctx, c, node)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, actions...)
-	}
-	return list, nil
 }
 
 func (f *actionFlags) add(c *cobra.Command) {
@@ -94,9 +81,7 @@ func (f *actionFlags) add(c *cobra.Command) {
 func fixedAction(parse func(text string) (ledger.Action, error)) func(string) (actionBuilder, error) {
 	return func(text string) (actionBuilder, error) {
 		action, err := parse(text)
-		return func(context.Context, *cobra.Command, *client.Client) (ledger.ActionList, error) {
-			return ledger.ActionList{action}, nil
-		}, err
+		return func(*operationBuilder) ledger.ActionList { return ledger.ActionList{action} }, err
 	}
 }
 
@@ -110,22 +95,18 @@ func addressAction(action func(crypto.Address) ledger.Action) func(string) (acti
 // assetAction builds an action for an asset, which the node looks up by symbol or address.
 func assetAction(action func(crypto.Address) ledger.Action) func(string) (actionBuilder, error) {
 	return func(text string) (actionBuilder, error) {
-		return func(ctx context.Context, _ *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			asset, err := findAsset(ctx, node, text)
-			if err != nil {
-				return nil, err
-			}
-			return ledger.ActionList{action(asset.Asset)}, nil
-		}, nil
+		return func(o *operationBuilder) ledger.ActionList { return ledger.ActionList{action(o.asset(text))} }, nil
 	}
 }
 
 func fileActions(parse func(data []byte, network *ledger.Network) (ledger.ActionList, error)) func(string) (actionBuilder, error) {
 	return func(name string) (actionBuilder, error) {
-		return func(_ context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			return parseInput(c, name, name, "see `tally proposal create --help` for the format", func(data []byte) (ledger.ActionList, error) {
-				return parse(data, node.Network())
+		return func(o *operationBuilder) ledger.ActionList {
+			list, err := parseInput(o.c, name, name, "see `tally proposal create --help` for the format", func(data []byte) (ledger.ActionList, error) {
+				return parse(data, o.node.Network())
 			})
+			o.fail(err)
+			return list
 		}, nil
 	}
 }

@@ -61,8 +61,10 @@ func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.C
 	if len(flags) > ledger.MaxActions {
 		o.fail(exitError(exitUsage, fmt.Errorf("%d actions exceed the limit of %d", len(flags), ledger.MaxActions), "put the rest in a second proposal"))
 	}
-	if o.connected() {
-		list, o.err = flags.build(o.ctx, o.c, o.node)
+	for _, build := range flags {
+		if o.connected() {
+			list = append(list, build(o)...)
+		}
 	}
 	if o.connected() {
 		o.err = warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, list, checkNotice)
