@@ -167,30 +167,21 @@ func cut(text, separator, form string) (before, after string, err error) {
 
 // parseMemberValue parses MEMBER=VALUE.
 func parseMemberValue(text, form string) (member crypto.Address, value string, err error) {
-	name, value, err := cut(text, "=", form)
-	if err != nil {
-		return member, "", err
-	}
+	name, value, formErr := cut(text, "=", form)
 	member, err = pasted.Address(name)
-	return member, value, err
+	return member, value, cmp.Or(formErr, err)
 }
 
 func parseSetRoles(text string) (ledger.Action, error) {
-	member, names, err := parseMemberValue(text, "MEMBER=ROLE,…")
-	if err != nil {
-		return nil, err
-	}
-	roles, err := ledger.ParseRoles(strings.Split(names, ","))
-	return &ledger.SetRolesAction{Member: member, Roles: ledger.RoleNames(roles)}, err
+	member, names, memberErr := parseMemberValue(text, "MEMBER=ROLE,…")
+	roles, rolesErr := ledger.ParseRoles(strings.Split(names, ","))
+	return &ledger.SetRolesAction{Member: member, Roles: ledger.RoleNames(roles)}, cmp.Or(memberErr, rolesErr)
 }
 
 func parseSetPower(text string) (ledger.Action, error) {
-	member, value, err := parseMemberValue(text, "MEMBER=POWER")
-	if err != nil {
-		return nil, err
-	}
-	power, err := parseJSONInteger(value)
-	return &ledger.SetPowerAction{Member: member, Power: power}, err
+	member, value, memberErr := parseMemberValue(text, "MEMBER=POWER")
+	power, powerErr := parseJSONInteger(value)
+	return &ledger.SetPowerAction{Member: member, Power: power}, cmp.Or(memberErr, powerErr)
 }
 
 // policies are the names of the accountPolicy values, indexed by value.
@@ -221,12 +212,9 @@ func parseSetThreshold(text string) (ledger.Action, error) {
 		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, joinItems(ledger.ActionKinds(), ", ", ledger.ActionKind.String))
 	}
 	n, d, err := cut(fraction, "/", form)
-	if err != nil {
-		return nil, err
-	}
 	numerator, err1 := parseJSONInteger(n)
 	denominator, err2 := parseJSONInteger(d)
-	return &ledger.SetThresholdAction{Action: action, Numerator: numerator, Denominator: denominator}, errors.Join(err1, err2)
+	return &ledger.SetThresholdAction{Action: action, Numerator: numerator, Denominator: denominator}, cmp.Or(err, errors.Join(err1, err2))
 }
 
 // referenceAction parses ACCOUNT or ACCOUNT:REFERENCE.
@@ -240,15 +228,9 @@ func referenceAction(action func(crypto.Address, string) ledger.Action) func(str
 
 func parseUpgrade(text string) (ledger.Action, error) {
 	const form = "VERSION@HEIGHT:NAME"
-	version, rest, err := cut(text, "@", form)
-	if err != nil {
-		return nil, err
-	}
-	height, name, err := cut(rest, ":", form)
-	if err != nil {
-		return nil, err
-	}
+	version, rest, atErr := cut(text, "@", form)
+	height, name, colonErr := cut(rest, ":", form)
 	v, versionErr := parseJSONInteger(version)
 	h, heightErr := parseJSONInteger(height)
-	return &ledger.ScheduleUpgradeAction{Name: name, Version: v, Height: h}, cmp.Or(versionErr, heightErr)
+	return &ledger.ScheduleUpgradeAction{Name: name, Version: v, Height: h}, cmp.Or(atErr, colonErr, versionErr, heightErr)
 }
