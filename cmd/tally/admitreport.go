@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/admission"
@@ -117,8 +118,5 @@ func textOf[T fmt.Stringer](v *T) string {
 
 // countOf returns a number followed by a noun that has a regular plural.
 func countOf(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
+	return fmt.Sprintf("%d %s", n, english.PluralWord(n, noun, noun+"s"))
 }

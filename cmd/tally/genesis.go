@@ -295,10 +295,7 @@ func genesisText(r *genesis.Report) string {
 			b.WriteByte('\n')
 		}
 	}
-	are := "are"
-	if r.StoppedBy == 1 {
-		are = "is"
-	}
+	are := english.PluralWord(r.StoppedBy, "is", "are")
 	fmt.Fprintf(&b, "\nThe network halts if %d of its %d validators %s offline (counting from the highest power).\n", r.StoppedBy, r.Validators, are)
 	writeThresholds(&b, r.Thresholds)
 	policy := "Only accounts that a member has admitted can send or receive."

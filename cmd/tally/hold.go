@@ -193,12 +193,8 @@ func newHoldShow() *cobra.Command {
 }
 
 func holdText(d clearsign.Describer, h *wire.OpenHold) string {
-	arbiter := "none"
-	if h.Arbiter != nil {
-		arbiter = h.Arbiter.String()
-	}
 	text := fmt.Sprintf("hold      %s\nfrom      %s\nto        %s\narbiter   %s\nremaining %s\nexpiry    %s\n",
-		h.Hold, h.From, h.To, arbiter, d.Money(h.Amount, h.Asset), describe.UTC(h.Expiry))
+		h.Hold, h.From, h.To, cmp.Or(textOf(h.Arbiter), "none"), d.Money(h.Amount, h.Asset), describe.UTC(h.Expiry))
 	if time.Now().Unix() >= int64(h.Expiry) { // the ledger releases the hold when the block time reaches its expiry
 		text += "state     expired: the remainder returns to the payer in one of the next blocks\n"
 	}

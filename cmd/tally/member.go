@@ -49,10 +49,7 @@ func newMemberShow() *cobra.Command {
 
 func memberText(m *wire.Member) string {
 	var t strings.Builder
-	key, power := "none", fmt.Sprint(m.Power)
-	if m.ConsensusKey != nil {
-		key = m.ConsensusKey.String()
-	}
+	key, power := cmp.Or(textOf(m.ConsensusKey), "none"), fmt.Sprint(m.Power)
 	if m.Power != m.Target {
 		power += fmt.Sprintf(", changing to %d", m.Target)
 	}
