@@ -54,8 +54,11 @@ func Commands(name string, modules remotesigner.Modules) []*cobra.Command {
 	return []*cobra.Command{p.init(), p.start(), p.invite(), p.send(), p.receive()}
 }
 
-func (p program) homeFlag(c *cobra.Command) *string {
-	return c.Flags().String("home", nodehome.UserPath("signer"), "the signer's home `DIR`")
+// withHome adds --home to c, and makes c call action with that directory.
+func withHome(c *cobra.Command, action func(home string, arguments []string) error) *cobra.Command {
+	home := c.Flags().String("home", nodehome.UserPath("signer"), "the signer's home `DIR`")
+	c.RunE = func(_ *cobra.Command, arguments []string) error { return action(*home, arguments) }
+	return c
 }
 
 // moduleFlags locate a key in an HSM.
@@ -107,27 +110,26 @@ func (p program) init() *cobra.Command {
 		Long:    "Create a remote signer in --home, with a validator's consensus key and an identity key that authenticates the signer to its node. The consensus key leaves this machine only through `" + p.name + " send`. The output shows how to configure the node.",
 		Example: "  " + p.name + " init --home /srv/signer",
 	}
-	home, module := p.homeFlag(c), p.moduleFlags(c)
+	module := p.moduleFlags(c)
 	signed := int64(remotesigner.Unknown)
 	if p.modules != nil {
 		c.Example += "\n  " + p.name + " init --home /srv/signer --module /usr/lib/softhsm/libsofthsm2.so --token tally --pin-file /srv/pin"
 		c.Flags().Int64Var(&signed, "signed-up-to", signed, "use the existing key on the token, which has signed nothing above this `HEIGHT`; pass 0 if it has never signed")
 	}
-	c.RunE = func(c *cobra.Command, _ []string) error {
+	return withHome(c, func(home string, _ []string) error {
 		m, err := module.module()
 		if err != nil {
 			return err
 		}
-		identity, err := remotesigner.Init(remotesigner.Home(*home), m, p.modules, signed)
+		identity, err := remotesigner.Init(remotesigner.Home(home), m, p.modules, signed)
 		if errors.Is(err, remotesigner.ErrKeyExists) {
 			return exitError(exitConfig, err, "choose another --key-label, or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
 		}
 		if err != nil {
 			return homeFailure(err)
 		}
-		return p.showIdentity(c, *home, identity)
-	}
-	return c
+		return p.showIdentity(c, home, identity)
+	})
 }
 
 // showIdentity prints the signer's identity and the commands that connect it to a node.
@@ -153,11 +155,10 @@ func (p program) start() *cobra.Command {
 			"To prevent double signing, the last-sign state is written to disk before the node receives each signature.",
 		Example: "  " + p.name + " start --home /srv/signer --network eu-clearing --node 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6@10.0.0.2:26659",
 	}
-	home := p.homeFlag(c)
 	network := c.Flags().String("network", "", "the `ID` of the network to sign for; if omitted, only member cards are signed and the validator cannot vote")
 	nodes := c.Flags().StringArray("node", nil, "the node's ID and signer.listen address, as `ID@HOST:PORT`; may be repeated")
 	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; if the last-sign state is lost, pass the greatest height that the key may have signed")
-	c.RunE = func(c *cobra.Command, _ []string) error {
+	return withHome(c, func(home string, _ []string) error {
 		if len(*nodes) == 0 {
 			return exitError(exitUsage, errors.New("--node: missing"), "pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
 		}
@@ -169,7 +170,7 @@ func (p program) start() *cobra.Command {
 			}
 			serve = append(serve, n)
 		}
-		o, err := remotesigner.Open(remotesigner.Home(*home), p.modules, *signed)
+		o, err := remotesigner.Open(remotesigner.Home(home), p.modules, *signed)
 		if err != nil {
 			return homeFailure(err)
 		}
@@ -180,8 +181,7 @@ func (p program) start() *cobra.Command {
 		}
 		s := remotesigner.Server{Keeper: o.Keeper, Key: o.Key.PrivKey, ChainID: *network, Log: log}
 		return exitError(exitFailed, errors.Join(s.Run(c.Context(), serve), o.Close()), "")
-	}
-	return c
+	})
 }
 
 // homeFailure adds an exit code and a hint to an error from using a signer's home.
@@ -208,15 +208,13 @@ func (p program) invite() *cobra.Command {
 			"  3. On the new machine, run `" + p.name + " receive` on the output of step 2.",
 		Example: "  " + p.name + " invite --home /srv/signer",
 	}
-	home := p.homeFlag(c)
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		invitation, err := remotesigner.Invite(remotesigner.Home(*home))
+	return withHome(c, func(home string, _ []string) error {
+		invitation, err := remotesigner.Invite(remotesigner.Home(home))
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
 		return show(c, map[string]string{"invitation": invitation}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s > key.json\n", invitation))
-	}
-	return c
+	})
 }
 
 func (p program) send() *cobra.Command {
@@ -227,19 +225,17 @@ func (p program) send() *cobra.Command {
 			"Afterwards, the key can no longer sign on this machine. Repeating the command prints the same output.",
 		Example: "  " + p.name + " send --home /srv/signer --to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c > key.json",
 	}
-	home := p.homeFlag(c)
 	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
-	c.RunE = func(c *cobra.Command, _ []string) error {
+	return withHome(c, func(home string, _ []string) error {
 		if *to == "" {
 			return exitError(exitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
 		}
-		sealed, err := remotesigner.Send(nodehome.Dir(*home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
+		sealed, err := remotesigner.Send(nodehome.Dir(home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {
 			return homeFailure(err)
 		}
 		return json.NewEncoder(c.OutOrStdout()).Encode(sealed)
-	}
-	return c
+	})
 }
 
 func (p program) receive() *cobra.Command {
@@ -250,8 +246,8 @@ func (p program) receive() *cobra.Command {
 		Example: "  " + p.name + " receive --home /srv/signer key.json",
 		Args:    cobra.ExactArgs(1),
 	}
-	home, module := p.homeFlag(c), p.moduleFlags(c)
-	c.RunE = func(c *cobra.Command, files []string) error {
+	module := p.moduleFlags(c)
+	return withHome(c, func(home string, files []string) error {
 		m, err := module.module()
 		if err != nil {
 			return err
@@ -264,13 +260,12 @@ func (p program) receive() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, fmt.Errorf("%s: %w", files[0], err), "")
 		}
-		received, err := remotesigner.Receive(remotesigner.Home(*home), sealed, m, p.modules)
+		received, err := remotesigner.Receive(remotesigner.Home(home), sealed, m, p.modules)
 		if err != nil {
 			return homeFailure(err)
 		}
-		return p.showIdentity(c, *home, received)
-	}
-	return c
+		return p.showIdentity(c, home, received)
+	})
 }
 
 // show prints v as JSON if --json is set, and otherwise prints the text argument.
