@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,8 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
@@ -22,7 +19,7 @@ import (
 
 // actionBuilder builds the proposal actions that one flag specifies. It runs after the command has connected
 // to a node.
-type actionBuilder func(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error)
+type actionBuilder func(o *operationBuilder) ledger.ActionList
 
 // actionFlags collect a proposal's actions in command-line order.
 type actionFlags []actionBuilder
@@ -48,17 +45,6 @@ func (f *actionFlag) Append(text string) error {
 	}
 	*f.all = append(*f.all, builder)
 	return nil
-}
-
-func (f *actionFlags) build(ctx context.Context, c *cobra.Command, node *client.Client) (list ledger.ActionList, err error) {
-	for _, builder := range *f {
-		actions, err := builder(ctx, c, node)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, actions...)
-	}
-	return list, nil
 }
 
 func (f *actionFlags) add(c *cobra.Command) {
@@ -95,9 +81,7 @@ func (f *actionFlags) add(c *cobra.Command) {
 func fixedAction(parse func(text string) (ledger.Action, error)) func(string) (actionBuilder, error) {
 	return func(text string) (actionBuilder, error) {
 		action, err := parse(text)
-		return func(context.Context, *cobra.Command, *client.Client) (ledger.ActionList, error) {
-			return ledger.ActionList{action}, nil
-		}, err
+		return func(*operationBuilder) ledger.ActionList { return ledger.ActionList{action} }, err
 	}
 }
 
@@ -111,28 +95,18 @@ func addressAction(action func(crypto.Address) ledger.Action) func(string) (acti
 // assetAction builds an action for an asset, which the node looks up by symbol or address.
 func assetAction(action func(crypto.Address) ledger.Action) func(string) (actionBuilder, error) {
 	return func(text string) (actionBuilder, error) {
-		return func(ctx context.Context, _ *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			asset, err := findAsset(ctx, node, text)
-			if err != nil {
-				return nil, err
-			}
-			return ledger.ActionList{action(asset.Asset)}, nil
-		}, nil
+		return func(o *operationBuilder) ledger.ActionList { return ledger.ActionList{action(o.asset(text))} }, nil
 	}
 }
 
 func fileActions(parse func(data []byte, network *ledger.Network) (ledger.ActionList, error)) func(string) (actionBuilder, error) {
 	return func(name string) (actionBuilder, error) {
-		return func(_ context.Context, c *cobra.Command, node *client.Client) (ledger.ActionList, error) {
-			data, err := readInput(c, name, txfile.MaxBytes)
-			if err != nil {
-				return nil, err
-			}
-			list, err := parse(data, node.Network())
-			if err != nil {
-				return nil, exitError(exitConfig, fmt.Errorf("%s: %w", name, err), "see `tally proposal create --help` for the format")
-			}
-			return list, nil
+		return func(o *operationBuilder) ledger.ActionList {
+			list, err := parseInput(o.c, name, name, "see `tally proposal create --help` for the format", func(data []byte) (ledger.ActionList, error) {
+				return parse(data, o.node.Network())
+			})
+			o.fail(err)
+			return list
 		}, nil
 	}
 }
@@ -193,30 +167,21 @@ func cut(text, separator, form string) (before, after string, err error) {
 
 // parseMemberValue parses MEMBER=VALUE.
 func parseMemberValue(text, form string) (member crypto.Address, value string, err error) {
-	name, value, err := cut(text, "=", form)
-	if err != nil {
-		return member, "", err
-	}
+	name, value, formErr := cut(text, "=", form)
 	member, err = pasted.Address(name)
-	return member, value, err
+	return member, value, cmp.Or(formErr, err)
 }
 
 func parseSetRoles(text string) (ledger.Action, error) {
-	member, names, err := parseMemberValue(text, "MEMBER=ROLE,…")
-	if err != nil {
-		return nil, err
-	}
-	roles, err := ledger.ParseRoles(strings.Split(names, ","))
-	return &ledger.SetRolesAction{Member: member, Roles: ledger.RoleNames(roles)}, err
+	member, names, memberErr := parseMemberValue(text, "MEMBER=ROLE,…")
+	roles, rolesErr := ledger.ParseRoles(strings.Split(names, ","))
+	return &ledger.SetRolesAction{Member: member, Roles: ledger.RoleNames(roles)}, cmp.Or(memberErr, rolesErr)
 }
 
 func parseSetPower(text string) (ledger.Action, error) {
-	member, value, err := parseMemberValue(text, "MEMBER=POWER")
-	if err != nil {
-		return nil, err
-	}
-	power, err := parseJSONInteger(value)
-	return &ledger.SetPowerAction{Member: member, Power: power}, err
+	member, value, memberErr := parseMemberValue(text, "MEMBER=POWER")
+	power, powerErr := parseJSONInteger(value)
+	return &ledger.SetPowerAction{Member: member, Power: power}, cmp.Or(memberErr, powerErr)
 }
 
 // policies are the names of the accountPolicy values, indexed by value.
@@ -244,19 +209,12 @@ func parseSetThreshold(text string) (ledger.Action, error) {
 		return nil, err
 	}
 	if _, known := ledger.ParseActionKind(action); !known {
-		var names []string
-		for _, k := range ledger.ActionKinds() {
-			names = append(names, k.String())
-		}
-		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, strings.Join(names, ", "))
+		return nil, fmt.Errorf("unknown action %q: expected one of %s", action, joinItems(ledger.ActionKinds(), ", ", ledger.ActionKind.String))
 	}
 	n, d, err := cut(fraction, "/", form)
-	if err != nil {
-		return nil, err
-	}
 	numerator, err1 := parseJSONInteger(n)
 	denominator, err2 := parseJSONInteger(d)
-	return &ledger.SetThresholdAction{Action: action, Numerator: numerator, Denominator: denominator}, errors.Join(err1, err2)
+	return &ledger.SetThresholdAction{Action: action, Numerator: numerator, Denominator: denominator}, cmp.Or(err, errors.Join(err1, err2))
 }
 
 // referenceAction parses ACCOUNT or ACCOUNT:REFERENCE.
@@ -270,15 +228,9 @@ func referenceAction(action func(crypto.Address, string) ledger.Action) func(str
 
 func parseUpgrade(text string) (ledger.Action, error) {
 	const form = "VERSION@HEIGHT:NAME"
-	version, rest, err := cut(text, "@", form)
-	if err != nil {
-		return nil, err
-	}
-	height, name, err := cut(rest, ":", form)
-	if err != nil {
-		return nil, err
-	}
+	version, rest, atErr := cut(text, "@", form)
+	height, name, colonErr := cut(rest, ":", form)
 	v, versionErr := parseJSONInteger(version)
 	h, heightErr := parseJSONInteger(height)
-	return &ledger.ScheduleUpgradeAction{Name: name, Version: v, Height: h}, cmp.Or(versionErr, heightErr)
+	return &ledger.ScheduleUpgradeAction{Name: name, Version: v, Height: h}, cmp.Or(atErr, colonErr, versionErr, heightErr)
 }

@@ -65,9 +65,8 @@ func newAssetCreate() *cobra.Command {
 		case op.Decimals > ledger.MaxDecimals:
 			err = fmt.Errorf("--decimals %d: must be at most %d", op.Decimals, ledger.MaxDecimals)
 		default:
-			if op.Cap, err = client.ParseDecimal(*limit, op.Decimals); err != nil {
-				err = fmt.Errorf("--cap: %w", err)
-			}
+			op.Cap, err = client.ParseDecimal(*limit, op.Decimals)
+			err = prefixError("--cap", err)
 		}
 		o.fail(exitError(exitUsage, err, ""))
 		op.Flags, err = parseAssetFlags(*flags)
@@ -165,19 +164,15 @@ func assetText(a *wire.Asset, m *wire.Metadata) string {
 }
 
 func newAssetList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use:     "list",
 		Short:   "List all assets",
 		Example: "  tally asset list --json",
-	}, (*client.Client).AllAssets, assetsText)
+	}, (*client.Client).AllAssets, assetLine, "")
 }
 
-func assetsText(assets []wire.Asset) string {
-	var t strings.Builder
-	for _, a := range assets {
-		fmt.Fprintf(&t, "%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, client.FormatDecimal(a.Supply, a.Decimals), a.Name)
-	}
-	return t.String()
+func assetLine(a wire.Asset) string {
+	return fmt.Sprintf("%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, client.FormatDecimal(a.Supply, a.Decimals), a.Name)
 }
 
 // findAsset looks up an asset by a symbol or address from the command line.
@@ -244,9 +239,8 @@ func newAssetMetadata() *cobra.Command {
 		op := &ledger.SetMetadata{URI: *uri}
 		if *hash != "" {
 			var err error
-			if op.Hash, err = pasted.Hash(*hash); err != nil {
-				o.fail(exitError(exitUsage, fmt.Errorf("--hash: %w", err), ""))
-			}
+			op.Hash, err = pasted.Hash(*hash)
+			o.fail(exitError(exitUsage, prefixError("--hash", err), ""))
 		}
 		if *none != (op.URI == "" && op.Hash == crypto.Hash{}) {
 			o.fail(exitError(exitUsage, errors.New("give --uri or --hash, or --none alone"), ""))

@@ -67,7 +67,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 	if f.networkID == "" {
 		return exitError(exitUsage, errors.New("--network-id is missing"), "choose an ID that no other network has used, such as eu-clearing-1")
 	}
-	cards, err := readCards(files)
+	cards, err := tryMapItems(files, readCard)
 	if err != nil {
 		return err
 	}
@@ -103,10 +103,7 @@ func writeNew(path string, data []byte) error {
 		}
 		return fmt.Errorf("%s already exists with different content", path)
 	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
+	return prefixError("write "+path, err)
 }
 
 func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
@@ -209,7 +206,7 @@ func newGenesisVerify() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
-		cards, err := readCards(arguments)
+		cards, err := tryMapItems(arguments, readCard)
 		if err != nil {
 			return err
 		}
@@ -298,10 +295,7 @@ func genesisText(r *genesis.Report) string {
 			b.WriteByte('\n')
 		}
 	}
-	are := "are"
-	if r.StoppedBy == 1 {
-		are = "is"
-	}
+	are := english.PluralWord(r.StoppedBy, "is", "are")
 	fmt.Fprintf(&b, "\nThe network halts if %d of its %d validators %s offline (counting from the highest power).\n", r.StoppedBy, r.Validators, are)
 	writeThresholds(&b, r.Thresholds)
 	policy := "Only accounts that a member has admitted can send or receive."

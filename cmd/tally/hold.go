@@ -14,7 +14,6 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -170,15 +169,10 @@ func newHoldSettle() *cobra.Command {
 	file := c.Flags().String("file", "", "read the settlement from `FILE`, or - for standard input")
 	required(c, "file")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
-		data, err := readInput(c, *file, txfile.MaxBytes)
-		if err != nil {
-			o.fail(err)
-			return nil
-		}
-		op, err := parseOperation(`"settle":%s`, "settle", data)
-		if err != nil {
-			o.fail(exitError(exitConfig, fmt.Errorf("settlement in %s: %w", *file, err), "see `tally hold settle --help` for the format"))
-		}
+		op, err := parseInput(c, *file, "settlement in "+*file, "see `tally hold settle --help` for the format", func(data []byte) (ledger.Operation, error) {
+			return parseOperation(`"settle":%s`, "settle", data)
+		})
+		o.fail(err)
 		return op
 	})
 }
@@ -199,12 +193,8 @@ func newHoldShow() *cobra.Command {
 }
 
 func holdText(d clearsign.Describer, h *wire.OpenHold) string {
-	arbiter := "none"
-	if h.Arbiter != nil {
-		arbiter = h.Arbiter.String()
-	}
 	text := fmt.Sprintf("hold      %s\nfrom      %s\nto        %s\narbiter   %s\nremaining %s\nexpiry    %s\n",
-		h.Hold, h.From, h.To, arbiter, d.Money(h.Amount, h.Asset), describe.UTC(h.Expiry))
+		h.Hold, h.From, h.To, cmp.Or(textOf(h.Arbiter), "none"), d.Money(h.Amount, h.Asset), describe.UTC(h.Expiry))
 	if time.Now().Unix() >= int64(h.Expiry) { // the ledger releases the hold when the block time reaches its expiry
 		text += "state     expired: the remainder returns to the payer in one of the next blocks\n"
 	}

@@ -180,10 +180,7 @@ func newKeyImport() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		text := ""
-		for _, k := range stored {
-			text += k.text()
-		}
+		text := joinItems(stored, "", keyFile.text)
 		if c.Flags().Changed("count") {
 			return show(c, stored, text)
 		}
@@ -205,10 +202,7 @@ func readSecret(c *cobra.Command, name string) (string, error) {
 		return "", err
 	}
 	secret, err := textfile.Secret(data)
-	if err != nil {
-		return "", exitError(exitConfig, fmt.Errorf("read %s: %w", name, err), "")
-	}
-	return string(secret), nil
+	return string(secret), exitError(exitConfig, prefixError("read "+name, err), "")
 }
 
 const secretForms = "provide 64 hex digits, a mnemonic or a key file"
@@ -242,7 +236,9 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 			key, err = keystore.Decrypt([]byte(secret), p)
 			return err
 		})
-		return []*crypto.PrivateKey{key}, exitError(exitConfig, err, decryptHint(err))
+		return []*crypto.PrivateKey{key}, cmp.Or(
+			exitErrorIf(err, keystore.ErrPassphrase, exitConfig, "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
+			exitError(exitConfig, err, "export the key from its wallet again"))
 	default:
 		key, err = parseDigits(secret)
 	}
@@ -269,14 +265,6 @@ func parseDigits(secret string) (*crypto.PrivateKey, error) {
 			crypto.ErrPrivateKey, len(digits), wantDigits, missing)
 	}
 	return key, err
-}
-
-// decryptHint returns the hint for an imported key file that cannot be decrypted.
-func decryptHint(err error) string {
-	if errors.Is(err, keystore.ErrPassphrase) {
-		return "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"
-	}
-	return "export the key from its wallet again"
 }
 
 func newKeyExport() *cobra.Command {
@@ -326,11 +314,8 @@ func newKeyList() *cobra.Command {
 		for _, reason := range skipped {
 			fmt.Fprintf(c.ErrOrStderr(), "tally: skipped %s\n", safetext.Escape(reason.Error()))
 		}
-		var b strings.Builder
-		for _, k := range keys {
-			fmt.Fprintf(&b, "%s  %s\n", k.Address, k.File)
-		}
-		return show(c, keys, cmp.Or(b.String(), "no keys in "+f.dir+": create one with `tally key new`\n"))
+		text := joinItems(keys, "", func(k keyFile) string { return fmt.Sprintf("%s  %s\n", k.Address, k.File) })
+		return show(c, keys, cmp.Or(text, "no keys in "+f.dir+": create one with `tally key new`\n"))
 	})
 }
 

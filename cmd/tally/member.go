@@ -30,17 +30,13 @@ import (
 )
 
 func newMemberList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use: "list", Short: "List all members, including removed ones", Example: "  tally member list --json",
-	}, (*client.Client).AllMembers, membersText)
+	}, (*client.Client).AllMembers, memberLine, "no members: the validators of this network are fixed\n")
 }
 
-func membersText(members []wire.Member) string {
-	var t strings.Builder
-	for _, m := range members {
-		fmt.Fprintf(&t, "%s  %s  power %d  %s  (%s)%s\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "), recoveryNote(&m))
-	}
-	return cmp.Or(t.String(), "no members: the validators of this network are fixed\n")
+func memberLine(m wire.Member) string {
+	return fmt.Sprintf("%s  %s  power %d  %s  (%s)%s\n", m.Member, m.Status, m.Power, m.Name, strings.Join(m.Roles, ", "), recoveryNote(&m))
 }
 
 func newMemberShow() *cobra.Command {
@@ -53,10 +49,7 @@ func newMemberShow() *cobra.Command {
 
 func memberText(m *wire.Member) string {
 	var t strings.Builder
-	key, power := "none", fmt.Sprint(m.Power)
-	if m.ConsensusKey != nil {
-		key = m.ConsensusKey.String()
-	}
+	key, power := cmp.Or(textOf(m.ConsensusKey), "none"), fmt.Sprint(m.Power)
 	if m.Power != m.Target {
 		power += fmt.Sprintf(", changing to %d", m.Target)
 	}
@@ -165,10 +158,8 @@ func newConsensusKey(text, file string) (key ledger.ConsensusKey, err error) {
 	if raw, err := base64.StdEncoding.DecodeString(text); err == nil && len(raw) == len(key) {
 		return ledger.ConsensusKey(raw), nil
 	}
-	if err := key.UnmarshalText([]byte(text)); err != nil {
-		return key, exitError(exitUsage, fmt.Errorf("--key: %w", err), "pass a valid public key, or use --key-file")
-	}
-	return key, nil
+	err = key.UnmarshalText([]byte(text))
+	return key, exitError(exitUsage, prefixError("--key", err), "pass a valid public key, or use --key-file")
 }
 
 // cooldownHint describes when a member's key rotation cooldown ends. It returns "" if the member
@@ -280,13 +271,10 @@ func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Di
 
 // signerFailure adds an exit code and a hint to a remote signer's error.
 func signerFailure(err error) error {
-	switch {
-	case errors.Is(err, remotesigner.ErrWrongSigner):
-		return exitError(exitConfig, err, "correct the node's signer.key or signer.id, or the signer's flags")
-	case errors.Is(err, remotesigner.ErrUnreachable):
-		return exitError(exitFailed, err, "run `tally signer start` with this node's ID and signer.listen address")
-	}
-	return err
+	return cmp.Or(
+		exitErrorIf(err, remotesigner.ErrWrongSigner, exitConfig, "correct the node's signer.key or signer.id, or the signer's flags"),
+		exitErrorIf(err, remotesigner.ErrUnreachable, exitFailed, "run `tally signer start` with this node's ID and signer.listen address"),
+		err)
 }
 
 // fill reads the defaults of omitted flags from the node's home.
@@ -320,17 +308,10 @@ func peerAddress(s config.Config) string {
 	return ""
 }
 
-func readCards(files []string) ([]*card.Card, error) {
-	var cards []*card.Card
-	for _, file := range files {
-		c, err := genesis.ReadCard(file)
-		if errors.Is(err, os.ErrNotExist) {
-			return nil, exitError(exitConfig, err, "pass the founders' card files")
-		}
-		if err != nil {
-			return nil, exitError(exitConfig, err, "create the card with `tally member card`, and do not edit it")
-		}
-		cards = append(cards, c)
+func readCard(file string) (*card.Card, error) {
+	c, err := genesis.ReadCard(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, exitError(exitConfig, err, "pass the founders' card files")
 	}
-	return cards, nil
+	return c, exitError(exitConfig, err, "create the card with `tally member card`, and do not edit it")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,8 +61,10 @@ func (o *operationBuilder) actions(flags actionFlags, checkNotice func(upgrade.C
 	if len(flags) > ledger.MaxActions {
 		o.fail(exitError(exitUsage, fmt.Errorf("%d actions exceed the limit of %d", len(flags), ledger.MaxActions), "put the rest in a second proposal"))
 	}
-	if o.connected() {
-		list, o.err = flags.build(o.ctx, o.c, o.node)
+	for _, build := range flags {
+		if o.connected() {
+			list = append(list, build(o)...)
+		}
 	}
 	if o.connected() {
 		o.err = warnOfActions(o.ctx, o.c, o.node, o.flags.node.timeout, list, checkNotice)
@@ -139,31 +140,22 @@ func newProposalShow() *cobra.Command {
 }
 
 func newProposalList() *cobra.Command {
-	return readCommand(&cobra.Command{
+	return listCommand(&cobra.Command{
 		Use: "list", Short: "List all proposals, newest first", Example: "  tally proposal list --json",
-	}, (*client.Client).AllProposals, proposalsText)
+	}, (*client.Client).AllProposals, proposalLine, "no proposals\n")
 }
 
-func proposalsText(proposals []wire.Proposal) string {
-	var t strings.Builder
-	for i := range proposals {
-		p := &proposals[i]
-		next := ""
-		if dueLabels[p.Status] != "" {
-			next = "; " + nextStepText(p)
-		}
-		fmt.Fprintf(&t, "%-4d %-9s  %s  by %s: %s%s\n", p.Proposal, p.Status, describe.UTC(p.Created), p.Proposer, actionNames(p.Actions), next)
+func proposalLine(p wire.Proposal) string {
+	next := ""
+	if dueLabels[p.Status] != "" {
+		next = "; " + nextStepText(&p)
 	}
-	return cmp.Or(t.String(), "no proposals\n")
+	return fmt.Sprintf("%-4d %-9s  %s  by %s: %s%s\n", p.Proposal, p.Status, describe.UTC(p.Created), p.Proposer, actionNames(p.Actions), next)
 }
 
 // actionNames lists the kinds of the actions.
 func actionNames(actions ledger.ActionList) string {
-	names := make([]string, len(actions))
-	for i, a := range actions {
-		names[i] = a.ActionKind().String()
-	}
-	return strings.Join(names, ", ")
+	return joinItems(actions, ", ", func(a ledger.Action) string { return a.ActionKind().String() })
 }
 
 // dueLabels gives the label for a pending proposal's due time, by the proposal's status.

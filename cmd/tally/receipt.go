@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
@@ -70,7 +71,7 @@ func proveFromArchives(c *cobra.Command, dirs []string, hash crypto.Hash, out st
 	if c.Flags().Changed("rpc") {
 		return exitError(exitUsage, errors.New("--archive and --rpc cannot be used together"), "")
 	}
-	archives, err := openArchives(dirs)
+	archives, err := tryMapItems(dirs, openArchive)
 	if err != nil {
 		return err
 	}
@@ -285,14 +286,12 @@ type provenTrust struct {
 func provenJSON(p *proof.Proven, t *proof.Trust) provenDocument {
 	d := provenDocument{
 		Hash: p.Hash, NetworkID: p.NetworkID, Height: p.Height, BlockHash: p.BlockHash, BlockTime: uint64(p.Time), Code: uint32(p.Code), Status: "applied",
-		BodyHash: p.BodyHash, Events: []wire.Event{}, ValidatorsHash: p.ValidatorsHash, Power: p.Power, SignedPower: p.Signed,
+		BodyHash: p.BodyHash, ValidatorsHash: p.ValidatorsHash, Power: p.Power, SignedPower: p.Signed,
 	}
 	if p.Code != ledger.Applied {
 		d.Status, d.Message = "refused", p.Code.Info().Meaning
 	}
-	for _, e := range p.Events {
-		d.Events = append(d.Events, wire.Event{Event: e})
-	}
+	d.Events = mapItems(p.Events, func(e ledger.Event) wire.Event { return wire.Event{Event: e} })
 	if p.Tx != nil {
 		d.Tx = &p.Tx.Body
 	}
@@ -319,11 +318,7 @@ func provenText(p *proof.Proven, t *proof.Trust) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Transaction %s\nis in block %d of %s, dated %s,\n", p.Hash, p.Height, safetext.Quote(p.NetworkID), describe.UTC(uint64(p.Time)))
 	if p.Code == ledger.Applied {
-		effects := "effects"
-		if len(p.Events) == 1 {
-			effects = "effect"
-		}
-		fmt.Fprintf(&b, "and was applied, with %d %s.\n\n", len(p.Events), effects)
+		fmt.Fprintf(&b, "and was applied, with %d %s.\n\n", len(p.Events), english.PluralWord(len(p.Events), "effect", ""))
 	} else {
 		fmt.Fprintf(&b, "and was refused: %s (%s).\n\n", p.Code.Info().Meaning, p.Code.Info().Name)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -187,22 +186,12 @@ func (f *sendFlags) authorise(o *operationBuilder, body ledger.Body) (confirmedT
 }
 
 func signingQuestion(keys []keyFile) string {
-	addresses := make([]string, len(keys))
-	for i, k := range keys {
-		addresses[i] = k.Address.String()
-	}
-	return "Sign as " + strings.Join(addresses, " and ") + ", and send?"
+	return "Sign as " + joinItems(addressesOf(keys), " and ", crypto.Address.String) + ", and send?"
 }
 
 // unlock decrypts the keys.
-func (f *sendFlags) unlock(c *cobra.Command, keys []keyFile) (signers []client.Signer, err error) {
-	signers = make([]client.Signer, len(keys))
-	for i, k := range keys {
-		if signers[i], err = f.keys.signer(c, k.File); err != nil {
-			return nil, err
-		}
-	}
-	return signers, nil
+func (f *sendFlags) unlock(c *cobra.Command, keys []keyFile) ([]client.Signer, error) {
+	return tryMapItems(keys, func(k keyFile) (client.Signer, error) { return f.keys.signer(c, k.File) })
 }
 
 // sender finds the key that --from names. With --build or --also-sign, an address without

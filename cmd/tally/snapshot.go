@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,12 +38,10 @@ func newSnapshotList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		lines, text := make([]snapshotSummary, len(all)), new(strings.Builder)
-		for i, s := range all {
-			lines[i] = summarizeSnapshot(s)
-			fmt.Fprintf(text, "height %d  %s  %d keys  %s\n", s.Height, describe.UTC(uint64(s.Time)), s.Keys, s.Dir)
-		}
-		return show(c, lines, cmp.Or(text.String(), "There are no snapshots yet. A running node takes one every snapshot.interval.\n"))
+		text := joinItems(all, "", func(s *snapshot.Snapshot) string {
+			return fmt.Sprintf("height %d  %s  %d keys  %s\n", s.Height, describe.UTC(uint64(s.Time)), s.Keys, s.Dir)
+		})
+		return show(c, mapItems(all, summarizeSnapshot), cmp.Or(text, "There are no snapshots yet. A running node takes one every snapshot.interval.\n"))
 	})
 }
 
@@ -69,15 +66,12 @@ func newSnapshotCreate() *cobra.Command {
 
 // snapshotFailure adds advice to an error of recovery.CreateSnapshot.
 func snapshotFailure(err error) error {
-	switch {
-	case errors.Is(err, recovery.ErrNotRunning):
-		return exitError(exitConfig, err, "start the node with `tally start`, because a snapshot needs the votes in the next two blocks")
-	case errors.Is(err, control.ErrStopped), errors.Is(err, fs.ErrPermission):
-		return exitError(exitConfig, err, "")
-	case errors.Is(err, control.ErrTimeout):
-		return exitError(exitFailed, err, "if the chain is halted, a snapshot that has started is completed when blocks resume")
-	}
-	return err
+	return cmp.Or(
+		exitErrorIf(err, recovery.ErrNotRunning, exitConfig, "start the node with `tally start`, because a snapshot needs the votes in the next two blocks"),
+		exitErrorIf(err, control.ErrStopped, exitConfig, ""),
+		exitErrorIf(err, fs.ErrPermission, exitConfig, ""),
+		exitErrorIf(err, control.ErrTimeout, exitFailed, "if the chain is halted, a snapshot that has started is completed when blocks resume"),
+		err)
 }
 
 func newSnapshotExport() *cobra.Command {
