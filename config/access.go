@@ -79,8 +79,9 @@ type Change struct {
 // the order of the file.
 func Changes(before, after Config) []Change {
 	var changes []Change
-	for _, s := range settings {
-		if was, is := s.render(&before), s.render(&after); was != is {
+	old := before.settings()
+	for i, s := range after.settings() {
+		if was, is := old[i].render(), s.render(); was != is {
 			changes = append(changes, Change{Key: s.name, Was: was, Is: is, Live: s.live})
 		}
 	}

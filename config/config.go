@@ -156,9 +156,9 @@ type Admission struct {
 
 // Default returns a new copy of the defaults, which suit a low-latency permissioned network.
 func Default() (c Config) {
-	for _, s := range settings {
+	for _, s := range c.settings() {
 		if s.reset != nil {
-			s.reset(&c)
+			s.reset()
 		}
 	}
 	return c

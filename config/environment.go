@@ -28,9 +28,9 @@ func injected(name, value string) bool {
 // unknownVariables reports the entries of environ ("NAME=value") that look like misspelled
 // settings: their name has the prefix of a known section, or is close to a setting's name.
 func unknownVariables(environ []string) []error {
-	known := make([]string, len(settings))
-	for i, s := range settings {
-		known[i] = s.environment()
+	var known []string
+	for _, s := range new(Config).settings() {
+		known = append(known, s.environment())
 	}
 	var problems []error
 	for _, entry := range slices.Sorted(slices.Values(environ)) {

@@ -39,181 +39,157 @@ const (
 )
 
 // settings lists all keys except those of [comet], in file order. Each row gives the name,
-// default, description, field and allowed values. Lists default to empty.
-var settings = []setting{
-	text("moniker", "tally", "The name that this node shows to its peers.",
-		"1 to 64 printable ASCII characters, without leading or trailing spaces",
-		func(c *Config) *string { return &c.Moniker }, goodMoniker),
-	text("p2p.listen", "0.0.0.0:26656", "The address to listen on for peer connections.", listenForm,
-		func(c *Config) *string { return &c.P2P.Listen }, goodListen),
-	text("p2p.external", "", "The address that peers should dial, if it differs from p2p.listen.",
-		"an empty string or "+dialForm,
-		func(c *Config) *string { return &c.P2P.External }, optional(goodDial)),
-	list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm,
-		func(c *Config) *[]string { return &c.P2P.Peers }, maxPeers, peerID),
+// default, description, field and allowed values. Lists default to empty. The settings read and write c.
+func (c *Config) settings() []setting {
+	return []setting{
+		text("moniker", "tally", "The name that this node shows to its peers.",
+			"1 to 64 printable ASCII characters, without leading or trailing spaces", &c.Moniker, goodMoniker),
+		text("p2p.listen", "0.0.0.0:26656", "The address to listen on for peer connections.", listenForm,
+			&c.P2P.Listen, goodListen),
+		text("p2p.external", "", "The address that peers should dial, if it differs from p2p.listen.",
+			"an empty string or "+dialForm, &c.P2P.External, optional(goodDial)),
+		list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm, &c.P2P.Peers, maxPeers, peerID),
 
-	text("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.",
-		"an empty string or "+listenForm,
-		func(c *Config) *string { return &c.Signer.Listen }, optional(goodListen)),
-	text("signer.key", "", "The validator's public key, as printed by the signer. A signer with another key is rejected.",
-		"0x and 64 hexadecimal digits", func(c *Config) *string { return &c.Signer.Key }, optional(publicKey.MatchString)),
-	text("signer.id", "", "The only signer ID to accept. If empty, any signer that presents signer.key is accepted.\nLeave it empty for Horcrux.",
-		"40 lower-case hexadecimal digits", func(c *Config) *string { return &c.Signer.ID }, optional(nodeID.MatchString)),
+		text("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.",
+			"an empty string or "+listenForm, &c.Signer.Listen, optional(goodListen)),
+		text("signer.key", "", "The validator's public key, as printed by the signer. A signer with another key is rejected.",
+			"0x and 64 hexadecimal digits", &c.Signer.Key, optional(publicKey.MatchString)),
+		text("signer.id", "", "The only signer ID to accept. If empty, any signer that presents signer.key is accepted.\nLeave it empty for Horcrux.",
+			"40 lower-case hexadecimal digits", &c.Signer.ID, optional(nodeID.MatchString)),
 
-	text("rpc.listen", "127.0.0.1:8545", "The address to listen on for JSON-RPC. If it is not a loopback address, use TLS and\nAPI keys, or a reverse proxy.", listenForm,
-		func(c *Config) *string { return &c.RPC.Listen }, goodListen),
-	whole("rpc.max_body_bytes", 5<<20, "The maximum size of a request body or WebSocket message.", "bytes",
-		func(c *Config) *int { return &c.RPC.MaxBodyBytes }, 4096, 128<<20),
-	whole("rpc.max_batch", 1000, "The maximum number of calls in one batch.", "",
-		func(c *Config) *int { return &c.RPC.MaxBatch }, 1, 10_000),
-	whole("rpc.max_waiting", 4096, "The maximum number of concurrent calls that wait for a receipt.", "",
-		func(c *Config) *int { return &c.RPC.MaxWaiting }, 1, 1_000_000),
-	whole("rpc.max_concurrent", 1024, "The maximum number of concurrent calls, excluding those that wait for a receipt.", "",
-		func(c *Config) *int { return &c.RPC.MaxConcurrent }, 1, 1_000_000),
-	whole("rpc.max_connections", 4096, "The maximum number of open connections, HTTP and WebSocket together.", "",
-		func(c *Config) *int { return &c.RPC.MaxConnections }, 1, 1_000_000),
-	whole("rpc.max_subscriptions", 10_000, "The maximum number of WebSocket subscriptions across all connections.", "",
-		func(c *Config) *int { return &c.RPC.MaxSubscriptions }, 1, 1_000_000),
-	whole("rpc.max_connection_subscriptions", 1024, "The maximum number of subscriptions per WebSocket connection.", "",
-		func(c *Config) *int { return &c.RPC.MaxConnectionSubscriptions }, 1, 1_000_000),
-	duration("rpc.wait_timeout", 30*time.Second, "The maximum time that a call waits for a receipt.",
-		func(c *Config) *time.Duration { return &c.RPC.WaitTimeout }, 100*time.Millisecond, 10*time.Minute),
-	duration("rpc.read_timeout", 30*time.Second, "The time limit for reading a request.",
-		func(c *Config) *time.Duration { return &c.RPC.ReadTimeout }, 100*time.Millisecond, 10*time.Minute),
-	duration("rpc.idle_timeout", 2*time.Minute, "How long an idle HTTP connection stays open.",
-		func(c *Config) *time.Duration { return &c.RPC.IdleTimeout }, 100*time.Millisecond, time.Hour),
+		text("rpc.listen", "127.0.0.1:8545", "The address to listen on for JSON-RPC. If it is not a loopback address, use TLS and\nAPI keys, or a reverse proxy.", listenForm,
+			&c.RPC.Listen, goodListen),
+		whole("rpc.max_body_bytes", 5<<20, "The maximum size of a request body or WebSocket message.", "bytes",
+			&c.RPC.MaxBodyBytes, 4096, 128<<20),
+		whole("rpc.max_batch", 1000, "The maximum number of calls in one batch.", "", &c.RPC.MaxBatch, 1, 10_000),
+		whole("rpc.max_waiting", 4096, "The maximum number of concurrent calls that wait for a receipt.", "",
+			&c.RPC.MaxWaiting, 1, 1_000_000),
+		whole("rpc.max_concurrent", 1024, "The maximum number of concurrent calls, excluding those that wait for a receipt.", "",
+			&c.RPC.MaxConcurrent, 1, 1_000_000),
+		whole("rpc.max_connections", 4096, "The maximum number of open connections, HTTP and WebSocket together.", "",
+			&c.RPC.MaxConnections, 1, 1_000_000),
+		whole("rpc.max_subscriptions", 10_000, "The maximum number of WebSocket subscriptions across all connections.", "",
+			&c.RPC.MaxSubscriptions, 1, 1_000_000),
+		whole("rpc.max_connection_subscriptions", 1024, "The maximum number of subscriptions per WebSocket connection.", "",
+			&c.RPC.MaxConnectionSubscriptions, 1, 1_000_000),
+		duration("rpc.wait_timeout", 30*time.Second, "The maximum time that a call waits for a receipt.",
+			&c.RPC.WaitTimeout, 100*time.Millisecond, 10*time.Minute),
+		duration("rpc.read_timeout", 30*time.Second, "The time limit for reading a request.",
+			&c.RPC.ReadTimeout, 100*time.Millisecond, 10*time.Minute),
+		duration("rpc.idle_timeout", 2*time.Minute, "How long an idle HTTP connection stays open.",
+			&c.RPC.IdleTimeout, 100*time.Millisecond, time.Hour),
 
-	live(text("rpc.tls_cert", "", "The PEM file with the server's TLS certificate, followed by its issuers' certificates.\n"+
-		"If empty, the server uses plain HTTP. The path is absolute or relative to the home directory.\n"+
-		"A certificate can be replaced while the node runs, but turning TLS on or off needs a restart.",
-		"the path of a file, or an empty string",
-		func(c *Config) *string { return &c.RPC.TLSCert }, plainPath)),
-	live(text("rpc.tls_key", "", "The PEM file with the certificate's private key. Only the node's user should be able to read it.",
-		"the path of a file, or an empty string",
-		func(c *Config) *string { return &c.RPC.TLSKey }, plainPath)),
-	live(list("rpc.allowed_origins", "The web origins allowed to call the API (CORS), such as \"https://app.example\", or \"*\" for all.\n"+
-		"Programs and wallet extensions do not need to be listed.", originForm,
-		func(c *Config) *[]string { return &c.RPC.AllowedOrigins }, maxOrigins, originKey)),
-	live(text("rpc.keys_file", "", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
-		"The path is absolute or relative to the home directory.",
-		"the path of a file, or an empty string",
-		func(c *Config) *string { return &c.RPC.KeysFile }, plainPath)),
-	live(whole("rpc.rate", 0, "The rate limit in calls per second per IP address (per /64 for IPv6). 0 means no limit.\n"+
-		"An API key with its own rate uses that rate instead. Keys with the admin scope are exempt.", "",
-		func(c *Config) *int { return &c.RPC.Rate }, 0, maxRate)),
-	live(whole("rpc.burst", 0, "The maximum burst of calls from one IP address. 0 means the same as rpc.rate.", "",
-		func(c *Config) *int { return &c.RPC.Burst }, 0, maxRate)),
-	live(list("rpc.trusted_proxies", "The networks of your reverse proxies. The node reads the client's address from\n"+
-		"X-Forwarded-For only on connections from these networks.", proxyForm,
-		func(c *Config) *[]string { return &c.RPC.TrustedProxies }, maxProxies, proxyKey)),
+		live(text("rpc.tls_cert", "", "The PEM file with the server's TLS certificate, followed by its issuers' certificates.\n"+
+			"If empty, the server uses plain HTTP. The path is absolute or relative to the home directory.\n"+
+			"A certificate can be replaced while the node runs, but turning TLS on or off needs a restart.",
+			"the path of a file, or an empty string", &c.RPC.TLSCert, plainPath)),
+		live(text("rpc.tls_key", "", "The PEM file with the certificate's private key. Only the node's user should be able to read it.",
+			"the path of a file, or an empty string", &c.RPC.TLSKey, plainPath)),
+		live(list("rpc.allowed_origins", "The web origins allowed to call the API (CORS), such as \"https://app.example\", or \"*\" for all.\n"+
+			"Programs and wallet extensions do not need to be listed.", originForm, &c.RPC.AllowedOrigins, maxOrigins, originKey)),
+		live(text("rpc.keys_file", "", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
+			"The path is absolute or relative to the home directory.",
+			"the path of a file, or an empty string", &c.RPC.KeysFile, plainPath)),
+		live(whole("rpc.rate", 0, "The rate limit in calls per second per IP address (per /64 for IPv6). 0 means no limit.\n"+
+			"An API key with its own rate uses that rate instead. Keys with the admin scope are exempt.", "",
+			&c.RPC.Rate, 0, maxRate)),
+		live(whole("rpc.burst", 0, "The maximum burst of calls from one IP address. 0 means the same as rpc.rate.", "",
+			&c.RPC.Burst, 0, maxRate)),
+		live(list("rpc.trusted_proxies", "The networks of your reverse proxies. The node reads the client's address from\n"+
+			"X-Forwarded-For only on connections from these networks.", proxyForm, &c.RPC.TrustedProxies, maxProxies, proxyKey)),
 
-	text("webhooks.file", "", "The file that defines the webhooks (see docs/WEBHOOKS.md). If empty, webhooks are disabled.\n"+
-		"The path is absolute or relative to the home directory.", "the path of a file, or an empty string",
-		func(c *Config) *string { return &c.Webhooks.File }, plainPath),
-	text("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.",
-		"an empty string or "+listenForm,
-		func(c *Config) *string { return &c.Metrics.Listen }, optional(goodListen)),
-	boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
-		"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.",
-		func(c *Config) *bool { return &c.Metrics.Pprof }),
-	text("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.",
-		"an empty string or "+listenForm,
-		func(c *Config) *string { return &c.Explorer.Listen }, optional(goodListen)),
-	database(text("explorer.database", "", "The explorer's database: an SQLite file (absolute or relative to the home directory) or a\n"+
-		"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
-		"If empty, the explorer uses data/explorer.db.",
-		"an empty string, a path or a URL",
-		func(c *Config) *string { return &c.Explorer.Database }, optional(goodDatabase)),
-		func(c *Config) *string { return &c.Explorer.Database }),
-	text("explorer.base_path", "", "The path under which a reverse proxy publishes the explorer, such as \"/ledger\".",
-		"an empty string or "+BasePathForm,
-		func(c *Config) *string { return &c.Explorer.BasePath }, goodBasePath),
-	text("explorer.keys_file", "", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
-		"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
-		"the file when it changes, but changing this setting requires a restart.", "the path of a file, or an empty string",
-		func(c *Config) *string { return &c.Explorer.KeysFile }, plainPath),
-	text("explorer.address_book", "", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
-		"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
-		"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.", "the path of a file, or an empty string",
-		func(c *Config) *string { return &c.Explorer.AddressBook }, plainPath),
-	list("explorer.address_book_viewers", "The networks of the clients that may see the names in explorer.address_book.\n"+
-		"With explorer.keys_file, they also need an unbound key, and an empty list allows every network.\n"+
-		"List any reverse proxy in rpc.trusted_proxies, not here.", proxyForm,
-		func(c *Config) *[]string { return &c.Explorer.AddressBookViewers }, maxProxies, proxyKey),
-	text("explorer.operator_name", "", "The name of the bank or other operator, which appears at the top of printed statements.",
-		"one line of text, or an empty string",
-		func(c *Config) *string { return &c.Explorer.OperatorName }, plainPath),
-	text("log.format", "text", "The log format: \"text\" for people, \"json\" for programs.", `"text" or "json"`,
-		func(c *Config) *string { return &c.Log.Format }, among("text", "json")),
-	live(text("log.level", "info", "The minimum severity to log.",
-		`"debug", "info", "warn" or "error"`,
-		func(c *Config) *string { return &c.Log.Level }, among("debug", "info", "warn", "error"))),
+		text("webhooks.file", "", "The file that defines the webhooks (see docs/WEBHOOKS.md). If empty, webhooks are disabled.\n"+
+			"The path is absolute or relative to the home directory.", "the path of a file, or an empty string",
+			&c.Webhooks.File, plainPath),
+		text("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.",
+			"an empty string or "+listenForm, &c.Metrics.Listen, optional(goodListen)),
+		boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
+			"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.", &c.Metrics.Pprof),
+		text("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.",
+			"an empty string or "+listenForm, &c.Explorer.Listen, optional(goodListen)),
+		database("explorer.database", "The explorer's database: an SQLite file (absolute or relative to the home directory) or a\n"+
+			"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
+			"If empty, the explorer uses data/explorer.db.", &c.Explorer.Database),
+		text("explorer.base_path", "", "The path under which a reverse proxy publishes the explorer, such as \"/ledger\".",
+			"an empty string or "+BasePathForm, &c.Explorer.BasePath, goodBasePath),
+		text("explorer.keys_file", "", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
+			"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
+			"the file when it changes, but changing this setting requires a restart.", "the path of a file, or an empty string",
+			&c.Explorer.KeysFile, plainPath),
+		text("explorer.address_book", "", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
+			"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
+			"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.", "the path of a file, or an empty string",
+			&c.Explorer.AddressBook, plainPath),
+		list("explorer.address_book_viewers", "The networks of the clients that may see the names in explorer.address_book.\n"+
+			"With explorer.keys_file, they also need an unbound key, and an empty list allows every network.\n"+
+			"List any reverse proxy in rpc.trusted_proxies, not here.", proxyForm,
+			&c.Explorer.AddressBookViewers, maxProxies, proxyKey),
+		text("explorer.operator_name", "", "The name of the bank or other operator, which appears at the top of printed statements.",
+			"one line of text, or an empty string", &c.Explorer.OperatorName, plainPath),
+		text("log.format", "text", "The log format: \"text\" for people, \"json\" for programs.", `"text" or "json"`,
+			&c.Log.Format, among("text", "json")),
+		live(text("log.level", "info", "The minimum severity to log.",
+			`"debug", "info", "warn" or "error"`, &c.Log.Level, among("debug", "info", "warn", "error"))),
 
-	whole("state.cache_bytes", 128<<20, "The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.", "bytes",
-		func(c *Config) *int64 { return &c.State.CacheBytes }, 1<<20, 1<<40),
-	whole("state.buffer_bytes", 32<<20, "The size of a write buffer (memtable). Each of the node's databases uses up to two.\n"+
-		"Smaller buffers cause more frequent compactions on a busy node.", "bytes",
-		func(c *Config) *int64 { return &c.State.BufferBytes }, 1<<20, 1<<30),
-	whole("state.provable_heights", 16, "The number of recent heights for which state proofs are available, regardless of age.", "",
-		func(c *Config) *int { return &c.State.ProvableHeights }, 2, 128),
-	duration("state.provable_period", 30*time.Second, "State proofs are also available for heights committed within this period.",
-		func(c *Config) *time.Duration { return &c.State.ProvablePeriod }, time.Second, 10*time.Minute),
-	duration("snapshot.interval", time.Hour, "The time between snapshots, or 0s to disable them. Use the same value on every node,\nso that a new node can download a snapshot from all of them.",
-		func(c *Config) *time.Duration { return &c.Snapshot.Interval }, 0, 30*24*time.Hour),
-	text("storage.keep", "all", "The blocks to retain, with their receipts and histories: \"all\", or a minimum period\n"+
-		"(\"90d\") or number (\"100000 blocks\"). Pruning requires snapshots; see snapshot.interval.", keepForm,
-		func(c *Config) *string { return &c.Storage.Keep }, goodKeep),
-	text("storage.archive", "", "The directory in which the node continuously archives blocks (absolute or relative to the\n"+
-		"home directory). A block is pruned only after it is archived. If empty, archiving is disabled.",
-		"an empty string or a path of printable characters", func(c *Config) *string { return &c.Storage.Archive }, optional(plainPath)),
-	whole("mempool.max_txs", 50_000, "The maximum number of pending transactions.", "",
-		func(c *Config) *int { return &c.Mempool.MaxTxs }, 1, maxCount),
-	whole("mempool.max_bytes", 256<<20, "The memory limit for pending transactions. Each counts as 4 times its size plus 1280 bytes,\n"+
-		"roughly its maximum size when decoded. A simple payment counts as about 2000 bytes.", "bytes",
-		func(c *Config) *int64 { return &c.Mempool.MaxBytes }, 1<<20, 1<<40),
-	whole("mempool.max_tx_bytes", 512<<10, "The maximum size of a pending transaction. Use the same value on every node, because\n"+
-		"a node with a lower limit rejects larger transactions from its peers.", "bytes",
-		func(c *Config) *int { return &c.Mempool.MaxTxBytes }, 1024, 512<<10),
-	whole("mempool.account_txs", 0, "The maximum number of pending transactions per account. 0 means an eighth of max_txs.", "",
-		func(c *Config) *int { return &c.Mempool.AccountTxs }, 0, maxCount),
-	whole("mempool.account_bytes", 0, "The memory limit per account, counted as for max_bytes. 0 means an eighth of max_bytes.", "bytes",
-		func(c *Config) *int64 { return &c.Mempool.AccountBytes }, 0, 1<<40),
-	whole("mempool.member_txs", 0, "The maximum number of pending transactions per member. If the network has members, accounts\n"+
-		"without a member share one such quota. 0 means half of max_txs.", "",
-		func(c *Config) *int { return &c.Mempool.MemberTxs }, 0, maxCount),
-	whole("mempool.member_bytes", 0, "The memory limit per member, counted as for max_bytes. 0 means half of max_bytes.", "bytes",
-		func(c *Config) *int64 { return &c.Mempool.MemberBytes }, 0, 1<<40),
-	whole("mempool.pace", 125, "The target latency for other members while one member overloads the network, in percent of\n"+
-		"normal latency. The node proposes smaller blocks to meet the target. 0 means full-size blocks,\n"+
-		"which give the highest throughput but delay every member.", "",
-		func(c *Config) *int { return &c.Mempool.Pace }, 0, 10_000),
+		whole("state.cache_bytes", 128<<20, "The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.", "bytes",
+			&c.State.CacheBytes, 1<<20, 1<<40),
+		whole("state.buffer_bytes", 32<<20, "The size of a write buffer (memtable). Each of the node's databases uses up to two.\n"+
+			"Smaller buffers cause more frequent compactions on a busy node.", "bytes", &c.State.BufferBytes, 1<<20, 1<<30),
+		whole("state.provable_heights", 16, "The number of recent heights for which state proofs are available, regardless of age.", "",
+			&c.State.ProvableHeights, 2, 128),
+		duration("state.provable_period", 30*time.Second, "State proofs are also available for heights committed within this period.",
+			&c.State.ProvablePeriod, time.Second, 10*time.Minute),
+		duration("snapshot.interval", time.Hour, "The time between snapshots, or 0s to disable them. Use the same value on every node,\nso that a new node can download a snapshot from all of them.",
+			&c.Snapshot.Interval, 0, 30*24*time.Hour),
+		text("storage.keep", "all", "The blocks to retain, with their receipts and histories: \"all\", or a minimum period\n"+
+			"(\"90d\") or number (\"100000 blocks\"). Pruning requires snapshots; see snapshot.interval.", keepForm,
+			&c.Storage.Keep, goodKeep),
+		text("storage.archive", "", "The directory in which the node continuously archives blocks (absolute or relative to the\n"+
+			"home directory). A block is pruned only after it is archived. If empty, archiving is disabled.",
+			"an empty string or a path of printable characters", &c.Storage.Archive, optional(plainPath)),
+		whole("mempool.max_txs", 50_000, "The maximum number of pending transactions.", "", &c.Mempool.MaxTxs, 1, maxCount),
+		whole("mempool.max_bytes", 256<<20, "The memory limit for pending transactions. Each counts as 4 times its size plus 1280 bytes,\n"+
+			"roughly its maximum size when decoded. A simple payment counts as about 2000 bytes.", "bytes",
+			&c.Mempool.MaxBytes, 1<<20, 1<<40),
+		whole("mempool.max_tx_bytes", 512<<10, "The maximum size of a pending transaction. Use the same value on every node, because\n"+
+			"a node with a lower limit rejects larger transactions from its peers.", "bytes", &c.Mempool.MaxTxBytes, 1024, 512<<10),
+		whole("mempool.account_txs", 0, "The maximum number of pending transactions per account. 0 means an eighth of max_txs.", "",
+			&c.Mempool.AccountTxs, 0, maxCount),
+		whole("mempool.account_bytes", 0, "The memory limit per account, counted as for max_bytes. 0 means an eighth of max_bytes.", "bytes",
+			&c.Mempool.AccountBytes, 0, 1<<40),
+		whole("mempool.member_txs", 0, "The maximum number of pending transactions per member. If the network has members, accounts\n"+
+			"without a member share one such quota. 0 means half of max_txs.", "", &c.Mempool.MemberTxs, 0, maxCount),
+		whole("mempool.member_bytes", 0, "The memory limit per member, counted as for max_bytes. 0 means half of max_bytes.", "bytes",
+			&c.Mempool.MemberBytes, 0, 1<<40),
+		whole("mempool.pace", 125, "The target latency for other members while one member overloads the network, in percent of\n"+
+			"normal latency. The node proposes smaller blocks to meet the target. 0 means full-size blocks,\n"+
+			"which give the highest throughput but delay every member.", "", &c.Mempool.Pace, 0, 10_000),
 
-	duration("consensus.heartbeat_interval", 10*time.Second, "The time between empty blocks on an idle network.",
-		func(c *Config) *time.Duration { return &c.Consensus.HeartbeatInterval }, time.Second, time.Hour),
-	timeout("consensus.timeout_propose", time.Second, "How long the first round of a height waits for a block proposal.\n"+
-		"A node does not wait for a proposer that has been unreachable for a few seconds.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPropose }),
-	timeout("consensus.timeout_propose_delta", 500*time.Millisecond, "The increase in timeout_propose for each further round.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutProposeDelta }),
-	timeout("consensus.timeout_prevote", 300*time.Millisecond, "How long the first round waits for prevotes to agree.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPrevote }),
-	timeout("consensus.timeout_prevote_delta", 300*time.Millisecond, "The increase in timeout_prevote for each further round.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPrevoteDelta }),
-	timeout("consensus.timeout_precommit", 300*time.Millisecond, "How long the first round waits for precommits to agree.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPrecommit }),
-	timeout("consensus.timeout_precommit_delta", 300*time.Millisecond, "The increase in timeout_precommit for each further round.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutPrecommitDelta }),
-	duration("consensus.timeout_commit", 0, "The pause after each block to collect late votes. It adds latency to every transaction.",
-		func(c *Config) *time.Duration { return &c.Consensus.TimeoutCommit }, 0, time.Minute),
-	heights("consensus.skip_upgrades", "The heights of upgrades to skip, for a network halted at an upgrade that no release supports.\n"+
-		"The node resumes once validators with more than two thirds of the voting power list the\n"+
-		"same height. See docs/UPGRADES.md for the procedure.",
-		func(c *Config) *[]uint64 { return &c.Consensus.SkipUpgrades }),
+		duration("consensus.heartbeat_interval", 10*time.Second, "The time between empty blocks on an idle network.",
+			&c.Consensus.HeartbeatInterval, time.Second, time.Hour),
+		timeout("consensus.timeout_propose", time.Second, "How long the first round of a height waits for a block proposal.\n"+
+			"A node does not wait for a proposer that has been unreachable for a few seconds.", &c.Consensus.TimeoutPropose),
+		timeout("consensus.timeout_propose_delta", 500*time.Millisecond, "The increase in timeout_propose for each further round.",
+			&c.Consensus.TimeoutProposeDelta),
+		timeout("consensus.timeout_prevote", 300*time.Millisecond, "How long the first round waits for prevotes to agree.",
+			&c.Consensus.TimeoutPrevote),
+		timeout("consensus.timeout_prevote_delta", 300*time.Millisecond, "The increase in timeout_prevote for each further round.",
+			&c.Consensus.TimeoutPrevoteDelta),
+		timeout("consensus.timeout_precommit", 300*time.Millisecond, "How long the first round waits for precommits to agree.",
+			&c.Consensus.TimeoutPrecommit),
+		timeout("consensus.timeout_precommit_delta", 300*time.Millisecond, "The increase in timeout_precommit for each further round.",
+			&c.Consensus.TimeoutPrecommitDelta),
+		duration("consensus.timeout_commit", 0, "The pause after each block to collect late votes. It adds latency to every transaction.",
+			&c.Consensus.TimeoutCommit, 0, time.Minute),
+		heights("consensus.skip_upgrades", "The heights of upgrades to skip, for a network halted at an upgrade that no release supports.\n"+
+			"The node resumes once validators with more than two thirds of the voting power list the\n"+
+			"same height. See docs/UPGRADES.md for the procedure.", &c.Consensus.SkipUpgrades),
 
-	whole("admission.workers", 0, "The number of signatures to verify in parallel. 0 means one per CPU core.", "",
-		func(c *Config) *int { return &c.Admission.Workers }, 0, 1024),
-	whole("admission.signer_cache_bytes", 64<<20, "The size of the cache of signers recovered from signatures.", "bytes",
-		func(c *Config) *int64 { return &c.Admission.SignerCacheBytes }, 1<<20, 1<<40),
+		whole("admission.workers", 0, "The number of signatures to verify in parallel. 0 means one per CPU core.", "",
+			&c.Admission.Workers, 0, 1024),
+		whole("admission.signer_cache_bytes", 64<<20, "The size of the cache of signers recovered from signatures.", "bytes",
+			&c.Admission.SignerCacheBytes, 1<<20, 1<<40),
+	}
 }
 
 var (
@@ -222,7 +198,7 @@ var (
 )
 
 // timeout defines a consensus timeout. It must be positive, or consensus would run in a busy loop.
-func timeout(name string, defaultValue time.Duration, doc string, field func(*Config) *time.Duration) setting {
+func timeout(name string, defaultValue time.Duration, doc string, field *time.Duration) setting {
 	return duration(name, defaultValue, doc, field, time.Millisecond, time.Minute)
 }
 

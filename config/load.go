@@ -68,7 +68,7 @@ func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	}
 	problems := slices.Concat(unknownKeys(tree), unknownVariables(environ))
 	c, sources := Default(), map[string]Source{}
-	for _, s := range settings {
+	for _, s := range c.settings() {
 		if err := v.BindEnv(s.name, s.environment()); err != nil {
 			return Config{}, nil, fmt.Errorf("bind %s: %w", s.environment(), err)
 		}
@@ -86,22 +86,21 @@ func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	return c, sources, errors.Join(problems...)
 }
 
-// take copies the setting's value, if set, from viper to c and returns its source.
+// take copies the setting's value, if set, from viper to c and returns its source. s must be one of c.settings().
 func (s setting) take(v *viper.Viper, c *Config) (Source, error) {
 	_, inEnvironment := os.LookupEnv(s.environment())
 	raw := v.Get(s.name)
 	if raw == nil {
 		return FromDefault, nil
 	}
-	source, move := FromFile, func(trial *Config) bool { return s.decode(trial, raw) }
+	source, move := FromFile, func() bool { return s.decode(raw) }
 	if value, isText := raw.(string); inEnvironment && isText {
-		source, move = FromEnvironment, func(trial *Config) bool { return s.parse(trial, value) }
+		source, move = FromEnvironment, func() bool { return s.parse(value) }
 	}
-	trial := *c
-	if !move(&trial) {
+	if before := *c; !move() {
+		*c = before
 		return source, fmt.Errorf("%s = %w", s.subject(source), wrong(raw, s.form))
 	}
-	*c = trial
 	return source, nil
 }
 
@@ -140,7 +139,7 @@ func unknownKeys(tree map[string]any) []error {
 // knownNames returns the names of all keys and tables.
 func knownNames() []string {
 	names := []string{"comet"}
-	for _, s := range settings {
+	for _, s := range new(Config).settings() {
 		names = append(names, s.name)
 	}
 	for _, s := range sections[1:] {

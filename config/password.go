@@ -36,23 +36,17 @@ func WithoutPassword(dsn string) string {
 	return scheme + "://" + before + "?" + strings.Join(pairs, "&")
 }
 
-// database hides the password of a database setting in errors and in the result of Show. The file keeps the
-// password.
-func database(s setting, field func(*Config) *string) setting {
-	check := s.check
-	without := func(c *Config) Config {
-		other := *c
-		*field(&other) = WithoutPassword(*field(c))
-		return other
+// database defines a database setting, whose password is hidden in errors and in the result of Show. The file keeps
+// the password.
+func database(name, doc string, field *string) setting {
+	define := func(field *string) setting {
+		return text(name, "", doc, "an empty string, a path or a URL", field, optional(goodDatabase))
 	}
-	s.show = func(c *Config) string {
-		other := without(c)
-		return s.render(&other)
-	}
-	s.check = func(c *Config) error {
-		if err := check(c); err != nil {
-			other := without(c)
-			return check(&other)
+	s := define(field)
+	s.show = func() string { return tomlString(WithoutPassword(*field)) }
+	s.check = func() error {
+		if define(field).check() != nil {
+			return define(new(WithoutPassword(*field))).check()
 		}
 		return nil
 	}

@@ -40,12 +40,12 @@ func referenceTables() string {
 	escape := strings.NewReplacer("\n", " ", "|", `\|`, "*", `\*`, "<", `\<`).Replace
 	defaults := Default()
 	rows := map[string]string{}
-	for _, s := range settings {
+	for _, s := range defaults.settings() {
 		section, _, nested := strings.Cut(s.name, ".")
 		if !nested {
 			section = ""
 		}
-		rows[section] += fmt.Sprintf("| `%s` | `%s` | %s | %s |\n", s.name, s.render(&defaults), escape(s.doc), escape(s.form))
+		rows[section] += fmt.Sprintf("| `%s` | `%s` | %s | %s |\n", s.name, s.render(), escape(s.doc), escape(s.form))
 	}
 	var b strings.Builder
 	for _, section := range sections {

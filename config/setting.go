@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A setting describes one key and converts its value between the file, the environment and a Config.
+// A setting describes one key and converts its value between the file, the environment and a field of a Config.
 type setting struct {
 	// name is the key with its section: "rpc.max_batch".
 	name string
@@ -18,17 +18,17 @@ type setting struct {
 	// form describes the expected value. It appears after the word "want" in error messages.
 	form string
 	// reset stores the default. It is nil for lists.
-	reset func(*Config)
+	reset func()
 	// decode stores a value from the TOML decoder and reports whether its type is right.
-	decode func(*Config, any) bool
+	decode func(any) bool
 	// parse stores a value from the environment and reports whether it is well-formed.
-	parse func(*Config, string) bool
+	parse func(string) bool
 	// render writes the value as TOML.
-	render func(*Config) string
+	render func() string
 	// show, if not nil, is like render, but hides secrets.
-	show func(*Config) string
+	show func() string
 	// check validates the value.
-	check func(*Config) error
+	check func() error
 	// live reports whether a running node can reload the setting.
 	live bool
 }
@@ -77,23 +77,23 @@ var (
 )
 
 // scalar defines a single-valued setting, whose value is validated by the function named good.
-func scalar[T any](name string, defaultValue T, doc, want string, of form[T], field func(*Config) *T, good func(T) bool) setting {
-	parse := func(c *Config, text string) (ok bool) {
+func scalar[T any](name string, defaultValue T, doc, want string, of form[T], field *T, good func(T) bool) setting {
+	parse := func(text string) (ok bool) {
 		v, err := of.parse(text)
-		*field(c) = v
+		*field = v
 		return err == nil
 	}
 	return setting{
 		name: name, doc: doc, form: want,
-		reset: func(c *Config) { *field(c) = defaultValue },
-		decode: func(c *Config, raw any) bool {
+		reset: func() { *field = defaultValue },
+		decode: func(raw any) bool {
 			text, ok := of.written(raw)
-			return ok && parse(c, text)
+			return ok && parse(text)
 		},
 		parse:  parse,
-		render: func(c *Config) string { return inlineTOML(of.shown(*field(c))) },
-		check: func(c *Config) error {
-			if v := *field(c); !good(v) {
+		render: func() string { return inlineTOML(of.shown(*field)) },
+		check: func() error {
+			if v := *field; !good(v) {
 				return wrong(of.shown(v), want)
 			}
 			return nil
@@ -102,7 +102,7 @@ func scalar[T any](name string, defaultValue T, doc, want string, of form[T], fi
 }
 
 // The whole function defines an integer setting with the range [low, high].
-func whole[T int | int64](name string, defaultValue T, doc, unit string, field func(*Config) *T, low, high T) setting {
+func whole[T int | int64](name string, defaultValue T, doc, unit string, field *T, low, high T) setting {
 	want := strings.TrimSpace(fmt.Sprintf("a whole number from %d to %d %s", low, high, unit))
 	parse := func(text string) (T, error) {
 		n, err := strconv.ParseInt(text, 10, 64)
@@ -116,62 +116,62 @@ func whole[T int | int64](name string, defaultValue T, doc, unit string, field f
 }
 
 // The text function defines a string setting, whose value is validated by the function named good.
-func text(name, defaultValue, doc, want string, field func(*Config) *string, good func(string) bool) setting {
+func text(name, defaultValue, doc, want string, field *string, good func(string) bool) setting {
 	return scalar(name, defaultValue, doc, want, textForm, field, good)
 }
 
 // boolean defines a setting that is false by default.
-func boolean(name, doc string, field func(*Config) *bool) setting {
+func boolean(name, doc string, field *bool) setting {
 	written := func(raw any) (string, bool) { b, ok := raw.(bool); return strconv.FormatBool(b), ok }
 	of := form[bool]{written, strconv.ParseBool, func(b bool) any { return b }}
 	return scalar(name, false, doc, "true or false", of, field, func(bool) bool { return true })
 }
 
 // duration defines a duration setting with the range [low, high].
-func duration(name string, defaultValue time.Duration, doc string, field func(*Config) *time.Duration, low, high time.Duration) setting {
+func duration(name string, defaultValue time.Duration, doc string, field *time.Duration, low, high time.Duration) setting {
 	want := fmt.Sprintf(`a duration from %s to %s, such as "%s"`, durationText(low), durationText(high), durationText(high/2))
 	return scalar(name, defaultValue, doc, want, durationForm, field, func(d time.Duration) bool { return d >= low && d <= high })
 }
 
 // The many function defines a list setting. The caller must set the setting's check function. An empty list is
 // nil.
-func many[T any](name, doc, want string, of form[T], field func(*Config) *[]T, render func([]T) string) setting {
-	add := func(c *Config, text string) bool {
+func many[T any](name, doc, want string, of form[T], field *[]T, render func([]T) string) setting {
+	add := func(text string) bool {
 		v, err := of.parse(text)
-		*field(c) = append(*field(c), v)
+		*field = append(*field, v)
 		return err == nil
 	}
 	return setting{
 		name: name, doc: doc, form: want,
-		decode: func(c *Config, raw any) bool {
+		decode: func(raw any) bool {
 			items, ok := raw.([]any)
-			*field(c) = nil
+			*field = nil
 			for _, item := range items {
 				text, right := of.written(item)
-				ok = ok && right && add(c, text)
+				ok = ok && right && add(text)
 			}
 			return ok
 		},
-		parse: func(c *Config, text string) bool {
-			*field(c) = nil
+		parse: func(text string) bool {
+			*field = nil
 			if strings.TrimSpace(text) == "" {
 				return true
 			}
 			ok := true
 			for item := range strings.SplitSeq(text, ",") {
-				ok = ok && add(c, strings.TrimSpace(item))
+				ok = ok && add(strings.TrimSpace(item))
 			}
 			return ok
 		},
-		render: func(c *Config) string { return render(*field(c)) },
+		render: func() string { return render(*field) },
 	}
 }
 
 // list defines a setting of at most limit strings. The key function validates an item and returns its identifier,
 // which must be unique in the list.
-func list(name, doc, want string, field func(*Config) *[]string, limit int, key func(string) (string, bool)) setting {
+func list(name, doc, want string, field *[]string, limit int, key func(string) (string, bool)) setting {
 	s := many(name, doc, "a list in which each entry is "+want, textForm, field, listText)
-	s.check = func(c *Config) error { return checkList(*field(c), want, limit, key) }
+	s.check = func() error { return checkList(*field, want, limit, key) }
 	return s
 }
 
@@ -181,10 +181,10 @@ const (
 )
 
 // heights defines a list of block heights.
-func heights(name, doc string, field func(*Config) *[]uint64) setting {
+func heights(name, doc string, field *[]uint64) setting {
 	s := many(name, doc, heightsForm, heightForm, field, heightsText)
-	s.check = func(c *Config) error {
-		list := *field(c)
+	s.check = func() error {
+		list := *field
 		if len(list) > maxHeights {
 			return fmt.Errorf("%d items: want at most %d", len(list), maxHeights)
 		}

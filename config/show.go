@@ -36,14 +36,14 @@ func Show(path string) ([]Setting, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := make([]Setting, 0, len(settings))
-	for _, s := range settings {
+	var shown []Setting
+	for _, s := range c.settings() {
 		value := s.render
 		if s.show != nil {
 			value = s.show
 		}
 		shown = append(shown, Setting{
-			Key: s.name, Value: value(&c), Source: sources[s.name], Variable: s.environment(),
+			Key: s.name, Value: value(), Source: sources[s.name], Variable: s.environment(),
 		})
 	}
 	return append(shown, showTree("comet", c.Comet)...), nil

@@ -19,8 +19,8 @@ func (c Config) Validate() error {
 // validate is like Validate, but calls the subject function to name the setting in each error.
 func (c Config) validate(subject func(setting) string) error {
 	var problems []error
-	for _, s := range settings {
-		if err := s.check(&c); err != nil {
+	for _, s := range c.settings() {
+		if err := s.check(); err != nil {
 			problems = append(problems, fmt.Errorf("%s = %w", subject(s), err))
 		}
 	}

@@ -49,18 +49,18 @@ func Write(path string, c Config) error {
 func render(c Config) []byte {
 	var b strings.Builder
 	b.WriteString(fileHead)
-	defaults := Default()
+	settings, defaults := c.settings(), new(Default()).settings()
 	for _, section := range sections {
 		if section.name != "" {
 			fmt.Fprintf(&b, "\n# %s\n[%s]\n", section.doc, section.name)
 		}
-		for _, s := range settings {
+		for i, s := range settings {
 			table, key := splitName(s.name)
 			if table != section.name {
 				continue
 			}
 			fmt.Fprintf(&b, "\n# %s\n# Allowed: %s. Default: %s.\n%s = %s\n",
-				strings.ReplaceAll(s.doc, "\n", "\n# "), s.form, s.render(&defaults), key, s.render(&c))
+				strings.ReplaceAll(s.doc, "\n", "\n# "), s.form, defaults[i].render(), key, s.render())
 		}
 	}
 	b.WriteString(cometHead)

@@ -232,13 +232,15 @@ func FuzzVariable(tf *testing.F) {
 		{"TALLY_RPC_PORT", "tcp://x"},
 		{"TALLY_RPC_KEYS_FILE", "keys\xa8"}, // not UTF-8: TOML cannot hold it
 	} {
-		which := slices.IndexFunc(settings, func(s setting) bool { return s.environment() == seed.name })
+		which := slices.IndexFunc(new(Config).settings(), func(s setting) bool { return s.environment() == seed.name })
 		f.Add(seed.name, seed.value, byte(max(0, which)))
 	}
 	f.Fuzz(func(t *testing.T, name, value string, which byte) {
 		unknownVariables([]string{name + "=" + value})
-		s, c, again := settings[int(which)%len(settings)], Default(), Default()
-		if !s.parse(&c, value) || s.check(&c) != nil {
+		c, again := Default(), Default()
+		i := int(which) % len(c.settings())
+		s := c.settings()[i]
+		if !s.parse(value) || s.check() != nil {
 			return
 		}
 		if c.Validate() == nil {
@@ -247,7 +249,7 @@ func FuzzVariable(tf *testing.F) {
 				t.Fatalf("%s = %q is not read as it was written: %v", s.name, value, err)
 			}
 		}
-		if !s.parse(&again, value) || !reflect.DeepEqual(again, c) {
+		if !again.settings()[i].parse(value) || !reflect.DeepEqual(again, c) {
 			t.Fatalf("%s = %q is read in two ways", s.name, value)
 		}
 	})
