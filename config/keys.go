@@ -50,8 +50,7 @@ func (c *Config) settings() []setting {
 			"an empty string or "+dialForm, &c.P2P.External, optional(goodDial)),
 		list("p2p.peers", "The peers to stay connected to. List each node once.", peerForm, &c.P2P.Peers, maxPeers, peerID),
 
-		text("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.",
-			"an empty string or "+listenForm, &c.Signer.Listen, optional(goodListen)),
+		listener("signer.listen", "", "The address to listen on for the remote signer. If empty, the node signs with\nkeys/priv_validator_key.json.", &c.Signer.Listen),
 		text("signer.key", "", "The validator's public key, as printed by the signer. A signer with another key is rejected.",
 			"0x and 64 hexadecimal digits", &c.Signer.Key, optional(publicKey.MatchString)),
 		text("signer.id", "", "The only signer ID to accept. If empty, any signer that presents signer.key is accepted.\nLeave it empty for Horcrux.",
@@ -79,17 +78,14 @@ func (c *Config) settings() []setting {
 		duration("rpc.idle_timeout", 2*time.Minute, "How long an idle HTTP connection stays open.",
 			&c.RPC.IdleTimeout, 100*time.Millisecond, time.Hour),
 
-		live(text("rpc.tls_cert", "", "The PEM file with the server's TLS certificate, followed by its issuers' certificates.\n"+
+		live(file("rpc.tls_cert", "The PEM file with the server's TLS certificate, followed by its issuers' certificates.\n"+
 			"If empty, the server uses plain HTTP. The path is absolute or relative to the home directory.\n"+
-			"A certificate can be replaced while the node runs, but turning TLS on or off needs a restart.",
-			"the path of a file, or an empty string", &c.RPC.TLSCert, plainPath)),
-		live(text("rpc.tls_key", "", "The PEM file with the certificate's private key. Only the node's user should be able to read it.",
-			"the path of a file, or an empty string", &c.RPC.TLSKey, plainPath)),
+			"A certificate can be replaced while the node runs, but turning TLS on or off needs a restart.", &c.RPC.TLSCert)),
+		live(file("rpc.tls_key", "The PEM file with the certificate's private key. Only the node's user should be able to read it.", &c.RPC.TLSKey)),
 		live(list("rpc.allowed_origins", "The web origins allowed to call the API (CORS), such as \"https://app.example\", or \"*\" for all.\n"+
 			"Programs and wallet extensions do not need to be listed.", originForm, &c.RPC.AllowedOrigins, maxOrigins, originKey)),
-		live(text("rpc.keys_file", "", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
-			"The path is absolute or relative to the home directory.",
-			"the path of a file, or an empty string", &c.RPC.KeysFile, plainPath)),
+		live(file("rpc.keys_file", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
+			"The path is absolute or relative to the home directory.", &c.RPC.KeysFile)),
 		live(whole("rpc.rate", 0, "The rate limit in calls per second per IP address (per /64 for IPv6). 0 means no limit.\n"+
 			"An API key with its own rate uses that rate instead. Keys with the admin scope are exempt.", "",
 			&c.RPC.Rate, 0, maxRate)),
@@ -98,28 +94,24 @@ func (c *Config) settings() []setting {
 		live(list("rpc.trusted_proxies", "The networks of your reverse proxies. The node reads the client's address from\n"+
 			"X-Forwarded-For only on connections from these networks.", proxyForm, &c.RPC.TrustedProxies, maxProxies, proxyKey)),
 
-		text("webhooks.file", "", "The file that defines the webhooks (see docs/WEBHOOKS.md). If empty, webhooks are disabled.\n"+
-			"The path is absolute or relative to the home directory.", "the path of a file, or an empty string",
-			&c.Webhooks.File, plainPath),
-		text("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.",
-			"an empty string or "+listenForm, &c.Metrics.Listen, optional(goodListen)),
+		file("webhooks.file", "The file that defines the webhooks (see docs/WEBHOOKS.md). If empty, webhooks are disabled.\n"+
+			"The path is absolute or relative to the home directory.", &c.Webhooks.File),
+		listener("metrics.listen", "127.0.0.1:9464", "The address to listen on. If empty, the monitoring server is disabled.", &c.Metrics.Listen),
 		boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
 			"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.", &c.Metrics.Pprof),
-		text("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.",
-			"an empty string or "+listenForm, &c.Explorer.Listen, optional(goodListen)),
+		listener("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.", &c.Explorer.Listen),
 		database("explorer.database", "The explorer's database: an SQLite file (absolute or relative to the home directory) or a\n"+
 			"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
 			"If empty, the explorer uses data/explorer.db.", &c.Explorer.Database),
 		text("explorer.base_path", "", "The path under which a reverse proxy publishes the explorer, such as \"/ledger\".",
 			"an empty string or "+BasePathForm, &c.Explorer.BasePath, goodBasePath),
-		text("explorer.keys_file", "", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
+		file("explorer.keys_file", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
 			"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
-			"the file when it changes, but changing this setting requires a restart.", "the path of a file, or an empty string",
-			&c.Explorer.KeysFile, plainPath),
-		text("explorer.address_book", "", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
+			"the file when it changes, but changing this setting requires a restart.", &c.Explorer.KeysFile),
+		file("explorer.address_book", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
 			"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
-			"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.", "the path of a file, or an empty string",
-			&c.Explorer.AddressBook, plainPath),
+			"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.",
+			&c.Explorer.AddressBook),
 		list("explorer.address_book_viewers", "The networks of the clients that may see the names in explorer.address_book.\n"+
 			"With explorer.keys_file, they also need an unbound key, and an empty list allows every network.\n"+
 			"List any reverse proxy in rpc.trusted_proxies, not here.", proxyForm,
@@ -196,6 +188,16 @@ var (
 	publicKey = regexp.MustCompile(`^0x[0-9a-fA-F]{64}$`)
 	nodeID    = regexp.MustCompile(`^[0-9a-f]{40}$`)
 )
+
+// file defines the path of an optional file.
+func file(name, doc string, field *string) setting {
+	return text(name, "", doc, "the path of a file, or an empty string", field, plainPath)
+}
+
+// listener defines the address of an optional server.
+func listener(name, defaultValue, doc string, field *string) setting {
+	return text(name, defaultValue, doc, "an empty string or "+listenForm, field, optional(goodListen))
+}
 
 // timeout defines a consensus timeout. It must be positive, or consensus would run in a busy loop.
 func timeout(name string, defaultValue time.Duration, doc string, field *time.Duration) setting {
