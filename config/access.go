@@ -56,8 +56,6 @@ func ParseBasePath(s string) (string, bool) {
 	return strings.TrimSuffix(s, "/"), basePath.MatchString(s)
 }
 
-func goodBasePath(s string) bool { return basePath.MatchString(s) }
-
 // The In function resolves a configured path against home, the node's directory. An empty path stays empty.
 func In(home, path string) string {
 	if path == "" || filepath.IsAbs(path) {

@@ -43,7 +43,7 @@ const (
 func (c *Config) settings() []setting {
 	return []setting{
 		text("moniker", "tally", "The name that this node shows to its peers.",
-			"1 to 64 printable ASCII characters, without leading or trailing spaces", &c.Moniker, goodMoniker),
+			"1 to 64 printable ASCII characters, without leading or trailing spaces", &c.Moniker, moniker.MatchString),
 		text("p2p.listen", "0.0.0.0:26656", "The address to listen on for peer connections.", listenForm,
 			&c.P2P.Listen, goodListen),
 		text("p2p.external", "", "The address that peers should dial, if it differs from p2p.listen.",
@@ -104,7 +104,7 @@ func (c *Config) settings() []setting {
 			"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
 			"If empty, the explorer uses data/explorer.db.", &c.Explorer.Database),
 		text("explorer.base_path", "", "The path under which a reverse proxy publishes the explorer, such as \"/ledger\".",
-			"an empty string or "+BasePathForm, &c.Explorer.BasePath, goodBasePath),
+			"an empty string or "+BasePathForm, &c.Explorer.BasePath, basePath.MatchString),
 		file("explorer.keys_file", "The API key file, which can be the same as rpc.keys_file. If set, the pages and the API require\n"+
 			"one of its keys. The path is absolute or relative to the home directory. The explorer reloads\n"+
 			"the file when it changes, but changing this setting requires a restart.", &c.Explorer.KeysFile),
@@ -185,6 +185,7 @@ func (c *Config) settings() []setting {
 }
 
 var (
+	moniker   = regexp.MustCompile(`^[!-~]([ -~]{0,62}[!-~])?$`)
 	publicKey = regexp.MustCompile(`^0x[0-9a-fA-F]{64}$`)
 	nodeID    = regexp.MustCompile(`^[0-9a-f]{40}$`)
 )
@@ -210,15 +211,6 @@ func among(words ...string) func(string) bool {
 
 func optional(good func(string) bool) func(string) bool {
 	return func(s string) bool { return s == "" || good(s) }
-}
-
-func goodMoniker(s string) bool {
-	for i := range len(s) {
-		if s[i] < ' ' || s[i] > '~' {
-			return false
-		}
-	}
-	return len(s) >= 1 && len(s) <= 64 && strings.TrimSpace(s) == s
 }
 
 // goodListen accepts a listen address. Port 0 means any free port.
