@@ -81,8 +81,7 @@ func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	if table, isTable := tree["comet"].(map[string]any); isTable && len(table) > 0 {
 		c.Comet = v.GetStringMap("comet")
 	}
-	subject := func(s setting) string { return s.subject(sources[s.name]) }
-	problems = append(problems, c.validate(subject))
+	problems = append(problems, c.validate(sources))
 	return c, sources, errors.Join(problems...)
 }
 

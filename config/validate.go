@@ -13,15 +13,15 @@ import (
 
 // Validate reports all invalid values, one per line, each with its key and the expected form.
 func (c Config) Validate() error {
-	return c.validate(func(s setting) string { return s.name })
+	return c.validate(nil)
 }
 
-// validate is like Validate, but calls the subject function to name the setting in each error.
-func (c Config) validate(subject func(setting) string) error {
+// validate is like Validate, but names a setting by its variable if its source is the environment.
+func (c Config) validate(sources map[string]Source) error {
 	var problems []error
 	for _, s := range c.settings() {
 		if err := s.check(); err != nil {
-			problems = append(problems, fmt.Errorf("%s = %w", subject(s), err))
+			problems = append(problems, fmt.Errorf("%s = %w", s.subject(sources[s.name]), err))
 		}
 	}
 	if len(problems) == 0 {
@@ -32,13 +32,12 @@ func (c Config) validate(subject func(setting) string) error {
 }
 
 // conflicts reports values that are valid individually but not together.
-func (c Config) conflicts() []error {
-	var problems []error
+func (c Config) conflicts() (problems []error) {
+	report := func(format string, args ...any) { problems = append(problems, fmt.Errorf(format, args...)) }
 	const envelopeBytes = 4096
 	if need := 2*c.Mempool.MaxTxBytes + envelopeBytes; c.RPC.MaxBodyBytes < need {
-		problems = append(problems, fmt.Errorf(
-			"rpc.max_body_bytes = %d: want at least %d, so that a transaction of mempool.max_tx_bytes fits in hexadecimal",
-			c.RPC.MaxBodyBytes, need))
+		report("rpc.max_body_bytes = %d: want at least %d, so that a transaction of mempool.max_tx_bytes fits in hexadecimal",
+			c.RPC.MaxBodyBytes, need)
 	}
 	least := pendingBytes(c.Mempool.MaxTxBytes)
 	for _, q := range []struct {
@@ -50,30 +49,25 @@ func (c Config) conflicts() []error {
 		{"mempool.account_bytes", c.Mempool.AccountBytes, "0 or "}, {"mempool.member_bytes", c.Mempool.MemberBytes, "0 or "},
 	} {
 		if q.bytes < least && (q.bytes != 0 || q.orNot == "") {
-			problems = append(problems, fmt.Errorf(
-				"%s = %d: want %sat least %d, so that a transaction of mempool.max_tx_bytes fits",
-				q.key, q.bytes, q.orNot, least))
+			report("%s = %d: want %sat least %d, so that a transaction of mempool.max_tx_bytes fits",
+				q.key, q.bytes, q.orNot, least)
 		}
 	}
 	if (c.RPC.TLSCert == "") != (c.RPC.TLSKey == "") {
-		problems = append(problems, fmt.Errorf(
-			"rpc.tls_cert = %q, rpc.tls_key = %q: set both to enable TLS, or neither", c.RPC.TLSCert, c.RPC.TLSKey))
+		report("rpc.tls_cert = %q, rpc.tls_key = %q: set both to enable TLS, or neither", c.RPC.TLSCert, c.RPC.TLSKey)
 	}
 	if (c.Signer.Listen == "") != (c.Signer.Key == "") || c.Signer.Listen == "" && c.Signer.ID != "" {
-		problems = append(problems, fmt.Errorf(
-			"signer.listen = %q, signer.key = %q: set both to use a remote signer, or leave all of [signer] empty", c.Signer.Listen, c.Signer.Key))
+		report("signer.listen = %q, signer.key = %q: set both to use a remote signer, or leave all of [signer] empty", c.Signer.Listen, c.Signer.Key)
 	}
 	if c.RPC.Burst != 0 && c.RPC.Rate == 0 {
-		problems = append(problems, fmt.Errorf("rpc.burst = %d: set rpc.rate too, or set rpc.burst to 0", c.RPC.Burst))
+		report("rpc.burst = %d: set rpc.rate too, or set rpc.burst to 0", c.RPC.Burst)
 	}
 	if c.Explorer.AddressBook != "" && len(c.Explorer.AddressBookViewers) == 0 && c.Explorer.KeysFile == "" {
-		problems = append(problems, fmt.Errorf(
-			"explorer.address_book = %q: set explorer.address_book_viewers to the networks that may see the names, or set explorer.keys_file",
-			c.Explorer.AddressBook))
+		report("explorer.address_book = %q: set explorer.address_book_viewers to the networks that may see the names, or set explorer.keys_file",
+			c.Explorer.AddressBook)
 	}
 	if keep, _ := ParseKeep(c.Storage.Keep); keep != (Keep{}) && c.Snapshot.Interval == 0 {
-		problems = append(problems, fmt.Errorf(
-			"storage.keep = %q: pruning requires snapshots, so snapshot.interval must not be 0s", c.Storage.Keep))
+		report("storage.keep = %q: pruning requires snapshots, so snapshot.interval must not be 0s", c.Storage.Keep)
 	}
 	listeners := []struct{ key, address string }{
 		{"p2p.listen", c.P2P.Listen}, {"rpc.listen", c.RPC.Listen}, {"metrics.listen", c.Metrics.Listen},
@@ -82,8 +76,7 @@ func (c Config) conflicts() []error {
 	for i, a := range listeners {
 		for _, b := range listeners[:i] {
 			if collide(a.address, b.address) {
-				problems = append(problems, fmt.Errorf(
-					"%s = %q: the port is already used by %s, %q", a.key, a.address, b.key, b.address))
+				report("%s = %q: the port is already used by %s, %q", a.key, a.address, b.key, b.address)
 			}
 		}
 	}
