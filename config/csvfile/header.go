@@ -37,7 +37,7 @@ type header struct {
 	above   []record
 	body    scanner
 	numeric map[int]bool // the cached results of holdsNumbers
-	split   map[int]bool // the cached results of alwaysSplit
+	unsplit map[int]bool // the cached results of alwaysSplit, negated
 }
 
 // separatorLine matches the first line with which some programs tell Excel the separator.
@@ -129,7 +129,7 @@ func example(columns []Column) string {
 
 func newHeader(r record, body scanner, columns []Column, mapping Mapping) *header {
 	h := &header{columns: columns, mapping: mapping, line: r.line, body: body,
-		units: make([]string, len(columns)), numeric: map[int]bool{}, split: map[int]bool{}}
+		units: make([]string, len(columns)), numeric: map[int]bool{}, unsplit: map[int]bool{}}
 	if r.fault == "" && !hasTextFrom(r, maxColumns) {
 		for _, c := range r.cells {
 			h.names = append(h.names, c.text)

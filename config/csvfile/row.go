@@ -117,33 +117,27 @@ func (h *header) splitsNumber(r record, at int, ragged bool) bool {
 // alwaysSplit reports whether every row looks like 1,200 or 12,50 at the given position. The number of cells cannot
 // reveal the split if all rows also omit their last cell.
 func (h *header) alwaysSplit(at int) bool {
-	always, known := h.split[at]
-	if known {
-		return always
-	}
-	for r := range h.body.records() {
-		always = at+1 < len(r.cells) && !r.cells[at].quoted && withComma.MatchString(r.cells[at].text+","+r.cells[at+1].text)
-		if !always {
-			break
-		}
-	}
-	h.split[at] = always
-	return always
+	return !h.anyRow(h.unsplit, at, func(r record) bool {
+		return at+1 >= len(r.cells) || r.cells[at].quoted || !withComma.MatchString(r.cells[at].text+","+r.cells[at+1].text)
+	})
 }
 
 // holdsNumbers reports whether the column at the given position has a number that cannot be the end of the
 // preceding cell's number, as a column of gross amounts does.
 func (h *header) holdsNumbers(at int) bool {
-	holds, known := h.numeric[at]
-	if known {
-		return holds
-	}
-	for r := range h.body.records() {
-		holds = at < len(r.cells) && fractional.MatchString(r.cells[at].text) && !thousands.MatchString(r.cells[at-1].text+","+r.cells[at].text)
-		if holds {
-			break
+	return h.anyRow(h.numeric, at, func(r record) bool {
+		return at < len(r.cells) && fractional.MatchString(r.cells[at].text) && !thousands.MatchString(r.cells[at-1].text+","+r.cells[at].text)
+	})
+}
+
+// anyRow reports whether any row matches. It caches the result for the column at the given position.
+func (h *header) anyRow(cache map[int]bool, at int, matches func(record) bool) bool {
+	if _, known := cache[at]; !known {
+		for r := range h.body.records() {
+			if cache[at] = matches(r); cache[at] {
+				break
+			}
 		}
 	}
-	h.numeric[at] = holds
-	return holds
+	return cache[at]
 }
