@@ -93,29 +93,16 @@ var (
 // first match of a field name is that field. It returns false for any other
 // message.
 func scanReceipt(message []byte) (a answer, ok bool) {
-	rest, ok := bytes.CutPrefix(message, answerHead)
-	if !ok {
+	rest, isAnswer := bytes.CutPrefix(message, answerHead)
+	id, rest, hasID := scanNumber(rest)
+	rest, isReceipt := bytes.CutPrefix(rest, receiptHead)
+	rest, _, hasEvents := bytes.Cut(rest, eventsMember)
+	height, hasHeight := scanMember(rest, heightMember)
+	code, hasCode := scanMember(rest, codeMember)
+	if !isAnswer || !hasID || !isReceipt || !hasEvents || !hasHeight || !hasCode || code > 1<<32-1 {
 		return answer{}, false
 	}
-	if a.id, rest, ok = scanNumber(rest); !ok {
-		return answer{}, false
-	}
-	if rest, ok = bytes.CutPrefix(rest, receiptHead); !ok {
-		return answer{}, false
-	}
-	if rest, _, ok = bytes.Cut(rest, eventsMember); !ok {
-		return answer{}, false
-	}
-	height, ok := scanMember(rest, heightMember)
-	if !ok {
-		return answer{}, false
-	}
-	code, ok := scanMember(rest, codeMember)
-	if !ok || code > 1<<32-1 {
-		return answer{}, false
-	}
-	a.height, a.code = ledger.Height(height), ledger.Code(code)
-	return a, true
+	return answer{id: id, height: ledger.Height(height), code: ledger.Code(code)}, true
 }
 
 func scanMember(from, name []byte) (v uint64, ok bool) {
