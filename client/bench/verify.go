@@ -141,11 +141,11 @@ func (v *verifier) account(ctx context.Context, node, i int) error {
 		return err
 	}
 	for asset, b := range want {
-		v.compare(node, address, asset, have[asset], b)
+		v.compareBalances(node, address, asset, have[asset], b)
 		delete(have, asset)
 	}
 	for asset, b := range have {
-		v.compare(node, address, asset, b, wire.AssetBalance{})
+		v.compareBalances(node, address, asset, b, wire.AssetBalance{})
 	}
 	return nil
 }
@@ -172,20 +172,17 @@ func (v *verifier) expected(i int) (map[crypto.Address]wire.AssetBalance, error)
 	return want, nil
 }
 
-func (v *verifier) compare(node int, account, asset crypto.Address, have, want wire.AssetBalance) {
-	if have.Available != want.Available {
-		v.differ(node, fmt.Sprintf("balance of %s, asset %s", account, asset), have.Available.String(), want.Available.String())
-	}
-	if have.Held != want.Held {
-		v.differ(node, fmt.Sprintf("held balance of %s, asset %s", account, asset), have.Held.String(), want.Held.String())
-	}
+func (v *verifier) compareBalances(node int, account, asset crypto.Address, have, want wire.AssetBalance) {
+	v.compare(node, have.Available, want.Available, "balance of %s, asset %s", account, asset)
+	v.compare(node, have.Held, want.Held, "held balance of %s, asset %s", account, asset)
 }
 
-func (v *verifier) differ(node int, what, have, want string) {
+// compare records a difference unless have equals want. The format and its arguments name the value.
+func (v *verifier) compare(node int, have, want any, format string, args ...any) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if len(v.differences) < maxDifferences {
-		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: what, Have: have, Want: want})
+	if have != want && len(v.differences) < maxDifferences {
+		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: fmt.Sprintf(format, args...), Have: fmt.Sprint(have), Want: fmt.Sprint(want)})
 	}
 }
 
@@ -224,22 +221,11 @@ func (v *verifier) blocks(ctx context.Context) error {
 			case first == nil:
 				first = block
 			default:
-				v.compareBlocks(node, block, first)
+				v.compare(node, block.Hash, first.Hash, "hash of block %d", first.Height)
+				v.compare(node, block.AppHash, first.AppHash, "app hash in block %d", first.Height)
+				v.compare(node, len(block.Transactions), len(first.Transactions), "number of transactions in block %d", first.Height)
 			}
 		}
 	}
 	return nil
-}
-
-func (v *verifier) compareBlocks(node int, have, want *wire.Block) {
-	if have.Hash != want.Hash {
-		v.differ(node, fmt.Sprintf("hash of block %d", want.Height), have.Hash.String(), want.Hash.String())
-	}
-	if have.AppHash != want.AppHash {
-		v.differ(node, fmt.Sprintf("app hash in block %d", want.Height), have.AppHash.String(), want.AppHash.String())
-	}
-	if len(have.Transactions) != len(want.Transactions) {
-		v.differ(node, fmt.Sprintf("number of transactions in block %d", want.Height),
-			fmt.Sprint(len(have.Transactions)), fmt.Sprint(len(want.Transactions)))
-	}
 }
