@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -136,7 +135,6 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if cfg.Stage == nil {
 		cfg.Stage = func(string, int, int) {}
 	}
-	cfg.Grace = cmp.Or(cfg.Grace, defaultGrace)
 	c, err := client.DialWith(ctx, cfg.Client, cfg.URLs...)
 	if err != nil {
 		return nil, err
@@ -157,9 +155,6 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, err
 	}
 	e := newEngine(&cfg, p)
-	if cfg.Begin != nil {
-		cfg.Begin()
-	}
 	e.drive(ctx)
 	// An interrupted run is still reported, which needs an uncancelled context.
 	ctx = context.WithoutCancel(ctx)
@@ -167,10 +162,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if !cfg.Verify {
 		return e.result(), nil
 	}
-	v := verifier{
-		client: c, plan: p, results: e.results, from: ledger.Height(first.Height), stage: cfg.Stage,
-		settle: func(ctx context.Context, at ledger.Height) { e.settle(ctx, c, at) },
-	}
+	v := verifier{engine: e, client: c, from: ledger.Height(first.Height)}
 	differences, err := v.run(ctx)
 	result := e.result()
 	if err != nil {
@@ -186,12 +178,9 @@ func Send(ctx context.Context, cfg Config, signed [][]byte) (*Result, error) {
 	if len(cfg.URLs) == 0 || cfg.Inflight < 1 || len(signed) == 0 {
 		return nil, fmt.Errorf("give at least one node URL, one transaction and a number in flight")
 	}
-	cfg.Rate, cfg.Duration, cfg.Grace = 0, MaxDuration, cmp.Or(cfg.Grace, defaultGrace)
+	cfg.Rate, cfg.Duration = 0, MaxDuration
 	// The plan's accounts only spread the transactions over the nodes.
 	e := newEngine(&cfg, &plan{accounts: make([]account, MinAccounts*len(cfg.URLs)), legs: 1, total: uint64(len(signed)), signed: signed})
-	if cfg.Begin != nil {
-		cfg.Begin()
-	}
 	e.drive(ctx)
 	result := e.result()
 	result.Lost += uint64(len(e.open))

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -59,6 +60,9 @@ func newEngine(cfg *Config, p *plan) *engine {
 // drive sends the plan's transactions when they are due. It returns when all have been answered, or when the
 // grace period for late responses ends.
 func (e *engine) drive(ctx context.Context) {
+	if e.cfg.Begin != nil {
+		e.cfg.Begin()
+	}
 	linked, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	for _, u := range e.cfg.URLs {
@@ -71,7 +75,7 @@ func (e *engine) drive(ctx context.Context) {
 	reporting, stopReports := context.WithCancel(linked)
 	running.Go(func() { e.report(reporting) })
 	e.feed(ctx)
-	grace := e.cfg.Grace
+	grace := cmp.Or(e.cfg.Grace, defaultGrace)
 	if ctx.Err() != nil {
 		grace = min(grace, interrupted)
 	}

@@ -44,15 +44,12 @@ const (
 
 // verifier compares every node with the recorded results at one height.
 type verifier struct {
-	client  *client.Client
-	plan    *plan
-	results *recorder
-	from    ledger.Height // first block to compare
-	settle  func(context.Context, ledger.Height)
-	stage   func(string, int, int)
-	height  ledger.Height // at which balances are compared
+	*engine
+	client *client.Client
+	from   ledger.Height // first block to compare
+	height ledger.Height // at which balances are compared
 
-	mu          sync.Mutex
+	comparing   sync.Mutex // guards differences
 	differences []Difference
 }
 
@@ -62,7 +59,7 @@ func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 		return nil, err
 	}
 	// A transaction that was counted as lost may have been committed in the meantime.
-	v.settle(ctx, v.height)
+	v.settle(ctx, v.client, v.height)
 	if err := v.eachNode(ctx, v.balances); err != nil {
 		return nil, err
 	}
@@ -85,7 +82,7 @@ func (v *verifier) reach(ctx context.Context) error {
 	v.height = math.MaxUint64
 	for i, u := range v.client.URLs() {
 		for {
-			v.stage("wait for nodes", i, len(v.client.URLs()))
+			v.cfg.Stage("wait for nodes", i, len(v.client.URLs()))
 			status, err := v.client.At(i).Status(ctx)
 			if err == nil && ledger.Height(status.Height) >= want {
 				v.height = min(v.height, ledger.Height(status.Height))
@@ -117,7 +114,7 @@ func (v *verifier) balances(ctx context.Context, node int) error {
 	group.SetLimit(readers)
 	for i := range v.plan.accounts {
 		if node == 0 && i%100 == 0 {
-			v.stage("verify balances", i, len(v.plan.accounts))
+			v.cfg.Stage("verify balances", i, len(v.plan.accounts))
 		}
 		group.Go(func() error { return v.account(ctx, node, i) })
 	}
@@ -179,8 +176,8 @@ func (v *verifier) compareBalances(node int, account, asset crypto.Address, have
 
 // compare records a difference unless have equals want. The format and its arguments name the value.
 func (v *verifier) compare(node int, have, want any, format string, args ...any) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+	v.comparing.Lock()
+	defer v.comparing.Unlock()
 	if have != want && len(v.differences) < maxDifferences {
 		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: fmt.Sprintf(format, args...), Have: fmt.Sprint(have), Want: fmt.Sprint(want)})
 	}
@@ -197,7 +194,7 @@ func (v *verifier) blocks(ctx context.Context) error {
 	err := v.eachNode(ctx, func(ctx context.Context, node int) error {
 		for h := first; h <= v.height; h++ {
 			if node == 0 {
-				v.stage("verify blocks", int(h-first), int(v.height-first))
+				v.cfg.Stage("verify blocks", int(h-first), int(v.height-first))
 			}
 			block, err := v.client.At(node).BlockAt(ctx, h)
 			if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" { // the node has pruned the block
