@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"net/http"
 	"net/url"
 	"strings"
@@ -57,7 +56,6 @@ type link struct {
 	*engine
 	url     string
 	header  http.Header // with the API key, if there is one
-	secure  *tls.Config
 	up      bool
 	queue   []*job
 	waiting map[uint64]*job // sent and not answered
@@ -130,14 +128,14 @@ func newLink(address string, e *engine) *link {
 	address, key := client.SplitKey(address)
 	u, _ := url.Parse(address) // the client has already dialled this address
 	u.Scheme = strings.Replace(u.Scheme, "http", "ws", 1)
-	return &link{engine: e, url: u.String(), header: client.Header(cmp.Or(key, e.cfg.Client.APIKey)), secure: e.cfg.Client.TLS(), waiting: map[uint64]*job{}}
+	return &link{engine: e, url: u.String(), header: client.Header(cmp.Or(key, e.cfg.Client.APIKey)), waiting: map[uint64]*job{}}
 }
 
 // run keeps the link connected until ctx ends.
 func (l *link) run(ctx context.Context) {
 	pause := firstRedial
 	for ctx.Err() == nil {
-		dialer := websocket.Dialer{HandshakeTimeout: handshake, ReadBufferSize: 64 << 10, WriteBufferSize: 16 << 10, TLSClientConfig: l.secure}
+		dialer := websocket.Dialer{HandshakeTimeout: handshake, ReadBufferSize: 64 << 10, WriteBufferSize: 16 << 10, TLSClientConfig: l.cfg.Client.TLS()}
 		if transport, ok := http.DefaultTransport.(*http.Transport); ok {
 			dialer.NetDialContext = transport.DialContext // connect in the same way as the client does
 		}
@@ -158,16 +156,16 @@ func (l *link) serve(ctx context.Context, conn *websocket.Conn) {
 		conn.Close()
 	}
 	defer context.AfterFunc(ctx, end)()
-	quit := make(chan struct{})
+	pinging, stopPings := context.WithCancel(ctx)
 	var others sync.WaitGroup
 	others.Go(func() {
 		l.read(conn)
 		end()
 	})
-	others.Go(func() { keepAlive(conn, quit) })
+	others.Go(func() { keepAlive(pinging, conn) })
 	l.write(conn)
 	end()
-	close(quit)
+	stopPings()
 	others.Wait()
 	l.reroute(l.waiting) // no other goroutine uses waiting while the link is down
 	clear(l.waiting)
@@ -213,17 +211,11 @@ func (l *link) read(conn *websocket.Conn) {
 	}
 }
 
-// keepAlive sends pings until quit is closed.
-func keepAlive(conn *websocket.Conn, quit <-chan struct{}) {
-	tick := time.Tick(pingEvery)
-	for {
-		select {
-		case <-quit:
+// keepAlive sends pings until ctx ends.
+func keepAlive(ctx context.Context, conn *websocket.Conn) {
+	for awake.Sleep(ctx, pingEvery) {
+		if conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(idleTimeout)) != nil {
 			return
-		case <-tick:
-			if conn.WriteControl(websocket.PingMessage, nil, time.Now().Add(idleTimeout)) != nil {
-				return
-			}
 		}
 	}
 }
