@@ -44,9 +44,6 @@ const (
 func (c *Client) Follow(ctx context.Context, kind string, options wire.SubscribeOptions) iter.Seq2[wire.Notice, error] {
 	return func(yield func(wire.Notice, error) bool) {
 		f := &follower{client: c, kind: kind, options: options, yield: yield}
-		if options.Cursor != nil {
-			f.seen = *options.Cursor
-		}
 		if err := f.run(ctx); err != nil && !f.done {
 			yield(wire.Notice{}, err)
 		}
@@ -58,7 +55,6 @@ type follower struct {
 	client  *Client
 	kind    string
 	options wire.SubscribeOptions // holds the cursor of the last yielded notice
-	seen    wire.Cursor           // the same cursor, once it is set
 	yield   func(wire.Notice, error) bool
 	began   bool // a notice has been yielded
 	done    bool // yield returned false
@@ -71,7 +67,7 @@ func (f *follower) run(ctx context.Context) error {
 	next, delay := int(f.client.current.Load()), minRetryDelay
 	tried, refused := 0, 0 // nodes tried in this round, and how many returned a permanent error
 	for {
-		before, began := f.seen, f.began
+		before := f.options.Cursor
 		err := f.followNode(ctx, nodes[next])
 		if f.done {
 			return nil
@@ -79,7 +75,7 @@ func (f *follower) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return &Error{Name: NameTimeout, Message: "the subscription's context ended", cause: ctx.Err()}
 		}
-		if f.seen != before || f.began != began {
+		if f.options.Cursor != before { // each yielded notice replaces the pointer
 			tried, refused, delay = 0, 0, minRetryDelay
 			continue // retry the same node: the others may be lagging
 		}
@@ -154,10 +150,9 @@ func (f *follower) begin(w *socket) error {
 // take yields a notice unless it is a duplicate. Every connection starts with a notice of its starting
 // position, so each reconnection produces a duplicate.
 func (f *follower) take(n wire.Notice) {
-	if f.began && n.Cursor.Compare(f.seen) <= 0 {
+	if f.began && n.Cursor.Compare(*f.options.Cursor) <= 0 {
 		return
 	}
-	f.began, f.seen = true, n.Cursor
-	f.options.Cursor = &n.Cursor
+	f.began, f.options.Cursor = true, &n.Cursor
 	f.done = !f.yield(n, nil)
 }
