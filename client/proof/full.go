@@ -28,9 +28,6 @@ func IsFull(data []byte) bool { return fullBeginning.Match(data) }
 // ReadFull parses a full receipt proof. It accepts only the canonical encoding,
 // with or without a trailing newline.
 func ReadFull(data []byte) (*wire.FullReceiptProof, error) {
-	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("full receipt proof: %d bytes exceeds the limit of %d", len(data), MaxBytes)
-	}
 	if err := checkLists(data, minLinkBytes); err != nil {
 		return nil, fmt.Errorf("full receipt proof: %w", err)
 	}

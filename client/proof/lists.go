@@ -11,9 +11,12 @@ const (
 	maxNested    = 16  // deeper than any genuine proof
 )
 
-// checkLists scans undecoded JSON and rejects list items below a minimum size. For lists directly in the
-// top-level object, that minimum is outer bytes. All other errors are left to the decoder.
+// checkLists scans undecoded JSON of at most MaxBytes, and rejects list items below a minimum size. For lists directly
+// in the top-level object, that minimum is outer bytes. All other errors are left to the decoder.
 func checkLists(data []byte, outer int) error {
+	if len(data) > MaxBytes {
+		return fmt.Errorf("%d bytes exceeds the limit of %d", len(data), MaxBytes)
+	}
 	var began []int // offset of the current item in each open list; 0 for an object
 	for i := 0; i < len(data); i++ {
 		switch data[i] {

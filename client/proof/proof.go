@@ -61,9 +61,6 @@ type Proven struct {
 // Read parses a proof from JSON. The input must be one object with no unknown
 // fields.
 func Read(data []byte) (*wire.ReceiptProof, error) {
-	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("receipt proof: %d bytes exceeds the limit of %d", len(data), MaxBytes)
-	}
 	if err := checkLists(data, minItemBytes); err != nil {
 		return nil, fmt.Errorf("receipt proof: %w", err)
 	}
