@@ -88,11 +88,7 @@ func (d Describer) AllowanceTerms(t *ledger.AllowanceTerms) Sentence {
 		s = s.and(anyone)
 	}
 	if !t.AnyPayee || len(t.Payees) > 0 {
-		payees := make([]Part, len(t.Payees))
-		for i, payee := range t.Payees {
-			payees[i] = d.account(payee)
-		}
-		s = append(s.and(only), list(payees)...)
+		s = append(s.and(only), list(t.Payees, d.account)...)
 	}
 	return s.and(", until %", when(t.Expiry))
 }

@@ -161,27 +161,25 @@ func height(n uint64) Part {
 	return Part{Kind: Height, Text: "block " + whole(n), ID: fmt.Sprint(n)}
 }
 
-func hash(h fmt.Stringer) Part { return Part{Kind: Hash, Text: h.String(), ID: h.String()} }
+func hash[T fmt.Stringer](h T) Part { return Part{Kind: Hash, Text: h.String(), ID: h.String()} }
 
 func when(at ledger.UnixTime) Part {
 	return Part{Kind: Time, Text: UTC(uint64(at)), ID: fmt.Sprint(uint64(at))}
 }
 
-// list joins parts with commas. An empty list is "none".
-func list(parts []Part) Sentence {
-	if len(parts) == 0 {
+// list joins the parts of the items with commas. An empty list is "none".
+func list[T any](items []T, part func(T) Part) Sentence {
+	if len(items) == 0 {
 		return compose("none")
 	}
-	return compose("%"+strings.Repeat(", %", len(parts)-1), parts...)
+	s := compose("%", part(items[0]))
+	for _, item := range items[1:] {
+		s = s.and(", %", part(item))
+	}
+	return s
 }
 
-func nodes(ids []ledger.NodeID) Sentence {
-	parts := make([]Part, len(ids))
-	for i, id := range ids {
-		parts[i] = hash(id)
-	}
-	return list(parts)
-}
+func nodes(ids []ledger.NodeID) Sentence { return list(ids, hash) }
 
 // keys lists an account's keys with their weights.
 func keys(of []ledger.Key) (s Sentence) {
