@@ -1,6 +1,7 @@
 package describe
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -90,10 +91,7 @@ func inUnits(seconds uint64, maxUnits int) string {
 		}
 		seconds %= u.seconds
 	}
-	if len(parts) == 0 {
-		return "0 seconds"
-	}
-	return strings.Join(parts, " ")
+	return cmp.Or(strings.Join(parts, " "), "0 seconds")
 }
 
 // Setting formats the value of a network parameter according to its meaning.

@@ -13,6 +13,7 @@
 package describe
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode"
@@ -119,10 +120,8 @@ func plain(values ...any) Part { return Part{Text: fmt.Sprint(values...)} }
 func quote(text string) Part { return Part{Kind: Quote, Text: text} }
 
 func (d Describer) account(a crypto.Address) Part {
-	if name := d.Names.Account(a); name != "" {
-		return Part{Kind: Account, Text: name, ID: a.String()}
-	}
-	return Part{Kind: Account, Text: a.String(), ID: a.String()}
+	id := a.String()
+	return Part{Kind: Account, Text: cmp.Or(d.Names.Account(a), id), ID: id}
 }
 
 func (d Describer) asset(a crypto.Address) Part {
@@ -207,12 +206,7 @@ func membership(roles ledger.Roles, power uint64, key string, ids []ledger.NodeI
 	return append(s.and(" and the nodes "), nodes(ids)...)
 }
 
-func roleNames(r ledger.Roles) string {
-	if names := r.Names(); len(names) > 0 {
-		return strings.Join(names, ", ")
-	}
-	return "none"
-}
+func roleNames(r ledger.Roles) string { return cmp.Or(strings.Join(r.Names(), ", "), "none") }
 
 // terms describes a new asset's decimals, supply cap and issuer controls.
 func terms(decimals uint8, supplyCap ledger.Amount, flags ledger.AssetFlags) Sentence {
