@@ -155,6 +155,14 @@ var eventFields = map[string]func(d Describer, e *ledger.Event) Sentence{
 	},
 }
 
+// recoveryEnds completes the sentence of a recoveryEnded event.
+var recoveryEnds = map[ledger.RecoveryEnd]string{
+	ledger.RecoveryCompleted:      "was completed",
+	ledger.RecoveryCancelled:      "was cancelled by the member",
+	ledger.RecoveryKeysChanged:    "was cancelled, because the member changed its keys",
+	ledger.RecoveryMemberInactive: "was cancelled, because the member was suspended or removed",
+}
+
 // Event describes an event.
 func (d Describer) Event(e *ledger.Event) (s Sentence) {
 	rest := events[e.Type]

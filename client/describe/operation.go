@@ -195,7 +195,9 @@ func (d Describer) Action(action ledger.Action) Sentence {
 	case *ledger.ResumeAssetAction:
 		return compose("Resume the asset %", d.asset(a.Asset))
 	case *ledger.RecoverAdminAction:
-		return d.recoverAdmin(a)
+		s := compose("Recover the admin account of the member %: after %, unless its current keys cancel the recovery, replace them with these keys, with a threshold of %: ",
+			d.account(a.Member), plain(Duration(ledger.RecoveryDelay)), plain(a.Threshold))
+		return append(s, keys(a.Keys)...)
 	}
 	return networkAction(action)
 }
