@@ -82,6 +82,15 @@ func (f File) release(nonce ledger.Nonce) {
 	_ = f.update(func(r nonces.Reservations) { delete(r, nonce) })
 }
 
+// Reservations returns the reservations that have not expired. If the file cannot be read, it returns none.
+func (f File) Reservations() (current nonces.Reservations) {
+	_ = f.update(func(r nonces.Reservations) {
+		r.Prune(0, ledger.UnixTime(time.Now().Unix()))
+		current = r
+	})
+	return current
+}
+
 // Claim tries to reserve a nonce that the user chose, so that later senders skip that nonce.
 func (f File) Claim(body *ledger.Body) {
 	_ = f.update(func(r nonces.Reservations) {
@@ -108,29 +117,25 @@ func (f File) ReserveDraft(next ledger.Nonce, validUntil ledger.UnixTime) (ledge
 // Allocator is the client.NonceAllocator of a payment made with client.Pay. It ignores errors from
 // the file, because client.Pay is safe without reservations.
 type Allocator struct {
+	*Shared
 	First ledger.Nonce // reserved in advance, so that it can be shown before signing
-	file  File
-	used  bool // Reserve has returned First
+	used  bool         // Reserve has returned First
 }
 
 // Allocator reserves the first nonce of a payment. The caller must close the result.
 func (f File) Allocator(next ledger.Nonce, validUntil ledger.UnixTime) *Allocator {
 	first, _ := f.reserve(next, 0, validUntil)
-	return &Allocator{First: first, file: f}
+	return &Allocator{Shared: f.Shared(), First: first}
 }
 
 // Reserve implements client.NonceAllocator.
-func (a *Allocator) Reserve(_ crypto.Address, next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {
+func (a *Allocator) Reserve(sender crypto.Address, next, skip ledger.Nonce, validUntil ledger.UnixTime) ledger.Nonce {
 	if !a.used {
 		a.used = true
 		return a.First
 	}
-	nonce, _ := a.file.reserve(next, skip, validUntil)
-	return nonce
+	return a.Shared.Reserve(sender, next, skip, validUntil)
 }
-
-// Release implements client.NonceAllocator.
-func (a *Allocator) Release(_ crypto.Address, nonce ledger.Nonce) { a.file.release(nonce) }
 
 // Close frees the first nonce if the payment never started.
 func (a *Allocator) Close() {
