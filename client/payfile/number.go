@@ -1,6 +1,7 @@
 package payfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -68,10 +69,7 @@ func (m *decimalMark) parse(number string) (d decimal, ok bool) {
 		}
 		return r
 	}, parts[1])
-	if whole == "" {
-		whole = "0"
-	}
-	return decimal{whole, parts[2]}, true
+	return decimal{cmp.Or(whole, "0"), parts[2]}, true
 }
 
 // An amountCell is the text of an amount, split into its number and the currency code or sign around it.
@@ -109,25 +107,20 @@ type numberFormat struct {
 // inferFormat finds the mark from the amounts that are valid with only one mark. If they disagree, it chooses the more
 // frequent mark, so that the amounts with the other mark are reported as problems.
 func inferFormat(cells []amountCell) numberFormat {
-	count, first := map[*decimalMark]int{}, map[*decimalMark]*amountCell{}
+	var points, commas []*amountCell
 	for i, c := range cells {
-		isPoint, isComma := point.pattern.MatchString(c.number), comma.pattern.MatchString(c.number)
-		if isPoint == isComma {
-			continue
-		}
-		mark := point
-		if isComma {
-			mark = comma
-		}
-		if count[mark]++; count[mark] == 1 {
-			first[mark] = &cells[i]
+		switch isPoint, isComma := point.pattern.MatchString(c.number), comma.pattern.MatchString(c.number); {
+		case isPoint && !isComma:
+			points = append(points, &cells[i])
+		case isComma && !isPoint:
+			commas = append(commas, &cells[i])
 		}
 	}
 	switch {
-	case count[comma] > count[point]:
-		return numberFormat{comma, first[comma]}
-	case count[point] > 0:
-		return numberFormat{point, first[point]}
+	case len(commas) > len(points):
+		return numberFormat{comma, commas[0]}
+	case len(points) > 0:
+		return numberFormat{point, points[0]}
 	}
 	return numberFormat{}
 }
