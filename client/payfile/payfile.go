@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -154,7 +155,9 @@ func (r *reader) read(source io.Reader) (*File, error) {
 	}
 	r.reject(0, r.assets.checkDefaultUsed())
 	r.file.Notes = append(r.file.Notes, r.assets.notes...)
-	r.noteSelfPayment()
+	if i := slices.IndexFunc(r.file.Rows, func(row Row) bool { return row.To == r.Payer }); i >= 0 {
+		r.note("The payee on line %d is the paying account.", r.file.Rows[i].Line)
+	}
 	csvfile.SortProblems(r.file.Problems)
 	return &r.file, nil
 }
@@ -172,13 +175,4 @@ func (r *reader) reject(line int, errs ...error) (rejected bool) {
 
 func (r *reader) note(format string, args ...any) {
 	r.file.Notes = append(r.file.Notes, fmt.Sprintf(format, args...))
-}
-
-func (r *reader) noteSelfPayment() {
-	for _, row := range r.file.Rows {
-		if row.To == r.Payer {
-			r.note("The payee on line %d is the paying account.", row.Line)
-			return
-		}
-	}
 }
