@@ -17,6 +17,7 @@
 package pasted
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -40,12 +41,9 @@ func Hash(text string) (crypto.Hash, error) {
 }
 
 func read[T any](text, what string, parse func(string) (T, error)) (T, error) {
-	v, err := parse(text)
-	if err == nil {
-		return v, nil
-	}
 	found, _ := Find(text)
-	if v, err = parse(found); err == nil {
+	v, err := parse(found)
+	if err == nil {
 		return v, nil
 	}
 	if why := explain(found); why != nil {
@@ -66,9 +64,7 @@ const (
 func Find(text string) (found string, ok bool) {
 	text = strings.TrimFunc(text, around)
 	if strings.Contains(text, ":") {
-		if linked := inLink(text); linked != "" {
-			text = linked
-		}
+		text = cmp.Or(inLink(text), text)
 	}
 	if digits, upper := strings.CutPrefix(text, "0X"); upper {
 		text = "0x" + digits
