@@ -50,14 +50,12 @@ func (b *recorder) sent() {
 func (b *recorder) receipt(j *job, code ledger.Code, height ledger.Height, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.height = max(b.height, height)
 	if now.After(b.last) {
 		b.last = now
 	}
-	if !b.count(code) {
+	if !b.count(j, code, height, true) {
 		return
 	}
-	b.move(j)
 	took := min(max(now.Sub(j.due).Microseconds(), shortest), longest)
 	// Within the histogram's range recording cannot fail.
 	_ = b.latency.RecordValue(took)
@@ -69,36 +67,30 @@ func (b *recorder) receipt(j *job, code ledger.Code, height ledger.Height, now t
 func (b *recorder) found(j *job, code ledger.Code, height ledger.Height, moved bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.count(j, code, height, moved) {
+		b.totals.Late++
+	}
+}
+
+// count records a receipt's code and reports whether the transaction was applied. If moved is true, it also records
+// the height, and the balance changes of an applied transaction.
+func (b *recorder) count(j *job, code ledger.Code, height ledger.Height, moved bool) (applied bool) {
 	if moved {
 		b.height = max(b.height, height)
 	}
-	if !b.count(code) {
-		return
+	if code != ledger.Applied {
+		b.totals.Refused++
+		b.totals.Reasons[code.String()]++
+		return false
 	}
-	b.totals.Late++
+	b.totals.Committed++
 	if moved {
-		b.move(j)
+		b.plan.eachLeg(j.index, func(from, to int, units uint64) {
+			b.change[from] -= int64(units)
+			b.change[to] += int64(units)
+		})
 	}
-}
-
-// count records a receipt's code and reports whether the transaction was
-// applied.
-func (b *recorder) count(code ledger.Code) (applied bool) {
-	if code == ledger.Applied {
-		b.totals.Committed++
-		return true
-	}
-	b.totals.Refused++
-	b.totals.Reasons[code.String()]++
-	return false
-}
-
-// move records the balance changes of an applied transaction.
-func (b *recorder) move(j *job) {
-	b.plan.eachLeg(j.index, func(from, to int, units uint64) {
-		b.change[from] -= int64(units)
-		b.change[to] += int64(units)
-	})
+	return true
 }
 
 func (b *recorder) refusal(reason string) {
