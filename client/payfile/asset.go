@@ -31,18 +31,6 @@ type assets struct {
 	notes                   []string
 }
 
-func newAssets(find func(string) (Asset, error), fallback string) (*assets, error) {
-	a := &assets{find: find, cache: map[string]Asset{}, units: map[Asset]string{}}
-	if fallback == "" {
-		return a, nil
-	}
-	var err error
-	if a.fallback, err = find(fallback); err != nil {
-		return nil, fmt.Errorf("--asset: %w", err)
-	}
-	return a, nil
-}
-
 // lookup returns the asset with the given symbol or address.
 func (a *assets) lookup(name string) (asset Asset, ok bool) {
 	if address, err := crypto.ParseAddress(name); err == nil {

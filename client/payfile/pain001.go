@@ -134,7 +134,7 @@ func (m *message) readTransaction() error {
 	}
 	row, f := Row{Line: m.line()}, newFields()
 	m.sharedLine, m.lastLine = m.sharedLine || row.Line == m.lastLine, row.Line
-	if err := m.collectChildren(f); err != nil {
+	if err := m.children(f, "", nil); err != nil {
 		return err
 	}
 	id := f.text["PmtId/EndToEndId"]

@@ -133,8 +133,14 @@ func newReader(o Options) (*reader, error) {
 	if _, known := decimalMarks[o.DecimalMark]; !known && o.DecimalMark != "" {
 		return nil, fmt.Errorf("--decimal-mark is %q, but must be point or comma", o.DecimalMark)
 	}
-	assets, err := newAssets(o.Asset, o.DefaultAsset)
-	return &reader{Options: o, assets: assets, dates: map[string]dateReading{}}, err
+	a := &assets{find: o.Asset, cache: map[string]Asset{}, units: map[Asset]string{}}
+	if o.DefaultAsset != "" {
+		var err error
+		if a.fallback, err = o.Asset(o.DefaultAsset); err != nil {
+			return nil, fmt.Errorf("--asset: %w", err)
+		}
+	}
+	return &reader{Options: o, assets: a, dates: map[string]dateReading{}}, nil
 }
 
 func (r *reader) read(source io.Reader) (*File, error) {

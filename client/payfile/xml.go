@@ -189,11 +189,8 @@ func (f fields) set(path, text string) {
 	f.text[path] = csvfile.Trim(text)
 }
 
-// collectChildren reads the rest of the current element, and records its content.
-func (d document) collectChildren(f fields) error { return d.children(f, "", nil) }
-
 // children reads the rest of the current element. It calls read for each child with the given name, and collects
-// the other children.
+// the other children. If the name is empty, it collects all children.
 func (d document) children(f fields, name string, read func() error) error {
 	for {
 		start, ok, err := d.child()
