@@ -56,8 +56,6 @@ func ParseBasePath(s string) (string, bool) {
 	return strings.TrimSuffix(s, "/"), basePath.MatchString(s)
 }
 
-func goodBasePath(s string) bool { return basePath.MatchString(s) }
-
 // The In function resolves a configured path against home, the node's directory. An empty path stays empty.
 func In(home, path string) string {
 	if path == "" || filepath.IsAbs(path) {
@@ -79,8 +77,9 @@ type Change struct {
 // the order of the file.
 func Changes(before, after Config) []Change {
 	var changes []Change
-	for _, s := range settings {
-		if was, is := s.render(&before), s.render(&after); was != is {
+	old := before.settings()
+	for i, s := range after.settings() {
+		if was, is := old[i].render(), s.render(); was != is {
 			changes = append(changes, Change{Key: s.name, Was: was, Is: is, Live: s.live})
 		}
 	}

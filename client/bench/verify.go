@@ -44,15 +44,12 @@ const (
 
 // verifier compares every node with the recorded results at one height.
 type verifier struct {
-	client  *client.Client
-	plan    *plan
-	results *recorder
-	from    ledger.Height // first block to compare
-	settle  func(context.Context, ledger.Height)
-	stage   func(string, int, int)
-	height  ledger.Height // at which balances are compared
+	*engine
+	client *client.Client
+	from   ledger.Height // first block to compare
+	height ledger.Height // at which balances are compared
 
-	mu          sync.Mutex
+	comparing   sync.Mutex // guards differences
 	differences []Difference
 }
 
@@ -62,7 +59,7 @@ func (v *verifier) run(ctx context.Context) ([]Difference, error) {
 		return nil, err
 	}
 	// A transaction that was counted as lost may have been committed in the meantime.
-	v.settle(ctx, v.height)
+	v.settle(ctx, v.client, v.height)
 	if err := v.eachNode(ctx, v.balances); err != nil {
 		return nil, err
 	}
@@ -85,7 +82,7 @@ func (v *verifier) reach(ctx context.Context) error {
 	v.height = math.MaxUint64
 	for i, u := range v.client.URLs() {
 		for {
-			v.stage("wait for nodes", i, len(v.client.URLs()))
+			v.cfg.Stage("wait for nodes", i, len(v.client.URLs()))
 			status, err := v.client.At(i).Status(ctx)
 			if err == nil && ledger.Height(status.Height) >= want {
 				v.height = min(v.height, ledger.Height(status.Height))
@@ -117,7 +114,7 @@ func (v *verifier) balances(ctx context.Context, node int) error {
 	group.SetLimit(readers)
 	for i := range v.plan.accounts {
 		if node == 0 && i%100 == 0 {
-			v.stage("verify balances", i, len(v.plan.accounts))
+			v.cfg.Stage("verify balances", i, len(v.plan.accounts))
 		}
 		group.Go(func() error { return v.account(ctx, node, i) })
 	}
@@ -141,11 +138,11 @@ func (v *verifier) account(ctx context.Context, node, i int) error {
 		return err
 	}
 	for asset, b := range want {
-		v.compare(node, address, asset, have[asset], b)
+		v.compareBalances(node, address, asset, have[asset], b)
 		delete(have, asset)
 	}
 	for asset, b := range have {
-		v.compare(node, address, asset, b, wire.AssetBalance{})
+		v.compareBalances(node, address, asset, b, wire.AssetBalance{})
 	}
 	return nil
 }
@@ -172,20 +169,17 @@ func (v *verifier) expected(i int) (map[crypto.Address]wire.AssetBalance, error)
 	return want, nil
 }
 
-func (v *verifier) compare(node int, account, asset crypto.Address, have, want wire.AssetBalance) {
-	if have.Available != want.Available {
-		v.differ(node, fmt.Sprintf("balance of %s, asset %s", account, asset), have.Available.String(), want.Available.String())
-	}
-	if have.Held != want.Held {
-		v.differ(node, fmt.Sprintf("held balance of %s, asset %s", account, asset), have.Held.String(), want.Held.String())
-	}
+func (v *verifier) compareBalances(node int, account, asset crypto.Address, have, want wire.AssetBalance) {
+	v.compare(node, have.Available, want.Available, "balance of %s, asset %s", account, asset)
+	v.compare(node, have.Held, want.Held, "held balance of %s, asset %s", account, asset)
 }
 
-func (v *verifier) differ(node int, what, have, want string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if len(v.differences) < maxDifferences {
-		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: what, Have: have, Want: want})
+// compare records a difference unless have equals want. The format and its arguments name the value.
+func (v *verifier) compare(node int, have, want any, format string, args ...any) {
+	v.comparing.Lock()
+	defer v.comparing.Unlock()
+	if have != want && len(v.differences) < maxDifferences {
+		v.differences = append(v.differences, Difference{Node: v.client.URLs()[node], What: fmt.Sprintf(format, args...), Have: fmt.Sprint(have), Want: fmt.Sprint(want)})
 	}
 }
 
@@ -200,7 +194,7 @@ func (v *verifier) blocks(ctx context.Context) error {
 	err := v.eachNode(ctx, func(ctx context.Context, node int) error {
 		for h := first; h <= v.height; h++ {
 			if node == 0 {
-				v.stage("verify blocks", int(h-first), int(v.height-first))
+				v.cfg.Stage("verify blocks", int(h-first), int(v.height-first))
 			}
 			block, err := v.client.At(node).BlockAt(ctx, h)
 			if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" { // the node has pruned the block
@@ -224,22 +218,11 @@ func (v *verifier) blocks(ctx context.Context) error {
 			case first == nil:
 				first = block
 			default:
-				v.compareBlocks(node, block, first)
+				v.compare(node, block.Hash, first.Hash, "hash of block %d", first.Height)
+				v.compare(node, block.AppHash, first.AppHash, "app hash in block %d", first.Height)
+				v.compare(node, len(block.Transactions), len(first.Transactions), "number of transactions in block %d", first.Height)
 			}
 		}
 	}
 	return nil
-}
-
-func (v *verifier) compareBlocks(node int, have, want *wire.Block) {
-	if have.Hash != want.Hash {
-		v.differ(node, fmt.Sprintf("hash of block %d", want.Height), have.Hash.String(), want.Hash.String())
-	}
-	if have.AppHash != want.AppHash {
-		v.differ(node, fmt.Sprintf("app hash in block %d", want.Height), have.AppHash.String(), want.AppHash.String())
-	}
-	if len(have.Transactions) != len(want.Transactions) {
-		v.differ(node, fmt.Sprintf("number of transactions in block %d", want.Height),
-			fmt.Sprint(len(have.Transactions)), fmt.Sprint(len(want.Transactions)))
-	}
 }

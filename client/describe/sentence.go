@@ -13,6 +13,7 @@
 package describe
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode"
@@ -119,10 +120,8 @@ func plain(values ...any) Part { return Part{Text: fmt.Sprint(values...)} }
 func quote(text string) Part { return Part{Kind: Quote, Text: text} }
 
 func (d Describer) account(a crypto.Address) Part {
-	if name := d.Names.Account(a); name != "" {
-		return Part{Kind: Account, Text: name, ID: a.String()}
-	}
-	return Part{Kind: Account, Text: a.String(), ID: a.String()}
+	id := a.String()
+	return Part{Kind: Account, Text: cmp.Or(d.Names.Account(a), id), ID: id}
 }
 
 func (d Describer) asset(a crypto.Address) Part {
@@ -161,27 +160,25 @@ func height(n uint64) Part {
 	return Part{Kind: Height, Text: "block " + whole(n), ID: fmt.Sprint(n)}
 }
 
-func hash(h fmt.Stringer) Part { return Part{Kind: Hash, Text: h.String(), ID: h.String()} }
+func hash[T fmt.Stringer](h T) Part { return Part{Kind: Hash, Text: h.String(), ID: h.String()} }
 
 func when(at ledger.UnixTime) Part {
 	return Part{Kind: Time, Text: UTC(uint64(at)), ID: fmt.Sprint(uint64(at))}
 }
 
-// list joins parts with commas. An empty list is "none".
-func list(parts []Part) Sentence {
-	if len(parts) == 0 {
+// list joins the parts of the items with commas. An empty list is "none".
+func list[T any](items []T, part func(T) Part) Sentence {
+	if len(items) == 0 {
 		return compose("none")
 	}
-	return compose("%"+strings.Repeat(", %", len(parts)-1), parts...)
+	s := compose("%", part(items[0]))
+	for _, item := range items[1:] {
+		s = s.and(", %", part(item))
+	}
+	return s
 }
 
-func nodes(ids []ledger.NodeID) Sentence {
-	parts := make([]Part, len(ids))
-	for i, id := range ids {
-		parts[i] = hash(id)
-	}
-	return list(parts)
-}
+func nodes(ids []ledger.NodeID) Sentence { return list(ids, hash) }
 
 // keys lists an account's keys with their weights.
 func keys(of []ledger.Key) (s Sentence) {
@@ -209,12 +206,7 @@ func membership(roles ledger.Roles, power uint64, key string, ids []ledger.NodeI
 	return append(s.and(" and the nodes "), nodes(ids)...)
 }
 
-func roleNames(r ledger.Roles) string {
-	if names := r.Names(); len(names) > 0 {
-		return strings.Join(names, ", ")
-	}
-	return "none"
-}
+func roleNames(r ledger.Roles) string { return cmp.Or(strings.Join(r.Names(), ", "), "none") }
 
 // terms describes a new asset's decimals, supply cap and issuer controls.
 func terms(decimals uint8, supplyCap ledger.Amount, flags ledger.AssetFlags) Sentence {

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -132,8 +133,14 @@ func newReader(o Options) (*reader, error) {
 	if _, known := decimalMarks[o.DecimalMark]; !known && o.DecimalMark != "" {
 		return nil, fmt.Errorf("--decimal-mark is %q, but must be point or comma", o.DecimalMark)
 	}
-	assets, err := newAssets(o.Asset, o.DefaultAsset)
-	return &reader{Options: o, assets: assets, dates: map[string]dateReading{}}, err
+	a := &assets{find: o.Asset, cache: map[string]Asset{}, units: map[Asset]string{}}
+	if o.DefaultAsset != "" {
+		var err error
+		if a.fallback, err = o.Asset(o.DefaultAsset); err != nil {
+			return nil, fmt.Errorf("--asset: %w", err)
+		}
+	}
+	return &reader{Options: o, assets: a, dates: map[string]dateReading{}}, nil
 }
 
 func (r *reader) read(source io.Reader) (*File, error) {
@@ -154,7 +161,9 @@ func (r *reader) read(source io.Reader) (*File, error) {
 	}
 	r.reject(0, r.assets.checkDefaultUsed())
 	r.file.Notes = append(r.file.Notes, r.assets.notes...)
-	r.noteSelfPayment()
+	if i := slices.IndexFunc(r.file.Rows, func(row Row) bool { return row.To == r.Payer }); i >= 0 {
+		r.note("The payee on line %d is the paying account.", r.file.Rows[i].Line)
+	}
 	csvfile.SortProblems(r.file.Problems)
 	return &r.file, nil
 }
@@ -172,13 +181,4 @@ func (r *reader) reject(line int, errs ...error) (rejected bool) {
 
 func (r *reader) note(format string, args ...any) {
 	r.file.Notes = append(r.file.Notes, fmt.Sprintf(format, args...))
-}
-
-func (r *reader) noteSelfPayment() {
-	for _, row := range r.file.Rows {
-		if row.To == r.Payer {
-			r.note("The payee on line %d is the paying account.", row.Line)
-			return
-		}
-	}
 }
