@@ -25,7 +25,7 @@ func (r *Reader) Parties(ctx context.Context, blocks BlockRange) (map[crypto.Add
 		parties, s := map[crypto.Address]bool{}, blocks.within(everything)
 		q.each("the parties of movements", func(scan store.Scanner) error {
 			var payer, payee *crypto.Address
-			err := scan(address{&payer}, address{&payee})
+			err := scan(orNil(&payer), orNil(&payee))
 			for _, party := range []*crypto.Address{payer, payee} {
 				if party != nil {
 					parties[*party] = true

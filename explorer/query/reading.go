@@ -111,26 +111,16 @@ func scanNumber(scan store.Scanner) (n any, err error) {
 	return n, err
 }
 
-// The address type scans an address column that may be NULL.
-type address struct{ at **crypto.Address }
+// nullable scans an address or hash column, and sets its destination to nil if the column is NULL.
+type nullable[T crypto.Address | crypto.Hash] struct{ at **T }
+
+func orNil[T crypto.Address | crypto.Hash](at **T) sql.Scanner { return nullable[T]{at} }
 
 // Scan implements sql.Scanner.
-func (a address) Scan(value any) error {
-	b, _ := value.([]byte)
-	if len(b) == 20 {
-		*a.at = (*crypto.Address)(append([]byte(nil), b...))
-	}
-	return nil
-}
-
-// The hash type scans a hash column that may be NULL.
-type hash struct{ at **crypto.Hash }
-
-// Scan implements sql.Scanner.
-func (h hash) Scan(value any) error {
-	b, _ := value.([]byte)
-	if len(b) == 32 {
-		*h.at = (*crypto.Hash)(append([]byte(nil), b...))
+func (n nullable[T]) Scan(value any) error {
+	*n.at = nil
+	if b, _ := value.([]byte); len(b) == len(*new(T)) {
+		*n.at = new(T(b))
 	}
 	return nil
 }
