@@ -23,16 +23,15 @@ func (b *BlockRange) within(s span) span {
 func (r *Reader) Parties(ctx context.Context, blocks BlockRange) (map[crypto.Address]bool, error) {
 	return peek(ctx, r, func(q *reading) map[crypto.Address]bool {
 		parties, s := map[crypto.Address]bool{}, blocks.within(everything)
-		q.each("the parties of movements", func(scan store.Scanner) error {
-			var payer, payee *crypto.Address
-			err := scan(orNil(&payer), orNil(&payee))
+		var payer, payee *crypto.Address
+		for range q.rows("the parties of movements", "SELECT payer, payee FROM movements WHERE position BETWEEN ? AND ?",
+			[]any{s.low, s.high}, orNil(&payer), orNil(&payee)) {
 			for _, party := range []*crypto.Address{payer, payee} {
 				if party != nil {
 					parties[*party] = true
 				}
 			}
-			return err
-		}, "SELECT payer, payee FROM movements WHERE position BETWEEN ? AND ?", s.low, s.high)
+		}
 		return parties
 	})
 }

@@ -80,12 +80,10 @@ func (q *reading) ownEntries(f PaymentFilter) (index paymentIndex) {
 		}
 	} else {
 		query := where.inside("SELECT account, asset FROM balances WHERE ", " ORDER BY account, asset LIMIT ?", maxMergedBalances+1)
-		q.each("a key's balances", func(scan store.Scanner) error {
-			var account, asset crypto.Address
-			err := scan(store.Bytes(account[:]), store.Bytes(asset[:]))
+		var account, asset crypto.Address
+		for range q.rows("a key's balances", query.text, query.args, store.Bytes(account[:]), store.Bytes(asset[:])) {
 			add(account, asset)
-			return err
-		}, query.text, query.args...)
+		}
 	}
 	if len(index) > maxMergedBalances {
 		return paymentIndex{{table: "entries", where: where, wanted: sides}}

@@ -80,12 +80,11 @@ func (q *reading) clockAt(ms int64) int64 {
 // keysOf returns a consensus address together with all other addresses of its member.
 func (q *reading) keysOf(consensus []byte) []any {
 	keys := []any{consensus}
-	q.each("validator keys", func(scan store.Scanner) error {
-		var key []byte
-		err := scan(&key)
+	var key []byte
+	for range q.rows("validator keys", "SELECT k.address FROM validator_keys own JOIN validator_keys k ON k.member = own.member AND k.address <> own.address WHERE own.address = ?",
+		[]any{consensus}, &key) {
 		keys = append(keys, key)
-		return err
-	}, "SELECT k.address FROM validator_keys own JOIN validator_keys k ON k.member = own.member AND k.address <> own.address WHERE own.address = ?", consensus)
+	}
 	return keys
 }
 

@@ -80,16 +80,15 @@ type eventCounts struct{ events, movements int }
 // sentByOthers returns the positions of the transactions that the key's accounts did not send, and their counts.
 func (q *reading) sentByOthers(positions []any) (others []any, counts map[int64]eventCounts) {
 	counts = map[int64]eventCounts{}
-	q.each("transactions' senders", func(scan store.Scanner) error {
-		var position int64
-		var sender crypto.Address
-		var count eventCounts
-		err := scan(&position, store.Bytes(sender[:]), &count.events, &count.movements)
+	var position int64
+	var sender crypto.Address
+	var count eventCounts
+	for range q.rows("transactions' senders", "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")",
+		positions, &position, store.Bytes(sender[:]), &count.events, &count.movements) {
 		if !visible.Any(q.binding(), sender) {
 			others, counts[position] = append(others, position), count
 		}
-		return err
-	}, "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	}
 	return others, counts
 }
 
@@ -99,14 +98,13 @@ func (q *reading) bodies(positions []any) map[int64]*ledger.Body {
 		return nil
 	}
 	bodies, net := map[int64]*ledger.Body{}, q.network()
-	q.each("transactions' bodies", func(scan store.Scanner) error {
-		var position int64
-		var sender crypto.Address
-		var raw []byte
-		err := scan(&position, store.Bytes(sender[:]), &raw)
+	var position int64
+	var sender crypto.Address
+	var raw []byte
+	for range q.rows("transactions' bodies", "SELECT position, sender, raw FROM transactions WHERE position IN ("+store.Marks(len(positions))+")",
+		positions, &position, store.Bytes(sender[:]), &raw) {
 		bodies[position] = decodeBody(net, sender, raw)
-		return err
-	}, "SELECT position, sender, raw FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	}
 	return bodies
 }
 
@@ -124,21 +122,18 @@ func (q *reading) ownEvents(positions []any) map[int64][]Event {
 		return nil
 	}
 	own, at := map[int64][]Event{}, sqlOf("m.position IN ("+store.Marks(len(positions))+")", positions...)
-	q.each("events", func(scan store.Scanner) error {
-		var position int64
-		var e Event
-		err := scan(&position, &e.Order, store.Record(&e.Event))
+	var position int64
+	var e Event
+	for range q.rows("events", "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args, &position, &e.Order, store.Record(&e.Event)) {
 		if visible.Event(q.binding(), &e.Event.Event) {
 			own[position] = append(own[position], e)
 		}
-		return err
-	}, "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args...)
+	}
 
 	// This condition is visible.Event in SQL, so that the other legs of a batch are not transferred and decoded.
 	named := anyOf([]fragment{oneOf("m.payer", q.binding().Accounts()), oneOf("m.payee", q.binding().Accounts())})
 	query := joinSQL([]fragment{at, sqlOf(derivedEvents), named}, " AND ")
 	q.each("movements", func(scan store.Scanner) error {
-		var position int64
 		e, err := scanDerivedEvent(func(into ...any) error { return scan(append(into, &position)...) })
 		own[position] = append(own[position], e)
 		return err

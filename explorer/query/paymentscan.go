@@ -157,13 +157,10 @@ func (s *paymentScan) scan(w window, limit int) (found scanResult) {
 	}, " WHERE d.wanted AND ")
 	var m match
 	var payer, payee []byte // nil for an issue and a redemption
-	into := []any{&m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:]), &payer, &payee}
-	s.each("payments", func(scan store.Scanner) error {
-		err := scan(into...)
+	for range s.rows("payments", query.text, query.args, &m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:]), &payer, &payee) {
 		m.in, m.out = s.covers(payee), s.covers(payer)
 		found.matches = append(found.matches, m)
-		return err
-	}, query.text, query.args...)
+	}
 	if found.stop = stop; stop != nil && len(found.matches) == limit {
 		found.stop = &m.movementKey
 	}

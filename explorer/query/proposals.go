@@ -101,16 +101,14 @@ func (q *reading) showProposals(list []proposal) []Proposal {
 	}
 	members := map[crypto.Address]*store.MemberRecord{}
 	active := uint64(0)
-	q.each("members", func(scan store.Scanner) error {
-		var a crypto.Address
-		m := new(store.MemberRecord)
-		err := scan(store.Bytes(a[:]), store.Record(m))
-		members[a] = m
+	var member crypto.Address
+	var m store.MemberRecord
+	for range q.rows("members", "SELECT member, record FROM members", nil, store.Bytes(member[:]), store.Record(&m)) {
+		members[member] = new(m)
 		if m.Status == ledger.MemberActive {
 			active++
 		}
-		return err
-	}, "SELECT member, record FROM members")
+	}
 	now, _ := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, math.MaxInt64)
 	var positions []store.Position
 	for _, p := range list {

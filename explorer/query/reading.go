@@ -65,6 +65,20 @@ func (q *reading) each(what string, visit func(scan store.Scanner) error, query 
 	}
 }
 
+// reading.rows runs a query, and yields after it has scanned each row. The next row overwrites the destinations.
+func (q *reading) rows(what, query string, args []any, into ...any) func(yield func() bool) {
+	return func(yield func() bool) {
+		more := true
+		q.each(what, func(scan store.Scanner) (err error) {
+			if more {
+				err = scan(into...)
+				more = err == nil && yield()
+			}
+			return err
+		}, query, args...)
+	}
+}
+
 // find scans the first row of a query, and reports whether a row exists.
 func (q *reading) find(what, query string, args []any, into ...any) bool {
 	if q.err != nil {
@@ -155,13 +169,11 @@ func (q *reading) places(positions ...store.Position) map[store.Position]Place {
 		}
 	}
 	for part := range slices.Chunk(heights, batchSize) {
-		q.each("blocks' times", func(scan store.Scanner) error {
-			var height ledger.Height
-			var ms int64
-			err := scan(&height, &ms)
+		var height ledger.Height
+		var ms int64
+		for range q.rows("blocks' times", "SELECT height, time_ms FROM blocks WHERE height IN ("+store.Marks(len(part))+")", part, &height, &ms) {
 			times[height] = ms
-			return err
-		}, "SELECT height, time_ms FROM blocks WHERE height IN ("+store.Marks(len(part))+")", part...)
+		}
 	}
 	out := map[store.Position]Place{}
 	for _, p := range positions {
@@ -234,17 +246,12 @@ func (q *reading) refs(assets ...crypto.Address) map[crypto.Address]AssetRef {
 		}
 	}
 	for part := range slices.Chunk(missing, batchSize) {
-		q.each("assets", func(scan store.Scanner) error {
-			var ref AssetRef
-			var a store.AssetRecord
-			if err := scan(store.Bytes(ref.Asset[:]), store.Record(&a)); err != nil {
-				return err
-			}
-			ref.Symbol, ref.Decimals = a.Symbol, a.Decimals
-			out[ref.Asset] = ref
-			q.assets.Add(ref.Asset, ref)
-			return nil
-		}, "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part...)
+		var asset crypto.Address
+		var r store.AssetRecord
+		for range q.rows("assets", "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part, store.Bytes(asset[:]), store.Record(&r)) {
+			out[asset] = AssetRef{asset, r.Symbol, r.Decimals}
+			q.assets.Add(asset, out[asset])
+		}
 	}
 	return out
 }

@@ -18,15 +18,13 @@ type PendingRecovery struct {
 // Recoveries lists the pending recoveries by member name. A bound key gets only those of its own accounts.
 func (r *Reader) Recoveries(ctx context.Context) ([]PendingRecovery, error) {
 	return view(ctx, r, func(q *reading) (list []PendingRecovery) {
-		q.each("pending recoveries", func(scan store.Scanner) error {
-			var r PendingRecovery
-			var m store.MemberRecord
-			err := scan(store.Bytes(r.Member[:]), &r.Name, store.Record(&m))
+		var r PendingRecovery
+		var m store.MemberRecord
+		for range q.rows("pending recoveries", "SELECT member, name, record FROM members ORDER BY name, member", nil, store.Bytes(r.Member[:]), &r.Name, store.Record(&m)) {
 			if r.Recovery = recoveryOf(&m); r.Recovery != nil && q.binding().Allows(r.Member) {
 				list = append(list, r)
 			}
-			return err
-		}, "SELECT member, name, record FROM members ORDER BY name, member")
+		}
 		return list
 	})
 }

@@ -23,14 +23,13 @@ func recordsAt[R, T any](q *reading, height uint64, kind store.RecordKind, items
 		keys[i], index[string(key)] = key, i
 	}
 	for part := range slices.Chunk(keys, batchSize) {
-		q.each("past records", func(scan store.Scanner) error {
-			var key []byte
-			var record R
-			err := scan(&key, store.Record(&record))
+		var key []byte
+		var record R
+		query := "SELECT v.key, v.record FROM (SELECT kind, key, max(height) AS height FROM versions WHERE kind = ? AND height <= ? AND key IN (" + store.Marks(len(part)) + ") GROUP BY kind, key) p" +
+			" JOIN versions v ON v.kind = p.kind AND v.key = p.key AND v.height = p.height"
+		for range q.rows("past records", query, append([]any{int64(kind), int64(height)}, part...), &key, store.Record(&record)) {
 			records[index[string(key)]] = record
-			return err
-		}, "SELECT v.key, v.record FROM (SELECT kind, key, max(height) AS height FROM versions WHERE kind = ? AND height <= ? AND key IN ("+store.Marks(len(part))+") GROUP BY kind, key) p"+
-			" JOIN versions v ON v.kind = p.kind AND v.key = p.key AND v.height = p.height", append([]any{int64(kind), int64(height)}, part...)...)
+		}
 	}
 	return records
 }

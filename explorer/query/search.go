@@ -117,16 +117,18 @@ func (s *search) addHit(h Hit) {
 	s.hits = append(s.hits, h)
 }
 
-// search.some appends a LIMIT clause to a query, and visits up to perSource of its rows.
-func (s *search) some(what string, visit func(scan store.Scanner) error, query string, args ...any) {
-	found := 0
-	s.each(what, func(scan store.Scanner) error {
-		if found++; found > perSource {
-			s.more = true
-			return nil
+// search.some is like reading.rows, but appends a LIMIT clause to the query, and yields up to perSource rows.
+func (s *search) some(what, query string, args []any, into ...any) func(yield func() bool) {
+	return func(yield func() bool) {
+		found := 0
+		for range s.rows(what, query+" LIMIT ?", append(args, perSource+1), into...) {
+			if found++; found > perSource {
+				s.more = true
+			} else if !yield() {
+				return
+			}
 		}
-		return visit(scan)
-	}, query+" LIMIT ?", append(args, perSource+1)...)
+	}
 }
 
 // parseNumber parses text such as "7", "#7", "proposal 7" or "Block 1,234", and reports whether the number can
@@ -162,12 +164,11 @@ func (s *search) number(text string) {
 // search.proposals runs a query and adds its rows to the search results. The query must select proposal numbers
 // and records, newest first.
 func (s *search) proposals(score float64, query string, args ...any) {
-	s.some("proposals", func(scan store.Scanner) error {
-		p, err := scanProposal(scan)
+	var p proposal
+	for range s.some("proposals", query, args, &p.number, store.Record(&p.ProposalRecord)) {
 		s.add(score, "proposal", fmt.Sprint(p.number), fmt.Sprintf("Proposal %d", p.number), proposalNote(&p.ProposalRecord))
 		score -= 0.001
-		return err
-	}, query, args...)
+	}
 }
 
 // proposalNote summarizes a proposal: its status, its actions and the text of its first resolution.
@@ -193,12 +194,10 @@ func excerpt(text string, limit int) string {
 }
 
 func (s *search) blocks(where string, score float64, args ...any) {
-	s.some("blocks", func(scan store.Scanner) error {
-		var height, txs int64
-		err := scan(&height, &txs)
+	var height, txs int64
+	for range s.some("blocks", "SELECT height, transactions FROM blocks WHERE "+where, args, &height, &txs) {
 		s.add(score, "block", fmt.Sprint(height), fmt.Sprintf("Block %d", height), plural(txs, "transaction"))
-		return err
-	}, "SELECT height, transactions FROM blocks WHERE "+where, args...)
+	}
 }
 
 func plural(n int64, what string) string {
@@ -293,13 +292,10 @@ func (s *search) hashes(h hexRange, score float64) {
 // search.transactions runs a query and adds its rows to the search results. The query must select the hash,
 // kind, code and matched text.
 func (s *search) transactions(kind string, score float64, query string, args ...any) {
-	s.some("transactions", func(scan store.Scanner) error {
-		var h crypto.Hash
-		var op, code int64
-		var text string
-		if err := scan(store.Bytes(h[:]), &op, &code, &text); err != nil {
-			return err
-		}
+	var h crypto.Hash
+	var op, code int64
+	var text string
+	for range s.some("transactions", query, args, store.Bytes(h[:]), &op, &code, &text) {
 		status := "applied"
 		if code != 0 {
 			status = "refused: " + ledger.Code(code).String()
@@ -310,8 +306,7 @@ func (s *search) transactions(kind string, score float64, query string, args ...
 		}
 		s.add(score, kind, h.String(), label, ledger.Kind(op).String()+", "+status)
 		score -= 0.001 // ranks newer transactions first
-		return nil
-	}, query, args...)
+	}
 }
 
 // search.addresses searches every kind of object that has an address.
@@ -327,19 +322,15 @@ func (s *search) addresses(h hexRange, score float64) {
 		{"validator", "SELECT k.address, m.name FROM validator_keys k JOIN members m ON m.member = k.member", "k.address", 0},
 	} {
 		where, args := h.where(q.column, crypto.AddressSize)
-		s.some("addresses", func(scan store.Scanner) error {
-			var a crypto.Address
-			var label string
-			if err := scan(store.Bytes(a[:]), &label); err != nil {
-				return err
-			}
+		var a crypto.Address
+		var label string
+		for range s.some("addresses", q.query+" WHERE "+where+" ORDER BY "+q.column, args, store.Bytes(a[:]), &label) {
 			id := a.String()
 			if q.kind == "validator" {
 				id = "0x" + hex.EncodeToString(a[:])
 			}
 			s.add(score-0.002+q.ahead, q.kind, id, cmp.Or(label, id), q.kind)
-			return nil
-		}, q.query+" WHERE "+where+" ORDER BY "+q.column, args...)
+		}
 	}
 }
 
@@ -358,13 +349,11 @@ func (s *search) symbols(text string) {
 }
 
 func (s *search) assets(score func(*store.AssetRecord) float64, query string, args ...any) {
-	s.some("assets", func(scan store.Scanner) error {
-		var a crypto.Address
-		var r store.AssetRecord
-		err := scan(store.Bytes(a[:]), store.Record(&r))
+	var a crypto.Address
+	var r store.AssetRecord
+	for range s.some("assets", query, args, store.Bytes(a[:]), store.Record(&r)) {
 		s.add(score(&r), "asset", a.String(), r.Symbol, r.Name+", "+r.Status.String())
-		return err
-	}, query, args...)
+	}
 }
 
 // minSimilarity is the fraction of the query's trigrams that a name must contain.
@@ -401,12 +390,10 @@ func (s *search) names(text string) {
 }
 
 func (s *search) member(score float64, key []byte) {
-	s.some("members", func(scan store.Scanner) error {
-		var m store.MemberRecord
-		err := scan(store.Record(&m))
+	var m store.MemberRecord
+	for range s.some("members", "SELECT record FROM members WHERE member = ?", []any{key}, store.Record(&m)) {
 		s.add(score, "member", crypto.Address(key).String(), m.Name, "member, "+m.Status.String())
-		return err
-	}, "SELECT record FROM members WHERE member = ?", key)
+	}
 }
 
 // search.memos searches for memos that contain every word of text. The last word can be a prefix.

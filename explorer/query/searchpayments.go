@@ -36,15 +36,13 @@ func (s *search) references(text string) {
 
 // search.referenced adds the movements that a query selects to the search results.
 func (s *search) referenced(score float64, query string, args ...any) {
-	s.some("references", func(scan store.Scanner) error {
-		var position, kind int64
-		var n uint32
-		var tx crypto.Hash
-		var reference string
-		err := scan(&position, &n, store.Bytes(tx[:]), &kind, &reference)
+	var position, kind int64
+	var n uint32
+	var tx crypto.Hash
+	var reference string
+	for range s.some("references", query, args, &position, &n, store.Bytes(tx[:]), &kind, &reference) {
 		s.addHit(Hit{Kind: "reference", ID: tx.String(), Payment: paymentID(placeOf(position, 0), n), Label: reference,
 			Note: ledger.Kind(kind).String() + ", applied", Score: score})
 		score -= 0.001 // keeps the query's order
-		return err
-	}, query, args...)
+	}
 }

@@ -119,15 +119,13 @@ func (r *Reader) Totals(ctx context.Context) (*Totals, error) {
 		q.row("totals", "SELECT CAST(coalesce(sum(blocks), 0) AS BIGINT), CAST(coalesce(sum(transactions), 0) AS BIGINT), CAST(coalesce(sum(refused), 0) AS BIGINT), CAST(coalesce(sum(transfers), 0) AS BIGINT), CAST(coalesce(sum(size_bytes), 0) AS BIGINT) FROM statistics WHERE seconds = 86400",
 			nil, &t.Blocks, &t.Transactions, &t.Refused, &t.Transfers, &t.SizeBytes)
 		at := map[string]*uint64{"accounts": &t.Accounts, "assets": &t.Assets, "members": &t.Members, "proposals": &t.Proposals, "holds": &t.Holds}
-		q.each("counts", func(scan store.Scanner) error {
-			var name string
-			var value uint64
-			err := scan(&name, &value)
+		var name string
+		var value uint64
+		for range q.rows("counts", "SELECT name, value FROM counts", nil, &name, &value) {
 			if into := at[name]; into != nil {
 				*into = value
 			}
-			return err
-		}, "SELECT name, value FROM counts")
+		}
 		return t
 	})
 }

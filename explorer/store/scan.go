@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -62,9 +63,10 @@ func Bytes(into []byte) sql.Scanner {
 	})
 }
 
-// Record decodes a JSON record into `into`, which is left unchanged if the value is NULL.
+// Record decodes a JSON record into `into`, which must be a pointer. Its target becomes zero if the value is NULL.
 func Record(into any) sql.Scanner {
 	return scan(func(value any) error {
+		reflect.ValueOf(into).Elem().SetZero() // it may hold the previous row
 		if value == nil {
 			return nil
 		}
