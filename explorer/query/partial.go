@@ -41,15 +41,15 @@ func (v partialView) memo(text string) string {
 	return ""
 }
 
-// partialViews returns the view of each transaction that the key cannot see in full, by position. The
+// partialViews returns the view of each item's transaction that the key cannot see in full, by position. The
 // result has no entry for the other transactions.
-func (q *reading) partialViews(places ...Place) map[int64]partialView {
+func partialViews[T interface{ position() int64 }](q *reading, items []T) map[int64]partialView {
 	if q.binding() == nil {
 		return nil
 	}
 	var positions []any
-	for _, p := range places {
-		positions = append(positions, p.position())
+	for _, item := range items {
+		positions = append(positions, item.position())
 	}
 	views := map[int64]partialView{}
 	for part := range slices.Chunk(slices.Compact(positions), batchSize) {
@@ -155,14 +155,7 @@ func (t *Transaction) placed(events []Event) []Event {
 
 // restrictTransactions reduces each transaction to the part that the key can see. It returns the partial views.
 func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView {
-	if q.binding() == nil {
-		return nil
-	}
-	places := make([]Place, len(list))
-	for i := range list {
-		places[i] = list[i].Place
-	}
-	views, partial := q.partialViews(places...), map[int64]*Transaction{}
+	views, partial := partialViews(q, list), map[int64]*Transaction{}
 	var firsts []match
 	for i := range list {
 		t := &list[i]
@@ -206,7 +199,7 @@ func (q *reading) restrictPayment(p *Payment) {
 	shown := true
 	if p.Hash == nil { // a block-level movement
 		shown = visible.Event(q.binding(), new(p.event(0)))
-	} else if seen, partial := q.partialViews(p.Place)[p.position()]; partial {
+	} else if seen, partial := partialViews(q, []Place{p.Place})[p.position()]; partial {
 		p.Partial, p.Memo, p.Movements = true, seen.memo(p.Memo), 0
 		shown = slices.ContainsFunc(seen.events, func(e Event) bool { return e.Order == p.Order })
 	}
@@ -217,14 +210,7 @@ func (q *reading) restrictPayment(p *Payment) {
 
 // hideMemos removes the memos that the key may not see, and marks their lines as partial.
 func (q *reading) hideMemos(lines []StatementLine) {
-	if q.binding() == nil {
-		return
-	}
-	places := make([]Place, len(lines))
-	for i := range lines {
-		places[i] = lines[i].Place
-	}
-	views := q.partialViews(places...)
+	views := partialViews(q, lines)
 	for i := range lines {
 		if seen, partial := views[lines[i].position()]; partial && !seen.keepsMemo {
 			lines[i].Partial, lines[i].Memo = true, ""
