@@ -21,7 +21,6 @@ package query
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -69,12 +68,9 @@ type Reader struct {
 
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
 
-	cachedOrigin atomic.Pointer[origin] // nil until genesis is indexed
-
-	mu           sync.Mutex
-	validators   *Validators     // the cached result; guarded by mu
-	cachedHeight ledger.Height   // the height of the cached result; guarded by mu
-	net          *ledger.Network // nil until first used; guarded by mu
+	cachedOrigin     atomic.Pointer[origin]         // nil until genesis is indexed
+	cachedNetwork    atomic.Pointer[ledger.Network] // nil until first used
+	cachedValidators atomic.Pointer[validatorsAt]   // nil until first used
 }
 
 // cachedAssets is the size of the asset cache.
@@ -91,16 +87,13 @@ func New(db *store.Store, follower Follower) *Reader {
 
 // network returns the network's identity, which is needed to decode transactions.
 func (q *reading) network() *ledger.Network {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.net == nil {
-		net, err := store.Network(q.ctx, q.v)
-		if err != nil {
-			q.fail(err)
-		}
-		q.net = net
+	if cached := q.cachedNetwork.Load(); cached != nil {
+		return cached
 	}
-	return q.net
+	net, err := store.Network(q.ctx, q.v)
+	q.fail(err)
+	q.cachedNetwork.Store(net)
+	return net
 }
 
 // errCorrupt reports a row that the indexer cannot have written.

@@ -99,23 +99,24 @@ func (q *reading) lastVotes(blocks int) []blockVotes {
 	return out
 }
 
+// validatorsAt is the result of Reader.Validators at one indexed height.
+type validatorsAt struct {
+	height ledger.Height
+	result *Validators
+}
+
 // Validators returns the newest validator set whose votes are known, sorted by power. Each validator includes
 // its votes over the last UptimeWindow blocks, and its availability. The result is cached until the next block.
 func (r *Reader) Validators(ctx context.Context) (*Validators, error) {
 	return view(ctx, r, func(q *reading) *Validators {
 		var height ledger.Height
 		q.find("the cursor", "SELECT height FROM progress WHERE id = 1", nil, &height)
-		q.mu.Lock()
-		cached, cachedHeight := q.validators, q.cachedHeight
-		q.mu.Unlock()
-		if cached != nil && cachedHeight == height {
-			return cached
+		if cached := q.cachedValidators.Load(); cached != nil && cached.height == height {
+			return cached.result
 		}
 		result := q.countVotes()
 		if q.err == nil {
-			q.mu.Lock()
-			defer q.mu.Unlock()
-			q.validators, q.cachedHeight = result, height
+			q.cachedValidators.Store(&validatorsAt{height, result})
 		}
 		return result
 	})
