@@ -56,18 +56,10 @@ type PowerPoint struct {
 	Total  uint64 `json:"total"` // the total power of all validators
 }
 
-// blockVotes holds the votes on one block.
-type blockVotes struct {
-	height   int64
-	proposer []byte
-	set      []byte // the encoded validator set
-	votes    []byte // one flag per validator
-}
-
-// vote returns a validator's vote. ok is false if it was not in the validator set.
-func (b *blockVotes) vote(a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok bool) {
-	for i, v := range b.votes {
-		if at := i * store.ValidatorBytes; string(b.set[at:at+20]) == string(a[:]) {
+// voteIn returns a validator's vote. ok is false if it was not in the validator set.
+func voteIn(b *store.Commit, a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok bool) {
+	for i, v := range b.Votes {
+		if at := i * store.ValidatorBytes; string(b.Set[at:at+20]) == string(a[:]) {
 			return explorer.VoteFlag(v), true
 		}
 	}
@@ -75,13 +67,13 @@ func (b *blockVotes) vote(a ledger.ConsensusAddress) (flag explorer.VoteFlag, ok
 }
 
 // lastVotes returns the votes on recent blocks, newest first. The votes on a block are stored with
-// the next block.
-func (q *reading) lastVotes(blocks int) []blockVotes {
+// the next block. The times of the commits are not set.
+func (q *reading) lastVotes(blocks int) []store.Commit {
 	var sets []int64
 	wanted := map[int64][]byte{}
-	out := all(q, "votes", func(scan store.Scanner) (b blockVotes, err error) {
+	out := all(q, "votes", func(scan store.Scanner) (b store.Commit, err error) {
 		var set int64
-		err = scan(&b.height, &b.proposer, &set, &b.votes)
+		err = scan(&b.Height, &b.Proposer, &set, &b.Votes)
 		wanted[set], sets = nil, append(sets, set)
 		return b, err
 	}, "SELECT p.height, p.proposer, b.set_height, b.votes FROM (SELECT height, set_height, votes FROM blocks WHERE set_height >= 0 ORDER BY height DESC LIMIT ?) b JOIN blocks p ON p.height = b.height - 1 ORDER BY b.height DESC", blocks)
@@ -91,7 +83,7 @@ func (q *reading) lastVotes(blocks int) []blockVotes {
 		wanted[height] = validators
 	}
 	for i := range out {
-		if out[i].set = wanted[sets[i]]; len(out[i].set) != len(out[i].votes)*store.ValidatorBytes {
+		if out[i].Set = wanted[sets[i]]; len(out[i].Set) != len(out[i].Votes)*store.ValidatorBytes {
 			q.fail(errCorrupt)
 			return nil
 		}
@@ -128,9 +120,9 @@ func (q *reading) countVotes() *Validators {
 	if len(blocks) == 0 {
 		return out
 	}
-	out.Height = uint64(blocks[0].height)
+	out.Height = uint64(blocks[0].Height)
 	index := map[string]int{}
-	for set := blocks[0].set; len(set) > 0; set = set[store.ValidatorBytes:] {
+	for set := blocks[0].Set; len(set) > 0; set = set[store.ValidatorBytes:] {
 		val := Validator{ConsensusAddress: append(wire.Bytes{}, set[:20]...), Power: binary.BigEndian.Uint64(set[20:])}
 		val.Member, val.Name = q.memberOf(set[:20])
 		index[string(set[:20])] = len(out.Items)
@@ -138,12 +130,12 @@ func (q *reading) countVotes() *Validators {
 		out.Items = append(out.Items, val)
 	}
 	for _, b := range blocks {
-		for i, flag := range b.votes {
-			if at, ok := index[string(b.set[i*store.ValidatorBytes:][:20])]; ok {
-				out.Items[at].count(explorer.VoteFlag(flag), uint64(b.height))
+		for i, flag := range b.Votes {
+			if at, ok := index[string(b.Set[i*store.ValidatorBytes:][:20])]; ok {
+				out.Items[at].count(explorer.VoteFlag(flag), uint64(b.Height))
 			}
 		}
-		if at, ok := index[string(b.proposer)]; ok {
+		if at, ok := index[string(b.Proposer)]; ok {
 			out.Items[at].Proposed++
 		}
 	}
@@ -185,15 +177,15 @@ func (r *Reader) HeatMap(ctx context.Context, validator ledger.ConsensusAddress,
 		letters := make([]byte, len(list))
 		for i, b := range list {
 			letter := byte('-')
-			if flag, ok := b.vote(validator); ok {
+			if flag, ok := voteIn(&b, validator); ok {
 				known = true
 				letter = "msn"[min(flag, 2)]
-				if letter == 's' && string(b.proposer) == string(validator[:]) {
+				if letter == 's' && string(b.Proposer) == string(validator[:]) {
 					letter = 'p'
 				}
 			}
 			letters[len(list)-1-i] = letter
-			out.From = uint64(b.height)
+			out.From = uint64(b.Height)
 		}
 		if !known {
 			q.fail(ErrNotFound)
