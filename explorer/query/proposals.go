@@ -109,7 +109,7 @@ func (q *reading) showProposals(list []proposal) []Proposal {
 			active++
 		}
 	}
-	now, _ := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, math.MaxInt64)
+	now, _ := versionBefore[store.ParametersRecord](q, store.KindParameters, store.SingleKey, math.MaxInt64)
 	var positions []store.Position
 	for _, p := range list {
 		positions = append(positions, p.Created)
@@ -173,15 +173,12 @@ func (p *Proposal) count(r *store.ProposalRecord, members map[crypto.Address]*st
 	p.Tally.Needed = need.Numerator*active/need.Denominator + 1
 }
 
-// parametersKey is the key of the single parameters record.
-var parametersKey = []byte{0}
-
 // Parameters returns the governance parameters at a moment.
 func (r *Reader) Parameters(ctx context.Context, at Moment) (*Parameters, error) {
 	return view(ctx, r, func(q *reading) *Parameters {
 		end := q.before(at)
-		record, height := versionBefore[store.ParametersRecord](q, store.KindParameters, parametersKey, end)
-		out := &Parameters{Stamp: q.stamp(end), Protocol: record.Protocol, Changed: height}
+		record, height := versionBefore[store.ParametersRecord](q, store.KindParameters, store.SingleKey, end)
+		out := &Parameters{Stamp: q.stamp(end), Protocol: record.Protocol, Upgrade: (*wire.Upgrade)(record.Upgrade), Changed: height}
 		for _, n := range record.Params.List() {
 			out.Parameters = append(out.Parameters, wire.Parameter(n))
 		}
@@ -191,9 +188,6 @@ func (r *Reader) Parameters(ctx context.Context, at Moment) (*Parameters, error)
 		for _, kind := range ledger.ActionKinds() {
 			t := record.Params.Thresholds[kind-1]
 			out.Thresholds = append(out.Thresholds, wire.ParameterThreshold{Action: kind.String(), Numerator: t.Numerator, Denominator: t.Denominator})
-		}
-		if u := record.Upgrade; u != nil {
-			out.Upgrade = &wire.Upgrade{Version: u.Version, Height: u.Height, Name: u.Name}
 		}
 		return out
 	})

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -49,11 +50,7 @@ func peek[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T,
 	return out, q.err
 }
 
-func (q *reading) fail(err error) {
-	if q.err == nil {
-		q.err = err
-	}
-}
+func (q *reading) fail(err error) { q.err = cmp.Or(q.err, err) }
 
 // reading.each runs a query and calls `visit` for each row.
 func (q *reading) each(what string, visit func(scan store.Scanner) error, query string, args ...any) {

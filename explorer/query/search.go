@@ -86,10 +86,7 @@ func (r *Reader) Search(ctx context.Context, text string, limit int) (*Hits, err
 func trimQuery(text string) string {
 	text = text[:min(len(text), 4*maxSearchBytes)]
 	text = strings.TrimSpace(strings.ReplaceAll(strings.ToValidUTF8(text, ""), "\x00", ""))
-	if len(text) <= maxSearchBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxSearchBytes], "") // drops a split character
+	return strings.ToValidUTF8(text[:min(len(text), maxSearchBytes)], "") // drops a split character
 }
 
 type search struct {
