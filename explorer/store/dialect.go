@@ -11,10 +11,8 @@ type dialect struct {
 	name string
 	// schema replaces the {placeholders} in the schema files.
 	schema *strings.Replacer
-	// dollar is true if parameters are written $1, $2, … instead of ?.
-	dollar bool
-	// copies is true if bulk inserts use COPY.
-	copies bool
+	// memoColumn is the column of memos that holds the position.
+	memoColumn string
 	// The `match` query selects the positions of matching memos, newest first. Its parameters are the full-text
 	// query, an upper bound on the position, and a limit.
 	match string
@@ -36,6 +34,7 @@ var sqlite = dialect{
 		"{whole}", "INTEGER", // makes the primary key an alias of the rowid
 		"{memos}", "CREATE VIRTUAL TABLE memos USING fts5 (words, tokenize = \"unicode61 remove_diacritics 0 categories 'L* N* M* Co'\")",
 	),
+	memoColumn:   "rowid",
 	match:        "SELECT rowid FROM memos WHERE memos MATCH ? AND rowid < ? ORDER BY rowid DESC LIMIT ?",
 	everySegment: "segment IN (WITH RECURSIVE s (n) AS (SELECT " + lastSegment + " UNION ALL SELECT n - 1 FROM s WHERE n > 0) SELECT n FROM s)",
 	// An error discards the whole transaction anyway. With the default, OR ABORT, SQLite would copy every page that
@@ -71,8 +70,7 @@ var postgres = dialect{
 );
 CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	),
-	dollar:       true,
-	copies:       true,
+	memoColumn:   "position",
 	match:        matchPostgres,
 	everySegment: "segment = ANY (ARRAY(SELECT generate_series(0, " + lastSegment + ")))",
 	insert:       "INSERT",
@@ -80,17 +78,9 @@ CREATE INDEX memos_vector ON memos USING gin (vector)`,
 	snapshot:     sql.LevelRepeatableRead,
 }
 
-// memoColumn is the column of memos that holds the position.
-func (d *dialect) memoColumn() string {
-	if d.dollar {
-		return "position"
-	}
-	return "rowid"
-}
-
-// bind converts ? placeholders to the database's syntax.
+// bind converts ? placeholders to the database's syntax, which is $1, $2, … in PostgreSQL.
 func (d *dialect) bind(query string) string {
-	if !d.dollar {
+	if d != &postgres {
 		return query
 	}
 	var out strings.Builder

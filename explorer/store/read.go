@@ -64,7 +64,7 @@ const MinPrefix = 3
 // that word is long enough. The `words` argument must be a non-empty result of Tokens.
 func (s *Store) Words(words []string) string {
 	quote, and, prefix := `"`, " ", "*"
-	if s.d.dollar {
+	if s.d == &postgres {
 		quote, and, prefix = "'", " & ", ":*"
 	}
 	if utf8.RuneCountInString(words[len(words)-1]) < MinPrefix {

@@ -24,7 +24,7 @@ func (d *dialect) refold(ctx context.Context, tx *sql.Tx) error {
 			return r.exec("UPDATE movements SET reference_key = ? WHERE position = ? AND n = ?", ReferenceKey(reference), key[0], key[1])
 		}},
 		{"transactions", "memo", []string{"position"}, func(memo string, key []any) error {
-			return r.exec("UPDATE memos SET words = ? WHERE "+d.memoColumn()+" = ?", MemoWords(memo), key[0])
+			return r.exec("UPDATE memos SET words = ? WHERE "+d.memoColumn+" = ?", MemoWords(memo), key[0])
 		}},
 		{"assets", "record", []string{"asset"}, func(record string, key []any) error {
 			var a AssetRecord

@@ -185,9 +185,9 @@ func (w *Writer) Flush(ctx context.Context) error {
 func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
 	slices.Sort(b.keys)
 	switch upsert := len(b.table.keys) > 0; {
-	case w.s.d.copies && !upsert && len(b.keys) >= minCopyRows:
+	case w.s.d == &postgres && !upsert && len(b.keys) >= minCopyRows:
 		err = w.copyInto(ctx, pgx.Identifier{b.table.name}, b)
-	case w.s.d.copies && upsert && len(b.keys) >= minMergeRows:
+	case w.s.d == &postgres && upsert && len(b.keys) >= minMergeRows:
 		err = w.merge(ctx, b)
 	default:
 		err = w.insert(ctx, b)
@@ -276,7 +276,7 @@ func (t *Table) insertion(d *dialect, size int) string {
 
 func (t *Table) columnList(d *dialect) string {
 	if t.name == "memos" {
-		return d.memoColumn() + ", words"
+		return d.memoColumn + ", words"
 	}
 	return strings.Join(t.columns, ", ")
 }
@@ -311,7 +311,7 @@ func (t *Table) Columns() []string { return t.columns }
 
 // DeleteMemos returns the statement that deletes the memos at or after a position.
 func (w *Writer) DeleteMemos() string {
-	return "DELETE FROM memos WHERE " + w.s.d.memoColumn() + " >= ?"
+	return "DELETE FROM memos WHERE " + w.s.d.memoColumn + " >= ?"
 }
 
 // Reset commits a transaction that has emptied the index, including genesis.
