@@ -34,19 +34,11 @@ func tokens(text string, limit int) []string {
 	fields := strings.FieldsFunc(fold(strings.ToValidUTF8(text, " ")), func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r)
 	})
-	out := make([]string, 0, min(len(fields), limit))
-	for _, f := range fields[:min(len(fields), limit)] {
-		out = append(out, cut(f))
+	words := fields[:min(len(fields), limit)]
+	for i, word := range words {
+		words[i] = strings.ToValidUTF8(word[:min(len(word), maxWordBytes)], "") // drops a split character
 	}
-	return out
-}
-
-// cut truncates a word to maxWordBytes, at a character boundary.
-func cut(word string) string {
-	if len(word) <= maxWordBytes {
-		return word
-	}
-	return strings.ToValidUTF8(word[:maxWordBytes], "") // drops a split character
+	return words
 }
 
 // Trigrams returns up to 200 distinct three-character sequences of a folded name. Each word is padded with two

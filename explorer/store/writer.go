@@ -209,7 +209,7 @@ func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 	if err := w.Exec(ctx, "UPDATE progress SET height = ? WHERE id = 1", int64(height)); err != nil {
 		return fmt.Errorf("update the last indexed height: %w", err)
 	}
-	if err := w.commit(ctx); err != nil {
+	if err := w.CommitAside(ctx); err != nil {
 		return err
 	}
 	w.s.publish(height, true)
@@ -217,9 +217,7 @@ func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 }
 
 // CommitAside commits without moving the cursor, for rows that are not derived from blocks.
-func (w *Writer) CommitAside(ctx context.Context) error { return w.commit(ctx) }
-
-func (w *Writer) commit(ctx context.Context) error {
+func (w *Writer) CommitAside(ctx context.Context) error {
 	if err := w.Flush(ctx); err != nil {
 		return err
 	}
@@ -316,7 +314,7 @@ func (w *Writer) DeleteMemos() string {
 
 // Reset commits a transaction that has emptied the index, including genesis.
 func (w *Writer) Reset(ctx context.Context) error {
-	if err := w.commit(ctx); err != nil {
+	if err := w.CommitAside(ctx); err != nil {
 		return err
 	}
 	w.s.publish(0, false)
