@@ -104,8 +104,7 @@ type Index struct {
 
 	wrote bool // the index has held the write lock at least once; owned by Run's goroutine
 
-	mu      sync.Mutex
-	problem error // the error that is blocking progress, or nil; guarded by mu
+	problem atomic.Pointer[error] // the error that is blocking progress, or nil
 }
 
 // New returns an index that writes the blocks of src to db.
@@ -122,15 +121,10 @@ func (x *Index) Head() ledger.Height { return ledger.Height(x.head.Load()) }
 
 // Err returns the error that is blocking progress, or nil.
 func (x *Index) Err() error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.problem
-}
-
-func (x *Index) setErr(err error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.problem = err
+	if err := x.problem.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // maxBackoff is the longest retry delay, as a multiple of Options.Retry.
@@ -148,7 +142,7 @@ func (x *Index) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		x.setErr(err)
+		x.problem.Store(&err)
 		if x.o.Fatal || fatal(err) && !(x.wrote && errors.Is(err, store.ErrBusy)) {
 			return err
 		}
@@ -194,7 +188,7 @@ func (x *Index) follow(ctx context.Context) (err error) {
 		return err
 	}
 	if x.Head() < next {
-		x.setErr(nil) // normally a commit clears the error, but there is no block to commit
+		x.problem.Store(nil) // normally a commit clears the error, but there is no block to commit
 	}
 	prefetch := x.newPrefetcher(ctx, next)
 	defer prefetch.wait()
@@ -338,7 +332,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	if err := s.commit(ctx, last.Height); err != nil {
 		return err
 	}
-	x.setErr(nil)
+	x.problem.Store(nil)
 	x.metrics.committed(last.Height, x.Head(), blocks, txs, time.Since(started))
 	if full {
 		x.log.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
