@@ -17,12 +17,12 @@ func TestBlocksTogether(t *testing.T) {
 	h := New(Options{Queries: world, MaxStreams: 10, MaxPerAddress: 10})
 	h.add(nil, boundPart{}, 20)
 	h.viewers.Add(1)
-	before := h.join()
+	before := h.tail.Load()
 	world.Grow(8)
 	if !h.advance(t.Context(), 28) {
 		t.Fatal("there was nothing to send")
 	}
-	if before.next != h.join() || before.next.after != 20 || before.next.block != 28 {
+	if before.next != h.tail.Load() || before.next.after != 20 || before.next.block != 28 {
 		t.Fatalf("it is not one message of the blocks 21 to 28: %+v", before.next)
 	}
 	events := parse(t, string(before.next.text))

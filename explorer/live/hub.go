@@ -16,7 +16,6 @@ import (
 	"net/http"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -85,9 +84,7 @@ type Hub struct {
 	reads        *semaphore.Weighted // limits block reads for replays
 
 	streams *limit.Limit
-
-	mu   sync.Mutex
-	tail *broadcast // guarded by mu
+	tail    atomic.Pointer[broadcast] // the newest broadcast, from which a new client continues; only Run changes it
 }
 
 // broadcast is a node in the list of messages that all clients share.
@@ -105,7 +102,9 @@ type broadcast struct {
 // New returns a hub, which sends nothing until Run is called.
 func New(o Options) *Hub {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Hub{o: o, ended: make(chan struct{}), tail: &broadcast{ready: make(chan struct{})}, streams: limit.New(o.MaxStreams, o.MaxPerAddress), reads: semaphore.NewWeighted(maxReplayReads)}
+	h := &Hub{o: o, ended: make(chan struct{}), streams: limit.New(o.MaxStreams, o.MaxPerAddress), reads: semaphore.NewWeighted(maxReplayReads)}
+	h.tail.Store(&broadcast{ready: make(chan struct{})})
+	return h
 }
 
 // Event is the data of a `block` event.
@@ -154,7 +153,7 @@ func (h *Hub) step(ctx context.Context, lastStatus *string) {
 	}
 	wait, cancel := context.WithTimeout(ctx, statusInterval)
 	defer cancel()
-	if err := h.o.Queries.WaitHeight(wait, ledger.Height(h.join().block+1)); err != nil && wait.Err() == nil {
+	if err := h.o.Queries.WaitHeight(wait, ledger.Height(h.tail.Load().block+1)); err != nil && wait.Err() == nil {
 		h.failed(ctx, "wait", err)
 	}
 }
@@ -183,7 +182,7 @@ func (h *Hub) pause() time.Duration {
 
 // advance sends the blocks up to height in one broadcast. It reports whether it sent anything.
 func (h *Hub) advance(ctx context.Context, height uint64) bool {
-	from := h.join().block
+	from := h.tail.Load().block
 	if height <= from {
 		return false
 	}
@@ -236,13 +235,11 @@ func (h *Hub) message(ctx context.Context, height uint64, maxTxs int) (text []by
 // Hub.add appends a broadcast. `block` is the height of the broadcast's last block, or 0 for a status change.
 // If `text` is nil, the height advances but clients receive nothing.
 func (h *Hub) add(text []byte, bound boundPart, block uint64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	next := &broadcast{text: text, bound: bound, block: max(block, h.tail.block), after: h.tail.block, hasBlocks: block > 0,
+	last := h.tail.Load()
+	last.next = &broadcast{text: text, bound: bound, block: max(block, last.block), after: last.block, hasBlocks: block > 0,
 		created: time.Now(), ready: make(chan struct{})}
-	h.tail.next = next
-	close(h.tail.ready)
-	h.tail = next
+	h.tail.Store(last.next)
+	close(last.ready)
 }
 
 // encode formats an event. A block event has its height as its ID. Other events have no ID, so they do not

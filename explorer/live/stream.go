@@ -59,7 +59,7 @@ func (h *Hub) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s := stream{r.Context(), w, http.NewResponseController(w)}
-	at := h.join()
+	at := h.tail.Load()
 	if !resumes {
 		after = at.block
 	}
@@ -77,13 +77,6 @@ func lastSeen(r *http.Request) (height uint64, resumes, ok bool) {
 	const bits = 53
 	height, err := strconv.ParseUint(text, 10, bits)
 	return height, true, err == nil
-}
-
-// join returns the newest broadcast, from which a new client continues.
-func (h *Hub) join() *broadcast {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.tail
 }
 
 // replay sends the blocks with heights above `after` up to and including `to`, or a reset event if there are
