@@ -2,7 +2,9 @@ package index
 
 import (
 	"fmt"
+	"iter"
 	"maps"
+	"slices"
 
 	dbm "github.com/cosmos/cosmos-db"
 	"github.com/ethereum/go-ethereum/rlp"
@@ -120,19 +122,31 @@ func (s *blockState) asset(a crypto.Address) (*ledger.Asset, error) {
 // `newest` is a sentinel that is greater than every real height.
 const newest = ledger.Height(1<<63 - 1)
 
+// scan opens an iterator from `start` to just before `end`, and yields it at each key. `open` is a database's Iterator
+// or ReverseIterator method. If the database fails, the sequence ends and the error is stored in *err.
+func scan(open func(start, end []byte) (dbm.Iterator, error), start, end []byte, err *error) iter.Seq[dbm.Iterator] {
+	return func(yield func(dbm.Iterator) bool) {
+		var it dbm.Iterator
+		if it, *err = open(start, end); *err != nil {
+			return
+		}
+		defer it.Close()
+		for ; it.Valid(); it.Next() {
+			if !yield(it) {
+				return
+			}
+		}
+		*err = it.Error()
+	}
+}
+
 // lastAt returns the value of the last key that has the given prefix and a height of at most `height`. It returns nil
 // if there is no such key.
-func lastAt(db dbm.DB, prefix []byte, height ledger.Height) ([]byte, error) {
-	end := append(append([]byte{}, prefix...), height8(height+1)...)
-	it, err := db.ReverseIterator(prefix, end)
-	if err != nil {
-		return nil, err
+func lastAt(db dbm.DB, prefix []byte, height ledger.Height) (value []byte, err error) {
+	for it := range scan(db.ReverseIterator, prefix, slices.Concat(prefix, height8(height+1)), &err) {
+		return append([]byte{}, it.Value()...), nil
 	}
-	defer it.Close()
-	if !it.Valid() {
-		return nil, it.Error()
-	}
-	return append([]byte{}, it.Value()...), nil
+	return nil, err
 }
 
 func balanceAt(db dbm.DB, id balanceID, height ledger.Height) (ledger.Balance, error) {

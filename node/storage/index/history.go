@@ -89,19 +89,17 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	if q.Descending {
 		iterate = x.db.ReverseIterator
 	}
-	it, err := iterate(start, end)
-	if err != nil {
-		return nil, err
-	}
-	defer it.Close()
-	for ; it.Valid() && len(places) < q.Limit; it.Next() {
+	for it := range scan(iterate, start, end, &err) {
+		if len(places) >= q.Limit {
+			break
+		}
 		k := it.Key()
 		if len(k) != len(prefix)+positionSize {
 			return nil, errors.New("a history key is damaged")
 		}
 		places = append(places, placeAt(k[len(prefix):]))
 	}
-	return places, it.Error()
+	return places, err
 }
 
 // filteredPrefix returns the length of the part of a key that the database's Bloom filters record: the account of a

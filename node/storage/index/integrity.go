@@ -176,18 +176,13 @@ func (x *Index) count(expected []uint64) (found keyCounts, err error) {
 
 // countSpace counts the keys that start with the given letter, and periodically adds its progress to n.
 func countSpace(db dbm.DB, letter byte, n *atomic.Uint64) (keys uint64, err error) {
-	it, err := db.Iterator([]byte{letter}, []byte{letter + 1})
-	if err != nil {
-		return 0, err
-	}
-	defer it.Close()
 	const step = 4096
-	for ; it.Valid(); it.Next() {
+	for range scan(db.Iterator, []byte{letter}, []byte{letter + 1}, &err) {
 		if keys++; keys%step == 0 {
 			n.Add(step)
 		}
 	}
-	return keys, it.Error()
+	return keys, err
 }
 
 // compare describes each key space in which the number of keys found differs from `counted`, the cursor's

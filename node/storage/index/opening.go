@@ -137,12 +137,10 @@ func (x *Index) FindOpening(q Query, from uint32) (numbers []uint32, err error) 
 	}
 	prefix := key(spaceEvents, height8(0), q.prefix())
 	end := nextPrefix(prefix)
-	it, err := x.db.Iterator(binary.BigEndian.AppendUint32(prefix, from/chunkEvents), end)
-	if err != nil {
-		return nil, err
-	}
-	defer it.Close()
-	for ; it.Valid() && len(numbers) < q.Limit; it.Next() {
+	for it := range scan(x.db.Iterator, binary.BigEndian.AppendUint32(prefix, from/chunkEvents), end, &err) {
+		if len(numbers) >= q.Limit {
+			break
+		}
 		k := it.Key()
 		if len(k) != len(prefix)+4 {
 			return nil, errors.New("a key of the opening events is damaged")
@@ -154,7 +152,7 @@ func (x *Index) FindOpening(q Query, from uint32) (numbers []uint32, err error) 
 			}
 		}
 	}
-	return numbers, it.Error()
+	return numbers, err
 }
 
 // ReadOpening returns the opening events with the given numbers, which must be strictly ascending and below

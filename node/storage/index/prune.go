@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/rlp"
 
@@ -77,17 +78,12 @@ func (p *pruner) block(height ledger.Height) error {
 		return err
 	}
 	prefix := key(spaceReceipt, height8(height))
-	it, err := p.index.db.Iterator(prefix, nextPrefix(prefix))
-	if err != nil {
-		return err
-	}
-	defer it.Close()
-	for ; it.Valid(); it.Next() {
+	for it := range scan(p.index.db.Iterator, prefix, nextPrefix(prefix), &err) {
 		if err := p.receipt(it.Key(), it.Value()); err != nil {
 			return err
 		}
 	}
-	return errors.Join(it.Error(), p.states(height))
+	return errors.Join(err, p.states(height))
 }
 
 // removeBase removes the block that was the index's base.
@@ -169,21 +165,17 @@ func (p *pruner) states(height ledger.Height) error {
 }
 
 // removeSuperseded removes the entries of one balance, account or asset up to a height, except the last entry.
-func (p *pruner) removeSuperseded(subject []byte, height ledger.Height) error {
-	it, err := p.index.db.ReverseIterator(subject, append(append([]byte{}, subject...), height8(height+1)...))
-	if err != nil {
-		return err
-	}
-	defer it.Close()
-	if !it.Valid() {
-		return it.Error()
-	}
-	for it.Next(); it.Valid(); it.Next() {
-		if err := p.remove(append([]byte{}, it.Key()...)); err != nil {
-			return err
+func (p *pruner) removeSuperseded(subject []byte, height ledger.Height) (err error) {
+	superseded := false
+	for it := range scan(p.index.db.ReverseIterator, subject, slices.Concat(subject, height8(height+1)), &err) {
+		if superseded {
+			if err := p.remove(append([]byte{}, it.Key()...)); err != nil {
+				return err
+			}
 		}
+		superseded = true
 	}
-	return it.Error()
+	return err
 }
 
 func compareBalances(a, b balanceID) int {

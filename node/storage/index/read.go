@@ -143,12 +143,7 @@ func (x *Index) Receipts(height ledger.Height) (out []*wire.Receipt, err error) 
 		return nil, err
 	}
 	prefix := key(spaceReceipt, height8(height))
-	it, err := x.db.Iterator(prefix, nextPrefix(prefix))
-	if err != nil {
-		return nil, err
-	}
-	defer it.Close()
-	for ; it.Valid(); it.Next() {
+	for it := range scan(x.db.Iterator, prefix, nextPrefix(prefix), &err) {
 		at, err := decodePlace(it.Key()[1:])
 		if err != nil {
 			return nil, err
@@ -159,7 +154,7 @@ func (x *Index) Receipts(height ledger.Height) (out []*wire.Receipt, err error) 
 		}
 		out = append(out, r)
 	}
-	return out, it.Error()
+	return out, err
 }
 
 // decodeReceipt decodes the stored receipt at a chain position.
@@ -275,16 +270,11 @@ func (x *Index) eachSuffix(prefix []byte, after crypto.Address, visit func(crypt
 }
 
 func (x *Index) firstSuffix(start, end []byte, skip int) (address crypto.Address, found bool, err error) {
-	it, err := x.db.Iterator(start, end)
-	if err != nil {
-		return address, false, err
+	for it := range scan(x.db.Iterator, start, end, &err) {
+		copy(address[:], it.Key()[skip:])
+		return address, true, nil
 	}
-	defer it.Close()
-	if !it.Valid() {
-		return address, false, it.Error()
-	}
-	copy(address[:], it.Key()[skip:])
-	return address, true, nil
+	return address, false, err
 }
 
 // nextPrefix returns the smallest key above every key that starts with p, or nil.

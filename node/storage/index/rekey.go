@@ -20,15 +20,10 @@ const rekeyBatchSize = 4096
 // Each batch replaces some keys and updates the counts, and the last batch also sets the new
 // format. After a crash the index is therefore consistent and still in format 2, and the next start
 // skips the migrated keys. Batches are not synced; a power failure loses only the latest ones.
-func (x *Index) rekey(m *metaRecord, batchSize int) error {
+func (x *Index) rekey(m *metaRecord, batchSize int) (err error) {
 	x.log.Info("the receipt index was written by an earlier version; normalising its references", "directory", x.dir)
-	it, err := x.db.Iterator([]byte{spaceReference}, []byte{spaceReference + 1})
-	if err != nil {
-		return fmt.Errorf("read references: %w", err)
-	}
-	defer it.Close() // the iterator reads a snapshot
 	var stale [][]byte
-	for ; it.Valid(); it.Next() {
+	for it := range scan(x.db.Iterator, []byte{spaceReference}, []byte{spaceReference + 1}, &err) { // the iterator reads a snapshot
 		k := it.Key()
 		if len(k) < 1+1+positionSize {
 			return &damageError{fmt.Sprintf("the key %x is damaged", k)}
@@ -43,7 +38,7 @@ func (x *Index) rekey(m *metaRecord, batchSize int) error {
 			stale = stale[:0]
 		}
 	}
-	if err := it.Error(); err != nil {
+	if err != nil {
 		return fmt.Errorf("read references: %w", err)
 	}
 	m.Format = formatVersion
