@@ -154,14 +154,13 @@ func (s *subjects) add(e *ledger.Event) {
 // The `history` method indexes a chain position under each collected account, asset and reference, and then clears
 // the collection.
 func (w *writer) history(at ledger.Place) {
-	w.subjects.histories(at, func(key []byte) { w.set(key, nil) })
+	w.subjects.histories(position(at), func(key []byte) { w.set(key, nil) })
 }
 
-// The `histories` method builds the history key of every collected account, asset and reference at a chain
+// The `histories` method builds the history key of every collected account, asset and reference at an encoded chain
 // position, and passes each key to the callback. It then clears the collection. A key is valid only during the
-// callback.
-func (s *subjects) histories(at ledger.Place, each func(key []byte)) {
-	position := position(at)
+// callback. If the position is nil, each key is only the prefix of its history.
+func (s *subjects) histories(position []byte, each func(key []byte)) {
 	emit := func(space byte, parts ...[]byte) {
 		s.key = appendKey(s.key[:0], space, parts...)
 		each(s.key)

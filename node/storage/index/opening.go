@@ -9,7 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // A successor network's height 0 can have millions of events. The index stores them, so that the node serves them
@@ -88,26 +87,9 @@ func (x *Index) writeOpening(w *writer, s *Successor) error {
 func (w *writer) chunk(chunk uint32, events []ledger.Event) {
 	w.put(keyChunk(chunk), recordsOf(events))
 	offsets := make(map[string][]byte, len(events)) // by Query.prefix
-	var subject []byte
 	for i := range events {
-		add := func(space byte, parts ...[]byte) {
-			subject = appendKey(subject[:0], space, parts...)
-			if list := offsets[string(subject)]; len(list) == 0 || list[len(list)-1] != byte(i) {
-				offsets[string(subject)] = append(list, byte(i))
-			}
-		}
-		e := &events[i]
-		for _, party := range e.Parties() {
-			if !party.IsZero() {
-				add(spaceHistory, party[:])
-			}
-		}
-		if !e.Asset.IsZero() {
-			add(spaceAssetHistory, e.Asset[:])
-		}
-		if reference := e.SenderReference(); reference != "" {
-			add(spaceReference, []byte(wire.NormalReference(reference)), []byte{0})
-		}
+		w.subjects.add(&events[i])
+		w.subjects.histories(nil, func(subject []byte) { offsets[string(subject)] = append(offsets[string(subject)], byte(i)) })
 	}
 	for subject, list := range offsets {
 		w.key = append(append(w.key[:0], openingPrefix...), subject...)

@@ -145,7 +145,7 @@ func (p *pruner) removeHistory(events []ledger.Event, at ledger.Place) error {
 	p.accounts = append(p.accounts, p.subjects.accounts...)
 	p.assets = append(p.assets, p.subjects.assets...)
 	var problems []error
-	p.subjects.histories(at, func(key []byte) { problems = append(problems, p.remove(key)) })
+	p.subjects.histories(position(at), func(key []byte) { problems = append(problems, p.remove(key)) })
 	return errors.Join(problems...)
 }
 
