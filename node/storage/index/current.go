@@ -78,10 +78,7 @@ func (s *blockState) balance(id balanceID) (ledger.Balance, error) {
 		return b, nil
 	}
 	if raw, ok := s.fromLedger(ledger.KeyBalance(id.account, id.asset)); ok {
-		if raw == nil {
-			return ledger.Balance{}, nil
-		}
-		return ledger.DecodeBalance(raw)
+		return ledger.DecodeBalance(raw) // zero if there is no record
 	}
 	return balanceAt(s.current.db, id, s.current.height)
 }

@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -74,9 +75,7 @@ func (w *writer) set(k, v []byte) {
 // put is like set, but encodes the value in RLP.
 func (w *writer) put(k []byte, record any) {
 	w.record.Reset()
-	if err := rlp.Encode(&w.record, record); err != nil && w.err == nil {
-		w.err = err
-	}
+	w.err = cmp.Or(w.err, rlp.Encode(&w.record, record))
 	w.set(k, w.record.Bytes())
 }
 
@@ -136,9 +135,7 @@ func (w *writer) locate(b *ledger.ExecutedBlock, i int, at []byte) {
 		return
 	}
 	known, err := w.db.Has(k)
-	if err != nil && w.err == nil {
-		w.err = err
-	}
+	w.err = cmp.Or(w.err, err)
 	known = known || slices.ContainsFunc(b.Txs[:i], func(tx *ledger.Tx) bool { return tx.Hash == hash })
 	switch {
 	case !known:
