@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
@@ -50,18 +49,14 @@ func makeDir(dir string) error {
 // State writes the keys and values of rows, which must be in ascending order.
 func (w *Writer) State(rows iter.Seq2[[]byte, []byte]) error {
 	return w.stream(stateStream, &w.manifest.StateChunks, func(to io.Writer) error {
-		var length [binary.MaxVarintLen64]byte
+		var row []byte
 		for key, value := range rows {
-			for _, part := range [][]byte{key, value} {
-				n := binary.PutUvarint(length[:], uint64(len(part)))
-				if _, err := to.Write(length[:n]); err != nil {
-					return err
-				}
-				if _, err := to.Write(part); err != nil {
-					return err
-				}
-				w.manifest.Bytes += uint64(n + len(part))
+			row = append(binary.AppendUvarint(row[:0], uint64(len(key))), key...)
+			row = append(binary.AppendUvarint(row, uint64(len(value))), value...)
+			if _, err := to.Write(row); err != nil {
+				return err
 			}
+			w.manifest.Bytes += uint64(len(row))
 			w.manifest.Keys++
 		}
 		return nil
@@ -84,20 +79,9 @@ func (w *Writer) Close() error {
 
 // stream calls `write`, and splits its output into chunks.
 func (w *Writer) stream(name string, hashes *[]crypto.Hash, write func(io.Writer) error) error {
-	c := &cutter{hashes: hashes, end: func(i int, chunk []byte) error {
-		if err := w.chunk(filepath.Join(w.dir, fileName(name, i)), chunk); err != nil {
-			return fmt.Errorf("write a snapshot: %w", err)
-		}
-		err := w.pause(time.Since(w.since))
-		w.since = time.Now()
-		return err
-	}}
+	c := &cutter{w: w, stream: name, hashes: hashes}
 	w.since = time.Now()
-	b := bufio.NewWriterSize(c, 64<<10)
-	if err := write(b); err != nil {
-		return err
-	}
-	if err := b.Flush(); err != nil {
+	if err := write(c); err != nil {
 		return err
 	}
 	return c.cut()
@@ -117,9 +101,10 @@ func (w *Writer) chunk(path string, chunk []byte) error {
 
 // cutter cuts a stream into chunks.
 type cutter struct {
+	w      *Writer
+	stream string
 	chunk  []byte
 	hashes *[]crypto.Hash
-	end    func(i int, chunk []byte) error
 }
 
 func (c *cutter) Write(p []byte) (n int, err error) {
@@ -142,7 +127,10 @@ func (c *cutter) cut() error {
 		return nil
 	}
 	*c.hashes = append(*c.hashes, sha256.Sum256(c.chunk))
-	err := c.end(len(*c.hashes)-1, c.chunk)
-	c.chunk = c.chunk[:0]
+	if err := c.w.chunk(filepath.Join(c.w.dir, fileName(c.stream, len(*c.hashes)-1)), c.chunk); err != nil {
+		return fmt.Errorf("write a snapshot: %w", err)
+	}
+	err := c.w.pause(time.Since(c.w.since))
+	c.chunk, c.w.since = c.chunk[:0], time.Now()
 	return err
 }
