@@ -75,13 +75,10 @@ func (s *Source) indexed(height ledger.Height, meta *types.BlockMeta, block *typ
 	if info == nil {
 		return nil, fmt.Errorf("the receipt index does not have block %d", height)
 	}
-	out := &ledger.ExecutedBlock{Height: height, Time: info.Time, Root: info.Root, Txs: make([]*ledger.Tx, len(block.Txs))}
-	copy(out.Hash[:], meta.BlockID.Hash)
+	out := s.decoded(height, meta, block)
+	out.Time, out.Root = info.Time, info.Root
 	if out.Events, err = s.Index.BlockEvents(height); err != nil {
 		return nil, err
-	}
-	for i, raw := range block.Txs {
-		out.Txs[i] = s.Decode(raw)
 	}
 	out.Results, err = s.Index.Results(height, len(block.Txs))
 	return out, err
@@ -96,22 +93,23 @@ func (s *Source) block(height ledger.Height, meta *types.BlockMeta, block *types
 	if err != nil {
 		return nil, fmt.Errorf("events of block %d: %w", height, err)
 	}
-	out := &ledger.ExecutedBlock{
-		Height:  height,
-		Time:    ledger.UnixTime(meta.Header.Time.Unix()),
-		Txs:     make([]*ledger.Tx, len(block.Txs)),
-		Results: make([]ledger.TxResult, len(block.Txs)),
-		Events:  own,
-	}
-	copy(out.Hash[:], meta.BlockID.Hash)
+	out := s.decoded(height, meta, block)
+	out.Time, out.Events, out.Results = ledger.UnixTime(meta.Header.Time.Unix()), own, make([]ledger.TxResult, len(block.Txs))
 	copy(out.Root[:], saved.AppHash)
-	for i, raw := range block.Txs {
-		out.Txs[i] = s.Decode(raw)
-		result, err := app.ResultFromABCI(saved.TxResults[i])
-		if err != nil {
+	for i, result := range saved.TxResults {
+		if out.Results[i], err = app.ResultFromABCI(result); err != nil {
 			return nil, fmt.Errorf("result %d of block %d: %w", i, height, err)
 		}
-		out.Results[i] = result
 	}
 	return out, nil
+}
+
+// decoded returns a block with only its height, hash and transactions.
+func (s *Source) decoded(height ledger.Height, meta *types.BlockMeta, block *types.Block) *ledger.ExecutedBlock {
+	out := &ledger.ExecutedBlock{Height: height, Txs: make([]*ledger.Tx, len(block.Txs))}
+	copy(out.Hash[:], meta.BlockID.Hash)
+	for i, raw := range block.Txs {
+		out.Txs[i] = s.Decode(raw)
+	}
+	return out
 }
