@@ -41,15 +41,15 @@ func (v partialView) memo(text string) string {
 	return ""
 }
 
-// partialViews returns the view of each transaction that the key cannot see in full, by position. The
+// partialViews returns the view of each item's transaction that the key cannot see in full, by position. The
 // result has no entry for the other transactions.
-func (q *reading) partialViews(places ...Place) map[int64]partialView {
+func partialViews[T interface{ position() int64 }](q *reading, items []T) map[int64]partialView {
 	if q.binding() == nil {
 		return nil
 	}
 	var positions []any
-	for _, p := range places {
-		positions = append(positions, p.position())
+	for _, item := range items {
+		positions = append(positions, item.position())
 	}
 	views := map[int64]partialView{}
 	for part := range slices.Chunk(slices.Compact(positions), batchSize) {
@@ -80,16 +80,15 @@ type eventCounts struct{ events, movements int }
 // sentByOthers returns the positions of the transactions that the key's accounts did not send, and their counts.
 func (q *reading) sentByOthers(positions []any) (others []any, counts map[int64]eventCounts) {
 	counts = map[int64]eventCounts{}
-	q.each("transactions' senders", func(scan store.Scanner) error {
-		var position int64
-		var sender crypto.Address
-		var count eventCounts
-		err := scan(&position, store.Bytes(sender[:]), &count.events, &count.movements)
+	var position int64
+	var sender crypto.Address
+	var count eventCounts
+	for range q.rows("transactions' senders", "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")",
+		positions, &position, store.Bytes(sender[:]), &count.events, &count.movements) {
 		if !visible.Any(q.binding(), sender) {
 			others, counts[position] = append(others, position), count
 		}
-		return err
-	}, "SELECT position, sender, events, movements FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	}
 	return others, counts
 }
 
@@ -99,14 +98,13 @@ func (q *reading) bodies(positions []any) map[int64]*ledger.Body {
 		return nil
 	}
 	bodies, net := map[int64]*ledger.Body{}, q.network()
-	q.each("transactions' bodies", func(scan store.Scanner) error {
-		var position int64
-		var sender crypto.Address
-		var raw []byte
-		err := scan(&position, store.Bytes(sender[:]), &raw)
+	var position int64
+	var sender crypto.Address
+	var raw []byte
+	for range q.rows("transactions' bodies", "SELECT position, sender, raw FROM transactions WHERE position IN ("+store.Marks(len(positions))+")",
+		positions, &position, store.Bytes(sender[:]), &raw) {
 		bodies[position] = decodeBody(net, sender, raw)
-		return err
-	}, "SELECT position, sender, raw FROM transactions WHERE position IN ("+store.Marks(len(positions))+")", positions...)
+	}
 	return bodies
 }
 
@@ -124,21 +122,18 @@ func (q *reading) ownEvents(positions []any) map[int64][]Event {
 		return nil
 	}
 	own, at := map[int64][]Event{}, sqlOf("m.position IN ("+store.Marks(len(positions))+")", positions...)
-	q.each("events", func(scan store.Scanner) error {
-		var position int64
-		var e Event
-		err := scan(&position, &e.Order, store.Record(&e.Event))
+	var position int64
+	var e Event
+	for range q.rows("events", "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args, &position, &e.Order, store.Record(&e.Event)) {
 		if visible.Event(q.binding(), &e.Event.Event) {
 			own[position] = append(own[position], e)
 		}
-		return err
-	}, "SELECT m.position, m.n, m.body FROM events m WHERE "+at.text, at.args...)
+	}
 
 	// This condition is visible.Event in SQL, so that the other legs of a batch are not transferred and decoded.
 	named := anyOf([]fragment{oneOf("m.payer", q.binding().Accounts()), oneOf("m.payee", q.binding().Accounts())})
 	query := joinSQL([]fragment{at, sqlOf(derivedEvents), named}, " AND ")
 	q.each("movements", func(scan store.Scanner) error {
-		var position int64
 		e, err := scanDerivedEvent(func(into ...any) error { return scan(append(into, &position)...) })
 		own[position] = append(own[position], e)
 		return err
@@ -160,14 +155,7 @@ func (t *Transaction) placed(events []Event) []Event {
 
 // restrictTransactions reduces each transaction to the part that the key can see. It returns the partial views.
 func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView {
-	if q.binding() == nil {
-		return nil
-	}
-	places := make([]Place, len(list))
-	for i := range list {
-		places[i] = list[i].Place
-	}
-	views, partial := q.partialViews(places...), map[int64]*Transaction{}
+	views, partial := partialViews(q, list), map[int64]*Transaction{}
 	var firsts []match
 	for i := range list {
 		t := &list[i]
@@ -211,7 +199,7 @@ func (q *reading) restrictPayment(p *Payment) {
 	shown := true
 	if p.Hash == nil { // a block-level movement
 		shown = visible.Event(q.binding(), new(p.event(0)))
-	} else if seen, partial := q.partialViews(p.Place)[p.position()]; partial {
+	} else if seen, partial := partialViews(q, []Place{p.Place})[p.position()]; partial {
 		p.Partial, p.Memo, p.Movements = true, seen.memo(p.Memo), 0
 		shown = slices.ContainsFunc(seen.events, func(e Event) bool { return e.Order == p.Order })
 	}
@@ -222,14 +210,7 @@ func (q *reading) restrictPayment(p *Payment) {
 
 // hideMemos removes the memos that the key may not see, and marks their lines as partial.
 func (q *reading) hideMemos(lines []StatementLine) {
-	if q.binding() == nil {
-		return
-	}
-	places := make([]Place, len(lines))
-	for i := range lines {
-		places[i] = lines[i].Place
-	}
-	views := q.partialViews(places...)
+	views := partialViews(q, lines)
 	for i := range lines {
 		if seen, partial := views[lines[i].position()]; partial && !seen.keepsMemo {
 			lines[i].Partial, lines[i].Memo = true, ""

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -49,11 +50,7 @@ func peek[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T,
 	return out, q.err
 }
 
-func (q *reading) fail(err error) {
-	if q.err == nil {
-		q.err = err
-	}
-}
+func (q *reading) fail(err error) { q.err = cmp.Or(q.err, err) }
 
 // reading.each runs a query and calls `visit` for each row.
 func (q *reading) each(what string, visit func(scan store.Scanner) error, query string, args ...any) {
@@ -62,6 +59,20 @@ func (q *reading) each(what string, visit func(scan store.Scanner) error, query 
 	}
 	if err := store.Each(q.ctx, q.v, visit, query, args...); err != nil {
 		q.fail(fmt.Errorf("read %s: %w", what, err))
+	}
+}
+
+// reading.rows runs a query, and yields after it has scanned each row. The next row overwrites the destinations.
+func (q *reading) rows(what, query string, args []any, into ...any) func(yield func() bool) {
+	return func(yield func() bool) {
+		more := true
+		q.each(what, func(scan store.Scanner) (err error) {
+			if more {
+				err = scan(into...)
+				more = err == nil && yield()
+			}
+			return err
+		}, query, args...)
 	}
 }
 
@@ -111,26 +122,16 @@ func scanNumber(scan store.Scanner) (n any, err error) {
 	return n, err
 }
 
-// The address type scans an address column that may be NULL.
-type address struct{ at **crypto.Address }
+// nullable scans an address or hash column, and sets its destination to nil if the column is NULL.
+type nullable[T crypto.Address | crypto.Hash] struct{ at **T }
+
+func orNil[T crypto.Address | crypto.Hash](at **T) sql.Scanner { return nullable[T]{at} }
 
 // Scan implements sql.Scanner.
-func (a address) Scan(value any) error {
-	b, _ := value.([]byte)
-	if len(b) == 20 {
-		*a.at = (*crypto.Address)(append([]byte(nil), b...))
-	}
-	return nil
-}
-
-// The hash type scans a hash column that may be NULL.
-type hash struct{ at **crypto.Hash }
-
-// Scan implements sql.Scanner.
-func (h hash) Scan(value any) error {
-	b, _ := value.([]byte)
-	if len(b) == 32 {
-		*h.at = (*crypto.Hash)(append([]byte(nil), b...))
+func (n nullable[T]) Scan(value any) error {
+	*n.at = nil
+	if b, _ := value.([]byte); len(b) == len(*new(T)) {
+		*n.at = new(T(b))
 	}
 	return nil
 }
@@ -165,13 +166,11 @@ func (q *reading) places(positions ...store.Position) map[store.Position]Place {
 		}
 	}
 	for part := range slices.Chunk(heights, batchSize) {
-		q.each("blocks' times", func(scan store.Scanner) error {
-			var height ledger.Height
-			var ms int64
-			err := scan(&height, &ms)
+		var height ledger.Height
+		var ms int64
+		for range q.rows("blocks' times", "SELECT height, time_ms FROM blocks WHERE height IN ("+store.Marks(len(part))+")", part, &height, &ms) {
 			times[height] = ms
-			return err
-		}, "SELECT height, time_ms FROM blocks WHERE height IN ("+store.Marks(len(part))+")", part...)
+		}
 	}
 	out := map[store.Position]Place{}
 	for _, p := range positions {
@@ -244,17 +243,12 @@ func (q *reading) refs(assets ...crypto.Address) map[crypto.Address]AssetRef {
 		}
 	}
 	for part := range slices.Chunk(missing, batchSize) {
-		q.each("assets", func(scan store.Scanner) error {
-			var ref AssetRef
-			var a store.AssetRecord
-			if err := scan(store.Bytes(ref.Asset[:]), store.Record(&a)); err != nil {
-				return err
-			}
-			ref.Symbol, ref.Decimals = a.Symbol, a.Decimals
-			out[ref.Asset] = ref
-			q.assets.Add(ref.Asset, ref)
-			return nil
-		}, "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part...)
+		var asset crypto.Address
+		var r store.AssetRecord
+		for range q.rows("assets", "SELECT asset, record FROM assets WHERE asset IN ("+store.Marks(len(part))+")", part, store.Bytes(asset[:]), store.Record(&r)) {
+			out[asset] = AssetRef{asset, r.Symbol, r.Decimals}
+			q.assets.Add(asset, out[asset])
+		}
 	}
 	return out
 }

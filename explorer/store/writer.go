@@ -185,9 +185,9 @@ func (w *Writer) Flush(ctx context.Context) error {
 func (w *Writer) write(ctx context.Context, b *rowBuffer) (err error) {
 	slices.Sort(b.keys)
 	switch upsert := len(b.table.keys) > 0; {
-	case w.s.d.copies && !upsert && len(b.keys) >= minCopyRows:
+	case w.s.d == &postgres && !upsert && len(b.keys) >= minCopyRows:
 		err = w.copyInto(ctx, pgx.Identifier{b.table.name}, b)
-	case w.s.d.copies && upsert && len(b.keys) >= minMergeRows:
+	case w.s.d == &postgres && upsert && len(b.keys) >= minMergeRows:
 		err = w.merge(ctx, b)
 	default:
 		err = w.insert(ctx, b)
@@ -209,7 +209,7 @@ func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 	if err := w.Exec(ctx, "UPDATE progress SET height = ? WHERE id = 1", int64(height)); err != nil {
 		return fmt.Errorf("update the last indexed height: %w", err)
 	}
-	if err := w.commit(ctx); err != nil {
+	if err := w.CommitAside(ctx); err != nil {
 		return err
 	}
 	w.s.publish(height, true)
@@ -217,9 +217,7 @@ func (w *Writer) Commit(ctx context.Context, height ledger.Height) error {
 }
 
 // CommitAside commits without moving the cursor, for rows that are not derived from blocks.
-func (w *Writer) CommitAside(ctx context.Context) error { return w.commit(ctx) }
-
-func (w *Writer) commit(ctx context.Context) error {
+func (w *Writer) CommitAside(ctx context.Context) error {
 	if err := w.Flush(ctx); err != nil {
 		return err
 	}
@@ -276,7 +274,7 @@ func (t *Table) insertion(d *dialect, size int) string {
 
 func (t *Table) columnList(d *dialect) string {
 	if t.name == "memos" {
-		return d.memoColumn() + ", words"
+		return d.memoColumn + ", words"
 	}
 	return strings.Join(t.columns, ", ")
 }
@@ -311,12 +309,12 @@ func (t *Table) Columns() []string { return t.columns }
 
 // DeleteMemos returns the statement that deletes the memos at or after a position.
 func (w *Writer) DeleteMemos() string {
-	return "DELETE FROM memos WHERE " + w.s.d.memoColumn() + " >= ?"
+	return "DELETE FROM memos WHERE " + w.s.d.memoColumn + " >= ?"
 }
 
 // Reset commits a transaction that has emptied the index, including genesis.
 func (w *Writer) Reset(ctx context.Context) error {
-	if err := w.commit(ctx); err != nil {
+	if err := w.CommitAside(ctx); err != nil {
 		return err
 	}
 	w.s.publish(0, false)

@@ -89,19 +89,17 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	if q.Descending {
 		iterate = x.db.ReverseIterator
 	}
-	it, err := iterate(start, end)
-	if err != nil {
-		return nil, err
-	}
-	defer it.Close()
-	for ; it.Valid() && len(places) < q.Limit; it.Next() {
+	for it := range scan(iterate, start, end, &err) {
+		if len(places) >= q.Limit {
+			break
+		}
 		k := it.Key()
 		if len(k) != len(prefix)+positionSize {
 			return nil, errors.New("a history key is damaged")
 		}
 		places = append(places, placeAt(k[len(prefix):]))
 	}
-	return places, it.Error()
+	return places, err
 }
 
 // filteredPrefix returns the length of the part of a key that the database's Bloom filters record: the account of a
@@ -156,14 +154,13 @@ func (s *subjects) add(e *ledger.Event) {
 // The `history` method indexes a chain position under each collected account, asset and reference, and then clears
 // the collection.
 func (w *writer) history(at ledger.Place) {
-	w.subjects.histories(at, func(key []byte) { w.set(key, nil) })
+	w.subjects.histories(position(at), func(key []byte) { w.set(key, nil) })
 }
 
-// The `histories` method builds the history key of every collected account, asset and reference at a chain
+// The `histories` method builds the history key of every collected account, asset and reference at an encoded chain
 // position, and passes each key to the callback. It then clears the collection. A key is valid only during the
-// callback.
-func (s *subjects) histories(at ledger.Place, each func(key []byte)) {
-	position := position(at)
+// callback. If the position is nil, each key is only the prefix of its history.
+func (s *subjects) histories(position []byte, each func(key []byte)) {
 	emit := func(space byte, parts ...[]byte) {
 		s.key = appendKey(s.key[:0], space, parts...)
 		each(s.key)

@@ -9,7 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // A successor network's height 0 can have millions of events. The index stores them, so that the node serves them
@@ -88,26 +87,9 @@ func (x *Index) writeOpening(w *writer, s *Successor) error {
 func (w *writer) chunk(chunk uint32, events []ledger.Event) {
 	w.put(keyChunk(chunk), recordsOf(events))
 	offsets := make(map[string][]byte, len(events)) // by Query.prefix
-	var subject []byte
 	for i := range events {
-		add := func(space byte, parts ...[]byte) {
-			subject = appendKey(subject[:0], space, parts...)
-			if list := offsets[string(subject)]; len(list) == 0 || list[len(list)-1] != byte(i) {
-				offsets[string(subject)] = append(list, byte(i))
-			}
-		}
-		e := &events[i]
-		for _, party := range e.Parties() {
-			if !party.IsZero() {
-				add(spaceHistory, party[:])
-			}
-		}
-		if !e.Asset.IsZero() {
-			add(spaceAssetHistory, e.Asset[:])
-		}
-		if reference := e.SenderReference(); reference != "" {
-			add(spaceReference, []byte(wire.NormalReference(reference)), []byte{0})
-		}
+		w.subjects.add(&events[i])
+		w.subjects.histories(nil, func(subject []byte) { offsets[string(subject)] = append(offsets[string(subject)], byte(i)) })
 	}
 	for subject, list := range offsets {
 		w.key = append(append(w.key[:0], openingPrefix...), subject...)
@@ -137,12 +119,10 @@ func (x *Index) FindOpening(q Query, from uint32) (numbers []uint32, err error) 
 	}
 	prefix := key(spaceEvents, height8(0), q.prefix())
 	end := nextPrefix(prefix)
-	it, err := x.db.Iterator(binary.BigEndian.AppendUint32(prefix, from/chunkEvents), end)
-	if err != nil {
-		return nil, err
-	}
-	defer it.Close()
-	for ; it.Valid() && len(numbers) < q.Limit; it.Next() {
+	for it := range scan(x.db.Iterator, binary.BigEndian.AppendUint32(prefix, from/chunkEvents), end, &err) {
+		if len(numbers) >= q.Limit {
+			break
+		}
 		k := it.Key()
 		if len(k) != len(prefix)+4 {
 			return nil, errors.New("a key of the opening events is damaged")
@@ -154,7 +134,7 @@ func (x *Index) FindOpening(q Query, from uint32) (numbers []uint32, err error) 
 			}
 		}
 	}
-	return numbers, it.Error()
+	return numbers, err
 }
 
 // ReadOpening returns the opening events with the given numbers, which must be strictly ascending and below
