@@ -20,6 +20,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
@@ -72,7 +73,8 @@ type Client struct {
 	listener   net.Listener
 	handshakes chan struct{} // semaphore of size maxHandshakes
 	routines   sync.WaitGroup
-	quit       chan struct{}
+	running    context.Context // ends when the client is closed
+	stop       context.CancelFunc
 	closing    sync.Once
 
 	requesting sync.Mutex // held during a request
@@ -97,9 +99,10 @@ func Listen(o ClientOptions) (*Client, error) {
 		o.OnConnect = func() {}
 	}
 	c := &Client{
-		ClientOptions: o, listener: listener, handshakes: make(chan struct{}, maxHandshakes), quit: make(chan struct{}),
+		ClientOptions: o, listener: listener, handshakes: make(chan struct{}, maxHandshakes),
 		disconnectedAt: time.Now(), changed: make(chan struct{}),
 	}
+	c.running, c.stop = context.WithCancel(context.Background())
 	c.routines.Go(c.accept)
 	c.routines.Go(c.ping)
 	return c, nil
@@ -119,7 +122,7 @@ func (c *Client) Connected() bool {
 func (c *Client) Close() error {
 	var err error
 	c.closing.Do(func() {
-		close(c.quit)
+		c.stop()
 		err = c.listener.Close()
 		c.drop(nil, nil)
 	})
@@ -136,7 +139,7 @@ func (c *Client) accept() {
 			return
 		}
 		if err != nil { // a temporary error, such as too many open files
-			if !c.pause(100 * time.Millisecond) {
+			if !awake.Sleep(c.running, 100*time.Millisecond) {
 				return
 			}
 			continue
@@ -153,28 +156,11 @@ func (c *Client) accept() {
 	}
 }
 
-// pause sleeps, and returns false if the client is closed first.
-func (c *Client) pause(d time.Duration) bool {
-	select {
-	case <-c.quit:
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // admit authenticates a new connection, and makes it the active connection if it comes from the validator's
 // signer. If another connection is active, admit waits for that connection to end.
 func (c *Client) admit(raw net.Conn) {
-	stop := make(chan struct{})
-	defer close(stop)
-	go func() { // Close must not wait for a stalled handshake
-		select {
-		case <-c.quit:
-			_ = raw.Close()
-		case <-stop:
-		}
-	}()
+	stop := context.AfterFunc(c.running, func() { _ = raw.Close() }) // Close must not wait for a stalled handshake
+	defer stop()
 	link, err := handshake(raw, c.NodeKey)
 	if err != nil {
 		c.Log.Debug("remote signer handshake failed", "from", raw.RemoteAddr().String(), "err", err)
@@ -216,7 +202,7 @@ func (c *Client) use(link *connection) (busy <-chan struct{}) {
 func (c *Client) standBy(link *connection) bool {
 	for busy := c.use(link); busy != nil; busy = c.use(link) {
 		select {
-		case <-c.quit:
+		case <-c.running.Done():
 			return false
 		case <-busy:
 		case <-time.After(pingInterval):
@@ -226,12 +212,7 @@ func (c *Client) standBy(link *connection) bool {
 			return false
 		}
 	}
-	select {
-	case <-c.quit: // Close ended the active connection, so this is not a takeover
-		return false
-	default:
-		return true
-	}
+	return c.running.Err() == nil // if Close ended the active connection, this is not a takeover
 }
 
 // reject records why a signer was rejected, and logs the reason unless it is a repeat.
@@ -305,7 +286,7 @@ func (c *Client) try(link *connection, m cmtprivval.Message) (cmtprivval.Message
 
 // ping keeps the connection open and detects a dead signer.
 func (c *Client) ping() {
-	for c.pause(pingInterval) {
+	for awake.Sleep(c.running, pingInterval) {
 		c.alive()
 	}
 }
@@ -319,9 +300,7 @@ func (c *Client) drop(link *connection, cause error) {
 		return
 	}
 	_ = c.active.Close()
-	select {
-	case <-c.quit:
-	default:
+	if c.running.Err() == nil {
 		c.Log.Warn("remote signer disconnected", "signer", c.active.other, "reason", cause)
 	}
 	c.active, c.refused, c.logged, c.disconnectedAt = nil, nil, nil, time.Now()
@@ -349,7 +328,7 @@ func (c *Client) current(ctx context.Context, keepWaiting bool) (*connection, er
 		}
 		select {
 		case <-changed:
-		case <-c.quit:
+		case <-c.running.Done():
 			return nil, fmt.Errorf("%w: the node is shutting down", ErrUnreachable)
 		case <-ctx.Done():
 			if refused != nil {
