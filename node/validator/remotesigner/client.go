@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -428,14 +429,10 @@ func (c *Client) SignProposal(chainID string, proposal *cmtproto.Proposal) error
 // sanitize replaces control characters in untrusted text, and truncates it.
 func sanitize(text string) string {
 	const maxRunes = 500
-	out := make([]rune, 0, len(text))
-	for _, r := range text {
+	return fmt.Sprintf("%.*s", maxRunes, strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
-			r = ' '
+			return ' '
 		}
-		if out = append(out, r); len(out) == maxRunes {
-			break
-		}
-	}
-	return string(out)
+		return r
+	}, text))
 }
