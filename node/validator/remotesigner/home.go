@@ -112,14 +112,11 @@ func Init(h Home, m *Module, modules Modules, signedUpTo int64) (Identity, error
 	if m == nil {
 		return h.install(stded25519.PrivateKey(ed25519.GenPrivKey()), nil, privval.FilePVLastSignState{})
 	}
+	obtain := modules.Open
 	if signedUpTo == Unknown {
-		key, err := modules.Create(*m)
-		if err != nil {
-			return Identity{}, err
-		}
-		return h.install(key, m, privval.FilePVLastSignState{})
+		obtain = modules.Create
 	}
-	key, err := modules.Open(*m)
+	key, err := obtain(*m)
 	if err != nil {
 		return Identity{}, err
 	}

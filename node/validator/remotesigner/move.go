@@ -2,6 +2,7 @@ package remotesigner
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ecdh"
 	stded25519 "crypto/ed25519"
@@ -94,12 +95,9 @@ func (h Home) invitation() (*ecdh.PrivateKey, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := hex.DecodeString(string(bytes.TrimSpace(text)))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", h.invitationFile(), err)
-	}
-	private, err := ecdh.X25519().NewPrivateKey(raw)
-	if err != nil {
+	raw, notHex := hex.DecodeString(string(bytes.TrimSpace(text)))
+	private, invalid := ecdh.X25519().NewPrivateKey(raw)
+	if err := cmp.Or(notHex, invalid); err != nil {
 		return nil, fmt.Errorf("%s: %w", h.invitationFile(), err)
 	}
 	return private, nil
