@@ -190,21 +190,18 @@ func makeHome(home Dir, c config.Config, extra func() error) error {
 	if err := CreateNodeKey(home); err != nil {
 		return err
 	}
-	if err := saveValidator(home, c.Signer.ConsensusKey()); err != nil {
+	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil {
 		return err
+	}
+	if c.Signer.ConsensusKey() == nil { // otherwise a remote signer has the key
+		if err := WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key); err != nil {
+			return err
+		}
 	}
 	if err := extra(); err != nil {
 		return err
 	}
 	return config.Write(home.ConfigFile(), c)
-}
-
-// saveValidator writes an empty last-sign state and, unless remoteKey is set, a new consensus key.
-func saveValidator(home Dir, remoteKey []byte) error {
-	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil || remoteKey != nil {
-		return err
-	}
-	return WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key)
 }
 
 // CreateNodeKey writes a new key to NodeKeyFile.
