@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
@@ -110,7 +112,7 @@ func (d *demo) pay(ctx context.Context) error {
 	asset := d.random.IntN(len(layout.Assets))
 	words := demoTexts[d.random.IntN(len(demoTexts))]
 	number := 1000 + d.payment
-	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset), Reference: fmt.Sprintf(words.reference, number)}
+	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 1), Reference: fmt.Sprintf(words.reference, number)}
 	memo := words.memo
 	if memo != "" {
 		memo = fmt.Sprintf(memo, number)
@@ -128,28 +130,18 @@ func (d *demo) asset(i int) crypto.Address {
 	return d.node.Network().AssetAddress(crypto.Address{}, ledger.Nonce(i))
 }
 
-// amount returns a random amount of an asset, from 1.00 to 999.99.
-func (d *demo) amount(asset int) ledger.Amount {
-	cents := ledger.NewAmount(uint64(100 + d.random.IntN(99_900)))
-	for range int(layout.Assets[asset].Decimals) - 2 {
-		cents = tenfold(cents)
-	}
-	return cents
-}
-
-func tenfold(a ledger.Amount) ledger.Amount {
-	sum := a
-	for range 9 {
-		sum, _ = sum.Add(a) // far below 2^128
-	}
-	return sum
+// amount returns a random amount of an asset, from 1.00 to 999.99, multiplied by `times`.
+func (d *demo) amount(asset, times int) ledger.Amount {
+	cents := strconv.Itoa(times * (100 + d.random.IntN(99_900)))
+	amount, _ := ledger.ParseAmount(cents + strings.Repeat("0", int(layout.Assets[asset].Decimals)-2)) // far below 2^128
+	return amount
 }
 
 // hold creates a hold. Of every three holds, one is captured, one is released and one stays open.
 // The capture is sent twice, so that the explorer has refused transactions to show.
 func (d *demo) hold(ctx context.Context) error {
 	from, to := d.pair()
-	h := ledger.CreateHold{From: from.Address(), To: to.Address(), Asset: d.asset(1), Amount: d.amount(1),
+	h := ledger.CreateHold{From: from.Address(), To: to.Address(), Asset: d.asset(1), Amount: d.amount(1, 1),
 		Expiry: ledger.UnixTime(time.Now().Add(time.Hour).Unix()), Reference: fmt.Sprintf("DEPOSIT-%04d", d.payment)}
 	r, err := d.sendAndWait(ctx, from, &h, "Deposit until the goods have come")
 	if err != nil || len(r.Events) == 0 {

@@ -37,7 +37,7 @@ func (d *demo) createFirms(ctx context.Context) error {
 			return err
 		}
 		for asset := range layout.Assets {
-			leg := ledger.Leg{From: d.keys[0].Address(), To: firm.Address(), Asset: d.asset(asset), Amount: tenfold(tenfold(d.amount(asset))), Reference: "CAPITAL"}
+			leg := ledger.Leg{From: d.keys[0].Address(), To: firm.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 100), Reference: "CAPITAL"}
 			if _, err := d.sendAndWait(ctx, d.keys[0], &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Capital to begin with"); err != nil {
 				return err
 			}
@@ -96,7 +96,7 @@ func (d *demo) payMultisig(ctx context.Context) error {
 		return nil
 	}
 	from, to := d.pair()
-	income := ledger.Leg{From: from.Address(), To: d.firms[0].Address(), Asset: d.asset(1), Amount: d.amount(1), Reference: "BOARD-1"}
+	income := ledger.Leg{From: from.Address(), To: d.firms[0].Address(), Asset: d.asset(1), Amount: d.amount(1, 1), Reference: "BOARD-1"}
 	r, err := d.sendAndWait(ctx, from, &ledger.Transfer{Legs: []ledger.Leg{income}}, "Order for the board's firm")
 	if err != nil || r.Code != uint32(ledger.Applied) {
 		return err // without the income, skip the payment
