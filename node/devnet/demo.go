@@ -213,11 +213,11 @@ func (d *demo) sendAndWait(ctx context.Context, key *crypto.PrivateKey, op ledge
 // sendTwice sends the same operation with two consecutive nonces. The operation must be able to
 // succeed only once, so that the ledger refuses the second transaction.
 func (d *demo) sendTwice(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) error {
-	first, err := d.sign(key, op, memo)
+	first, err := d.sign(key.Address(), op, memo, key)
 	if err != nil {
 		return err
 	}
-	again, err := d.sign(key, op, memo+" (sent again by mistake)")
+	again, err := d.sign(key.Address(), op, memo+" (sent again by mistake)", key)
 	if err != nil {
 		return err
 	}
@@ -230,20 +230,15 @@ func (d *demo) sendTwice(ctx context.Context, key *crypto.PrivateKey, op ledger.
 
 // send signs an operation and submits it.
 func (d *demo) send(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) (crypto.Hash, error) {
-	tx, err := d.sign(key, op, memo)
+	tx, err := d.sign(key.Address(), op, memo, key)
 	if err != nil {
 		return crypto.Hash{}, err
 	}
 	return tx.Hash, d.submit(ctx, tx)
 }
 
-// sign builds a transaction from a key's own account.
-func (d *demo) sign(key *crypto.PrivateKey, op ledger.Operation, memo string) (*ledger.Tx, error) {
-	return d.signFor(key.Address(), op, memo, key)
-}
-
-// signFor builds a transaction with sender's next nonce, and signs it with keys.
-func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, keys ...*crypto.PrivateKey) (*ledger.Tx, error) {
+// sign builds a transaction with sender's next nonce, and signs it with keys.
+func (d *demo) sign(sender crypto.Address, op ledger.Operation, memo string, keys ...*crypto.PrivateKey) (*ledger.Tx, error) {
 	account, err := d.account(sender)
 	if err != nil {
 		return nil, err
@@ -263,14 +258,11 @@ func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, 
 // submit sends a transaction to the node.
 func (d *demo) submit(ctx context.Context, tx *ledger.Tx) error {
 	verdict, err := d.node.Backend().Submit(ctx, tx.Raw)
-	if err != nil || verdict.Code != ledger.Applied {
-		d.nonces[tx.Sender] = tx.Nonce // the nonce was not spent
+	if err == nil && verdict.Code != ledger.Applied {
+		err = fmt.Errorf("%s of %s: %s", tx.Body.Op.Kind(), tx.Sender, verdict.Code.Info().Meaning)
 	}
 	if err != nil {
-		return err
+		d.nonces[tx.Sender] = tx.Nonce // the nonce was not spent
 	}
-	if verdict.Code != ledger.Applied {
-		return fmt.Errorf("%s of %s: %s", tx.Body.Op.Kind(), tx.Sender, verdict.Code.Info().Meaning)
-	}
-	return nil
+	return err
 }

@@ -102,7 +102,7 @@ func (d *demo) payMultisig(ctx context.Context) error {
 		return err // without the income, skip the payment
 	}
 	leg := ledger.Leg{From: income.To, To: to.Address(), Asset: income.Asset, Amount: income.Amount, Reference: income.Reference}
-	tx, err := d.signFor(leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Agreed by the board", board[:demoQuorum]...)
+	tx, err := d.sign(leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Agreed by the board", board[:demoQuorum]...)
 	if err != nil {
 		return err
 	}
