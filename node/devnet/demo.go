@@ -12,7 +12,6 @@ import (
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -77,7 +76,7 @@ func (d *demo) run(ctx context.Context) {
 	}
 }
 
-// deriveKeys derives the keys of the funded accounts, and the admin key of each validator's member.
+// deriveKeys derives the keys of the funded accounts, and the admin and firm keys of each validator's member.
 func (d *demo) deriveKeys() (err error) {
 	if d.keys, err = layout.Keys(); err != nil {
 		return err
@@ -86,14 +85,11 @@ func (d *demo) deriveKeys() (err error) {
 	if err != nil {
 		return err
 	}
-	for i := range validators.Items {
-		key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
-		if err != nil {
-			return err
-		}
-		d.admins = append(d.admins, key)
+	if d.admins, err = layout.DeriveKeys(layout.FirstAdmin, len(validators.Items)); err != nil {
+		return err
 	}
-	return nil
+	d.firms, err = layout.DeriveKeys(demoFirstFirm, len(d.admins))
+	return err
 }
 
 // demoTexts are the formats of the payments' references and memos.

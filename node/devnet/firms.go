@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -23,11 +22,7 @@ const (
 // reused.
 func (d *demo) createFirms(ctx context.Context) error {
 	for i, admin := range d.admins {
-		firm, err := mnemonic.Derive(layout.Mnemonic, "", demoFirstFirm+uint32(i))
-		if err != nil {
-			return err
-		}
-		d.firms = append(d.firms, firm)
+		firm := d.firms[i]
 		if account, err := d.account(firm.Address()); err != nil {
 			return err
 		} else if account != nil {

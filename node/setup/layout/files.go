@@ -321,12 +321,15 @@ func initialState(networkID string) (genesis.Founding, error) {
 }
 
 // Keys returns the private keys of the funded accounts, in derivation order.
-func Keys() ([]*crypto.PrivateKey, error) {
-	keys := make([]*crypto.PrivateKey, Accounts)
+func Keys() ([]*crypto.PrivateKey, error) { return DeriveKeys(0, Accounts) }
+
+// DeriveKeys returns `count` consecutive keys of Mnemonic, starting at index `first`.
+func DeriveKeys(first uint32, count int) ([]*crypto.PrivateKey, error) {
+	keys := make([]*crypto.PrivateKey, count)
 	for i := range keys {
-		key, err := mnemonic.Derive(Mnemonic, "", uint32(i))
+		key, err := mnemonic.Derive(Mnemonic, "", first+uint32(i))
 		if err != nil {
-			return nil, fmt.Errorf("derive account %d: %w", i, err)
+			return nil, fmt.Errorf("derive account %d: %w", first+uint32(i), err)
 		}
 		keys[i] = key
 	}
