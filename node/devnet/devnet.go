@@ -68,7 +68,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	nodes, err := start(ctx, o, files)
 	if err == nil {
-		err = serve(ctx, o, files, nodes)
+		err = serve(ctx, o, nodes)
 	}
 	if ctx.Err() != nil {
 		err = nil
@@ -124,7 +124,7 @@ func reloadKeys(ctx context.Context, c config.Config) api.Reload {
 }
 
 // serve announces the network once it is ready, and waits until ctx ends or a node fails.
-func serve(ctx context.Context, o Options, files *layout.Files, nodes []*node.Node) error {
+func serve(ctx context.Context, o Options, nodes []*node.Node) error {
 	failed, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	watch(failed, nodes, stop)
@@ -144,9 +144,6 @@ func serve(ctx context.Context, o Options, files *layout.Files, nodes []*node.No
 		newDemo(nodes[0], o.Log, cmp.Or(o.demoPause, demoPause)).run(failed)
 	}
 	<-failed.Done()
-	if ctx.Err() != nil {
-		return nil
-	}
 	return context.Cause(failed)
 }
 
