@@ -79,8 +79,7 @@ func (v *stateView) account(address crypto.Address) (*wire.Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	balances, err := withSymbols(held, v.Asset)
-	return newAccount(address, index.AccountInfo{NextNonce: record.Window.Next, Status: record.Status, Member: record.Member}, balances), err
+	return newAccount(address, index.AccountInfo{NextNonce: record.Window.Next, Status: record.Status, Member: record.Member}, held, v.Asset)
 }
 
 func (v *stateView) Member(account crypto.Address) (crypto.Address, error) {
@@ -167,8 +166,7 @@ func (v *pastView) account(address crypto.Address) (*wire.Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	balances, err := withSymbols(held, v.Asset)
-	return newAccount(address, info, balances), err
+	return newAccount(address, info, held, v.Asset)
 }
 
 func (v *pastView) Member(account crypto.Address) (crypto.Address, error) {
@@ -206,9 +204,12 @@ func (v *pastView) Assets(after crypto.Address, limit int) ([]wire.Asset, error)
 	return ifRetained(v, out, err)
 }
 
-// withSymbols adds each asset's symbol to a list of balances.
-func withSymbols(held []index.HeldAsset, find func(crypto.Address) (*wire.Asset, error)) ([]wire.AssetBalance, error) {
-	out := make([]wire.AssetBalance, 0, len(held))
+// newAccount converts an account, and adds each asset's symbol to its balances.
+func newAccount(address crypto.Address, info index.AccountInfo, held []index.HeldAsset, find func(crypto.Address) (*wire.Asset, error)) (*wire.Account, error) {
+	out := &wire.Account{Address: address, Status: info.Status.String(), NextNonce: uint64(info.NextNonce), Balances: make([]wire.AssetBalance, 0, len(held))}
+	if !info.Member.IsZero() {
+		out.Member = &info.Member
+	}
 	for _, h := range held {
 		asset, err := find(h.Asset)
 		if err != nil {
@@ -218,17 +219,9 @@ func withSymbols(held []index.HeldAsset, find func(crypto.Address) (*wire.Asset,
 		if asset != nil {
 			line.Symbol = asset.Symbol
 		}
-		out = append(out, line)
+		out.Balances = append(out.Balances, line)
 	}
 	return out, nil
-}
-
-func newAccount(address crypto.Address, info index.AccountInfo, balances []wire.AssetBalance) *wire.Account {
-	out := &wire.Account{Address: address, Status: info.Status.String(), NextNonce: uint64(info.NextNonce), Balances: balances}
-	if !info.Member.IsZero() {
-		out.Member = &info.Member
-	}
-	return out
 }
 
 func newAsset(address crypto.Address, a *ledger.Asset) *wire.Asset {
