@@ -128,8 +128,5 @@ func (b *Backend) Prove(key []byte) (*wire.StateProof, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode a proof: %w", err)
 	}
-	if value == nil {
-		value = []byte{}
-	}
-	return &wire.StateProof{Height: uint64(height), Key: key, Value: value, Proof: data}, nil
+	return &wire.StateProof{Height: uint64(height), Key: key, Value: nonNil(value), Proof: data}, nil
 }

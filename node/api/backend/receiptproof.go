@@ -62,12 +62,11 @@ func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof
 	if at >= len(block.Txs) {
 		return nil, fmt.Errorf("block %d has %d transactions, so index %d is out of range", height, len(block.Txs), at)
 	}
-	commit, set, err := b.loadCommit(next)
+	signed, err := b.loadCommit(next)
 	if err != nil {
 		return nil, err
 	}
-	signed := &types.SignedHeader{Header: &next.Header, Commit: commit}
-	return ProveExecuted(b.Net, block, all, at, &types.LightBlock{SignedHeader: signed, ValidatorSet: set})
+	return ProveExecuted(b.Net, block, all, at, signed)
 }
 
 // ProveExecuted proves the receipt of the transaction at an index in block, without a node's stores. `all`
@@ -115,21 +114,21 @@ func addOutcome(net *ledger.Network, p *wire.ReceiptProof, r *ledger.TxResult) {
 	p.Network.Settlement = &wire.ProofSettlement{Asset: net.Settlement, Decimals: net.SettlementDecimals}
 }
 
-// loadCommit returns the commit and the validator set of the given block.
-func (b *Backend) loadCommit(next *types.BlockMeta) (*types.Commit, *types.ValidatorSet, error) {
+// loadCommit returns the given header with its commit and validator set.
+func (b *Backend) loadCommit(next *types.BlockMeta) (*types.LightBlock, error) {
 	height := next.Header.Height
 	commit := comet.LoadCommit(b.Blocks, height)
 	set, err := comet.LoadValidatorsFast(b.States, height)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the validators of height %d: %w", height, err)
+		return nil, fmt.Errorf("read the validators of height %d: %w", height, err)
 	}
 	if commit != nil { // the following block may have misstated it
 		commit = chainproof.CommitFor(next.Header.ChainID, set, next.BlockID, height, commit)
 	}
 	if commit == nil || !bytes.Equal(set.Hash(), next.Header.ValidatorsHash) {
-		return nil, nil, fmt.Errorf("the commit of block %d is missing or does not match its %d validators", height, len(set.Validators))
+		return nil, fmt.Errorf("the commit of block %d is missing or does not match its %d validators", height, len(set.Validators))
 	}
-	return commit, set, nil
+	return &types.LightBlock{SignedHeader: &types.SignedHeader{Header: &next.Header, Commit: commit}, ValidatorSet: set}, nil
 }
 
 // proofVotes converts a commit and its validator set to the proof format.
@@ -182,12 +181,7 @@ func proofParts(p types.PartSetHeader) wire.ProofParts {
 	return wire.ProofParts{Total: p.Total, Hash: nonNil(p.Hash)}
 }
 
-// nonNil returns b, or an empty slice if b is nil, so that JSON has "0x" instead of null.
-func nonNil(b []byte) wire.Bytes {
-	if b == nil {
-		return wire.Bytes{}
-	}
-	return b
-}
+// nonNil returns a copy of b that is never nil, so that JSON has "0x" instead of null.
+func nonNil(b []byte) wire.Bytes { return append(wire.Bytes{}, b...) }
 
 func proofTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
