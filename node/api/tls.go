@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"os"
 	"time"
 
 	"github.com/tallystick/tallystick/config"
@@ -36,11 +35,6 @@ func readCertificate(c config.RPC, home nodehome.Dir, log *slog.Logger) (*tls.Ce
 	if err != nil {
 		return nil, fmt.Errorf("rpc.tls_cert = %s, rpc.tls_key = %s: %w: expected a PEM certificate and its private key", certPath, keyPath, err)
 	}
-	warnOfCertificate(&pair, certPath, keyPath, info, log)
-	return &pair, nil
-}
-
-func warnOfCertificate(pair *tls.Certificate, certPath, keyPath string, info os.FileInfo, log *slog.Logger) {
 	if info.Mode().Perm()&0o004 != 0 {
 		log.Warn("the TLS key is world-readable: run chmod o-r on it", "file", keyPath)
 	}
@@ -53,6 +47,7 @@ func warnOfCertificate(pair *tls.Certificate, certPath, keyPath string, info os.
 	case now.Add(expirySoon).After(leaf.NotAfter):
 		log.Warn("the TLS certificate expires soon: replace it and send SIGHUP", "file", certPath, "notAfter", leaf.NotAfter)
 	}
+	return &pair, nil
 }
 
 // tlsConfig returns a configuration that presents the most recently loaded certificate to each new connection.
