@@ -38,7 +38,10 @@ func (s *Server) WatchReloads(ctx context.Context) {
 			if err == nil {
 				err = s.Reload(c)
 			}
-			if s.reloadFailed.Store(err != nil); err != nil {
+			if err == nil {
+				s.reloadFailed.Set(0)
+			} else {
+				s.reloadFailed.Set(1)
 				s.o.Log.Error("the new configuration was rejected, and nothing has changed: correct it and send SIGHUP again", "err", err)
 			}
 		}

@@ -54,7 +54,7 @@ type Server struct {
 	RPC            *rpc.Server // nil before SetBackend
 	calls, metrics endpoint
 	certificate    atomic.Pointer[tls.Certificate] // nil for plain HTTP
-	reloadFailed   atomic.Bool
+	reloadFailed   prometheus.Gauge
 
 	mu      sync.Mutex     // serialises reloads, and guards the fields below
 	current config.Config  // the last configuration that was loaded
@@ -81,18 +81,12 @@ func New(o Options) (*Server, error) {
 		o.Log.Warn("the open file limit is low, so JSON-RPC accepts fewer connections than rpc.max_connections; "+
 			"raise it to 65536 (LimitNOFILE in systemd, or ulimit -n)", "connections", limit)
 	}
-	o.Registry.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "tallystick_node_tls_certificate_expiry_seconds", Help: "Expiry of the TLS certificate, in Unix seconds; 0 without TLS.",
-		}, s.certificateExpiry),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "tallystick_node_reload_failed", Help: "1 if the last configuration reload was rejected.",
-		}, func() float64 {
-			if s.reloadFailed.Load() {
-				return 1
-			}
-			return 0
-		}))
+	s.reloadFailed = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "tallystick_node_reload_failed", Help: "1 if the last configuration reload was rejected.",
+	})
+	o.Registry.MustRegister(s.reloadFailed, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "tallystick_node_tls_certificate_expiry_seconds", Help: "Expiry of the TLS certificate, in Unix seconds; 0 without TLS.",
+	}, s.certificateExpiry))
 	return s, nil
 }
 
