@@ -20,14 +20,8 @@ const (
 // attempts take about 15 seconds, so a receiver that is only restarting is not reported.
 const stuckAfter = 5
 
-// metrics contains the Prometheus metrics, which are labelled by webhook name.
-type metrics struct {
-	attempts *prometheus.CounterVec
-	stuck    *prometheus.GaugeVec
-}
-
-// newMetrics registers the metrics in r, unless r is nil.
-func newMetrics(r prometheus.Registerer, s *Sender) *metrics {
+// registerMetrics registers the metrics in r, unless r is nil.
+func (s *Sender) registerMetrics(r prometheus.Registerer) {
 	const namespace, subsystem = "tallystick", "webhook"
 	f := promauto.With(r)
 	for _, w := range s.hooks {
@@ -36,12 +30,13 @@ func newMetrics(r prometheus.Registerer, s *Sender) *metrics {
 			Help: "Number of blocks after a webhook's cursor.", ConstLabels: prometheus.Labels{"webhook": w.Name},
 		}, w.lag)
 	}
-	return &metrics{f.NewCounterVec(prometheus.CounterOpts{
+	s.attempts = f.NewCounterVec(prometheus.CounterOpts{
 		Namespace: namespace, Subsystem: subsystem, Name: "attempts_total",
 		Help: "Delivery attempts, by webhook and outcome (taken: the receiver accepted the delivery; failed: it did not).",
-	}, []string{"webhook", "outcome"}), f.NewGaugeVec(prometheus.GaugeOpts{
+	}, []string{"webhook", "outcome"})
+	s.stuckGauge = f.NewGaugeVec(prometheus.GaugeOpts{
 		Name: StuckMetric, Help: "1 while a webhook makes no progress, by webhook and reason.",
-	}, []string{"webhook", "reason"})}
+	}, []string{"webhook", "reason"})
 }
 
 // lag returns the number of blocks after the cursor. If no blocks match the webhook's filter, the cursor
@@ -56,16 +51,8 @@ func (w *hookSender) setStuck(reason string) {
 		return
 	}
 	if reason != "" {
-		w.metrics.stuck.WithLabelValues(w.Name, reason).Set(1)
+		w.stuckGauge.WithLabelValues(w.Name, reason).Set(1)
 	}
-	w.metrics.stuck.DeleteLabelValues(w.Name, w.stuck)
+	w.stuckGauge.DeleteLabelValues(w.Name, w.stuck)
 	w.stuck = reason
-}
-
-func (m *metrics) count(webhook string, err error) {
-	outcome := "taken"
-	if err != nil {
-		outcome = "failed"
-	}
-	m.attempts.WithLabelValues(webhook, outcome).Inc()
 }

@@ -54,11 +54,12 @@ type Options struct {
 
 // Sender sends the deliveries of all configured webhooks.
 type Sender struct {
-	options Options
-	timing  timing
-	client  *http.Client
-	hooks   []*hookSender
-	metrics *metrics
+	options    Options
+	timing     timing
+	client     *http.Client
+	hooks      []*hookSender
+	attempts   *prometheus.CounterVec // by webhook and outcome
+	stuckGauge *prometheus.GaugeVec   // StuckMetric
 }
 
 // hookSender runs one webhook. Its goroutine owns all non-atomic fields.
@@ -107,7 +108,7 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 		w.height.Store(acked.Height)
 		s.hooks = append(s.hooks, w)
 	}
-	s.metrics = newMetrics(o.Metrics, s)
+	s.registerMetrics(o.Metrics)
 	return s, nil
 }
 
@@ -234,7 +235,6 @@ func (w *hookSender) deliver(ctx context.Context, d *delivery) error {
 		if err != nil && ctx.Err() != nil { // an accepted part is recorded even during shutdown
 			return ctx.Err()
 		}
-		w.metrics.count(w.Name, err)
 		if err != nil {
 			pause := w.recordFailure(part, len(body), err)
 			if !awake.Sleep(ctx, min(max(pause, retryAfter), w.timing.maxRetry)) {
@@ -253,6 +253,7 @@ func (w *hookSender) deliver(ctx context.Context, d *delivery) error {
 }
 
 func (w *hookSender) recordSuccess() {
+	w.attempts.WithLabelValues(w.Name, "taken").Inc()
 	if w.failures > 0 {
 		w.log.Info("webhook deliveries have resumed", "failures", w.failures)
 	}
@@ -263,6 +264,7 @@ func (w *hookSender) recordSuccess() {
 
 // recordFailure adapts the size limit, reports the failure, and returns the retry delay.
 func (w *hookSender) recordFailure(d *delivery, bodyBytes int, err error) time.Duration {
+	w.attempts.WithLabelValues(w.Name, "failed").Inc()
 	tooLarge := hasStatus(err, http.StatusRequestEntityTooLarge)
 	if tooLarge && w.limit.shrink(d) {
 		return 0 // the receiver is healthy, and the next request is smaller
