@@ -58,8 +58,3 @@ func (d *delivery) split(limit int) (head, rest *delivery) {
 func (d *delivery) id() string {
 	return fmt.Sprintf("%d.%d-%d.%d", d.after.Height, d.after.Index, d.upTo.Height, d.upTo.Index)
 }
-
-// body encodes the delivery for w as a payload.
-func (d *delivery) body(w *hookSender) ([]byte, error) {
-	return json.Marshal(payload{d.id(), w.Name, w.options.NetworkID, w.options.ChainID, d.upTo, d.notices})
-}

@@ -3,6 +3,7 @@ package webhook
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -227,7 +228,7 @@ func (w *hookSender) next(ctx context.Context, reader *feed.Reader) (*delivery, 
 func (w *hookSender) deliver(ctx context.Context, d *delivery) error {
 	for d != nil {
 		part, rest := d.split(w.limit.bytes)
-		body, err := part.body(w)
+		body, err := json.Marshal(payload{part.id(), w.Name, w.options.NetworkID, w.options.ChainID, part.upTo, part.notices})
 		if err != nil {
 			return err
 		}
