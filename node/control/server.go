@@ -111,11 +111,9 @@ func (s Server) serve(ctx context.Context, conn net.Conn) {
 		_, _ = io.Copy(io.Discard, conn) // returns when either side disconnects
 		cancel()
 	}()
-	out, sent := new(outbox), make(chan struct{})
-	go func() {
-		defer close(sent)
-		out.send(ctx, conn)
-	}()
+	var out outbox
+	var sending sync.WaitGroup
+	sending.Go(func() { out.send(ctx, conn) })
 	result, err := "", fmt.Errorf("the node's release does not support the command %q: use the node's own tally binary", request.Command)
 	if handle := s.Handlers[request.Command]; handle != nil {
 		result, err = handle(ctx, request, Reporter{
@@ -131,7 +129,7 @@ func (s Server) serve(ctx context.Context, conn net.Conn) {
 	if err != nil && ctx.Err() == nil {
 		s.Log.Warn("a control request failed", "command", request.Command, "err", err)
 	}
-	<-sent
+	sending.Wait()
 }
 
 // outbox merges a handler's reports until they are sent, so that a suspended client cannot block the handler.

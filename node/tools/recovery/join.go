@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -127,14 +128,11 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 		return fmt.Errorf("connect to peers: %w", err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	dialled := make(chan struct{})
-	go func() {
-		defer close(dialled)
-		peers.Dial(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log)
-	}()
+	var dialling sync.WaitGroup
+	dialling.Go(func() { peers.Dial(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log) })
 	err = reactor.Fetch(ctx, o)
 	cancel()
 	err = errors.Join(err, sw.Stop()) // unblocks a dial that is in progress
-	<-dialled
+	dialling.Wait()
 	return errors.Join(err, transport.Close())
 }
