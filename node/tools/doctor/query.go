@@ -161,20 +161,11 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 	if status.Height == 0 || strings.HasPrefix(status.Reason, monitor.CommitStuck) {
 		return nil
 	}
-	params, err := c.Params(ctx)
-	if err != nil {
-		return err
-	}
-	peers, err := c.Peers(ctx)
-	if err != nil {
-		return err
-	}
-	members, err := c.AllMembers(ctx)
-	if err != nil {
-		return err
-	}
-	validators, err := c.Validators(ctx)
-	if err != nil {
+	params, paramsErr := c.Params(ctx)
+	peers, peersErr := c.Peers(ctx)
+	members, membersErr := c.AllMembers(ctx)
+	validators, validatorsErr := c.Validators(ctx)
+	if err := cmp.Or(paramsErr, peersErr, membersErr, validatorsErr); err != nil {
 		return err
 	}
 	e.protocol, e.upgrade, e.peers, e.members, e.validators = params.Protocol, params.Upgrade, peers.Items, members, validators
