@@ -23,6 +23,7 @@ const (
 	notVoting     = "this validator is not voting; the chain halts if a third or more of the voting power is missing"
 	chainHalted   = "no blocks are committed, so all transactions stay pending"
 	clockBehind   = "a node whose clock is more than a minute behind rejects blocks and does not vote"
+	clockAhead    = "if most clocks are ahead, blocks get future timestamps, and the chain must wait for real time to catch up"
 	checkPeer     = "ask its operator whether the node is running, check its address in p2p.peers, and check the firewalls on both sides"
 	skippedChecks = "members, votes and versions were not checked"
 )
@@ -325,35 +326,22 @@ func clocks(e *evidence) []Finding {
 	out := e.clockSetBack()
 	for _, id := range slices.Sorted(maps.Keys(e.clockOffsets)) {
 		ahead := e.clockOffsets[id].Round(time.Millisecond)
+		skew, cost := ahead.String()+" ahead of most others", clockAhead
+		if ahead < 0 {
+			skew, cost = (-ahead).String()+" behind most others", clockBehind
+		}
 		if e.status != nil && id == e.status.NodeID {
-			out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("this machine's clock is %s", describeSkew(ahead)),
-				Cost: skewImpact(ahead), Remedy: setClock})
+			out = append(out, Finding{Severity: Warning, Problem: "this machine's clock is " + skew, Cost: cost, Remedy: setClock})
 			continue
 		}
 		name := "the node " + id
 		if m := e.memberOf(id); m != nil {
 			name += " of " + m.Name
 		}
-		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("the clock of %s is %s", name, describeSkew(ahead)),
-			Cost: skewImpact(ahead), Remedy: "ask its operator to correct the clock"})
+		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("the clock of %s is %s", name, skew),
+			Cost: cost, Remedy: "ask its operator to correct the clock"})
 	}
 	return out
-}
-
-// skewImpact describes the impact of a clock offset.
-func skewImpact(ahead time.Duration) string {
-	if ahead < 0 {
-		return clockBehind
-	}
-	return "if most clocks are ahead, blocks get future timestamps, and the chain must wait for real time to catch up"
-}
-
-// describeSkew describes a clock's offset from the majority.
-func describeSkew(ahead time.Duration) string {
-	if ahead < 0 {
-		return (-ahead).String() + " behind most others"
-	}
-	return ahead.String() + " ahead of most others"
 }
 
 // The `versions` check reports a running node whose release either differs from this binary's or does not support a
