@@ -35,22 +35,19 @@ type Report struct {
 	Warnings      []string          `json:"warnings"`
 	// Predecessor is set if the network is a successor.
 	Predecessor *ledger.Predecessor `json:"predecessor,omitempty"`
-	members     []ledger.GenesisMember
 	cards       []*card.Card
 }
 
 // Includes returns an error unless the genesis document contains exactly the given card.
 func (r *Report) Includes(given *card.Card) error {
-	for _, c := range r.cards {
-		same := c.Admin == given.Admin
-		if same && string(c.Text()) == string(given.Text()) {
-			return nil
-		}
-		if same {
-			return fmt.Errorf("the document has a different card of %s: either the given card or the document is out of date", c)
-		}
+	i := slices.IndexFunc(r.cards, func(c *card.Card) bool { return c.Admin == given.Admin })
+	switch {
+	case i < 0:
+		return fmt.Errorf("the card of %s is not in the document", given)
+	case string(r.cards[i].Text()) != string(given.Text()):
+		return fmt.Errorf("the document has a different card of %s: either the given card or the document is out of date", r.cards[i])
 	}
-	return fmt.Errorf("the card of %s is not in the document", given)
+	return nil
 }
 
 // MemberReport describes a founding member.
@@ -100,7 +97,7 @@ func (g *Document) report() (*Report, error) {
 		Hash: hex.EncodeToString(g.Hash[:]), NetworkID: l.NetworkID, ChainID: l.ChainID, Time: uint64(g.Doc.GenesisTime.Unix()),
 		Protocol: l.InitialProtocol(), AccountPolicy: l.Params.AccountPolicy, Signed: len(g.Cards) > 0,
 		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
-		Accounts: len(l.Accounts), Balances: len(l.Balances), Predecessor: l.Predecessor, members: l.Members, cards: g.Cards,
+		Accounts: len(l.Accounts), Balances: len(l.Balances), Predecessor: l.Predecessor, cards: g.Cards,
 	}
 	powers := g.powers()
 	total := uint64(0)
@@ -181,7 +178,7 @@ func (g *Document) powers() (powers []uint64) {
 
 // MemberName returns the name of the member with the given admin account, or "".
 func (r *Report) MemberName(admin crypto.Address) string {
-	for _, m := range r.members {
+	for _, m := range r.Members {
 		if m.Admin == admin {
 			return m.Name
 		}
@@ -191,10 +188,7 @@ func (r *Report) MemberName(admin crypto.Address) string {
 
 // percent formats part/whole as a percentage, rounded down to one decimal place.
 func percent(part, whole uint64) string {
-	if whole == 0 {
-		return "0.0"
-	}
-	tenths := part * 1000 / whole // below 2^60
+	tenths := part * 1000 / max(whole, 1) // below 2^60
 	return fmt.Sprintf("%d.%d", tenths/10, tenths%10)
 }
 
