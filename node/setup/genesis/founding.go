@@ -65,7 +65,7 @@ func (f Founding) spec() (Spec, error) {
 	if f.Protocol > ledger.FirstProtocol { // otherwise the field is omitted, so that every release can read the document
 		spec.Ledger.Protocol = f.Protocol
 	}
-	latest := time.Time{}
+	var latest ledger.UnixTime
 	for _, c := range cards {
 		if f.Protocol >= ledger.ProtocolAllowances && c.Power%2 != 0 {
 			return Spec{}, fmt.Errorf("the card of %s requests the odd voting power %d, but powers must be even from protocol %d: "+
@@ -76,13 +76,11 @@ func (f Founding) spec() (Spec, error) {
 		if c.Power > 0 {
 			spec.Validators = append(spec.Validators, Validator{Name: c.Name, ConsensusKey: c.ConsensusKey[:], Power: int64(c.Power)})
 		}
-		if created := time.Unix(int64(c.Time), 0); created.After(latest) {
-			latest = created
-		}
+		latest = max(latest, c.Time)
 	}
 	spec.Ledger.Accounts = append(spec.Ledger.Accounts, f.Accounts...)
 	if spec.Time.IsZero() {
-		spec.Time = latest
+		spec.Time = time.Unix(int64(latest), 0)
 	}
 	return spec, nil
 }

@@ -105,14 +105,11 @@ func (g Spec) Document() ([]byte, error) {
 // withCards adds the "cards" field, which CometBFT ignores, and indents the document.
 func withCards(document []byte, cards []*card.Card) []byte {
 	if len(cards) > 0 {
-		document = append(bytes.TrimSuffix(document, []byte("}")), `,"cards":[`...)
-		for i, c := range cards {
-			if i > 0 {
-				document = append(document, ',')
-			}
-			document = append(document, c.Text()...)
+		var texts [][]byte
+		for _, c := range cards {
+			texts = append(texts, c.Text())
 		}
-		document = append(document, "]}"...)
+		document = fmt.Appendf(nil, `%s,"cards":[%s]}`, bytes.TrimSuffix(document, []byte("}")), bytes.Join(texts, []byte(",")))
 	}
 	var b bytes.Buffer
 	if err := json.Indent(&b, document, "", "  "); err != nil {
@@ -188,16 +185,12 @@ func Read(path string) (*Document, error) {
 	text := textfile.Lines(data)
 	g, err := Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("genesis document %s: %w", path, withLine(text, err))
+		// The error gets a line number if it names a field that is in the document.
+		field := fieldPath.FindString(strings.Replace(err.Error(), appStatePrefix, "app_state.", 1))
+		return nil, fmt.Errorf("genesis document %s: %w", path, &jsonfile.Error{Line: jsonfile.Line(text, field), Err: err})
 	}
 	g.resaved, g.dir = !bytes.Equal(text, data), filepath.Dir(path)
 	return g, nil
-}
-
-// withLine adds a line number to a validation error, if the error names a field that is in the document.
-func withLine(data []byte, err error) error {
-	path := fieldPath.FindString(strings.Replace(err.Error(), appStatePrefix, "app_state.", 1))
-	return &jsonfile.Error{Line: jsonfile.Line(data, path), Err: err}
 }
 
 // Parse decodes and validates a genesis document.
@@ -292,10 +285,9 @@ func checkHeader(doc *types.GenesisDoc) error {
 // checkParams verifies the consensus parameters that the ledger relies on.
 func checkParams(doc *types.GenesisDoc) error {
 	p := doc.ConsensusParams
-	if p == nil {
-		return errors.New("consensus_params: is missing")
-	}
 	switch {
+	case p == nil:
+		return errors.New("consensus_params: is missing")
 	case p.Block.MaxBytes != -1:
 		return fmt.Errorf("consensus_params.block.max_bytes: is %d, want -1: block size is limited by params.maxBlockBytes instead", p.Block.MaxBytes)
 	case p.Block.MaxGas != -1:
