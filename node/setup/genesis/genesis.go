@@ -134,17 +134,18 @@ func consensusParams(protocol uint64) *types.ConsensusParams {
 
 // Document is a validated genesis document.
 type Document struct {
-	Doc     *types.GenesisDoc
-	Ledger  *ledger.Genesis
-	Network *ledger.Network
-	Events  []ledger.Event // the events that created the initial state; nil for a successor, see OpeningEvents
-	Params  ledger.Params
-	Cards   []*card.Card      // empty in a test network
-	Hash    [sha256.Size]byte // of the document's text
-	text    []byte
-	resaved bool   // the file's encoding or line endings differ from the normalised text
-	dir     string // the directory that contains the file
-	opening opening
+	Doc      *types.GenesisDoc
+	Ledger   *ledger.Genesis
+	Network  *ledger.Network
+	Events   []ledger.Event // the events that created the initial state; nil for a successor, see OpeningEvents
+	Params   ledger.Params
+	Cards    []*card.Card      // empty in a test network
+	Hash     [sha256.Size]byte // of the document's text
+	text     []byte
+	resaved  bool   // the file's encoding or line endings differ from the normalised text
+	dir      string // the directory that contains the file
+	opening  opening
+	founders []abci.ValidatorUpdate
 
 	Validators int // the number of initial validators
 }
@@ -164,11 +165,7 @@ func (g *Document) Text() string { return string(g.text) }
 
 // Founders returns the validator set of the first block.
 func (g *Document) Founders() (*types.ValidatorSet, error) {
-	founders, err := founders(g.Doc, g.Ledger)
-	if err != nil {
-		return nil, err
-	}
-	validators, err := types.PB2TM.ValidatorUpdates(founders)
+	validators, err := types.PB2TM.ValidatorUpdates(g.founders)
 	if err != nil {
 		return nil, err
 	}
@@ -215,21 +212,19 @@ func Parse(data []byte) (*Document, error) {
 	if err := g.buildOrValidate(); err != nil {
 		return nil, err
 	}
-	validators, err := founders(&doc, state)
-	if err != nil {
+	if g.founders, err = founders(&doc, state); err != nil {
 		return nil, err
 	}
-	cards, err := parseCards(data)
-	if err != nil {
+	if g.Cards, err = parseCards(data); err != nil {
 		return nil, err
 	}
-	if err := checkCards(cards, &doc, state); err != nil {
+	if err := checkCards(g.Cards, &doc, state); err != nil {
 		return nil, err
 	}
 	if err := doc.ValidateAndComplete(); err != nil {
 		return nil, err
 	}
-	g.Cards, g.Validators = cards, len(validators)
+	g.Validators = len(g.founders)
 	return g, nil
 }
 
