@@ -2,6 +2,7 @@ package syncstatus
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -95,10 +96,7 @@ func (t *Tracker) missingVoters() string {
 		if bytes.Equal(v.Address, t.o.Engine.PubKey.Address()) || voted(round.Votes, round.Round, i) || voted(round.Votes, round.Round-1, i) {
 			continue
 		}
-		name := names[string(v.Address)]
-		if name == "" {
-			name = v.Address.String()
-		}
+		name := cmp.Or(names[string(v.Address)], v.Address.String())
 		if at, has := last[string(v.Address)]; has {
 			name += fmt.Sprintf(" (last signed block %d%s)", at, t.timeOf(int64(at)))
 		}

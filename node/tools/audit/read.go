@@ -38,9 +38,7 @@ func (a *auditor) pipeline(ctx context.Context, use func(*readBlock) error) erro
 				checkErr = send(ctx, ready, a.checkStateless(b))
 			}
 		}
-		if checkErr == nil {
-			checkErr = readErr
-		}
+		checkErr = cmp.Or(checkErr, readErr)
 	}()
 	var failed error
 	for b := range ready {

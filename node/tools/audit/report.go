@@ -228,9 +228,7 @@ func (r *Report) checkSupplies(state *store.View) error {
 	})
 	slices.SortFunc(r.Assets, func(a, b Asset) int { return cmp.Compare(a.Symbol, b.Symbol) })
 	for _, address := range slices.SortedFunc(maps.Keys(sums), crypto.Address.Compare) {
-		if bad == nil {
-			bad = differs(int64(r.Last), Supply, "there are balances of %s, which is not an asset", address)
-		}
+		bad = cmp.Or(bad, differs(int64(r.Last), Supply, "there are balances of %s, which is not an asset", address))
 	}
 	if err := cmp.Or(err, bad); err != nil {
 		return fmt.Errorf("add up the balances: %w", err)

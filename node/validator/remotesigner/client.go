@@ -2,6 +2,7 @@ package remotesigner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -332,10 +333,7 @@ func (c *Client) current(ctx context.Context, keepWaiting bool) (*connection, er
 		case <-c.running.Done():
 			return nil, fmt.Errorf("%w: the node is shutting down", ErrUnreachable)
 		case <-ctx.Done():
-			if refused != nil {
-				return nil, refused
-			}
-			return nil, fmt.Errorf("%w: no signer has connected to %s", ErrUnreachable, c.Address())
+			return nil, cmp.Or(refused, fmt.Errorf("%w: no signer has connected to %s", ErrUnreachable, c.Address()))
 		}
 	}
 }
