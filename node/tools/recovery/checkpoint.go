@@ -32,12 +32,13 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 		}
 	}()
 	for _, dir := range dirs {
-		db, err := openAtRest(filepath.Join(string(home), dir))
+		at := filepath.Join(string(home), filepath.Dir(dir))
+		db, err := pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), at)
 		if err != nil {
 			return nil, 0, fmt.Errorf("open %s: %w", dir, err)
 		}
 		open[dir] = comet.NewDB(dir, db)
-		if at := filepath.Join(string(home), filepath.Dir(dir)); db.Dropped() && at == home.IndexDir() {
+		if db.Dropped() && at == home.IndexDir() {
 			if err := index.Doubt(at); err != nil {
 				return nil, 0, err
 			}
@@ -59,10 +60,6 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 	}
 	last, err = lastStored(blocks)
 	return last, blocks.Base(), err
-}
-
-func openAtRest(dir string) (*pebbledb.DB, error) {
-	return pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), filepath.Dir(dir))
 }
 
 // databaseDirs returns the directories of all databases, relative to home.
