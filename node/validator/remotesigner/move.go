@@ -105,9 +105,9 @@ func (h Home) invitation() (*ecdh.PrivateKey, error) {
 
 // Send encrypts the validator's key for the machine that issued the invitation, and disables the local copy. home
 // is the directory of a stopped signer or node. Repeated calls with the same invitation return the same result.
-func Send(home nodehome.Dir, invitation string, log *slog.Logger) (*SealedKey, error) {
+func Send(home nodehome.Dir, invitation string, log *slog.Logger) (sealed *SealedKey, err error) {
 	raw, err := hex.DecodeString(strings.TrimPrefix(strings.TrimSpace(invitation), "0x"))
-	public, invalid := ecdh.X25519().NewPublicKey(raw)
+	to, invalid := ecdh.X25519().NewPublicKey(raw)
 	if err != nil || invalid != nil {
 		return nil, fmt.Errorf("invalid invitation %q: want 0x and 64 hexadecimal digits, as printed by `tally signer invite` on the new machine", invitation)
 	}
@@ -115,28 +115,8 @@ func Send(home nodehome.Dir, invitation string, log *slog.Logger) (*SealedKey, e
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := send(home, public, log)
-	return sealed, errors.Join(err, unlock())
-}
-
-// lock prevents a signer or node from running in home.
-func lock(home nodehome.Dir) (unlock func() error, err error) {
-	unlockSigner, err := dirlock.Lock(home.DataDir())
-	if err != nil {
-		return nil, err
-	}
-	if _, err := os.Stat(home.LedgerDir()); errors.Is(err, fs.ErrNotExist) {
-		return unlockSigner, nil
-	}
-	unlockNode, err := dirlock.Lock(home.LedgerDir())
-	if err != nil {
-		return nil, errors.Join(err, unlockSigner())
-	}
-	return func() error { return errors.Join(unlockNode(), unlockSigner()) }, nil
-}
-
-func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, error) {
-	sealed, err := readMoved(home)
+	defer func() { err = errors.Join(err, unlock()) }()
+	sealed, err = readMoved(home)
 	if errors.Is(err, fs.ErrNotExist) {
 		if sealed, err = seal(home, to, log); err == nil {
 			// This is the commit point: once the file is on disk, this home cannot sign.
@@ -156,6 +136,22 @@ func send(home nodehome.Dir, to *ecdh.PublicKey, log *slog.Logger) (*SealedKey, 
 		return nil, err
 	}
 	return sealed, atomicfile.SyncDir(home.KeysDir())
+}
+
+// lock prevents a signer or node from running in home.
+func lock(home nodehome.Dir) (unlock func() error, err error) {
+	unlockSigner, err := dirlock.Lock(home.DataDir())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(home.LedgerDir()); errors.Is(err, fs.ErrNotExist) {
+		return unlockSigner, nil
+	}
+	unlockNode, err := dirlock.Lock(home.LedgerDir())
+	if err != nil {
+		return nil, errors.Join(err, unlockSigner())
+	}
+	return func() error { return errors.Join(unlockNode(), unlockSigner()) }, nil
 }
 
 // checkNotReplaced returns nil only if the key file in home is missing or contains the sealed key.
