@@ -372,6 +372,18 @@ func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, l
 	return validator, lost, nil
 }
 
+// ReadJSON decodes the JSON file at path into v. The error wraps fs.ErrNotExist if the file is missing.
+func ReadJSON(path string, v any) error {
+	data, err := textfile.Read(path, textfile.MaxBytes)
+	if err != nil {
+		return err
+	}
+	if err := jsonfile.Unmarshal(textfile.Plain(data), v); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
 // WriteJSON atomically and durably replaces the file at path with v as indented JSON.
 func WriteJSON(path string, mode fs.FileMode, v any) error {
 	data, err := json.MarshalIndent(v, "", "  ")

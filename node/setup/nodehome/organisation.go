@@ -3,12 +3,9 @@ package nodehome
 import (
 	stdcrypto "crypto"
 	stded25519 "crypto/ed25519"
-	"fmt"
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/card"
@@ -36,15 +33,8 @@ func InitMember(home Dir, c config.Config, o Organisation, saveAdminKey func(dir
 
 // ReadOrganisation reads member.json. The error wraps fs.ErrNotExist if the file is missing.
 func ReadOrganisation(home Dir) (o Organisation, err error) {
-	data, err := textfile.Read(home.MemberFile(), textfile.MaxBytes)
-	if err != nil {
-		return o, err
-	}
-	data = textfile.Plain(data)
-	if err := jsonfile.Unmarshal(data, &o); err != nil {
-		return o, fmt.Errorf("%s: %w", home.MemberFile(), err)
-	}
-	return o, nil
+	err = ReadJSON(home.MemberFile(), &o)
+	return o, err
 }
 
 // CheckName validates a member name.

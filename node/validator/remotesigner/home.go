@@ -15,8 +15,6 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
-	"github.com/tallystick/tallystick/config/jsonfile"
-	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/internal/dirlock"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/signer"
@@ -210,18 +208,10 @@ func (h Home) removeTemporary() {
 }
 
 func (h Home) settings() (s settings, err error) {
-	data, err := textfile.Read(h.file(), textfile.MaxBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, fmt.Errorf("no signer found in %s: %w", h, err)
+	if err = nodehome.ReadJSON(h.file(), &s); errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("no signer found in %s: %w", h, err)
 	}
-	if err != nil {
-		return s, err
-	}
-	data = textfile.Plain(data)
-	if err := jsonfile.Unmarshal(data, &s); err != nil {
-		return s, fmt.Errorf("%s: %w", h.file(), err)
-	}
-	return s, nil
+	return s, err
 }
 
 func (h Home) open(s settings, modules Modules, signedUpTo int64) (*Opened, error) {
