@@ -6,11 +6,12 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -75,7 +76,7 @@ func (d *demo) run(ctx context.Context) {
 	}
 }
 
-// deriveKeys derives the keys of the funded accounts, and the admin key of each validator's member.
+// deriveKeys derives the keys of the funded accounts, and the admin and firm keys of each validator's member.
 func (d *demo) deriveKeys() (err error) {
 	if d.keys, err = layout.Keys(); err != nil {
 		return err
@@ -84,14 +85,11 @@ func (d *demo) deriveKeys() (err error) {
 	if err != nil {
 		return err
 	}
-	for i := range validators.Items {
-		key, err := mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin+uint32(i))
-		if err != nil {
-			return err
-		}
-		d.admins = append(d.admins, key)
+	if d.admins, err = layout.DeriveKeys(layout.FirstAdmin, len(validators.Items)); err != nil {
+		return err
 	}
-	return nil
+	d.firms, err = layout.DeriveKeys(demoFirstFirm, len(d.admins))
+	return err
 }
 
 // demoTexts are the formats of the payments' references and memos.
@@ -110,7 +108,7 @@ func (d *demo) pay(ctx context.Context) error {
 	asset := d.random.IntN(len(layout.Assets))
 	words := demoTexts[d.random.IntN(len(demoTexts))]
 	number := 1000 + d.payment
-	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset), Reference: fmt.Sprintf(words.reference, number)}
+	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 1), Reference: fmt.Sprintf(words.reference, number)}
 	memo := words.memo
 	if memo != "" {
 		memo = fmt.Sprintf(memo, number)
@@ -128,28 +126,18 @@ func (d *demo) asset(i int) crypto.Address {
 	return d.node.Network().AssetAddress(crypto.Address{}, ledger.Nonce(i))
 }
 
-// amount returns a random amount of an asset, from 1.00 to 999.99.
-func (d *demo) amount(asset int) ledger.Amount {
-	cents := ledger.NewAmount(uint64(100 + d.random.IntN(99_900)))
-	for range int(layout.Assets[asset].Decimals) - 2 {
-		cents = tenfold(cents)
-	}
-	return cents
-}
-
-func tenfold(a ledger.Amount) ledger.Amount {
-	sum := a
-	for range 9 {
-		sum, _ = sum.Add(a) // far below 2^128
-	}
-	return sum
+// amount returns a random amount of an asset, from 1.00 to 999.99, multiplied by `times`.
+func (d *demo) amount(asset, times int) ledger.Amount {
+	cents := strconv.Itoa(times * (100 + d.random.IntN(99_900)))
+	amount, _ := ledger.ParseAmount(cents + strings.Repeat("0", int(layout.Assets[asset].Decimals)-2)) // far below 2^128
+	return amount
 }
 
 // hold creates a hold. Of every three holds, one is captured, one is released and one stays open.
 // The capture is sent twice, so that the explorer has refused transactions to show.
 func (d *demo) hold(ctx context.Context) error {
 	from, to := d.pair()
-	h := ledger.CreateHold{From: from.Address(), To: to.Address(), Asset: d.asset(1), Amount: d.amount(1),
+	h := ledger.CreateHold{From: from.Address(), To: to.Address(), Asset: d.asset(1), Amount: d.amount(1, 1),
 		Expiry: ledger.UnixTime(time.Now().Add(time.Hour).Unix()), Reference: fmt.Sprintf("DEPOSIT-%04d", d.payment)}
 	r, err := d.sendAndWait(ctx, from, &h, "Deposit until the goods have come")
 	if err != nil || len(r.Events) == 0 {
@@ -221,11 +209,11 @@ func (d *demo) sendAndWait(ctx context.Context, key *crypto.PrivateKey, op ledge
 // sendTwice sends the same operation with two consecutive nonces. The operation must be able to
 // succeed only once, so that the ledger refuses the second transaction.
 func (d *demo) sendTwice(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) error {
-	first, err := d.sign(key, op, memo)
+	first, err := d.sign(key.Address(), op, memo, key)
 	if err != nil {
 		return err
 	}
-	again, err := d.sign(key, op, memo+" (sent again by mistake)")
+	again, err := d.sign(key.Address(), op, memo+" (sent again by mistake)", key)
 	if err != nil {
 		return err
 	}
@@ -238,20 +226,15 @@ func (d *demo) sendTwice(ctx context.Context, key *crypto.PrivateKey, op ledger.
 
 // send signs an operation and submits it.
 func (d *demo) send(ctx context.Context, key *crypto.PrivateKey, op ledger.Operation, memo string) (crypto.Hash, error) {
-	tx, err := d.sign(key, op, memo)
+	tx, err := d.sign(key.Address(), op, memo, key)
 	if err != nil {
 		return crypto.Hash{}, err
 	}
 	return tx.Hash, d.submit(ctx, tx)
 }
 
-// sign builds a transaction from a key's own account.
-func (d *demo) sign(key *crypto.PrivateKey, op ledger.Operation, memo string) (*ledger.Tx, error) {
-	return d.signFor(key.Address(), op, memo, key)
-}
-
-// signFor builds a transaction with sender's next nonce, and signs it with keys.
-func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, keys ...*crypto.PrivateKey) (*ledger.Tx, error) {
+// sign builds a transaction with sender's next nonce, and signs it with keys.
+func (d *demo) sign(sender crypto.Address, op ledger.Operation, memo string, keys ...*crypto.PrivateKey) (*ledger.Tx, error) {
 	account, err := d.account(sender)
 	if err != nil {
 		return nil, err
@@ -271,14 +254,11 @@ func (d *demo) signFor(sender crypto.Address, op ledger.Operation, memo string, 
 // submit sends a transaction to the node.
 func (d *demo) submit(ctx context.Context, tx *ledger.Tx) error {
 	verdict, err := d.node.Backend().Submit(ctx, tx.Raw)
-	if err != nil || verdict.Code != ledger.Applied {
-		d.nonces[tx.Sender] = tx.Nonce // the nonce was not spent
+	if err == nil && verdict.Code != ledger.Applied {
+		err = fmt.Errorf("%s of %s: %s", tx.Body.Op.Kind(), tx.Sender, verdict.Code.Info().Meaning)
 	}
 	if err != nil {
-		return err
+		d.nonces[tx.Sender] = tx.Nonce // the nonce was not spent
 	}
-	if verdict.Code != ledger.Applied {
-		return fmt.Errorf("%s of %s: %s", tx.Body.Op.Kind(), tx.Sender, verdict.Code.Info().Meaning)
-	}
-	return nil
+	return err
 }

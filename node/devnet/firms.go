@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -23,11 +22,7 @@ const (
 // reused.
 func (d *demo) createFirms(ctx context.Context) error {
 	for i, admin := range d.admins {
-		firm, err := mnemonic.Derive(layout.Mnemonic, "", demoFirstFirm+uint32(i))
-		if err != nil {
-			return err
-		}
-		d.firms = append(d.firms, firm)
+		firm := d.firms[i]
 		if account, err := d.account(firm.Address()); err != nil {
 			return err
 		} else if account != nil {
@@ -37,7 +32,7 @@ func (d *demo) createFirms(ctx context.Context) error {
 			return err
 		}
 		for asset := range layout.Assets {
-			leg := ledger.Leg{From: d.keys[0].Address(), To: firm.Address(), Asset: d.asset(asset), Amount: tenfold(tenfold(d.amount(asset))), Reference: "CAPITAL"}
+			leg := ledger.Leg{From: d.keys[0].Address(), To: firm.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 100), Reference: "CAPITAL"}
 			if _, err := d.sendAndWait(ctx, d.keys[0], &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Capital to begin with"); err != nil {
 				return err
 			}
@@ -96,13 +91,13 @@ func (d *demo) payMultisig(ctx context.Context) error {
 		return nil
 	}
 	from, to := d.pair()
-	income := ledger.Leg{From: from.Address(), To: d.firms[0].Address(), Asset: d.asset(1), Amount: d.amount(1), Reference: "BOARD-1"}
+	income := ledger.Leg{From: from.Address(), To: d.firms[0].Address(), Asset: d.asset(1), Amount: d.amount(1, 1), Reference: "BOARD-1"}
 	r, err := d.sendAndWait(ctx, from, &ledger.Transfer{Legs: []ledger.Leg{income}}, "Order for the board's firm")
 	if err != nil || r.Code != uint32(ledger.Applied) {
 		return err // without the income, skip the payment
 	}
 	leg := ledger.Leg{From: income.To, To: to.Address(), Asset: income.Asset, Amount: income.Amount, Reference: income.Reference}
-	tx, err := d.signFor(leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Agreed by the board", board[:demoQuorum]...)
+	tx, err := d.sign(leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "Agreed by the board", board[:demoQuorum]...)
 	if err != nil {
 		return err
 	}

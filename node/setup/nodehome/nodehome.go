@@ -190,21 +190,18 @@ func makeHome(home Dir, c config.Config, extra func() error) error {
 	if err := CreateNodeKey(home); err != nil {
 		return err
 	}
-	if err := saveValidator(home, c.Signer.ConsensusKey()); err != nil {
+	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil {
 		return err
+	}
+	if c.Signer.ConsensusKey() == nil { // otherwise a remote signer has the key
+		if err := WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key); err != nil {
+			return err
+		}
 	}
 	if err := extra(); err != nil {
 		return err
 	}
 	return config.Write(home.ConfigFile(), c)
-}
-
-// saveValidator writes an empty last-sign state and, unless remoteKey is set, a new consensus key.
-func saveValidator(home Dir, remoteKey []byte) error {
-	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil || remoteKey != nil {
-		return err
-	}
-	return WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key)
 }
 
 // CreateNodeKey writes a new key to NodeKeyFile.
@@ -373,6 +370,18 @@ func loadRecord(home Dir, key cometcrypto.PrivKey) (validator *privval.FilePV, l
 	last.Height, last.Round, last.Step = record.Height, record.Round, record.Step
 	last.Signature, last.SignBytes = record.Signature, record.SignBytes
 	return validator, lost, nil
+}
+
+// ReadJSON decodes the JSON file at path into v. The error wraps fs.ErrNotExist if the file is missing.
+func ReadJSON(path string, v any) error {
+	data, err := textfile.Read(path, textfile.MaxBytes)
+	if err != nil {
+		return err
+	}
+	if err := jsonfile.Unmarshal(textfile.Plain(data), v); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
 }
 
 // WriteJSON atomically and durably replaces the file at path with v as indented JSON.
