@@ -24,22 +24,10 @@ const (
 	StatusClosed          AccountStatus = 5 // permanently closed; has no balances or holds
 )
 
+var accountStatusNames = []string{"active", "frozen", "frozenByNetwork", "frozenByBoth", "closed"}
+
 // String returns the status's name in JSON.
-func (s AccountStatus) String() string {
-	switch s {
-	case StatusActive:
-		return "active"
-	case StatusFrozen:
-		return "frozen"
-	case StatusFrozenByNetwork:
-		return "frozenByNetwork"
-	case StatusFrozenByBoth:
-		return "frozenByBoth"
-	case StatusClosed:
-		return "closed"
-	}
-	return "unknown"
-}
+func (s AccountStatus) String() string { return enumName(s, accountStatusNames) }
 
 // Frozen returns the status after a freeze. The `by` argument is StatusFrozen for a freeze by the sponsor's
 // registrar, or StatusFrozenByNetwork for a freeze by vote. ok is false if that party has already frozen the

@@ -33,24 +33,10 @@ const (
 	AssetRetiredAndPaused AssetStatus = 6
 )
 
+var assetStatusNames = []string{"active", "paused", "pausedByNetwork", "pausedByBoth", "retired", "retiredAndPaused"}
+
 // String returns the status's name in JSON.
-func (s AssetStatus) String() string {
-	switch s {
-	case AssetActive:
-		return "active"
-	case AssetPaused:
-		return "paused"
-	case AssetPausedByNetwork:
-		return "pausedByNetwork"
-	case AssetPausedByBoth:
-		return "pausedByBoth"
-	case AssetRetired:
-		return "retired"
-	case AssetRetiredAndPaused:
-		return "retiredAndPaused"
-	}
-	return "unknown"
-}
+func (s AssetStatus) String() string { return enumName(s, assetStatusNames) }
 
 // Asset is an asset's record.
 type Asset struct {

@@ -64,16 +64,10 @@ const (
 	HoldExpired  HoldEnd = 2 // automatically
 )
 
+var holdEndNames = []string{"released", "expired"}
+
 // String returns the reason's name in events.
-func (e HoldEnd) String() string {
-	switch e {
-	case HoldReleased:
-		return "released"
-	case HoldExpired:
-		return "expired"
-	}
-	return "unknown"
-}
+func (e HoldEnd) String() string { return enumName(e, holdEndNames) }
 
 // DecodeHold decodes a hold's state record. Its Amount is the part not yet captured.
 func DecodeHold(value []byte) (Hold, error) { return decodeRecord[Hold]("hold", value) }

@@ -101,18 +101,10 @@ const (
 	MemberRemoved   MemberStatus = 3 // like suspended, but permanent
 )
 
+var memberStatusNames = []string{"active", "suspended", "removed"}
+
 // String returns the status's name in JSON.
-func (s MemberStatus) String() string {
-	switch s {
-	case MemberActive:
-		return "active"
-	case MemberSuspended:
-		return "suspended"
-	case MemberRemoved:
-		return "removed"
-	}
-	return "unknown"
-}
+func (s MemberStatus) String() string { return enumName(s, memberStatusNames) }
 
 // Roles is a bit set of roles.
 type Roles uint8

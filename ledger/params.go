@@ -11,16 +11,10 @@ const (
 	PolicyOpen     AccountPolicy = 2 // receiving creates the account
 )
 
+var policyNames = []string{"admitted", "open"}
+
 // String returns the policy's name in JSON.
-func (p AccountPolicy) String() string {
-	switch p {
-	case PolicyAdmitted:
-		return "admitted"
-	case PolicyOpen:
-		return "open"
-	}
-	return "unknown"
-}
+func (p AccountPolicy) String() string { return enumName(p, policyNames) }
 
 // Params contains the consensus parameters that are stored in the state.
 type Params struct {

@@ -24,15 +24,10 @@ const (
 	ProposalWithdrawn ProposalStatus = 8
 )
 
-var proposalStatusNames = [...]string{"open", "waiting", "executed", "failed", "rejected", "expired", "vetoed", "withdrawn"}
+var proposalStatusNames = []string{"open", "waiting", "executed", "failed", "rejected", "expired", "vetoed", "withdrawn"}
 
 // String returns the status's name in JSON.
-func (s ProposalStatus) String() string {
-	if s == 0 || int(s) > len(proposalStatusNames) {
-		return "unknown"
-	}
-	return proposalStatusNames[s-1]
-}
+func (s ProposalStatus) String() string { return enumName(s, proposalStatusNames) }
 
 // Choice is a member's vote on a proposal.
 type Choice uint8
