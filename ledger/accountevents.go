@@ -63,13 +63,7 @@ func ParseKeys(text string) (keys []Key, ok bool) {
 }
 
 // nodesText formats node IDs for an event as a comma-separated list.
-func nodesText(nodes []NodeID) string {
-	parts := make([]string, len(nodes))
-	for i, n := range nodes {
-		parts[i] = n.String()
-	}
-	return strings.Join(parts, ",")
-}
+func nodesText(nodes []NodeID) string { return strings.Join(mapped(nodes, NodeID.String), ",") }
 
 // ParseNodes parses the node IDs of a member event. ok is false if text is not a canonical node list.
 func ParseNodes(text string) (nodes []NodeID, ok bool) {

@@ -157,11 +157,7 @@ func ActionKinds() []ActionKind { return AllActionKinds()[:actionKinds] }
 
 // AllActionKinds returns every kind of action that a proposal can contain, in ascending order.
 func AllActionKinds() []ActionKind {
-	kinds := make([]ActionKind, len(actionSpecs))
-	for i, s := range actionSpecs {
-		kinds[i] = s.kind
-	}
-	return kinds
+	return mapped(actionSpecs[:], func(s *actionSpec) ActionKind { return s.kind })
 }
 
 // ActionList is the ordered list of a proposal's actions. In JSON, each action is an
@@ -173,11 +169,7 @@ var actionSchema jsonfile.Schema
 
 // MarshalJSON encodes each action as an object whose only key is the action's name.
 func (l ActionList) MarshalJSON() ([]byte, error) {
-	list := make([]map[string]Action, len(l))
-	for i, a := range l {
-		list[i] = map[string]Action{a.ActionKind().String(): a}
-	}
-	return json.Marshal(list)
+	return json.Marshal(mapped(l, func(a Action) map[string]Action { return map[string]Action{a.ActionKind().String(): a} }))
 }
 
 // UnmarshalJSON decodes a list of actions. Strict field checking is left to the

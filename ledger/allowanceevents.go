@@ -46,10 +46,7 @@ func payeesText(payees []crypto.Address) string {
 	if len(payees) == 0 {
 		return anyPayee
 	}
-	parts := make([]string, len(payees))
-	for i := range payees {
-		parts[i] = "0x" + hex.EncodeToString(payees[i][:])
-	}
+	parts := mapped(payees, func(a crypto.Address) string { return "0x" + hex.EncodeToString(a[:]) })
 	return strings.Join(parts, ",")
 }
 

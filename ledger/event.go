@@ -204,11 +204,7 @@ func (e *Event) spec() *eventSpec { return eventSpecOf[e.Type] }
 
 // EventTypes returns all event types in ascending order.
 func EventTypes() []EventType {
-	types := make([]EventType, len(eventSpecs))
-	for i := range eventSpecs {
-		types[i] = eventSpecs[i].kind
-	}
-	return types
+	return mapped(eventSpecs, func(s eventSpec) EventType { return s.kind })
 }
 
 // Name returns the type's name in JSON and in block-level ABCI events.
@@ -221,12 +217,7 @@ func (t EventType) Name() string {
 
 // Attributes returns the event's fields as text, in the order in which a transaction outcome encodes them.
 func (e *Event) Attributes() []Attribute {
-	spec := e.spec()
-	out := make([]Attribute, len(spec.fields))
-	for i, f := range spec.fields {
-		out[i] = Attribute{f.key, f.text(e)}
-	}
-	return out
+	return mapped(e.spec().fields, func(f field) Attribute { return Attribute{f.key, f.text(e)} })
 }
 
 // ParseEvent is the inverse of Name and Attributes. ok is false for any input that those two methods cannot

@@ -179,13 +179,7 @@ func init() {
 func specOf(k Kind) (*kindSpec, bool) { return specs[k], specs[k] != nil }
 
 // Kinds returns all operation kinds in ascending order.
-func Kinds() []Kind {
-	kinds := make([]Kind, len(kindSpecs))
-	for i, s := range kindSpecs {
-		kinds[i] = s.kind
-	}
-	return kinds
-}
+func Kinds() []Kind { return mapped(kindSpecs, func(s *kindSpec) Kind { return s.kind }) }
 
 // String returns the operation's name in JSON and receipts.
 func (k Kind) String() string {
@@ -196,13 +190,7 @@ func (k Kind) String() string {
 }
 
 // KindNames lists the names of the operations, in the order of their numbers.
-func KindNames() []string {
-	names := make([]string, len(kindSpecs))
-	for i, s := range kindSpecs {
-		names[i] = s.name
-	}
-	return names
-}
+func KindNames() []string { return mapped(Kinds(), Kind.String) }
 
 // NewOperation returns an empty operation of kind k, or nil if k is unknown.
 func NewOperation(k Kind) Operation {

@@ -83,11 +83,7 @@ var parameters = [...]struct {
 
 // ParameterNames lists the parameters in Params that setParameter can change; see also AllParameterNames.
 func ParameterNames() []string {
-	names := make([]string, len(parameters))
-	for i, n := range parameters {
-		names[i] = n.name
-	}
-	return names
+	return mapped(Params{}.List(), func(p Parameter) string { return p.Name })
 }
 
 // Set sets a parameter by the name used in parameterChanged events. ok is false if the

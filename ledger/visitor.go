@@ -376,14 +376,8 @@ func (v *visitor) optional() {
 // encoded implements EIP-712's encodeType: the type itself, followed by the types that
 // it refers to, sorted by name.
 func (t *structType) encoded() string {
-	parts := make([]string, len(t.parts))
-	for i, p := range t.parts {
-		parts[i] = p.encoded()
-	}
+	parts := mapped(t.parts, (*structType).encoded)
 	slices.Sort(parts)
-	fields := make([]string, len(t.fields))
-	for i, f := range t.fields {
-		fields[i] = f.Type + " " + f.Name
-	}
+	fields := mapped(t.fields, func(f TypedField) string { return f.Type + " " + f.Name })
 	return t.name + "(" + strings.Join(fields, ",") + ")" + strings.Join(parts, "")
 }
