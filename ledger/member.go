@@ -181,26 +181,6 @@ func (m *Member) fields(v *visitor) {
 // DecodeMember decodes a member's state record.
 func DecodeMember(value []byte) (Member, error) { return decodeRecord[Member]("member", value) }
 
-// nodes writes a list of node IDs.
-func (w *encoder) nodes(nodes []NodeID) {
-	l := w.list()
-	for _, n := range nodes {
-		w.bytes(n[:])
-	}
-	w.end(l)
-}
-
-func (d *decoder) nodes() (nodes []NodeID) {
-	l := d.list()
-	for len(l.rest) > 0 && !l.bad {
-		var n NodeID
-		l.fixed(n[:])
-		nodes = append(nodes, n)
-	}
-	d.close(l)
-	return nodes
-}
-
 // validNodes reports whether nodes is strictly ascending and has at most MaxNodes IDs.
 func validNodes(nodes []NodeID) bool {
 	for i := 1; i < len(nodes); i++ {

@@ -255,9 +255,9 @@ func (v *visitor) reference(s *string) {
 func (v *visitor) nodeIDs(name string, nodes *NodeIDs) {
 	switch v.mode {
 	case modeEncode:
-		v.w.nodes(*nodes)
+		values(v, (*[]NodeID)(nodes), func(n *NodeID) { v.w.bytes(n[:]) })
 	case modeDecode:
-		*nodes = v.d.nodes()
+		values(v, (*[]NodeID)(nodes), func(n *NodeID) { v.d.fixed(n[:]) })
 	case modeTypedData:
 		addWords(v.m, name, "bytes20[]", *nodes, func(n NodeID) (word [32]byte, shown any) {
 			copy(word[:], n[:])
