@@ -32,10 +32,7 @@ type UnfreezeAccount struct {
 	Reference string         `json:"reference,omitempty"` // the reason; at most MaxReferenceBytes
 }
 
-func (o *UnfreezeAccount) fields(v *visitor) {
-	v.address("account", &o.Account)
-	v.reference(&o.Reference)
-}
+func (o *UnfreezeAccount) fields(v *visitor) { (*FreezeAccount)(o).fields(v) }
 
 // CloseAccount permanently closes an account that the sender's member sponsors and that
 // has no balances or holds. Only the admin account of a member with the registrar role

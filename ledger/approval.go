@@ -20,10 +20,7 @@ type RevokeHolder struct {
 	Account crypto.Address `json:"account"`
 }
 
-func (o *RevokeHolder) fields(v *visitor) {
-	v.address("asset", &o.Asset)
-	v.address("account", &o.Account)
-}
+func (o *RevokeHolder) fields(v *visitor) { (*ApproveHolder)(o).fields(v) }
 
 // apply checks that the sender is the issuer of a restricted asset, and that the account exists, is not closed
 // and is not already approved. The issuer may approve itself, so that it can still receive the asset after a

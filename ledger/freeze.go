@@ -23,11 +23,7 @@ type UnfreezeHolder struct {
 	Reference string         `json:"reference,omitempty"`
 }
 
-func (o *UnfreezeHolder) fields(v *visitor) {
-	v.address("asset", &o.Asset)
-	v.address("account", &o.Account)
-	v.reference(&o.Reference)
-}
+func (o *UnfreezeHolder) fields(v *visitor) { (*FreezeHolder)(o).fields(v) }
 
 // FreezeBalance sets how much of an account's available balance of a freezable asset cannot be spent. The
 // amount replaces the previous frozen amount. If the amount exceeds the balance, incoming funds are frozen too,

@@ -37,10 +37,7 @@ type FreezeAccountAction struct {
 	Reference string         `json:"reference,omitempty"`
 }
 
-func (a *FreezeAccountAction) fields(v *visitor) {
-	v.address("account", &a.Account)
-	v.reference(&a.Reference)
-}
+func (a *FreezeAccountAction) fields(v *visitor) { (*FreezeAccount)(a).fields(v) }
 
 // UnfreezeAccountAction reverses FreezeAccountAction.
 type UnfreezeAccountAction struct {
@@ -48,10 +45,7 @@ type UnfreezeAccountAction struct {
 	Reference string         `json:"reference,omitempty"`
 }
 
-func (a *UnfreezeAccountAction) fields(v *visitor) {
-	v.address("account", &a.Account)
-	v.reference(&a.Reference)
-}
+func (a *UnfreezeAccountAction) fields(v *visitor) { (*FreezeAccount)(a).fields(v) }
 
 // PauseAssetAction stops every movement of an asset, including clawback, independently
 // of its issuer.
