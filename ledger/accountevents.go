@@ -43,17 +43,13 @@ func ParseKeys(text string) (keys []Key, ok bool) {
 	var sum uint64
 	for _, part := range parts {
 		address, weight, _ := strings.Cut(part, "=")
-		var k Key
-		n, err := strconv.ParseUint(weight, 10, 32)
-		if len(address) != 2+hex.EncodedLen(len(k.Address)) || err != nil {
+		a, addressErr := crypto.ParseAddress(address)
+		n, weightErr := strconv.ParseUint(weight, 10, 32)
+		if addressErr != nil || weightErr != nil {
 			return nil, false
 		}
-		if _, err := hex.Decode(k.Address[:], []byte(address[2:])); err != nil {
-			return nil, false
-		}
-		k.Weight = uint32(n)
 		sum += n
-		keys = append(keys, k)
+		keys = append(keys, Key{a, uint32(n)})
 	}
 	authority := Authority{keys, sum}
 	if authority.check() != nil || keysText(keys) != text {

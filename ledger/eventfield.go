@@ -15,10 +15,8 @@ func addressField(key string, at func(*Event) *crypto.Address) field {
 		read:  func(d *decoder, e *Event) { *at(e) = d.address() },
 		text:  func(e *Event) string { return "0x" + hex.EncodeToString(at(e)[:]) },
 		parse: func(e *Event, s string) bool {
-			if len(s) != 42 || s[:2] != "0x" {
-				return false
-			}
-			_, err := hex.Decode(at(e)[:], []byte(s[2:]))
+			a, err := crypto.ParseAddress(s)
+			*at(e) = a
 			return err == nil
 		},
 	}
