@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -77,15 +78,8 @@ func (o *ResumeAsset) fields(v *visitor) {
 
 // ValidSymbol reports whether s consists of 1 to MaxSymbolBytes characters from A-Z and 0-9.
 func ValidSymbol(s string) bool {
-	if s == "" || len(s) > MaxSymbolBytes {
-		return false
-	}
-	for _, c := range []byte(s) {
-		if (c < 'A' || c > 'Z') && (c < '0' || c > '9') {
-			return false
-		}
-	}
-	return true
+	invalid := func(r rune) bool { return (r < 'A' || r > 'Z') && (r < '0' || r > '9') }
+	return s != "" && len(s) <= MaxSymbolBytes && !strings.ContainsFunc(s, invalid)
 }
 
 func (o *Issue) recipients() []crypto.Address { return []crypto.Address{o.To} }

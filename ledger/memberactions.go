@@ -220,19 +220,10 @@ func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member
 // membersRemain checks that the network still has an active member, and a validator whose target power is above
 // 0.
 func (s *state) membersRemain() Code {
-	active, validators := 0, 0
-	for _, m := range s.allMembers() {
-		if m.value.Status == MemberActive {
-			active++
-		}
-		if m.value.targetPower() > 0 {
-			validators++
-		}
-	}
-	switch {
-	case active == 0:
+	switch members := s.allMembers(); {
+	case !slices.ContainsFunc(members, func(m *cell[crypto.Address, Member]) bool { return m.value.Status == MemberActive }):
 		return CodeLastMember
-	case validators == 0:
+	case !slices.ContainsFunc(members, func(m *cell[crypto.Address, Member]) bool { return m.value.targetPower() > 0 }):
 		return CodeLastValidator
 	}
 	return Applied

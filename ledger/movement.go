@@ -1,5 +1,7 @@
 package ledger
 
+import "slices"
+
 // BalanceChange is the effect of an event's amount on one account's balance.
 type BalanceChange uint8
 
@@ -39,12 +41,7 @@ func (t EventType) Movement() Movement {
 
 // MovementTypes lists the event types that move funds, in ascending order.
 func MovementTypes() (types []EventType) {
-	for _, t := range EventTypes() {
-		if !t.Movement().IsZero() {
-			types = append(types, t)
-		}
-	}
-	return types
+	return slices.DeleteFunc(EventTypes(), func(t EventType) bool { return t.Movement().IsZero() })
 }
 
 // IsZero reports whether no balance changes.

@@ -131,10 +131,8 @@ func checkSignatures(signatures []Signature) Code {
 	if len(signatures) > MaxSignatures {
 		return CodeLimitExceeded
 	}
-	for _, s := range signatures {
-		if s.Scheme > SchemeBodyHash {
-			return CodeInvalidField
-		}
+	if slices.ContainsFunc(signatures, func(s Signature) bool { return s.Scheme > SchemeBodyHash }) {
+		return CodeInvalidField
 	}
 	return Applied
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"encoding/binary"
 	"fmt"
 	"regexp"
 
@@ -55,11 +56,7 @@ func (n *Network) VerifyingContract() (a crypto.Address) {
 // range 1 to MaxChainID. A reserved result is incremented until it is not reserved.
 func DeriveChainID(networkID string) uint64 {
 	h := crypto.Keccak256([]byte(networkID))
-	var v uint64
-	for _, b := range h[:8] {
-		v = v<<8 | uint64(b)
-	}
-	id := v%MaxChainID + 1
+	id := binary.BigEndian.Uint64(h[:8])%MaxChainID + 1
 	for CheckChainID(id) != nil {
 		id = id%MaxChainID + 1
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -66,12 +67,7 @@ func (p *Proposal) ended() bool { return p.Status > ProposalWaiting }
 // cast reports whether member has already voted on the proposal. If the `veto` argument is true, it reports
 // whether the member has cast a veto.
 func (p *Proposal) cast(member crypto.Address, veto bool) bool {
-	for _, v := range p.Votes {
-		if v.Member == member && (v.Choice == ChoiceVeto) == veto {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Votes, func(v Vote) bool { return v.Member == member && (v.Choice == ChoiceVeto) == veto })
 }
 
 func (p *Proposal) fields(v *visitor) {

@@ -1,6 +1,9 @@
 package ledger
 
-import "unicode/utf8"
+import (
+	"strings"
+	"unicode/utf8"
+)
 
 // Text fields are shown to people who base decisions on them, and are written to files
 // and terminals. They therefore must not contain control characters, or characters that
@@ -44,11 +47,4 @@ func validLines(s string, many bool) bool {
 }
 
 // validName is like validText, but requires at least one non-whitespace character.
-func validName(s string) bool {
-	for _, r := range s {
-		if !blank(r) {
-			return validText(s)
-		}
-	}
-	return false
-}
+func validName(s string) bool { return strings.TrimFunc(s, blank) != "" && validText(s) }
