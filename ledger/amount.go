@@ -102,10 +102,7 @@ func (a Amount) Sub(b Amount) (difference Amount, ok bool) {
 
 // Cmp returns -1, 0 or 1 as a is less than, equal to or greater than b.
 func (a Amount) Cmp(b Amount) int {
-	if c := cmp.Compare(a.high, b.high); c != 0 {
-		return c
-	}
-	return cmp.Compare(a.low, b.low)
+	return cmp.Or(cmp.Compare(a.high, b.high), cmp.Compare(a.low, b.low))
 }
 
 // IsZero reports whether a is zero.

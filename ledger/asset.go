@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -71,12 +72,7 @@ func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) (a c
 }
 
 // limit returns the asset's maximum supply.
-func (a *Asset) limit() Amount {
-	if a.Cap.IsZero() {
-		return MaxAmount
-	}
-	return a.Cap
-}
+func (a *Asset) limit() Amount { return cmp.Or(a.Cap, MaxAmount) }
 
 // issuable is how much more of the asset may be issued.
 func (a *Asset) issuable() Amount {

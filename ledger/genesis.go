@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -221,11 +222,9 @@ func (b *genesisBuilder) params() error {
 	b.s.params = Params{
 		MaxNewAccounts: p.MaxNewAccounts, MaxMultiPartyLifetime: p.MaxMultiPartyLifetime,
 		MaxBlockSignatures: p.MaxBlockSignatures, MaxBlockLegs: p.MaxBlockLegs, MaxBlockBytes: p.MaxBlockBytes,
-		MinProposalDelay: p.MinProposalDelay, KeyRotationCooldown: p.KeyRotationCooldown, Thresholds: DefaultThresholds(),
+		MinProposalDelay: p.MinProposalDelay, Thresholds: DefaultThresholds(),
 	}
-	if p.KeyRotationCooldown == 0 {
-		b.s.params.KeyRotationCooldown = DefaultParams().KeyRotationCooldown
-	}
+	b.s.params.KeyRotationCooldown = cmp.Or(p.KeyRotationCooldown, DefaultParams().KeyRotationCooldown)
 	given := map[string]bool{}
 	for i, t := range p.Thresholds {
 		kind, known := ParseActionKind(t.Action)

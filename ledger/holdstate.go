@@ -130,12 +130,7 @@ func (s *state) openHold(id crypto.Address) (*cell[crypto.Address, Hold], Code) 
 }
 
 // captor returns the only account that may capture the hold.
-func (h *Hold) captor() crypto.Address {
-	if h.Arbiter.IsZero() {
-		return h.To
-	}
-	return h.Arbiter
-}
+func (h *Hold) captor() crypto.Address { return cmp.Or(h.Arbiter, h.To) }
 
 // mayRelease reports whether sender is the payee, the arbiter, or the issuer of an
 // asset with clawback.

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -137,13 +138,7 @@ func (s *state) validatorUpdates() []ValidatorUpdate {
 		}
 	}
 	slices.SortFunc(updates, func(a, b ValidatorUpdate) int {
-		if (a.Power == 0) != (b.Power == 0) {
-			if a.Power == 0 {
-				return -1
-			}
-			return 1
-		}
-		return bytes.Compare(a.Key[:], b.Key[:])
+		return cmp.Or(cmp.Compare(min(a.Power, 1), min(b.Power, 1)), bytes.Compare(a.Key[:], b.Key[:]))
 	})
 	return updates
 }

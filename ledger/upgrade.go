@@ -1,6 +1,9 @@
 package ledger
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 // Upgrade is a protocol upgrade that the members have approved.
 type Upgrade struct {
@@ -113,11 +116,8 @@ func ReadUpgrade(r Reader) (u Upgrade, ok bool, err error) {
 
 // ReadProtocol reads the active protocol version from committed state.
 func ReadProtocol(r Reader) (uint64, error) {
-	version, ok, err := readRecord(r, []byte(KeyProtocol), decodeProtocol)
-	if !ok {
-		return FirstProtocol, err
-	}
-	return version, nil
+	version, _, err := readRecord(r, []byte(KeyProtocol), decodeProtocol)
+	return cmp.Or(version, FirstProtocol), err
 }
 
 func (u *Upgrade) fields(v *visitor) {
