@@ -63,12 +63,11 @@ func (n *Network) AssetAddress(creator crypto.Address, nonce Nonce) crypto.Addre
 	return assetAddress(n.Hash, creator, nonce)
 }
 
-func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) (a crypto.Address) {
+func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) crypto.Address {
 	var number [8]byte
 	binary.BigEndian.PutUint64(number[:], uint64(nonce))
 	h := crypto.Keccak256([]byte("tallystick/asset"), network[:], creator[:], number[:])
-	copy(a[:], h[12:])
-	return a
+	return crypto.Address(h[12:])
 }
 
 // limit returns the asset's maximum supply.

@@ -51,8 +51,7 @@ func (n *Network) HoldID(sender crypto.Address, nonce Nonce, index uint32) (id c
 	binary.BigEndian.PutUint64(numbers[:8], uint64(nonce))
 	binary.BigEndian.PutUint32(numbers[8:], index)
 	h := crypto.Keccak256([]byte("tallystick/hold"), n.Hash[:], sender[:], numbers[:])
-	copy(id[:], h[12:])
-	return id
+	return crypto.Address(h[12:])
 }
 
 // HoldEnd is the reason why the remainder of a hold was returned to the payer.

@@ -41,8 +41,7 @@ func (k ConsensusKey) IsZero() bool { return k == ConsensusKey{} }
 // Address returns the key's CometBFT validator address.
 func (k ConsensusKey) Address() (a ConsensusAddress) {
 	h := sha256.Sum256(k[:])
-	copy(a[:], h[:])
-	return a
+	return ConsensusAddress(h[:len(a)])
 }
 
 // String returns 0x followed by 64 hex digits.

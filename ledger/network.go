@@ -47,10 +47,7 @@ func NewNetwork(id string, chainID uint64, settlement crypto.Address, decimals u
 
 // VerifyingContract is the last 20 bytes of the network hash. It binds typed data to this network, even if
 // another network has the same chain ID.
-func (n *Network) VerifyingContract() (a crypto.Address) {
-	copy(a[:], n.Hash[12:])
-	return a
-}
+func (n *Network) VerifyingContract() (a crypto.Address) { return crypto.Address(n.Hash[12:]) }
 
 // DeriveChainID returns a network's default chain ID: the first eight bytes of the network hash, reduced to the
 // range 1 to MaxChainID. A reserved result is incremented until it is not reserved.

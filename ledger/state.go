@@ -214,8 +214,7 @@ func decodeAddress(value []byte) (a crypto.Address, err error) {
 	if len(value) != len(a) {
 		return a, fmt.Errorf("record %x is not an address", value)
 	}
-	copy(a[:], value)
-	return a, nil
+	return crypto.Address(value), nil
 }
 
 func (s *state) account(a crypto.Address) *cell[crypto.Address, Account] {

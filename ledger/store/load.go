@@ -85,9 +85,7 @@ func decodeRecord(key, value []byte) (*record, error) {
 	if len(key) != 1+8 || len(value) != rootBytes {
 		return nil, fmt.Errorf("the root record with key %x and value %x is damaged", key, value)
 	}
-	r := &record{height: ledger.Height(binary.BigEndian.Uint64(key[1:]))}
-	copy(r.root[:], value)
-	return r, nil
+	return &record{height: ledger.Height(binary.BigEndian.Uint64(key[1:])), root: [rootBytes]byte(value)}, nil
 }
 
 // checkRecords compares the history with the head record.
