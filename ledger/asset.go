@@ -75,10 +75,7 @@ func (a *Asset) limit() Amount { return cmp.Or(a.Cap, MaxAmount) }
 
 // issuable is how much more of the asset may be issued.
 func (a *Asset) issuable() Amount {
-	left, ok := a.limit().Sub(a.Supply)
-	if !ok {
-		return Amount{}
-	}
+	left, _ := a.limit().Sub(a.Supply) // zero if the supply exceeds the limit
 	return left
 }
 

@@ -78,7 +78,7 @@ func recipients(o Operation) []crypto.Address {
 	return nil
 }
 
-// legs returns how much an operation counts towards the block's leg limit, at least 1.
+// legs returns how much an operation counts towards the block's leg limit, at least 1. The operation may be nil.
 func legs(o Operation) int {
 	if o, counts := o.(interface{ legs() int }); counts {
 		return o.legs()

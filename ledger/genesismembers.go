@@ -59,14 +59,9 @@ func (b *genesisBuilder) member(m *GenesisMember) error {
 	}
 	b.s.memberTable.set(c, record)
 	b.s.emit(memberAdmitted(m.Admin, &record))
-	if record.Key.IsZero() {
-		return nil
-	}
-	owner := b.s.keyOwner(record.Key.Address())
-	if owner.present {
+	if !record.Key.IsZero() && b.s.takeKey(record.Key, m.Admin) != Applied {
 		return fmt.Errorf("consensusKey: %s is listed twice", record.Key)
 	}
-	b.s.keyOwnerTable.set(owner, m.Admin)
 	return nil
 }
 

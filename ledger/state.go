@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -284,7 +283,7 @@ func (s *state) changes() []Change {
 	for _, t := range s.used {
 		out = t.changes(out)
 	}
-	slices.SortFunc(out, func(a, b Change) int { return bytes.Compare(a.Key, b.Key) })
+	sortChanges(out)
 	return out
 }
 

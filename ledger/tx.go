@@ -104,12 +104,7 @@ func DecodeHashed(net *Network, raw []byte, hash crypto.Hash) (*Tx, Code) {
 // Legs returns how much tx counts towards a block's leg limit: the number of legs of a
 // transfer, items of a settlement or actions of a proposal, or 1 for any other
 // operation.
-func (tx *Tx) Legs() int {
-	if tx.Op == nil {
-		return 1
-	}
-	return legs(tx.Op)
-}
+func (tx *Tx) Legs() int { return legs(tx.Op) }
 
 // SignatureCount returns how much tx counts towards a block's signature limit.
 func (tx *Tx) SignatureCount() int {
@@ -149,10 +144,8 @@ func (tx *Tx) recoverNative() Code {
 	if code != Applied {
 		return code
 	}
-	for i := 1; i < len(signers); i++ {
-		if signers[i-1].Compare(signers[i]) >= 0 {
-			return CodeSignatureOrder
-		}
+	if !strictlyAscending(signers) {
+		return CodeSignatureOrder
 	}
 	tx.Signers = signers
 	return Applied
