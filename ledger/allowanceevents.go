@@ -30,8 +30,8 @@ var (
 	fieldPeriod       = numberField("period", MaxAllowancePeriod, func(e *Event) *uint32 { return &e.Flags })
 	fieldMonthly      = numberField("monthly", 1, func(e *Event) *uint8 { return &e.Decimals })
 	fieldPayees       = textField("payees", func(e *Event) *string { return &e.Keys }, func(s string) bool { _, ok := parsePayees(s); return ok })
-	fieldSpent        = amountFieldAt("spent", func(e *Event) *Amount { return &e.Spent })
-	fieldRemaining    = amountFieldAt("remaining", func(e *Event) *Amount { return &e.Remaining })
+	fieldSpent        = amountField("spent", func(e *Event) *Amount { return &e.Spent })
+	fieldRemaining    = amountField("remaining", func(e *Event) *Amount { return &e.Remaining })
 	fieldAllowanceEnd = textField("cause", func(e *Event) *string { return &e.Symbol },
 		oneOf(AllowanceRevoked, AllowanceExpired, AllowanceExhausted, AllowanceRecovered))
 )

@@ -154,5 +154,3 @@ func decodeMark(value []byte) (byte, error) {
 // scheduled after the block time. Late proposals do not advance the record, because
 // unprocessed items may precede them.
 func writeDueFrom(w *encoder, id *dueID) { w.out = append(w.out, keyDue(*id)...) }
-
-func decodeDueFrom(value []byte) (dueID, error) { return parseKeyDue(value) }

@@ -33,11 +33,7 @@ func hashField(key string, at func(*Event) *crypto.Hash) field {
 	}
 }
 
-func amountField(key string) field {
-	return amountFieldAt(key, func(e *Event) *Amount { return &e.Amount })
-}
-
-func amountFieldAt(key string, at func(*Event) *Amount) field {
+func amountField(key string, at func(*Event) *Amount) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.amount(*at(e)) },

@@ -176,14 +176,12 @@ func init() {
 	}
 }
 
-func specOf(k Kind) (*kindSpec, bool) { return specs[k], specs[k] != nil }
-
 // Kinds returns all operation kinds in ascending order.
 func Kinds() []Kind { return mapped(kindSpecs, func(s *kindSpec) Kind { return s.kind }) }
 
 // String returns the operation's name in JSON and receipts.
 func (k Kind) String() string {
-	if s, ok := specOf(k); ok {
+	if s := specs[k]; s != nil {
 		return s.name
 	}
 	return "unknown"
@@ -194,7 +192,7 @@ func KindNames() []string { return mapped(Kinds(), Kind.String) }
 
 // NewOperation returns an empty operation of kind k, or nil if k is unknown.
 func NewOperation(k Kind) Operation {
-	if s, ok := specOf(k); ok {
+	if s := specs[k]; s != nil {
 		return s.empty()
 	}
 	return nil

@@ -183,9 +183,9 @@ func (a *RemoveMemberAction) perform(s *state) Code {
 }
 
 func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event EventType, from ...MemberStatus) Code {
-	c, code := s.knownMember(member)
-	if code != Applied {
-		return code
+	c := s.member(member)
+	if !c.present {
+		return CodeUnknownMember
 	}
 	if !slices.Contains(from, c.value.Status) {
 		return CodeMemberStatus
@@ -206,15 +206,6 @@ func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event Ev
 	s.cancelRecovery(member, RecoveryMemberInactive) // only an active member can have a pending recovery
 	s.membersChanged()
 	return Applied
-}
-
-// knownMember returns a member of any status.
-func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member], Code) {
-	c := s.member(member)
-	if !c.present {
-		return nil, CodeUnknownMember
-	}
-	return c, Applied
 }
 
 // membersRemain checks that the network still has an active member, and a validator whose target power is above
@@ -267,9 +258,9 @@ func (a *SetPowerAction) perform(s *state) Code {
 // changeMember calls the `change` callback on a member's record, unless the member is unknown or removed. The
 // callback may alter the voting power.
 func (s *state) changeMember(member crypto.Address, change func(*Member) Code, event Event) Code {
-	c, code := s.knownMember(member)
-	if code != Applied {
-		return code
+	c := s.member(member)
+	if !c.present {
+		return CodeUnknownMember
 	}
 	if c.value.Status == MemberRemoved {
 		return CodeMemberStatus

@@ -32,10 +32,6 @@ func DecodeMetadata(value []byte) (m Metadata, err error) {
 	return decodeRecord[Metadata]("metadata", value)
 }
 
-func (s *state) metadata(asset crypto.Address) *cell[crypto.Address, Metadata] {
-	return s.metadataTable.get(s, asset)
-}
-
 // SetMetadata replaces an asset's metadata. An empty URI with a zero hash deletes the metadata. Only the
 // issuer may send this operation.
 type SetMetadata struct {
@@ -56,7 +52,7 @@ func (o *SetMetadata) apply(s *state, b *Body) Code {
 	if _, code := s.administered(o.Asset, b.Sender, 0, 0); code != Applied {
 		return code
 	}
-	c := s.metadata(o.Asset)
+	c := s.metadataTable.get(s, o.Asset)
 	set := Metadata{o.URI, o.Hash}
 	switch {
 	case c.value == set:

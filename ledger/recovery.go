@@ -123,9 +123,9 @@ var fieldRecoveryEnd = textField("cause", func(e *Event) *string { return &e.Sym
 // perform checks, in order, that the member exists, is active, has confirmed its membership and has no pending
 // recovery, and that the new keys differ from the current keys.
 func (a *RecoverAdminAction) perform(s *state) Code {
-	member, code := s.knownMember(a.Member)
-	if code != Applied {
-		return code
+	member := s.member(a.Member)
+	if !member.present {
+		return CodeUnknownMember
 	}
 	c, current := s.recoveryTable.get(s, a.Member), &s.account(a.Member).value.Authority
 	switch {

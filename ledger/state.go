@@ -107,7 +107,7 @@ func newTables() *tables {
 		protocolTable:     newTable(KeyProtocol, appendNothing, decodeProtocol, writeProtocol),
 		upgradeTable:      newTable(KeyUpgrade, appendNothing, decodeUpgrade, writeRecord),
 		symbolTable:       newTable(prefixSymbol, appendSymbol, decodeAddress, writeAddress),
-		dueFromTable:      newTable(KeyDueFrom, appendNothing, decodeDueFrom, writeDueFrom),
+		dueFromTable:      newTable(KeyDueFrom, appendNothing, parseKeyDue, writeDueFrom),
 		blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
 		holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
 		metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
