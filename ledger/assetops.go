@@ -160,8 +160,7 @@ func (o *Issue) apply(s *state, b *Body) Code {
 	if !ok {
 		s.fail(errSupply)
 	}
-	asset.Supply = sum
-	s.assetTable.set(c, asset)
+	s.assetTable.edit(c).Supply = sum
 	s.credit(o.To, o.Asset, o.Amount)
 	s.emit(Event{Type: EventIssue, Asset: o.Asset, To: o.To, Amount: o.Amount, Reference: o.Reference})
 	return Applied
@@ -189,8 +188,7 @@ func (o *Redeem) apply(s *state, b *Body) Code {
 	if !ok {
 		s.fail(errSupply)
 	}
-	asset.Supply = left
-	s.assetTable.set(c, asset)
+	s.assetTable.edit(c).Supply = left
 	s.emit(Event{Type: EventRedeem, Asset: o.Asset, From: o.From, Amount: o.Amount, Reference: o.Reference})
 	return Applied
 }

@@ -48,8 +48,7 @@ func (s AssetStatus) retired() bool { return s == AssetRetired || s == AssetReti
 // moving checks that the asset exists and is neither retired nor paused.
 func (s *state) moving(asset crypto.Address) Code {
 	c := s.asset(asset)
-	switch {
-	case !c.present:
+	if !c.present {
 		return CodeUnknownAsset
 	}
 	return c.value.Status.moves()

@@ -68,11 +68,7 @@ func (s *state) mayHold(asset, account crypto.Address) Code {
 // mayPayHeld checks that an account's held funds can be paid out, which requires that the issuer has not frozen
 // the holder. A frozen amount applies only to the available balance, so it is ignored here.
 func (s *state) mayPayHeld(asset, account crypto.Address) Code {
-	c := s.asset(asset)
-	if c.value.Flags&FlagFreezable == 0 {
-		return Applied
-	}
-	if s.holder(asset, account).value.Frozen {
+	if s.asset(asset).value.Flags&FlagFreezable != 0 && s.holder(asset, account).value.Frozen {
 		return CodeSourceFrozen
 	}
 	return Applied

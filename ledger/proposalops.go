@@ -55,8 +55,7 @@ func (o *Propose) legs() int { return max(1, len(o.Actions)) }
 // its membership. The includability check has already verified that the account may act.
 func (s *state) votingMember(sender crypto.Address) (*cell[crypto.Address, Member], Code) {
 	c := s.member(sender)
-	switch {
-	case !c.present || c.value.Status != MemberActive:
+	if !c.present || c.value.Status != MemberActive {
 		return nil, CodeNotMember
 	}
 	s.confirm(sender)
