@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	dbm "github.com/cosmos/cosmos-db"
 
@@ -22,8 +23,7 @@ type Staged struct {
 	root  [32]byte
 	plan  *plan
 
-	mu   sync.Mutex
-	open bool // not yet committed or discarded; guarded by mu
+	taken atomic.Bool // committed or discarded
 }
 
 // plan holds the data that a commit will write. It is prepared while the Merkle tree is being hashed.
@@ -52,7 +52,7 @@ func (s *Store) Stage(changes []ledger.Change) (*Staged, error) {
 	if err := checkOrder(changes); err != nil {
 		return nil, fmt.Errorf("stage: %w", err)
 	}
-	st := &Staged{store: s, base: p.head.height, open: true}
+	st := &Staged{store: s, base: p.head.height}
 	var planErr, treeErr error
 	var wg sync.WaitGroup
 	wg.Go(func() { st.plan, planErr = s.plan(&View{s, st.base}, changes) })
@@ -90,13 +90,7 @@ func (st *Staged) Discard() {
 
 // take claims st, and returns false if st was already committed or discarded. If take returns true, the caller
 // must commit or release st.
-func (st *Staged) take() bool {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	was := st.open
-	st.open = false
-	return was
-}
+func (st *Staged) take() bool { return !st.taken.Swap(true) }
 
 // release frees the staged tree and batch.
 func (st *Staged) release() {
