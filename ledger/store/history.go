@@ -89,8 +89,9 @@ func (m *undoMemory) forget(h ledger.Height) {
 	})
 }
 
-// undoOf returns r's undo record from memory or disk, or nil if a commit has deleted the record as expired.
-func (s *Store) undoOf(r *record) (*undo, error) {
+// undoOf returns r's undo record from memory or disk, for a view at height h. If a commit has deleted the record as
+// expired, the error is that of errExpired.
+func (s *Store) undoOf(r *record, h ledger.Height) (*undo, error) {
 	if u := r.body.Load(); u != nil {
 		return u, nil
 	}
@@ -108,7 +109,7 @@ func (s *Store) undoOf(r *record) (*undo, error) {
 		return nil, fmt.Errorf("store %s: read the undo record of height %d: %w", s.dir, r.height, err)
 	}
 	if raw == nil {
-		return nil, s.missing(r)
+		return nil, s.missing(r, h)
 	}
 	u, err := decodeUndo(raw)
 	if err != nil {
@@ -122,12 +123,12 @@ func (s *Store) undoOf(r *record) (*undo, error) {
 	return u, nil
 }
 
-// missing returns an error reporting that an undo record is not on disk. It returns nil if the record may have
-// expired and been deleted by a commit.
-func (s *Store) missing(r *record) error {
+// missing returns an error reporting that an undo record is not on disk. If the record may have expired and been
+// deleted by a commit, it reports the expiry of the view at height h instead.
+func (s *Store) missing(r *record, h ledger.Height) error {
 	p := s.history.Load()
 	if len(p.records) > HistoryHeights || r.height < p.oldest() {
-		return nil
+		return s.errExpired(h)
 	}
 	return fmt.Errorf("store %s: the undo record of height %d is missing: the directory is damaged", s.dir, r.height)
 }

@@ -71,12 +71,9 @@ func (m *merge) addUndos(v *View, start []byte) error {
 		return err
 	}
 	for _, r := range p.above(v.height) {
-		u, err := s.undoOf(r)
+		u, err := s.undoOf(r, v.height)
 		if err != nil {
 			return err
-		}
-		if u == nil {
-			return s.errExpired(v.height)
 		}
 		m.undos = append(m.undos, cursor{u, u.search(start)})
 	}

@@ -86,12 +86,9 @@ func (s *Store) undone(p *history, h ledger.Height, hash uint64, key, value []by
 		if keys := r.keys.Load(); keys != nil && !keys.maybe(hash) {
 			continue
 		}
-		u, err := s.undoOf(r)
+		u, err := s.undoOf(r, h)
 		if err != nil {
 			return nil, err
-		}
-		if u == nil {
-			return nil, s.errExpired(h)
 		}
 		if old, found := u.find(key); found {
 			return old, nil
