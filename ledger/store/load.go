@@ -61,13 +61,9 @@ func (s *Store) loadRecords(h head) ([]*record, error) {
 	defer it.Close()
 	var records []*record
 	for ; it.Valid(); it.Next() {
-		next := ledger.Height(1)
-		if n := len(records); n > 0 {
-			next = records[n-1].height + 1
-		}
 		r, err := decodeRecord(it.Key(), it.Value())
-		if err == nil && len(records) > 0 && r.height != next {
-			err = fmt.Errorf("the root of height %d is missing", next)
+		if n := len(records); err == nil && n > 0 && r.height != records[n-1].height+1 {
+			err = fmt.Errorf("the root of height %d is missing", records[n-1].height+1)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("history: %w: %s", err, remedy)
