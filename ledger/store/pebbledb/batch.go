@@ -18,10 +18,12 @@ type batch struct {
 }
 
 func (b *batch) Set(key, value []byte) error {
-	if err := check(key, value); err != nil {
-		return err
-	}
-	if b.pebble == nil {
+	switch {
+	case len(key) == 0:
+		return errKeyEmpty
+	case value == nil:
+		return errValueNil
+	case b.pebble == nil:
 		return errBatchClosed
 	}
 	return b.pebble.Set(key, value, nil)

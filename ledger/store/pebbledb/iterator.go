@@ -92,12 +92,7 @@ func (i *iterator) Value() []byte {
 	return clone(value)
 }
 
-func (i *iterator) Error() error {
-	if i.err != nil {
-		return i.failure.checkRead(i.err)
-	}
-	return i.failure.checkRead(i.pebble.Error())
-}
+func (i *iterator) Error() error { return i.failure.checkRead(cmp.Or(i.err, i.pebble.Error())) }
 
 func (i *iterator) Close() error { return i.failure.checkRead(i.pebble.Close()) }
 

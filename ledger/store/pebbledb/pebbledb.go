@@ -251,15 +251,5 @@ func (*DB) Print() error { return nil }
 // Stats implements dbm.DB and returns nil.
 func (*DB) Stats() map[string]string { return nil }
 
-func check(key, value []byte) error {
-	switch {
-	case len(key) == 0:
-		return errKeyEmpty
-	case value == nil:
-		return errValueNil
-	}
-	return nil
-}
-
 // clone returns a copy of b. The copy is never nil, because nil represents a missing value.
 func clone(b []byte) []byte { return append(make([]byte, 0, len(b)), b...) }
