@@ -86,7 +86,7 @@ func checkStreamed(last, key, value []byte) error {
 
 // path returns the full path of a leaf.
 func (w *writer) path(leaf handle) hash {
-	return sha256.Sum256(w.keys.view().key(w.keyRef(leaf)))
+	return sha256.Sum256(w.keys.view().key(w.nodes.keyRef(leaf)))
 }
 
 func (w *writer) compare(a, b entry) int {

@@ -43,7 +43,7 @@ func (t *Tree) search(key []byte) (value []byte, leaf hash) {
 	if h == empty {
 		return nil, hash{}
 	}
-	ref := keyRef{nodes.pair(h)[0], nodes.pair(h)[1]}
+	ref := nodes.keyRef(h)
 	if !bytes.Equal(keys.key(ref), key) {
 		return nil, hash{}
 	}

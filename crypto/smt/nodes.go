@@ -58,6 +58,12 @@ func (v nodeView) children(h handle) (left, right handle) {
 	return handle(p[0]), handle(p[1])
 }
 
+// keyRef returns the location of a leaf's key.
+func (v nodeView) keyRef(leaf handle) keyRef {
+	p := v.pair(leaf)
+	return keyRef{p[0], p[1]}
+}
+
 // nodeArena allocates and frees node numbers in blocks.
 type nodeArena struct {
 	chunks atomic.Pointer[nodeView] // replaced under mu; read without a lock

@@ -137,10 +137,7 @@ func (r *reader) child(h handle, turn byte) handle {
 	return handle(r.nodes.pair(h)[turn])
 }
 
-func (r *reader) key(leaf handle) []byte {
-	p := r.nodes.pair(leaf)
-	return r.keys.key(keyRef{p[0], p[1]})
-}
+func (r *reader) key(leaf handle) []byte { return r.keys.key(r.nodes.keyRef(leaf)) }
 
 // existence builds a leaf's existence proof from its witness and its value. If the witness is nil, the proof is
 // nil.

@@ -2,6 +2,7 @@ package smt
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"sort"
 )
@@ -81,7 +82,7 @@ func (w *writer) applyWide(h handle, items []item, depth, workers int) handle {
 
 // graft applies items to a subtree that is one leaf.
 func (w *writer) graft(leaf handle, items []item, depth int) handle {
-	ref := w.keyRef(leaf)
+	ref := w.nodes.keyRef(leaf)
 	key := w.raw.key(ref)
 	if len(items) == 1 && bytes.Equal(items[0].Key, key) {
 		return w.replace(leaf, &items[0])
@@ -127,7 +128,7 @@ func (w *writer) replace(old handle, it *item) handle {
 		next = w.leaf(it, sum)
 	}
 	w.retire(old)
-	w.deadKeys = append(w.deadKeys, w.keyRef(old))
+	w.deadKeys = append(w.deadKeys, w.nodes.keyRef(old))
 	w.added--
 	return next
 }
@@ -220,9 +221,7 @@ func (w *writer) absorb(other *writer) {
 	w.deadNodes = append(w.deadNodes, other.deadNodes...)
 	w.deadKeys = append(w.deadKeys, other.deadKeys...)
 	w.added += other.added
-	if w.err == nil {
-		w.err = other.err
-	}
+	w.err = cmp.Or(w.err, other.err)
 	w.nodes = w.arena.view()
 }
 
@@ -255,11 +254,6 @@ func (w *writer) children(h handle) (left, right handle) {
 		return empty, empty
 	}
 	return w.nodes.children(h)
-}
-
-func (w *writer) keyRef(leaf handle) keyRef {
-	p := w.nodes.pair(leaf)
-	return keyRef{p[0], p[1]}
 }
 
 // rootHash returns the hash of the tree rooted at h. The tree may be empty.
