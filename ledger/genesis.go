@@ -237,11 +237,7 @@ func (b *genesisBuilder) params() error {
 		given[t.Action] = true
 		b.s.params.Thresholds[kind-1] = Threshold{t.Numerator, t.Denominator}
 	}
-	for _, policy := range []AccountPolicy{PolicyAdmitted, PolicyOpen} {
-		if policy.String() == p.AccountPolicy {
-			b.s.params.AccountPolicy = policy
-		}
-	}
+	b.s.params.AccountPolicy = AccountPolicy(slices.Index(policyNames, p.AccountPolicy) + 1) // Check rejects 0
 	if err := b.s.params.Check(); err != nil {
 		return fmt.Errorf("params.%w", err)
 	}

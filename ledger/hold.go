@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -90,11 +91,7 @@ var (
 		write: func(w *encoder, e *Event) { w.string(HoldEnd(e.Number).String()) },
 		text:  func(e *Event) string { return HoldEnd(e.Number).String() },
 		parse: func(e *Event, s string) bool {
-			for _, end := range []HoldEnd{HoldReleased, HoldExpired} {
-				if end.String() == s {
-					e.Number = uint64(end)
-				}
-			}
+			e.Number = uint64(slices.Index(holdEndNames, s) + 1)
 			return e.Number != 0
 		},
 	}
