@@ -25,12 +25,7 @@ func (m *Member) targetPower() uint64 {
 
 // allMembers returns all members regardless of status, in address order.
 func (s *state) allMembers() []*cell[crypto.Address, Member] {
-	list := s.memberListTable.get(s, single{})
-	cells := make([]*cell[crypto.Address, Member], len(list.value.members))
-	for i, a := range list.value.members {
-		cells[i] = s.member(a)
-	}
-	return cells
+	return mapped(s.memberListTable.get(s, single{}).value.members, s.member)
 }
 
 // membersChanged records that open proposals must be recounted and that voting power

@@ -49,11 +49,7 @@ func (t *Transfer) authorisers(sender crypto.Address) (out []crypto.Address) {
 }
 
 func (t *Transfer) recipients() []crypto.Address {
-	out := make([]crypto.Address, len(t.Legs))
-	for i := range t.Legs {
-		out[i] = t.Legs[i].To
-	}
-	return out
+	return mapped(t.Legs, func(l Leg) crypto.Address { return l.To })
 }
 
 // isCancel reports whether t only spends the sender's nonce: it has one leg, which
