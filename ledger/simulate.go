@@ -56,7 +56,7 @@ func (s *state) simulate(tx *Tx, signers []crypto.Address) (TxResult, error) {
 func (s *state) minimalSigners(body *Body) []crypto.Address {
 	others := authorisers(body.Op, body.Sender)
 	slices.SortFunc(others, crypto.Address.Compare)
-	var p pool
+	p := pool{shares: map[crypto.Address][]poolShare{}}
 	for _, address := range append([]crypto.Address{body.Sender}, slices.Compact(others)...) {
 		if account := s.account(address); account.present {
 			p.add(address, &account.value.Authority)
@@ -83,9 +83,6 @@ func (p *pool) add(self crypto.Address, a *Authority) {
 	keys := a.Keys
 	if len(keys) == 0 {
 		keys = []Key{{self, 1}}
-	}
-	if p.shares == nil {
-		p.shares = map[crypto.Address][]poolShare{}
 	}
 	var total uint64
 	for _, k := range keys {
