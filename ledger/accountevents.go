@@ -43,17 +43,13 @@ func ParseKeys(text string) (keys []Key, ok bool) {
 	var sum uint64
 	for _, part := range parts {
 		address, weight, _ := strings.Cut(part, "=")
-		var k Key
-		n, err := strconv.ParseUint(weight, 10, 32)
-		if len(address) != 2+hex.EncodedLen(len(k.Address)) || err != nil {
+		a, addressErr := crypto.ParseAddress(address)
+		n, weightErr := strconv.ParseUint(weight, 10, 32)
+		if addressErr != nil || weightErr != nil {
 			return nil, false
 		}
-		if _, err := hex.Decode(k.Address[:], []byte(address[2:])); err != nil {
-			return nil, false
-		}
-		k.Weight = uint32(n)
 		sum += n
-		keys = append(keys, k)
+		keys = append(keys, Key{a, uint32(n)})
 	}
 	authority := Authority{keys, sum}
 	if authority.check() != nil || keysText(keys) != text {
@@ -63,13 +59,7 @@ func ParseKeys(text string) (keys []Key, ok bool) {
 }
 
 // nodesText formats node IDs for an event as a comma-separated list.
-func nodesText(nodes []NodeID) string {
-	parts := make([]string, len(nodes))
-	for i, n := range nodes {
-		parts[i] = n.String()
-	}
-	return strings.Join(parts, ",")
-}
+func nodesText(nodes []NodeID) string { return strings.Join(mapped(nodes, NodeID.String), ",") }
 
 // ParseNodes parses the node IDs of a member event. ok is false if text is not a canonical node list.
 func ParseNodes(text string) (nodes []NodeID, ok bool) {

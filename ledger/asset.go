@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -33,24 +34,10 @@ const (
 	AssetRetiredAndPaused AssetStatus = 6
 )
 
+var assetStatusNames = []string{"active", "paused", "pausedByNetwork", "pausedByBoth", "retired", "retiredAndPaused"}
+
 // String returns the status's name in JSON.
-func (s AssetStatus) String() string {
-	switch s {
-	case AssetActive:
-		return "active"
-	case AssetPaused:
-		return "paused"
-	case AssetPausedByNetwork:
-		return "pausedByNetwork"
-	case AssetPausedByBoth:
-		return "pausedByBoth"
-	case AssetRetired:
-		return "retired"
-	case AssetRetiredAndPaused:
-		return "retiredAndPaused"
-	}
-	return "unknown"
-}
+func (s AssetStatus) String() string { return enumName(s, assetStatusNames) }
 
 // Asset is an asset's record.
 type Asset struct {
@@ -76,28 +63,19 @@ func (n *Network) AssetAddress(creator crypto.Address, nonce Nonce) crypto.Addre
 	return assetAddress(n.Hash, creator, nonce)
 }
 
-func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) (a crypto.Address) {
+func assetAddress(network crypto.Hash, creator crypto.Address, nonce Nonce) crypto.Address {
 	var number [8]byte
 	binary.BigEndian.PutUint64(number[:], uint64(nonce))
 	h := crypto.Keccak256([]byte("tallystick/asset"), network[:], creator[:], number[:])
-	copy(a[:], h[12:])
-	return a
+	return crypto.Address(h[12:])
 }
 
 // limit returns the asset's maximum supply.
-func (a *Asset) limit() Amount {
-	if a.Cap.IsZero() {
-		return MaxAmount
-	}
-	return a.Cap
-}
+func (a *Asset) limit() Amount { return cmp.Or(a.Cap, MaxAmount) }
 
 // issuable is how much more of the asset may be issued.
 func (a *Asset) issuable() Amount {
-	left, ok := a.limit().Sub(a.Supply)
-	if !ok {
-		return Amount{}
-	}
+	left, _ := a.limit().Sub(a.Supply) // zero if the supply exceeds the limit
 	return left
 }
 

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -77,15 +78,8 @@ func (o *ResumeAsset) fields(v *visitor) {
 
 // ValidSymbol reports whether s consists of 1 to MaxSymbolBytes characters from A-Z and 0-9.
 func ValidSymbol(s string) bool {
-	if s == "" || len(s) > MaxSymbolBytes {
-		return false
-	}
-	for _, c := range []byte(s) {
-		if (c < 'A' || c > 'Z') && (c < '0' || c > '9') {
-			return false
-		}
-	}
-	return true
+	invalid := func(r rune) bool { return (r < 'A' || r > 'Z') && (r < '0' || r > '9') }
+	return s != "" && len(s) <= MaxSymbolBytes && !strings.ContainsFunc(s, invalid)
 }
 
 func (o *Issue) recipients() []crypto.Address { return []crypto.Address{o.To} }
@@ -166,8 +160,7 @@ func (o *Issue) apply(s *state, b *Body) Code {
 	if !ok {
 		s.fail(errSupply)
 	}
-	asset.Supply = sum
-	s.assetTable.set(c, asset)
+	s.assetTable.edit(c).Supply = sum
 	s.credit(o.To, o.Asset, o.Amount)
 	s.emit(Event{Type: EventIssue, Asset: o.Asset, To: o.To, Amount: o.Amount, Reference: o.Reference})
 	return Applied
@@ -195,8 +188,7 @@ func (o *Redeem) apply(s *state, b *Body) Code {
 	if !ok {
 		s.fail(errSupply)
 	}
-	asset.Supply = left
-	s.assetTable.set(c, asset)
+	s.assetTable.edit(c).Supply = left
 	s.emit(Event{Type: EventRedeem, Asset: o.Asset, From: o.From, Amount: o.Amount, Reference: o.Reference})
 	return Applied
 }

@@ -112,8 +112,8 @@ var (
 	fieldFrom       = addressField("from", func(e *Event) *crypto.Address { return &e.From })
 	fieldTo         = addressField("to", func(e *Event) *crypto.Address { return &e.To })
 	fieldAsset      = addressField("asset", func(e *Event) *crypto.Address { return &e.Asset })
-	fieldAmount     = amountField("amount")
-	fieldCap        = amountField("cap")
+	fieldAmount     = amountField("amount", func(e *Event) *Amount { return &e.Amount })
+	fieldCap        = amountField("cap", func(e *Event) *Amount { return &e.Amount })
 	fieldRef        = textField("reference", func(e *Event) *string { return &e.Reference }, validText)
 	fieldSymbol     = textField("symbol", func(e *Event) *string { return &e.Symbol }, validText)
 	fieldName       = textField("name", func(e *Event) *string { return &e.Name }, validText)
@@ -204,11 +204,7 @@ func (e *Event) spec() *eventSpec { return eventSpecOf[e.Type] }
 
 // EventTypes returns all event types in ascending order.
 func EventTypes() []EventType {
-	types := make([]EventType, len(eventSpecs))
-	for i := range eventSpecs {
-		types[i] = eventSpecs[i].kind
-	}
-	return types
+	return mapped(eventSpecs, func(s eventSpec) EventType { return s.kind })
 }
 
 // Name returns the type's name in JSON and in block-level ABCI events.
@@ -221,12 +217,7 @@ func (t EventType) Name() string {
 
 // Attributes returns the event's fields as text, in the order in which a transaction outcome encodes them.
 func (e *Event) Attributes() []Attribute {
-	spec := e.spec()
-	out := make([]Attribute, len(spec.fields))
-	for i, f := range spec.fields {
-		out[i] = Attribute{f.key, f.text(e)}
-	}
-	return out
+	return mapped(e.spec().fields, func(f field) Attribute { return Attribute{f.key, f.text(e)} })
 }
 
 // ParseEvent is the inverse of Name and Attributes. ok is false for any input that those two methods cannot

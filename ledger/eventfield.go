@@ -15,10 +15,8 @@ func addressField(key string, at func(*Event) *crypto.Address) field {
 		read:  func(d *decoder, e *Event) { *at(e) = d.address() },
 		text:  func(e *Event) string { return "0x" + hex.EncodeToString(at(e)[:]) },
 		parse: func(e *Event, s string) bool {
-			if len(s) != 42 || s[:2] != "0x" {
-				return false
-			}
-			_, err := hex.Decode(at(e)[:], []byte(s[2:]))
+			a, err := crypto.ParseAddress(s)
+			*at(e) = a
 			return err == nil
 		},
 	}
@@ -35,11 +33,7 @@ func hashField(key string, at func(*Event) *crypto.Hash) field {
 	}
 }
 
-func amountField(key string) field {
-	return amountFieldAt(key, func(e *Event) *Amount { return &e.Amount })
-}
-
-func amountFieldAt(key string, at func(*Event) *Amount) field {
+func amountField(key string, at func(*Event) *Amount) field {
 	return field{
 		key:   key,
 		write: func(w *encoder, e *Event) { w.amount(*at(e)) },

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 )
@@ -51,8 +52,7 @@ func (n *Network) HoldID(sender crypto.Address, nonce Nonce, index uint32) (id c
 	binary.BigEndian.PutUint64(numbers[:8], uint64(nonce))
 	binary.BigEndian.PutUint32(numbers[8:], index)
 	h := crypto.Keccak256([]byte("tallystick/hold"), n.Hash[:], sender[:], numbers[:])
-	copy(id[:], h[12:])
-	return id
+	return crypto.Address(h[12:])
 }
 
 // HoldEnd is the reason why the remainder of a hold was returned to the payer.
@@ -64,16 +64,10 @@ const (
 	HoldExpired  HoldEnd = 2 // automatically
 )
 
+var holdEndNames = []string{"released", "expired"}
+
 // String returns the reason's name in events.
-func (e HoldEnd) String() string {
-	switch e {
-	case HoldReleased:
-		return "released"
-	case HoldExpired:
-		return "expired"
-	}
-	return "unknown"
-}
+func (e HoldEnd) String() string { return enumName(e, holdEndNames) }
 
 // DecodeHold decodes a hold's state record. Its Amount is the part not yet captured.
 func DecodeHold(value []byte) (Hold, error) { return decodeRecord[Hold]("hold", value) }
@@ -97,11 +91,7 @@ var (
 		write: func(w *encoder, e *Event) { w.string(HoldEnd(e.Number).String()) },
 		text:  func(e *Event) string { return HoldEnd(e.Number).String() },
 		parse: func(e *Event, s string) bool {
-			for _, end := range []HoldEnd{HoldReleased, HoldExpired} {
-				if end.String() == s {
-					e.Number = uint64(end)
-				}
-			}
+			e.Number = uint64(slices.Index(holdEndNames, s) + 1)
 			return e.Number != 0
 		},
 	}

@@ -176,37 +176,23 @@ func init() {
 	}
 }
 
-func specOf(k Kind) (*kindSpec, bool) { return specs[k], specs[k] != nil }
-
 // Kinds returns all operation kinds in ascending order.
-func Kinds() []Kind {
-	kinds := make([]Kind, len(kindSpecs))
-	for i, s := range kindSpecs {
-		kinds[i] = s.kind
-	}
-	return kinds
-}
+func Kinds() []Kind { return mapped(kindSpecs, func(s *kindSpec) Kind { return s.kind }) }
 
 // String returns the operation's name in JSON and receipts.
 func (k Kind) String() string {
-	if s, ok := specOf(k); ok {
+	if s := specs[k]; s != nil {
 		return s.name
 	}
 	return "unknown"
 }
 
 // KindNames lists the names of the operations, in the order of their numbers.
-func KindNames() []string {
-	names := make([]string, len(kindSpecs))
-	for i, s := range kindSpecs {
-		names[i] = s.name
-	}
-	return names
-}
+func KindNames() []string { return mapped(Kinds(), Kind.String) }
 
 // NewOperation returns an empty operation of kind k, or nil if k is unknown.
 func NewOperation(k Kind) Operation {
-	if s, ok := specOf(k); ok {
+	if s := specs[k]; s != nil {
 		return s.empty()
 	}
 	return nil

@@ -41,8 +41,7 @@ func (k ConsensusKey) IsZero() bool { return k == ConsensusKey{} }
 // Address returns the key's CometBFT validator address.
 func (k ConsensusKey) Address() (a ConsensusAddress) {
 	h := sha256.Sum256(k[:])
-	copy(a[:], h[:])
-	return a
+	return ConsensusAddress(h[:len(a)])
 }
 
 // String returns 0x followed by 64 hex digits.
@@ -101,18 +100,10 @@ const (
 	MemberRemoved   MemberStatus = 3 // like suspended, but permanent
 )
 
+var memberStatusNames = []string{"active", "suspended", "removed"}
+
 // String returns the status's name in JSON.
-func (s MemberStatus) String() string {
-	switch s {
-	case MemberActive:
-		return "active"
-	case MemberSuspended:
-		return "suspended"
-	case MemberRemoved:
-		return "removed"
-	}
-	return "unknown"
-}
+func (s MemberStatus) String() string { return enumName(s, memberStatusNames) }
 
 // Roles is a bit set of roles.
 type Roles uint8
@@ -188,26 +179,6 @@ func (m *Member) fields(v *visitor) {
 
 // DecodeMember decodes a member's state record.
 func DecodeMember(value []byte) (Member, error) { return decodeRecord[Member]("member", value) }
-
-// nodes writes a list of node IDs.
-func (w *encoder) nodes(nodes []NodeID) {
-	l := w.list()
-	for _, n := range nodes {
-		w.bytes(n[:])
-	}
-	w.end(l)
-}
-
-func (d *decoder) nodes() (nodes []NodeID) {
-	l := d.list()
-	for len(l.rest) > 0 && !l.bad {
-		var n NodeID
-		l.fixed(n[:])
-		nodes = append(nodes, n)
-	}
-	d.close(l)
-	return nodes
-}
 
 // validNodes reports whether nodes is strictly ascending and has at most MaxNodes IDs.
 func validNodes(nodes []NodeID) bool {

@@ -183,9 +183,9 @@ func (a *RemoveMemberAction) perform(s *state) Code {
 }
 
 func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event EventType, from ...MemberStatus) Code {
-	c, code := s.knownMember(member)
-	if code != Applied {
-		return code
+	c := s.member(member)
+	if !c.present {
+		return CodeUnknownMember
 	}
 	if !slices.Contains(from, c.value.Status) {
 		return CodeMemberStatus
@@ -208,31 +208,13 @@ func (s *state) setMemberStatus(member crypto.Address, to MemberStatus, event Ev
 	return Applied
 }
 
-// knownMember returns a member of any status.
-func (s *state) knownMember(member crypto.Address) (*cell[crypto.Address, Member], Code) {
-	c := s.member(member)
-	if !c.present {
-		return nil, CodeUnknownMember
-	}
-	return c, Applied
-}
-
 // membersRemain checks that the network still has an active member, and a validator whose target power is above
 // 0.
 func (s *state) membersRemain() Code {
-	active, validators := 0, 0
-	for _, m := range s.allMembers() {
-		if m.value.Status == MemberActive {
-			active++
-		}
-		if m.value.targetPower() > 0 {
-			validators++
-		}
-	}
-	switch {
-	case active == 0:
+	switch members := s.allMembers(); {
+	case !slices.ContainsFunc(members, func(m *cell[crypto.Address, Member]) bool { return m.value.Status == MemberActive }):
 		return CodeLastMember
-	case validators == 0:
+	case !slices.ContainsFunc(members, func(m *cell[crypto.Address, Member]) bool { return m.value.targetPower() > 0 }):
 		return CodeLastValidator
 	}
 	return Applied
@@ -276,9 +258,9 @@ func (a *SetPowerAction) perform(s *state) Code {
 // changeMember calls the `change` callback on a member's record, unless the member is unknown or removed. The
 // callback may alter the voting power.
 func (s *state) changeMember(member crypto.Address, change func(*Member) Code, event Event) Code {
-	c, code := s.knownMember(member)
-	if code != Applied {
-		return code
+	c := s.member(member)
+	if !c.present {
+		return CodeUnknownMember
 	}
 	if c.value.Status == MemberRemoved {
 		return CodeMemberStatus

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"encoding/binary"
 	"fmt"
 	"regexp"
 
@@ -46,20 +47,13 @@ func NewNetwork(id string, chainID uint64, settlement crypto.Address, decimals u
 
 // VerifyingContract is the last 20 bytes of the network hash. It binds typed data to this network, even if
 // another network has the same chain ID.
-func (n *Network) VerifyingContract() (a crypto.Address) {
-	copy(a[:], n.Hash[12:])
-	return a
-}
+func (n *Network) VerifyingContract() (a crypto.Address) { return crypto.Address(n.Hash[12:]) }
 
 // DeriveChainID returns a network's default chain ID: the first eight bytes of the network hash, reduced to the
 // range 1 to MaxChainID. A reserved result is incremented until it is not reserved.
 func DeriveChainID(networkID string) uint64 {
 	h := crypto.Keccak256([]byte(networkID))
-	var v uint64
-	for _, b := range h[:8] {
-		v = v<<8 | uint64(b)
-	}
-	id := v%MaxChainID + 1
+	id := binary.BigEndian.Uint64(h[:8])%MaxChainID + 1
 	for CheckChainID(id) != nil {
 		id = id%MaxChainID + 1
 	}

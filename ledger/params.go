@@ -11,16 +11,10 @@ const (
 	PolicyOpen     AccountPolicy = 2 // receiving creates the account
 )
 
+var policyNames = []string{"admitted", "open"}
+
 // String returns the policy's name in JSON.
-func (p AccountPolicy) String() string {
-	switch p {
-	case PolicyAdmitted:
-		return "admitted"
-	case PolicyOpen:
-		return "open"
-	}
-	return "unknown"
-}
+func (p AccountPolicy) String() string { return enumName(p, policyNames) }
 
 // Params contains the consensus parameters that are stored in the state.
 type Params struct {
@@ -89,11 +83,7 @@ var parameters = [...]struct {
 
 // ParameterNames lists the parameters in Params that setParameter can change; see also AllParameterNames.
 func ParameterNames() []string {
-	names := make([]string, len(parameters))
-	for i, n := range parameters {
-		names[i] = n.name
-	}
-	return names
+	return mapped(Params{}.List(), func(p Parameter) string { return p.Name })
 }
 
 // Set sets a parameter by the name used in parameterChanged events. ok is false if the

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -24,12 +25,7 @@ func (m *Member) targetPower() uint64 {
 
 // allMembers returns all members regardless of status, in address order.
 func (s *state) allMembers() []*cell[crypto.Address, Member] {
-	list := s.memberListTable.get(s, single{})
-	cells := make([]*cell[crypto.Address, Member], len(list.value.members))
-	for i, a := range list.value.members {
-		cells[i] = s.member(a)
-	}
-	return cells
+	return mapped(s.memberListTable.get(s, single{}).value.members, s.member)
 }
 
 // membersChanged records that open proposals must be recounted and that voting power
@@ -137,13 +133,7 @@ func (s *state) validatorUpdates() []ValidatorUpdate {
 		}
 	}
 	slices.SortFunc(updates, func(a, b ValidatorUpdate) int {
-		if (a.Power == 0) != (b.Power == 0) {
-			if a.Power == 0 {
-				return -1
-			}
-			return 1
-		}
-		return bytes.Compare(a.Key[:], b.Key[:])
+		return cmp.Or(cmp.Compare(min(a.Power, 1), min(b.Power, 1)), bytes.Compare(a.Key[:], b.Key[:]))
 	})
 	return updates
 }

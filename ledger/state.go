@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -108,7 +107,7 @@ func newTables() *tables {
 		protocolTable:     newTable(KeyProtocol, appendNothing, decodeProtocol, writeProtocol),
 		upgradeTable:      newTable(KeyUpgrade, appendNothing, decodeUpgrade, writeRecord),
 		symbolTable:       newTable(prefixSymbol, appendSymbol, decodeAddress, writeAddress),
-		dueFromTable:      newTable(KeyDueFrom, appendNothing, decodeDueFrom, writeDueFrom),
+		dueFromTable:      newTable(KeyDueFrom, appendNothing, parseKeyDue, writeDueFrom),
 		blockEventsTable:  newTable(KeyEvents, appendNothing, decodeBlockEventsRecord, writeRecord),
 		holderTable:       newTable(prefixHolder, appendHolderID, DecodeHolder, writeRecord),
 		metadataTable:     newTable(prefixMetadata, appendAddress, DecodeMetadata, writeRecord),
@@ -214,8 +213,7 @@ func decodeAddress(value []byte) (a crypto.Address, err error) {
 	if len(value) != len(a) {
 		return a, fmt.Errorf("record %x is not an address", value)
 	}
-	copy(a[:], value)
-	return a, nil
+	return crypto.Address(value), nil
 }
 
 func (s *state) account(a crypto.Address) *cell[crypto.Address, Account] {
@@ -285,7 +283,7 @@ func (s *state) changes() []Change {
 	for _, t := range s.used {
 		out = t.changes(out)
 	}
-	slices.SortFunc(out, func(a, b Change) int { return bytes.Compare(a.Key, b.Key) })
+	sortChanges(out)
 	return out
 }
 
