@@ -33,7 +33,7 @@ export class Payment {
 
   /** operationOf receives the sender, which can depend on the signer. */
   async run(operationOf: (sender: string) => Operation): Promise<Receipt> {
-    const request = await this.#resolve(operationOf).catch((error) => this.#rejectRequest(error));
+    const request = await this.#resolve(operationOf);
     let failure: { error: PaymentError; version: number } | undefined;
     for (;;) {
       const { version, attempt } = await this.journal.load();
@@ -98,23 +98,35 @@ export class Payment {
   }
 
   async #resolve(operationOf: (sender: string) => Operation): Promise<Request> {
+    const { options, journal } = this;
+    const { signers, firstSigner, validUntil, timeoutMs } = await this.#resolveOptions().catch((error) =>
+      this.#reject(error, (sent) => withOutcome("unknown", error, sent)),
+    );
+    try {
+      const sender = parseAddress(options.sender ?? firstSigner, "the sender");
+      const header = { sender, nonce: 0, validUntil, memo: taggedMemo(journal.key, options.memo) };
+      const tx = { ...checkOperation(operationOf(sender)), ...header };
+      toMessage(tx);
+      return { tx: structuredClone(tx), signers, timeoutMs };
+    } catch (cause) {
+      // The stored payment is valid, so this is a different one.
+      return this.#reject(cause, (sent) => new IdempotencyConflictError(journal.key, sent, { cause }));
+    }
+  }
+
+  // These options can differ between the repeats of one payment.
+  async #resolveOptions() {
     const { options } = this;
     const signers = [];
     for (const signer of [options.signer].flat()) signers.push(await resolveSigner(signer, options.sender));
     if (!signers[0]) throw invalidArgument("a transaction needs at least one signer");
-    const sender = parseAddress(options.sender ?? signers[0].address, "the sender");
-    const header = { sender, nonce: 0, validUntil: expiryOf(options), memo: taggedMemo(this.journal.key, options.memo) };
-    const tx = { ...checkOperation(operationOf(sender)), ...header };
-    toMessage(tx);
-    return { tx: structuredClone(tx), signers, timeoutMs: timeoutOf(options) };
+    return { signers, firstSigner: signers[0].address, validUntil: expiryOf(options), timeoutMs: timeoutOf(options) };
   }
 
   // An unusable request is a failure only if no earlier call with the key can have paid.
-  async #rejectRequest(error: unknown): Promise<never> {
+  async #reject(error: unknown, ifMayBePaid: (sent: SignedTransaction) => TallystickError): Promise<never> {
     const { attempt } = await this.journal.load();
-    if (!attempt || attempt.outcome === "failed") throw withOutcome("failed", error);
-    if (error instanceof TallystickError && error.code === "signer") throw withOutcome("unknown", error, attempt.transaction);
-    throw new IdempotencyConflictError(this.journal.key, attempt.transaction, { cause: error });
+    throw !attempt || attempt.outcome === "failed" ? withOutcome("failed", error) : ifMayBePaid(attempt.transaction);
   }
 }
 
