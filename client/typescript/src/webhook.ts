@@ -31,7 +31,7 @@ const toleranceMs = 300_000;
 
 /** Checks a request's signature and time, and returns its delivery. Otherwise it throws an error with the code `invalidWebhook`. */
 export function verifyWebhook({ body, signature, secret, now = Date.now() }: WebhookRequest): WebhookDelivery {
-  const secrets = [secret].flat().map((text) => (typeof text === "string" ? text.replace(/[\r\n]+$/, "") : ""));
+  const secrets = [secret].flat().map((text) => (typeof text === "string" ? keyOf(text) : ""));
   if (secrets.length === 0 || secrets.includes("")) throw invalidArgument("the webhook's secret is missing or empty");
   const bytes = typeof body === "string" ? utf8(body) : body;
   if (!ArrayBuffer.isView(bytes)) throw invalidArgument("the webhook's body must be the raw bytes or text, not parsed JSON");
@@ -45,6 +45,12 @@ export function verifyWebhook({ body, signature, secret, now = Date.now() }: Web
   if (!(Math.abs(now - Number(seconds) * 1000) <= toleranceMs))
     throw invalid("the webhook's time is more than five minutes from the current time");
   return parseJson(new TextDecoder().decode(bytes)) as WebhookDelivery;
+}
+
+// keyOf trims a secret as the node does, which uses a file of several lines unchanged.
+function keyOf(secret: string): string {
+  const trimmed = secret.replace(/^[\s\u0085\u200b\u200e\u200f\u2060]+|[\s\u0085\u200b\u200e\u200f\u2060]+$/g, "");
+  return /\p{Cc}/u.test(trimmed) ? secret : trimmed;
 }
 
 const invalid = (message: string) => new TallystickError("invalidWebhook", message);

@@ -14,6 +14,18 @@ test("an authentic delivery is returned, with exact amounts", () => {
   }
 });
 
+test("the secret's file is read as the node reads it", () => {
+  const twoLines = `${secret}\n${secret}\n`;
+  for (const [file, key] of [
+    [`\ufeff ${secret}\u200b \r\n`, secret],
+    [twoLines, twoLines],
+  ]) {
+    const sum = createHmac("sha256", key).update(`${seconds}.${body}`).digest("hex");
+    assert.ok(verifyWebhook({ ...request, secret: file, signature: `t=${seconds},v1=${sum}` }));
+  }
+  assert.throws(() => verifyWebhook({ ...request, secret: " \n" }), { code: "invalidArgument" });
+});
+
 test("an altered, replayed or unsigned delivery is rejected", () => {
   for (const change of [
     { body: body.replace('"5"', '"6"') },
