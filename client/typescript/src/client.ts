@@ -89,7 +89,12 @@ export class Client {
 
   /** Returns the text of a transaction's full receipt proof, for `verifyReceiptProof`. */
   async receiptProof(hash: string): Promise<string> {
-    return canonicalProof(found(await this.call("ledger_getFullReceiptProof", hash), `the transaction ${hash}`));
+    const proof = found(await this.call("ledger_getFullReceiptProof", hash), `the transaction ${hash}`);
+    // Another transaction's proof would pass verification.
+    if (proof.receipt?.hash !== hash.toLowerCase()) {
+      throw new TallystickError("invalidProof", `the node's receipt proof is not for the transaction ${hash}`);
+    }
+    return canonicalProof(proof);
   }
 
   /**
