@@ -72,7 +72,9 @@ func (p *payCall) payWithKey(ctx context.Context) (*wire.Receipt, error) {
 			return nil, e
 		case r.Outcome == wire.OutcomePaid:
 			return r.Receipt, nil
-		case failure != nil && version <= failedAt:
+		case version < failedAt: // a cache or a replica hides later attempts, one of which may be paid
+			return nil, p.storeError(fmt.Errorf("version %d exists, but the store does not return it", failedAt))
+		case failure != nil && version == failedAt:
 			return refusal, failure
 		case r.Outcome != wire.OutcomeUnknown:
 			refusal, failure, failedAt = nil, p.storeAttempt(ctx, version+1), version

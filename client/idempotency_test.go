@@ -346,6 +346,26 @@ func TestAStaleStoreStopsThePayment(t *testing.T) {
 	}
 }
 
+// laggingStore reads from a replica that has only the first version of a key.
+type laggingStore struct{ DirectoryStore }
+
+func (s laggingStore) Load(_ context.Context, key string) ([]byte, int, error) {
+	record, err := os.ReadFile(filepath.Join(s.KeyDir(key), "1.json"))
+	return record, 1, err
+}
+
+func TestAStaleStoreDoesNotReportAPaidKeyAsFailed(t *testing.T) {
+	l, p := newNonceLedger(t), newKeyedPayment(t)
+	l.refuse = 1
+	c := dial(t, l.fakeNode)
+	_, _ = p.pay(t, c)
+	p.mustPay(t, c)
+	p.options.Store = laggingStore{p.options.Store.(DirectoryStore)}
+	if _, err := p.pay(t, c); wants(t, err, NameIdempotencyStore).Outcome != wire.OutcomeUnknown {
+		t.Error(err)
+	}
+}
+
 const goldenKeyRecord = "testdata/idempotency-record.json"
 
 func TestTheRecordFormatIsStable(t *testing.T) {
