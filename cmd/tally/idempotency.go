@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/client"
@@ -64,7 +65,9 @@ func (f *sendFlags) resumeBuilt(o *operationBuilder) error {
 		return o.err
 	}
 	var body ledger.Body
-	if data, err := textfile.Read(f.builtFile(), txfile.MaxBytes); err == nil && json.Unmarshal(data, &body) == nil {
+	readsFile := slices.ContainsFunc([]string{"file", "admit", "key-file"}, o.c.Flags().Changed) // its contents may have changed
+	if data, err := textfile.Read(f.builtFile(), txfile.MaxBytes); !readsFile && err == nil && json.Unmarshal(data, &body) == nil {
+		body.Sender = cmp.Or(o.from.Address, body.Sender) // the environment may have selected another payer
 		if found, err := f.resume(o, body); found {
 			return err
 		}
