@@ -72,6 +72,9 @@ func (f *sendFlags) resumeBuilt(o *operationBuilder) error {
 			return err
 		}
 	}
+	if _, version, err := f.store.Load(o.c.Context(), f.key); (version > 0 || err != nil) && asFailure(fromClient(o.err)).code == exitRefused {
+		return exitError(exitUsage, o.err, "an earlier command may have paid with this idempotency key; repeat that command unchanged")
+	}
 	return o.err
 }
 
