@@ -36,7 +36,8 @@ const (
 const (
 	intentAccounts = 4 // the last one runs out of money
 	intentSenders  = 40
-	intentGroup    = 8 // identical payments
+	keyedSenders   = 12 // most of them start processes, which would starve each other on a small machine
+	intentGroup    = 8  // identical payments
 )
 
 // Every payment that a sender reports as paid is on the ledger exactly once, and no other
@@ -202,7 +203,7 @@ func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, m
 func (n *Network) runIntents(intents []*intent) {
 	var senders sync.WaitGroup
 	defer senders.Wait()
-	slots := make(chan struct{}, intentSenders)
+	keyless, keyed := make(chan struct{}, intentSenders), make(chan struct{}, keyedSenders)
 	isolated := []string{"TALLY_P2P_LISTEN=" + devnettest.FreeAddress(n.t), "TALLY_P2P_PEERS=" + n.Identity(fullNode).NodeID + "@" + devnettest.FreeAddress(n.t)}
 	for i, in := range intents {
 		switch i % 300 {
@@ -212,6 +213,10 @@ func (n *Network) runIntents(intents []*intent) {
 		case 200:
 			n.Kill(laggingNode)
 			n.Start(laggingNode)
+		}
+		slots := keyless
+		if in.store != "" {
+			slots = keyed
 		}
 		slots <- struct{}{}
 		senders.Go(func() {
