@@ -189,6 +189,7 @@ func TestAKeyBelongsToOnePayment(t *testing.T) {
 			"payee":     func(p *keyedPayment) { p.leg().To[0]++ },
 			"asset":     func(p *keyedPayment) { p.leg().Asset[0]++ },
 			"amount":    func(p *keyedPayment) { p.leg().Amount = ledger.NewAmount(1251) },
+			"bad payee": func(p *keyedPayment) { p.leg().To = crypto.Address{} },
 			"reference": func(p *keyedPayment) { p.leg().Reference = "" },
 			"memo":      func(p *keyedPayment) { p.options.Memo = "March" },
 			"operation": func(p *keyedPayment) { p.op = &ledger.PauseAsset{Asset: settlement} },

@@ -85,6 +85,13 @@ func (c *Client) Pay(ctx context.Context, sender crypto.Address, op ledger.Opera
 	}
 	p := &payCall{client: c, options: o, signers: signers, body: ledger.Body{Sender: sender, Op: op, Memo: o.Memo, ValidUntil: o.ValidUntil}}
 	if e := c.checkBody(&p.body); e != nil {
+		if keyed { // a stored payment is valid, so it is a different one, and it may be paid
+			if _, version, err := o.Store.Load(ctx, o.IdempotencyKey); err != nil {
+				return nil, p.storeError(err)
+			} else if version > 0 {
+				return nil, &Error{Name: NameIdempotencyConflict, Message: "the idempotency key was already used, and this payment is invalid: " + e.Message}
+			}
+		}
 		return nil, notSent(e)
 	}
 	if keyed {
