@@ -132,14 +132,12 @@ func (f *Filter) banned(ids []string) map[string]string {
 // Enforce disconnects peers that lose their authorisation, until ctx ends. CometBFT consults the
 // filter only when a peer connects.
 func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
-	ticker := time.NewTicker(reviewInterval)
-	defer ticker.Stop()
-	for {
+	for tick := time.Tick(reviewInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-f.changed:
-		case <-ticker.C:
+		case <-tick:
 		}
 		peers := sw.Peers().Copy()
 		ids := make([]string, len(peers))

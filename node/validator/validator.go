@@ -151,10 +151,8 @@ type SyncStatus interface {
 func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 	v.reportMissingBlocks()
 	markStarted := sync.OnceFunc(v.markStarted)
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
 	logged, checked := "", int64(0)
-	for {
+	for tick := time.Tick(checkInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -171,7 +169,7 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 				v.signer.SeeCommits(max(checked, last-recentCommits)+1, last)
 				checked = last
 			}
-		case <-ticker.C:
+		case <-tick:
 			if reason := v.Paused(); reason != "" && reason != logged && status.Stalled() {
 				v.log.Warn("the chain is halted", "reason", reason)
 				logged = reason

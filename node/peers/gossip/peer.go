@@ -129,10 +129,8 @@ func (p *peer) try(m *Message) bool {
 
 // send serves the peers until the reactor stops.
 func (r *Reactor) send() {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
 	var last time.Time // when clients' transactions were last sent
-	for {
+	for tick := time.Tick(pollInterval); ; {
 		select {
 		case <-r.Quit():
 			return
@@ -144,7 +142,7 @@ func (r *Reactor) send() {
 			}
 			last = time.Now()
 		case <-r.wake:
-		case <-ticker.C:
+		case <-tick:
 		}
 		r.serveAll(time.Now())
 	}

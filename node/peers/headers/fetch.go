@@ -138,12 +138,10 @@ func (r *Reactor) answer(ctx context.Context, p p2p.Peer, below int64) *Message 
 	if !p.TrySend(p2p.Envelope{ChannelID: Channel, Message: &Message{Below: below}}) {
 		return &Message{}
 	}
-	timeout := time.NewTimer(responseTimeout)
-	defer timeout.Stop()
 	select {
 	case m := <-q.answer:
 		return m
-	case <-timeout.C:
+	case <-time.After(responseTimeout):
 	case <-ctx.Done():
 	}
 	return &Message{}

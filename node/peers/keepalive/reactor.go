@@ -101,13 +101,11 @@ func (*Reactor) Receive(e p2p.Envelope) {
 
 // run checks all peers and sends them the status, until the reactor stops.
 func (r *Reactor) run() {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for {
+	for tick := time.Tick(interval); ; {
 		select {
 		case <-r.Quit():
 			return
-		case <-ticker.C:
+		case <-tick:
 		}
 		status := &Status{Height: uint64(r.height()), Time: time.Now().UnixMilli()}
 		for _, p := range r.Switch.Peers().Copy() {

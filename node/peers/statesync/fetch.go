@@ -79,9 +79,7 @@ type Options struct {
 func (r *Reactor) Fetch(ctx context.Context, o Options) error {
 	defer close(r.ended)
 	f := newFetcher(o)
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for ctx.Err() == nil { // cancellation takes priority over pending events
+	for tick := time.Tick(pollInterval); ctx.Err() == nil; { // cancellation takes priority over pending events
 		select {
 		case <-ctx.Done():
 		case e := <-r.events:
@@ -90,7 +88,7 @@ func (r *Reactor) Fetch(ctx context.Context, o Options) error {
 			} else if err != nil {
 				f.fault(e.peer.ID(), err)
 			}
-		case <-ticker.C:
+		case <-tick:
 		}
 		if done, err := f.proceed(); done || err != nil {
 			return err

@@ -178,9 +178,7 @@ func (r *Peers) Wait(commitsAlone bool, quit <-chan struct{}) bool {
 			return true
 		}
 		if timeout == nil && (connected > 0 || commitsAlone) {
-			timer := time.NewTimer(responseTimeout)
-			defer timer.Stop()
-			timeout = timer.C
+			timeout = time.After(responseTimeout)
 		}
 		select {
 		case <-quit:
