@@ -30,8 +30,6 @@ type client struct {
 	callback atomic.Pointer[abcicli.Callback]
 }
 
-var _ abcicli.Client = (*client)(nil)
-
 // SetResponseCallback implements abcicli.Client. The mempool sets it once.
 func (c *client) SetResponseCallback(cb abcicli.Callback) { c.callback.Store(&cb) }
 

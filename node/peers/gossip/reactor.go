@@ -64,8 +64,6 @@ type Reactor struct {
 	peers map[p2p.ID]*peer // guarded by mu
 }
 
-var _ p2p.Reactor = (*Reactor)(nil)
-
 // New returns a reactor for pool. The `syncing` function reports whether the node is in block sync, during
 // which the reactor drops peers' transactions.
 func New(pool Pool, syncing func() bool, metrics prometheus.Registerer) *Reactor {

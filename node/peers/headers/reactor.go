@@ -50,8 +50,6 @@ type request struct {
 	answer chan *Message // capacity 1
 }
 
-var _ p2p.Reactor = (*Reactor)(nil)
-
 // New returns a reactor that serves headers from the given store.
 func New(blocks comet.HeaderStore) *Reactor {
 	r := &Reactor{blocks: blocks, latency: map[p2p.ID]time.Duration{}, banned: map[p2p.ID]bool{}}

@@ -33,8 +33,6 @@ type Reactor struct {
 	running sync.WaitGroup
 }
 
-var _ p2p.Reactor = (*Reactor)(nil)
-
 // New returns a reactor. The `height` function must return the height of the node's latest block.
 func New(height func() ledger.Height) *Reactor {
 	r := &Reactor{height: height}

@@ -30,8 +30,6 @@ type event struct {
 	message any
 }
 
-var _ p2p.Reactor = (*Reactor)(nil)
-
 // NewReactor returns a reactor for a switch that is used only by Fetch.
 func NewReactor() *Reactor {
 	r := &Reactor{events: make(chan event), ended: make(chan struct{})}

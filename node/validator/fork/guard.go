@@ -67,8 +67,6 @@ type divergence struct {
 	signed bool // a valid commit for the other history was seen
 }
 
-var _ p2p.Reactor = (*Guard)(nil)
-
 // New returns a Guard, and logs any evidence that is already stored.
 func New(o Options) *Guard {
 	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}}

@@ -43,8 +43,6 @@ type request struct {
 	address types.Address
 }
 
-var _ p2p.Reactor = (*Peers)(nil)
-
 // NewPeers returns the reactor for the validator with the given address. The reactor calls `see` with each
 // vote of that validator that a peer reports. `newest` returns the latest vote that this node has from a
 // given validator, and may block.
