@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
-	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -118,18 +117,9 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 	})
 	peers.SetLogger(e.Log)
 	e.SetReactor("SIGNER", fork.Gate(peers, peers.Receive))
-	e.SetReactor(comet.ConsensusReactor, fork.Gate(signer.NewReactor(e.Reactor, v.signer, peers, v.o.Stopping), v.previewVote))
+	// Double-sign protection also sees the votes that are still queued for the comparison of histories.
+	e.SetReactor(comet.ConsensusReactor, fork.Gate(signer.NewReactor(e.Reactor, v.signer, peers, v.o.Stopping), v.signer.SeeMessage))
 	return nil
-}
-
-// previewVote passes a peer's vote to double-sign protection while the vote is still queued, waiting for this
-// node to compare its history with the peer's.
-func (v *Validator) previewVote(e p2p.Envelope) {
-	if m, ok := e.Message.(*cmtcons.Vote); ok && m.Vote != nil {
-		if vote, err := types.VoteFromProto(m.Vote); err == nil {
-			v.signer.See(vote)
-		}
-	}
 }
 
 // Committed notifies the validator of a new block. It does not block.

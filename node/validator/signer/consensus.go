@@ -54,12 +54,17 @@ func (r *Reactor) SwitchToConsensus(s state.State, skipWAL bool) {
 
 // Receive implements p2p.Reactor.
 func (r *Reactor) Receive(e p2p.Envelope) {
-	if m, is := e.Message.(*cmtcons.Vote); is && m.Vote != nil && bytes.Equal(m.Vote.ValidatorAddress, r.signer.address) {
+	r.signer.SeeMessage(e)
+	r.ConsensusReactor.Receive(e)
+}
+
+// SeeMessage calls See if a peer's consensus message is a vote with this validator's address.
+func (s *Signer) SeeMessage(e p2p.Envelope) {
+	if m, is := e.Message.(*cmtcons.Vote); is && m.Vote != nil && bytes.Equal(m.Vote.ValidatorAddress, s.address) {
 		if vote, err := types.VoteFromProto(m.Vote); err == nil {
-			r.signer.See(vote)
+			s.See(vote)
 		}
 	}
-	r.ConsensusReactor.Receive(e)
 }
 
 // oldCommits is the number of recent commits that are searched for a validator's signature. If the
