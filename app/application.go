@@ -165,6 +165,7 @@ func New(s *store.Store, o Options) (*Application, error) {
 	a.latest.Store(c)
 	a.pending.setState(c)
 	if err := a.checkProtocol(); err != nil {
+		err.Starting = true
 		return nil, fmt.Errorf("open application: %w", err)
 	}
 	return a, nil

@@ -62,7 +62,7 @@ func versions(known []uint64) string {
 }
 
 // outdated returns an error if the block after c needs an unsupported protocol version.
-func (a *Application) outdated(c *committed) error {
+func (a *Application) outdated(c *committed) *OutdatedError {
 	u := c.due()
 	if u == nil || a.supportsProtocol(u.Version) || a.skips(c) {
 		return nil
@@ -97,28 +97,20 @@ func (a *Application) supportsProtocol(version uint64) bool {
 
 // checkProtocol returns an error if the committed state or the next block needs an
 // unsupported protocol version.
-func (a *Application) checkProtocol() error {
+func (a *Application) checkProtocol() *OutdatedError {
 	c := a.latest.Load()
 	if c.net == nil {
 		return nil
 	}
 	if !a.supportsProtocol(c.protocol) {
-		return starting(a.outdatedBy(ledger.Upgrade{Version: c.protocol, Height: c.height}, c))
+		return a.outdatedBy(ledger.Upgrade{Version: c.protocol, Height: c.height}, c)
 	}
 	if err := a.outdated(c); err != nil {
-		return starting(err)
+		return err
 	}
 	a.warnUnsupportedUpgrade(&committed{}, c)
 	a.logPendingSkip(c)
 	return nil
-}
-
-// If err is an OutdatedError, the `starting` function marks it as having occurred during startup.
-func starting(err error) error {
-	if outdated, is := err.(*OutdatedError); is {
-		outdated.Starting = true
-	}
-	return err
 }
 
 // announce tells CometBFT the new application version, if an upgrade takes effect in
@@ -139,8 +131,8 @@ func (a *Application) Outdated() error {
 	if passed := a.missedUpgrade.Load(); passed != nil {
 		return passed
 	}
-	if c := a.latest.Load(); c.net != nil {
-		return a.outdated(c)
+	if err := a.outdated(a.latest.Load()); err != nil {
+		return err
 	}
 	return nil
 }
