@@ -11,7 +11,6 @@ import (
 
 	abci "github.com/cometbft/cometbft/abci/types"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 )
@@ -37,11 +36,7 @@ type execution struct {
 	done    chan struct{} // closed once the fields below are set
 
 	response *abci.ResponseFinalizeBlock
-	events   []ledger.Event // block-level events
-	results  []ledger.TxResult
-	codes    []ledger.Code
-	changes  []ledger.Change
-	growth   map[crypto.Address]int64
+	result   *ledger.BlockResult
 	staged   *store.Staged
 	err      error
 
@@ -114,11 +109,7 @@ func (a *Application) run(e *execution, c *committed) {
 		// Revert the version that was announced one block earlier, so that headers keep the active version.
 		e.response.ConsensusParamUpdates = versionUpdate(c.protocol)
 	}
-	e.events, e.results, e.changes, e.growth = result.Events, result.Results, result.Changes, result.Growth
-	e.codes = make([]ledger.Code, len(result.Results))
-	for i := range result.Results {
-		e.codes[i] = result.Results[i].Code
-	}
+	e.result = result
 }
 
 // stage computes the state root that results from e's changes.
@@ -184,7 +175,7 @@ func (a *Application) FinalizeBlock(_ context.Context, req *abci.RequestFinalize
 // ProcessProposal.
 func (a *Application) cacheIncludable(e *execution) {
 	for i, tx := range e.block.Txs {
-		if e.codes[i].SpendsNonce() {
+		if e.result.Results[i].Code.SpendsNonce() {
 			a.cache.put(tx)
 		}
 	}
@@ -221,13 +212,13 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 	a.lower()
 	a.countResults(e)
 	a.recent.add(e.executed())
-	if a.options.StateGrew != nil && len(e.growth) > 0 {
-		a.options.StateGrew(e.block.Time, e.growth)
+	if a.options.StateGrew != nil && len(e.result.Growth) > 0 {
+		a.options.StateGrew(e.block.Time, e.result.Growth)
 	}
 	if a.options.Committed != nil {
 		a.options.Committed(e.block.Height)
 	}
-	if a.options.MembersChanged != nil && membersChanged(e.changes) {
+	if a.options.MembersChanged != nil && membersChanged(e.result.Changes) {
 		a.options.MembersChanged()
 	}
 	return &abci.ResponseCommit{}, nil
@@ -236,8 +227,8 @@ func (a *Application) Commit(context.Context, *abci.RequestCommit) (*abci.Respon
 // countResults records the result codes of a block's transactions in the metrics.
 func (a *Application) countResults(e *execution) {
 	counts := make(map[ledger.Code]int)
-	for _, code := range e.codes {
-		counts[code]++
+	for i := range e.result.Results {
+		counts[e.result.Results[i].Code]++
 	}
 	for code, n := range counts {
 		a.metrics.results.WithLabelValues(code.String()).Add(float64(n))

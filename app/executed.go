@@ -61,7 +61,7 @@ func (a *Application) Executed(height ledger.Height) (ledger.ExecutedBlock, bool
 func (e *execution) executed() ledger.ExecutedBlock {
 	b := ledger.ExecutedBlock{
 		Height: e.block.Height, Time: e.block.Time, Root: e.staged.Root(),
-		Txs: e.block.Txs, Results: e.results, Events: e.events,
+		Txs: e.block.Txs, Results: e.result.Results, Events: e.result.Events,
 	}
 	copy(b.Hash[:], e.block.hash)
 	return b

@@ -230,7 +230,7 @@ func TestPendingTableIsAList(t *testing.T) {
 			},
 			"spend": func(r *rapid.T) {
 				tx := draw(r)
-				p.spend([]*ledger.Tx{tx}, []ledger.Code{ledger.Applied})
+				p.spend([]*ledger.Tx{tx}, []ledger.TxResult{{Code: ledger.Applied}})
 				drop(func(x *ledger.Tx) bool { return x.Sender == tx.Sender && x.Nonce == tx.Nonce })
 			},
 			"expire": func(r *rapid.T) {
@@ -292,7 +292,7 @@ func TestAfterGoesOn(t *testing.T) {
 			more, seq = next != seq, next
 		}
 		for n := range uint64(99) {
-			p.spend([]*ledger.Tx{numberedTx(byte(round), n, 0)}, []ledger.Code{ledger.Applied})
+			p.spend([]*ledger.Tx{numberedTx(byte(round), n, 0)}, []ledger.TxResult{{Code: ledger.Applied}})
 		}
 	}
 	if seen != 5000 || p.len() != 50 || len(p.arrived) > 2*50+minSweep+1 {

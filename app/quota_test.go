@@ -328,7 +328,7 @@ func TestQuotasCount(t *testing.T) {
 			},
 			"spend": func(r *rapid.T) {
 				tx := numberedTx(byte3(r, "sender"), rapid.Uint64Range(0, 8).Draw(r, "nonce"), 0)
-				p.spend([]*ledger.Tx{tx}, []ledger.Code{ledger.Applied})
+				p.spend([]*ledger.Tx{tx}, []ledger.TxResult{{Code: ledger.Applied}})
 			},
 			"move": func(r *rapid.T) {
 				sender, member := crypto.Address{byte3(r, "sender")}, crypto.Address{byte3(r, "member")}

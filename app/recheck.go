@@ -30,11 +30,11 @@ func (a *Application) updatePool(e *execution, before, now *committed) error {
 	a.latest.Store(now)
 	p.setState(now)
 	waited := p.measureLatency(e.block.Txs, time.Now())
-	a.dropped(droppedSpent, p.spend(e.block.Txs, e.codes))
+	a.dropped(droppedSpent, p.spend(e.block.Txs, e.result.Results))
 	a.pacer.committed(waited)
 	a.congestion.committed(time.Now(), waited.weight, e.lastRound, now.maxBytes)
 	a.dropped(droppedExpired, p.expire(now.time))
-	affected, err := p.affected(e.changes, before, now)
+	affected, err := p.affected(e.result.Changes, before, now)
 	if err != nil {
 		return fmt.Errorf("update the mempool: %w", err)
 	}
@@ -96,7 +96,7 @@ func (p *pendingTable) oldest() (since time.Time) {
 // spend removes the block's transactions from the mempool. It also drops any other pending transaction whose
 // nonce the block spent, and returns the number dropped. Each sender in the block moves to the back of its
 // member's queue. The caller must hold mu.
-func (p *pendingTable) spend(txs []*ledger.Tx, codes []ledger.Code) (dropped int) {
+func (p *pendingTable) spend(txs []*ledger.Tx, results []ledger.TxResult) (dropped int) {
 	for i, tx := range txs {
 		if s := p.senders[tx.Sender]; s != nil {
 			s.group.senders.MoveToBack(s.place)
@@ -104,7 +104,7 @@ func (p *pendingTable) spend(txs []*ledger.Tx, codes []ledger.Code) (dropped int
 		if e := p.hashes[tx.Hash]; e != nil {
 			p.remove(e)
 		}
-		if e := p.byID(tx); e != nil && codes[i].SpendsNonce() {
+		if e := p.byID(tx); e != nil && results[i].Code.SpendsNonce() {
 			p.remove(e)
 			dropped++
 		}
