@@ -40,10 +40,8 @@ func (a *admissions) add(hash crypto.Hash) {
 func (a *admissions) after(number uint64, limit int) (hashes []crypto.Hash, upTo uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	number = min(number, a.last)
-	if oldest := a.last - uint64(len(a.kept)); number < oldest {
-		number = oldest
-	}
+	oldest := a.last - uint64(len(a.kept))
+	number = max(oldest, min(number, a.last))
 	for ; number < a.last && len(hashes) < limit; number++ {
 		hashes = append(hashes, a.kept[number%keptAdmissions])
 	}

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"container/heap"
 	"container/list"
 
@@ -147,10 +148,7 @@ type groupHeap []*memberQueue
 
 func (h groupHeap) Len() int { return len(h) }
 func (h groupHeap) Less(i, j int) bool {
-	if h[i].weight != h[j].weight {
-		return h[i].weight < h[j].weight
-	}
-	return h[i].first < h[j].first
+	return cmp.Or(cmp.Compare(h[i].weight, h[j].weight), cmp.Compare(h[i].first, h[j].first)) < 0
 }
 func (h groupHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
 

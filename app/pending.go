@@ -2,6 +2,7 @@ package app
 
 import (
 	"container/list"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -168,12 +169,7 @@ func needsOnlySender(tx *ledger.Tx) bool {
 	if !ok {
 		return len(tx.Authorisers()) == 1
 	}
-	for i := range t.Legs {
-		if t.Legs[i].From != tx.Sender {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(t.Legs, func(leg ledger.Leg) bool { return leg.From != tx.Sender })
 }
 
 // remove deletes e from every index. The caller must hold mu.

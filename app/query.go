@@ -50,8 +50,8 @@ func (a *Application) Query(_ context.Context, req *abci.RequestQuery) (*abci.Re
 	if err == nil {
 		return res, nil
 	}
-	var refused *queryError
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[*queryError](err)
+	if !ok {
 		refused = &queryError{CodeInternal, "internal error; the node is stopping"}
 		a.fail(fmt.Errorf("query %q: %w", req.Path, err))
 	}

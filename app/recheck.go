@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -148,7 +149,7 @@ func (p *pendingTable) affected(changes []ledger.Change, before, now *committed)
 		if all, err := needsFullRecheck(before.reader, c); err != nil {
 			return nil, err
 		} else if all {
-			found = p.all(found)
+			found = slices.AppendSeq(found, maps.Values(p.hashes))
 			continue
 		}
 		address, isAccount := accountOf(c.Key)
@@ -169,9 +170,7 @@ func (p *pendingTable) affected(changes []ledger.Change, before, now *committed)
 		anyMoved = anyMoved || moved
 	}
 	if anyMoved {
-		for e := range p.shared {
-			found = append(found, e)
-		}
+		found = slices.AppendSeq(found, maps.Keys(p.shared))
 	}
 	return distinct(found), nil
 }
@@ -207,14 +206,6 @@ func distinct(found []*pendingTx) []*pendingTx {
 	return slices.Compact(found)
 }
 
-// The `all` method appends every pending transaction to `found`. The caller must hold mu.
-func (p *pendingTable) all(found []*pendingTx) []*pendingTx {
-	for _, e := range p.hashes {
-		found = append(found, e)
-	}
-	return found
-}
-
 // The `all` method appends the sender's pending transactions to `found`, and recomputes the sender's
 // lowest nonce.
 func (s *senderPending) all(found []*pendingTx) []*pendingTx {
@@ -228,30 +219,26 @@ func (s *senderPending) all(found []*pendingTx) []*pendingTx {
 	return found
 }
 
-var accountKey = ledger.KeyAccount(crypto.Address{})
+var accountPrefix = ledger.KeyAccounts()
 
 // memberKey is the key prefix of member records.
 var memberKey = ledger.KeyMember(crypto.Address{})[:len(ledger.KeyMember(crypto.Address{}))-crypto.AddressSize]
 
 // accountOf returns the address in key, if it is the key of an account record.
 func accountOf(key []byte) (address crypto.Address, ok bool) {
-	prefix := accountKey[:len(accountKey)-crypto.AddressSize]
-	if len(key) != len(accountKey) || !bytes.HasPrefix(key, prefix) {
+	rest, ok := bytes.CutPrefix(key, accountPrefix)
+	if !ok || len(rest) != crypto.AddressSize {
 		return address, false
 	}
-	copy(address[:], key[len(prefix):])
-	return address, true
+	return crypto.Address(rest), true
 }
 
 // compareAccounts decodes the account record in the change c. The result `moved` is true if the account's
 // status, sponsor or authority changed.
 func compareAccounts(before ledger.Reader, c ledger.Change) (now ledger.Account, moved bool, err error) {
 	was, err := before.Get(c.Key)
-	if err != nil {
+	if err != nil || was == nil { // a new account cannot have pending transactions
 		return now, false, err
-	}
-	if was == nil { // a new account cannot have pending transactions
-		return now, false, nil
 	}
 	old, err := ledger.DecodeAccount(was)
 	if err != nil {

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/tallystick/tallystick/app"
@@ -115,10 +116,6 @@ func (b *backlog) markSent(chosen []app.Waiting) {
 // forget shrinks sentEarly once it has grown large, by removing the entries that the send cursor has passed.
 func (b *backlog) forget(sent uint64) {
 	if len(b.sentEarly) > 2*window {
-		for seq := range b.sentEarly {
-			if seq <= sent {
-				delete(b.sentEarly, seq)
-			}
-		}
+		maps.DeleteFunc(b.sentEarly, func(seq uint64, _ bool) bool { return seq <= sent })
 	}
 }
