@@ -260,7 +260,11 @@ func (a *Application) MaxBlockBytes() uint64 { return a.latest.Load().maxBytes }
 // includable transactions. Decode must not be called before genesis. The result retains raw, may be shared and
 // must not be modified.
 func (a *Application) Decode(raw []byte) *ledger.Tx {
-	return a.decode(a.Network(), raw)
+	tx, _, known := a.lookup(a.Network(), raw)
+	if !known {
+		a.recoverSigners(tx) // the result is not cached, because the transaction has not been validated
+	}
+	return tx
 }
 
 // Err returns the environment failure that stopped the application, or nil.

@@ -12,13 +12,11 @@ import (
 
 // ClientCreator connects CometBFT to the application in the same process. Unlike CometBFT's local client, the
 // clients that it creates take no lock, because a lock would make concurrent calls wait for each other.
-func (a *Application) ClientCreator() proxy.ClientCreator { return clientCreator{a} }
-
-type clientCreator struct{ app *Application }
+func (a *Application) ClientCreator() proxy.ClientCreator { return a }
 
 // NewABCIClient implements proxy.ClientCreator.
-func (c clientCreator) NewABCIClient() (abcicli.Client, error) {
-	l := &client{Application: c.app}
+func (a *Application) NewABCIClient() (abcicli.Client, error) {
+	l := &client{Application: a}
 	l.BaseService = *service.NewBaseService(nil, "applicationClient", l)
 	return l, nil
 }

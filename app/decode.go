@@ -23,16 +23,6 @@ func (a *Application) lookup(net *ledger.Network, raw []byte) (tx *ledger.Tx, co
 	return tx, code, false
 }
 
-// decode decodes raw and recovers its signers. It does not cache the result, because
-// the transaction has not been validated.
-func (a *Application) decode(net *ledger.Network, raw []byte) *ledger.Tx {
-	tx, _, known := a.lookup(net, raw)
-	if !known {
-		a.recoverSigners(tx)
-	}
-	return tx
-}
-
 // recoverSigners recovers the signers of an uncached transaction.
 func (a *Application) recoverSigners(tx *ledger.Tx) ledger.Code {
 	defer a.count(tx)
