@@ -28,11 +28,6 @@ type job struct {
 	size    int64
 }
 
-// messageJob returns the job for a whole message.
-func messageJob(from *peer, m *Message) job {
-	return job{from: from, message: m, size: int64(len(m.bytes))}
-}
-
 // flow is a FIFO queue of one peer's jobs that share a flowKey.
 type flow struct {
 	key   flowKey
@@ -58,10 +53,10 @@ type queue struct {
 func newQueue() *queue { return &queue{jobs: make(chan struct{}, queueJobs)} }
 
 // put adds the job for a whole message. It returns false if the queue or the peer's share is full.
-func (q *queue) put(j job) (ok bool) {
+func (q *queue) put(from *peer, m *Message) (ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.add(j, flowKey{})
+	return q.add(job{from: from, message: m, size: int64(len(m.bytes))}, flowKey{})
 }
 
 // putSorted adds a member's transactions to its flow, and takes ownership of them.

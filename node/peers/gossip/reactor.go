@@ -167,7 +167,7 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 // enqueue queues as much of a message as fits, and reports whether the whole message was queued.
 func (r *Reactor) enqueue(from *peer, m *Message) (all bool) {
 	if m.kind != kindTxs || from.bytes.Load() < fifoBytes {
-		return r.queue.put(messageJob(from, m))
+		return r.queue.put(from, m)
 	}
 	all = true
 	for _, p := range splitByMember(m, r.pool.Member) {

@@ -507,7 +507,7 @@ func TestPeersTakeTurns(t *testing.T) {
 		peers = append(peers, newPeer(mock.NewPeer(net.IPv4(127, 0, 0, 1))))
 	}
 	put := func(peer, n int) bool {
-		return q.put(messageJob(peers[peer], newHashes(kindHave, []crypto.Hash{{byte(peer), byte(n)}})))
+		return q.put(peers[peer], newHashes(kindHave, []crypto.Hash{{byte(peer), byte(n)}}))
 	}
 	for n := range peerJobs {
 		if !put(0, n) {
