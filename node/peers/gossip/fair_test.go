@@ -93,7 +93,7 @@ func TestAnswersAndNewsTakeTurns(t *testing.T) {
 	}
 	pool.flood(2, 40, batchBytes/2)
 	p.want(hashes)
-	b := batcher{pool: pool, relayAfter: time.Hour}
+	b := Reactor{pool: pool, relayAfter: time.Hour}
 	for range 6 {
 		l.room = 1
 		b.serve(p, time.Now())
@@ -146,14 +146,14 @@ func TestBehindSendsEverythingOnce(t *testing.T) {
 			}
 		}
 		l.room = random.IntN(3)
-		b := batcher{pool: pool, relayAfter: time.Hour}
+		b := Reactor{pool: pool, relayAfter: time.Hour}
 		b.serve(p, time.Now())
 		if p.backlog != nil && len(p.backlog.sentEarly) > 3*window {
 			t.Fatalf("%d are remembered as sent ahead", len(p.backlog.sentEarly))
 		}
 	}
 	l.room = 1 << 20
-	(&batcher{pool: pool, relayAfter: time.Hour}).serve(p, time.Now())
+	(&Reactor{pool: pool, relayAfter: time.Hour}).serve(p, time.Now())
 	seen := map[crypto.Hash]bool{}
 	for _, m := range l.taken {
 		size := 0

@@ -153,10 +153,9 @@ func (r *Reactor) serveAll(now time.Time) {
 	r.mu.Lock()
 	peers := slices.Collect(maps.Values(r.peers))
 	r.mu.Unlock()
-	b := batcher{pool: r.pool, relayAfter: r.relayAfter}
 	for _, p := range peers {
 		r.greet(p, now)
-		b.serve(p, now)
+		r.serve(p, now)
 	}
 }
 
@@ -177,23 +176,17 @@ func (r *Reactor) greet(p *peer, now time.Time) {
 	}
 }
 
-// batcher builds and sends the messages for peers.
-type batcher struct {
-	pool       Pool
-	relayAfter time.Duration
-}
-
 // serve sends transactions and announcements until none are left or the connection is full.
-func (b *batcher) serve(p *peer, now time.Time) {
+func (r *Reactor) serve(p *peer, now time.Time) {
 	if p.greeted.Load() && now.Sub(p.lastAnnouncedAll) >= announceAllInterval {
 		p.greeted.Store(false)
 		p.ready, p.lastAnnouncedAll, p.announced = true, now, 0
-		p.sent = b.pool.WaitingAfter(math.MaxUint64, nil)
+		p.sent = r.pool.WaitingAfter(math.MaxUint64, nil)
 		p.joined = p.sent
 		p.backlog = nil
 	}
-	if p.ready && b.send(p) {
-		b.announce(p, now)
+	if p.ready && r.sendTxs(p) {
+		r.announce(p, now)
 	}
 }
 
@@ -206,13 +199,13 @@ const (
 	busy                 // the connection is full
 )
 
-// send alternates between transactions from this node's clients and transactions that the peer requested, so
+// sendTxs alternates between transactions from this node's clients and transactions that the peer requested, so
 // that neither kind starves the other. It returns false if the connection is full.
-func (b *batcher) send(p *peer) bool {
+func (r *Reactor) sendTxs(p *peer) bool {
 	for idles := 0; idles < 2; {
-		step := b.forward
+		step := r.forward
 		if p.answerNext {
-			step = b.answer
+			step = r.answer
 		}
 		switch step(p) {
 		case busy:
@@ -231,8 +224,8 @@ func (b *batcher) send(p *peer) bool {
 }
 
 // answer sends one message of requested transactions.
-func (b *batcher) answer(p *peer) progress {
-	txs, taken := p.takeWanted(b.pool)
+func (r *Reactor) answer(p *peer) progress {
+	txs, taken := p.takeWanted(r.pool)
 	switch {
 	case len(taken) == 0:
 		return idle
@@ -244,11 +237,11 @@ func (b *batcher) answer(p *peer) progress {
 }
 
 // forward sends a message of clients' transactions.
-func (b *batcher) forward(p *peer) progress {
+func (r *Reactor) forward(p *peer) progress {
 	if p.backlog != nil {
-		return p.catchUp(b.pool)
+		return p.catchUp(r.pool)
 	}
-	m, next := b.batch(p.sent)
+	m, next := r.batch(p.sent)
 	if m != nil && !p.try(m) {
 		return busy
 	}
@@ -260,10 +253,10 @@ func (b *batcher) forward(p *peer) progress {
 
 // batch returns a message with the clients' transactions that follow a sequence number, or nil if there are
 // none. It also returns the new cursor.
-func (b *batcher) batch(after uint64) (*Message, uint64) {
+func (r *Reactor) batch(after uint64) (*Message, uint64) {
 	var txs [][]byte
 	size := 0
-	next := b.pool.WaitingAfter(after, func(w app.Waiting) bool {
+	next := r.pool.WaitingAfter(after, func(w app.Waiting) bool {
 		if w.Peer != "" {
 			return true
 		}
@@ -281,12 +274,12 @@ func (b *batcher) batch(after uint64) (*Message, uint64) {
 
 // announce sends a peer the hashes of two kinds of transactions: those that came from other peers and have
 // been pending for relayAfter, and all that were pending at this peer's last greeting.
-func (b *batcher) announce(p *peer, now time.Time) {
+func (r *Reactor) announce(p *peer, now time.Time) {
 	for {
 		var hashes []crypto.Hash
-		next := b.pool.WaitingAfter(p.announced, func(w app.Waiting) bool {
+		next := r.pool.WaitingAfter(p.announced, func(w app.Waiting) bool {
 			old := w.Seq <= p.joined
-			if !old && now.Sub(w.Since) < b.relayAfter || len(hashes) == maxHashes {
+			if !old && now.Sub(w.Since) < r.relayAfter || len(hashes) == maxHashes {
 				return false
 			}
 			if w.Peer != string(p.id) && (old || w.Peer != "") {
