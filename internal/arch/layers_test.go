@@ -13,7 +13,7 @@ import (
 // earlier rows.
 var layers = map[string][][]string{
 	"node": {
-		{"setup", "control"},
+		{"setup", "control", "internal"},
 		{"comet"},
 		{"storage"},
 		{"peers", "validator"},

@@ -14,7 +14,7 @@ var signerPackages = []string{
 	"config", "config/atomicfile", "config/jsonfile", "config/textfile", "config/tomlfile",
 	"crypto", "ledger",
 	"internal/dirlock", "internal/signerprogram",
-	"node/comet/wal", "node/setup/card", "node/setup/nodehome",
+	"node/comet/wal", "node/internal/reactor", "node/setup/card", "node/setup/nodehome",
 	"node/validator/pkcs11", "node/validator/remotesigner", "node/validator/signer",
 }
 

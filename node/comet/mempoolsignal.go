@@ -8,6 +8,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // tokenPool is the part of CometBFT's mempool that mempoolSignal uses.
@@ -30,13 +31,8 @@ func newMempoolSignal(pool tokenPool) *mempoolSignal {
 	return &mempoolSignal{pool: pool, key: types.Tx(app.Token).Key(), raised: make(chan struct{}, 1)}
 }
 
-// Raise implements app.Signal.
-func (s *mempoolSignal) Raise() {
-	select {
-	case s.raised <- struct{}{}:
-	default: // already raised
-	}
-}
+// Raise implements app.Signal. The signal may already be raised.
+func (s *mempoolSignal) Raise() { reactor.TrySend(s.raised, struct{}{}) }
 
 // Lower implements app.Signal. The token may already be absent.
 func (s *mempoolSignal) Lower() { _ = s.pool.RemoveTxByKey(s.key) }

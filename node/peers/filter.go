@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 const (
@@ -73,13 +74,8 @@ func (f *Filter) NewABCIClient() (abcicli.Client, error) {
 	return filteredClient{client, f}, nil
 }
 
-// MembersChanged schedules a review of the connected peers. It does not block.
-func (f *Filter) MembersChanged() {
-	select {
-	case f.changed <- struct{}{}:
-	default: // already scheduled
-	}
-}
+// MembersChanged schedules a review of the connected peers, unless one is already scheduled. It does not block.
+func (f *Filter) MembersChanged() { reactor.TrySend(f.changed, struct{}{}) }
 
 // refusalOf returns the reason why a node may not connect, or "" if it may.
 func (f *Filter) refusalOf(id string) string {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
@@ -124,10 +125,7 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 
 // Committed notifies the validator of a new block. It does not block.
 func (v *Validator) Committed(height ledger.Height) {
-	select {
-	case v.committed <- height:
-	default: // the next notification covers this block too
-	}
+	reactor.TrySend(v.committed, height) // if the channel is full, the next notification covers this block too
 }
 
 // SyncStatus reports whether the node is catching up and whether the chain is halted.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // The numbers of the protobuf fields that this file reads without decoding their message.
@@ -26,14 +27,13 @@ const (
 const maxShortBytes = 32
 
 // Message is any message on the channel. It leaves a block encoded.
-type Message struct{ inner proto.Message }
+type Message struct {
+	reactor.Custom
+	inner proto.Message
+}
 
 func (m *Message) Reset()         { m.inner = nil }
 func (m *Message) String() string { return fmt.Sprint(m.inner) }
-func (*Message) ProtoMessage()    {}
-
-// Merge lets CometBFT clone an empty Message.
-func (*Message) Merge(proto.Message) {}
 
 // Unwrap implements p2p.Unwrapper. It returns a *Block, or one of CometBFT's other messages.
 func (m *Message) Unwrap() (proto.Message, error) { return m.inner, nil }

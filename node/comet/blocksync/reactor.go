@@ -18,6 +18,8 @@ import (
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 const (
@@ -130,14 +132,7 @@ func (r *Reactor) RemovePeer(p p2p.Peer, _ any) {
 }
 
 // enqueue adds a task for a peer, unless the peer already has too many.
-func enqueue(p p2p.Peer, t task) bool {
-	select {
-	case p.Get(tasksKey).(chan task) <- t:
-		return true
-	default:
-		return false
-	}
-}
+func enqueue(p p2p.Peer, t task) bool { return reactor.TrySend(p.Get(tasksKey).(chan task), t) }
 
 // send runs a peer's tasks until it disconnects.
 func (r *Reactor) send(p p2p.Peer) {
@@ -204,10 +199,7 @@ func (r *Reactor) update(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	reactor.TrySend(r.wake, struct{}{})
 }
 
 func (r *Reactor) status() proto.Message {

@@ -4,10 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/cosmos/gogoproto/proto"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // A message is one byte for its kind, followed by:
@@ -39,6 +38,7 @@ const (
 // Message is a gossip message and its encoding. It implements the parts of proto.Message that CometBFT's
 // connections need.
 type Message struct {
+	reactor.Custom
 	kind   byte
 	txs    [][]byte // slices of the bytes field
 	hashes []crypto.Hash
@@ -135,14 +135,4 @@ func (m *Message) Reset() { *m = Message{} }
 // String implements proto.Message.
 func (m *Message) String() string {
 	return fmt.Sprintf("gossip message of kind %d, %d bytes", m.kind, len(m.bytes))
-}
-
-// ProtoMessage implements proto.Message.
-func (*Message) ProtoMessage() {}
-
-// Merge implements proto.Merger. Connections use it to clone the empty message.
-func (m *Message) Merge(from proto.Message) {
-	if other, ok := from.(*Message); ok {
-		*m = *other
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // Pool is the node's mempool. It must be safe for concurrent use.
@@ -49,13 +50,12 @@ const (
 
 // Reactor gossips one node's transactions. Create it with New.
 type Reactor struct {
-	p2p.BaseReactor
+	reactor.Base
 	pool    Pool
 	syncing func() bool
 	queue   *queue
 	wake    chan struct{} // wakes the send goroutine; capacity 1
 	dropped prometheus.Counter
-	running sync.WaitGroup
 	// relayAfter is a field so that tests can change it.
 	relayAfter time.Duration
 	workers    int // goroutines that validate transactions
@@ -91,17 +91,10 @@ func (*Reactor) GetChannels() []*p2p.ChannelDescriptor {
 // OnStart implements service.Service.
 func (r *Reactor) OnStart() error {
 	for range r.workers {
-		r.running.Go(r.work)
+		r.Running.Go(r.work)
 	}
-	r.running.Go(r.send)
+	r.Running.Go(r.send)
 	return nil
-}
-
-// Stop implements p2p.Reactor. It waits for the workers, so the state can be closed afterwards.
-func (r *Reactor) Stop() error {
-	err := r.BaseReactor.Stop()
-	r.running.Wait()
-	return err
 }
 
 // peerKey is the key under which a connection stores its *peer.
@@ -133,12 +126,7 @@ func (r *Reactor) RemovePeer(p p2p.Peer, _ any) {
 }
 
 // notify wakes the send goroutine.
-func (r *Reactor) notify() {
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
-}
+func (r *Reactor) notify() { reactor.TrySend(r.wake, struct{}{}) }
 
 // Receive implements p2p.Reactor. It never blocks, because that would delay the peer's votes and blocks.
 func (r *Reactor) Receive(e p2p.Envelope) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/screen"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // Channel carries header requests and responses.
@@ -74,10 +75,7 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 	case !ours:
 	case m.Answer:
 		if q := r.pending.Load(); q != nil && q.peer == e.Src.ID() && q.below == m.Below { // unsolicited responses are ignored
-			select {
-			case q.answer <- m:
-			default: // duplicate response
-			}
+			reactor.TrySend(q.answer, m) // a duplicate response is dropped
 		}
 	default:
 		e.Src.TrySend(p2p.Envelope{ChannelID: Channel, Message: &Message{Below: m.Below, Answer: true, Headers: r.below(m.Below)}})

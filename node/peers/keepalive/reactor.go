@@ -2,7 +2,6 @@ package keepalive
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // Channel carries Status messages.
@@ -28,9 +28,8 @@ const (
 
 // Reactor exchanges status messages with peers. Create it with New.
 type Reactor struct {
-	p2p.BaseReactor
-	height  func() ledger.Height
-	running sync.WaitGroup
+	reactor.Base
+	height func() ledger.Height
 }
 
 // New returns a reactor. The `height` function must return the height of the node's latest block.
@@ -47,15 +46,8 @@ func (*Reactor) GetChannels() []*p2p.ChannelDescriptor {
 }
 
 func (r *Reactor) OnStart() error {
-	r.running.Go(r.run)
+	r.Running.Go(r.run)
 	return nil
-}
-
-// Stop implements service.Service. It waits for the current check to finish.
-func (r *Reactor) Stop() error {
-	err := r.BaseReactor.Stop()
-	r.running.Wait()
-	return err
 }
 
 // peerKey is the key under which a connection stores its *peer.

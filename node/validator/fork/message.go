@@ -7,9 +7,9 @@ import (
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // Channel carries the messages that the package comment specifies.
@@ -26,6 +26,7 @@ const (
 // message is a request or a response. It implements the parts of proto.Message that
 // CometBFT's connections need.
 type message struct {
+	reactor.Custom
 	kind   byte
 	height int64
 	commit *types.Commit // of a response; may be nil
@@ -84,14 +85,4 @@ func (m *message) Reset() { *m = message{} }
 // String implements proto.Message.
 func (m *message) String() string {
 	return fmt.Sprintf("history message of kind %d, height %d", m.kind, m.height)
-}
-
-// ProtoMessage implements proto.Message.
-func (*message) ProtoMessage() {}
-
-// Merge implements proto.Merger. Connections use it to clone the empty message.
-func (m *message) Merge(from proto.Message) {
-	if other, ok := from.(*message); ok {
-		*m = *other
-	}
 }

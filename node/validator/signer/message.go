@@ -7,7 +7,8 @@ import (
 	"github.com/cometbft/cometbft/crypto"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
-	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // A message is one byte for its kind, followed by:
@@ -25,6 +26,7 @@ const maxMessageBytes = 1 << 10
 // Message is a message on Channel and its encoding. It implements the parts of proto.Message that
 // CometBFT's connections need.
 type Message struct {
+	reactor.Custom
 	kind    byte
 	address types.Address // in a request
 	vote    *types.Vote   // in a response; may be nil
@@ -95,14 +97,4 @@ func (m *Message) Reset() { *m = Message{} }
 // String implements proto.Message.
 func (m *Message) String() string {
 	return fmt.Sprintf("signer message of kind %d, %d bytes", m.kind, len(m.bytes))
-}
-
-// ProtoMessage implements proto.Message.
-func (*Message) ProtoMessage() {}
-
-// Merge implements proto.Merger. Connections use it to clone the empty message.
-func (m *Message) Merge(from proto.Message) {
-	if other, ok := from.(*Message); ok {
-		*m = *other
-	}
 }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 const (
@@ -20,13 +22,12 @@ const (
 // Peers is the reactor that asks each new peer for this validator's latest vote, and serves the same
 // request from other validators. Peers of earlier releases lack the channel and are not asked.
 type Peers struct {
-	p2p.BaseReactor
-	see       func(*types.Vote)
-	newest    func(types.Address) *types.Vote
-	address   types.Address
-	requests  chan request
-	answering sync.WaitGroup
-	changed   chan struct{} // signals a change in peers; capacity 1
+	reactor.Base
+	see      func(*types.Vote)
+	newest   func(types.Address) *types.Vote
+	address  types.Address
+	requests chan request
+	changed  chan struct{} // signals a change in peers; capacity 1
 
 	mu    sync.Mutex
 	peers map[p2p.ID]*peer // connected peers; guarded by mu
@@ -64,7 +65,7 @@ func (*Peers) GetChannels() []*p2p.ChannelDescriptor {
 
 // OnStart implements service.Service.
 func (r *Peers) OnStart() error {
-	r.answering.Go(func() {
+	r.Running.Go(func() {
 		for {
 			select {
 			case <-r.Quit():
@@ -75,13 +76,6 @@ func (r *Peers) OnStart() error {
 		}
 	})
 	return nil
-}
-
-// Stop implements p2p.Reactor. It waits for the current response, so the stores can be closed afterwards.
-func (r *Peers) Stop() error {
-	err := r.BaseReactor.Stop()
-	r.answering.Wait()
-	return err
 }
 
 // AddPeer implements p2p.Reactor.
@@ -113,12 +107,7 @@ func (r *Peers) expects(p p2p.Peer) bool {
 	return known != nil && known.connection == p && known.open
 }
 
-func (r *Peers) notify() {
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
-}
+func (r *Peers) notify() { reactor.TrySend(r.changed, struct{}{}) }
 
 // RemovePeer implements p2p.Reactor.
 func (r *Peers) RemovePeer(p p2p.Peer, _ any) {
@@ -146,10 +135,7 @@ func (r *Peers) Receive(e p2p.Envelope) {
 		}
 	case e.Src.Get(askedKey) == nil:
 		e.Src.Set(askedKey, true)
-		select {
-		case r.requests <- request{e.Src, m.address}:
-		default: // the peer will time out and continue
-		}
+		reactor.TrySend(r.requests, request{e.Src, m.address}) // if the queue is full, the peer will time out and continue
 	}
 }
 
