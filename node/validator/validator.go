@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
-	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
@@ -118,26 +118,14 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 	})
 	peers.SetLogger(e.Log)
 	e.SetReactor("SIGNER", fork.Gate(peers, peers.Receive))
-	e.SetReactor(comet.ConsensusReactor, fork.Gate(signer.NewReactor(e.Reactor, v.signer, peers, v.o.Stopping), v.previewVote))
+	// Double-sign protection also sees the votes that are still queued for the comparison of histories.
+	e.SetReactor(comet.ConsensusReactor, fork.Gate(signer.NewReactor(e.Reactor, v.signer, peers, v.o.Stopping), v.signer.SeeMessage))
 	return nil
-}
-
-// previewVote passes a peer's vote to double-sign protection while the vote is still queued, waiting for this
-// node to compare its history with the peer's.
-func (v *Validator) previewVote(e p2p.Envelope) {
-	if m, ok := e.Message.(*cmtcons.Vote); ok && m.Vote != nil {
-		if vote, err := types.VoteFromProto(m.Vote); err == nil {
-			v.signer.See(vote)
-		}
-	}
 }
 
 // Committed notifies the validator of a new block. It does not block.
 func (v *Validator) Committed(height ledger.Height) {
-	select {
-	case v.committed <- height:
-	default: // the next notification covers this block too
-	}
+	reactor.TrySend(v.committed, height) // if the channel is full, the next notification covers this block too
 }
 
 // SyncStatus reports whether the node is catching up and whether the chain is halted.
@@ -151,10 +139,8 @@ type SyncStatus interface {
 func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 	v.reportMissingBlocks()
 	markStarted := sync.OnceFunc(v.markStarted)
-	ticker := time.NewTicker(checkInterval)
-	defer ticker.Stop()
 	logged, checked := "", int64(0)
-	for {
+	for tick := time.Tick(checkInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -171,7 +157,7 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 				v.signer.SeeCommits(max(checked, last-recentCommits)+1, last)
 				checked = last
 			}
-		case <-ticker.C:
+		case <-tick:
 			if reason := v.Paused(); reason != "" && reason != logged && status.Stalled() {
 				v.log.Warn("the chain is halted", "reason", reason)
 				logged = reason

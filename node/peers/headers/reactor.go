@@ -18,6 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/comet/screen"
+	"github.com/tallystick/tallystick/node/internal/reactor"
 )
 
 // Channel carries header requests and responses.
@@ -50,8 +51,6 @@ type request struct {
 	answer chan *Message // capacity 1
 }
 
-var _ p2p.Reactor = (*Reactor)(nil)
-
 // New returns a reactor that serves headers from the given store.
 func New(blocks comet.HeaderStore) *Reactor {
 	r := &Reactor{blocks: blocks, latency: map[p2p.ID]time.Duration{}, banned: map[p2p.ID]bool{}}
@@ -76,10 +75,7 @@ func (r *Reactor) Receive(e p2p.Envelope) {
 	case !ours:
 	case m.Answer:
 		if q := r.pending.Load(); q != nil && q.peer == e.Src.ID() && q.below == m.Below { // unsolicited responses are ignored
-			select {
-			case q.answer <- m:
-			default: // duplicate response
-			}
+			reactor.TrySend(q.answer, m) // a duplicate response is dropped
 		}
 	default:
 		e.Src.TrySend(p2p.Envelope{ChannelID: Channel, Message: &Message{Below: m.Below, Answer: true, Headers: r.below(m.Below)}})
