@@ -233,7 +233,7 @@ func TestNothingPrivateIsServed(t *testing.T) {
 			t.Errorf("%s is served", m.Name)
 		}
 		for _, p := range m.Params {
-			if regexp.MustCompile(`(?i)private|secret|passw|passphrase|mnemonic|apikey`).MatchString(p.Name + p.Form.Expects) {
+			if regexp.MustCompile(`(?i)private|secret|passw|passphrase|mnemonic|apikey`).MatchString(p.Name + p.Expects) {
 				t.Errorf("%s asks for %s", m.Name, p.Name)
 			}
 		}

@@ -37,7 +37,7 @@ var everyMethod, theDocument = func() ([]*jsonrpc.Method, []byte) {
 func methodNamed(name string) *jsonrpc.Method { return jsonrpc.MethodIndex(everyMethod)[name] }
 
 // wanted is what a parameter of a method is said to have to be.
-func wanted(method string, i int) string { return methodNamed(method).Params[i].Form.Expects }
+func wanted(method string, i int) string { return methodNamed(method).Params[i].Expects }
 
 // bareErrors are the methods of which web3.py takes every error with an object as data
 // for a contract's revert.

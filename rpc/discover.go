@@ -22,9 +22,7 @@ func discoverMethod(version string) *jsonrpc.Method {
 		return json.Marshal(json.RawMessage(strings.Replace(openRPCDocument, `"version": "dev"`, `"version": `+string(quoted), 1)))
 	})
 	return &jsonrpc.Method{
-		Name: "rpc_discover", Summary: "Get this OpenRPC document.",
-		Description: "Also available as rpc.discover.",
-		Result:      jsonrpc.Returns("openrpc", jsonrpc.SchemaNamed("OpenRPC")),
+		Name: "rpc_discover",
 		Handle: func(context.Context, *jsonrpc.Request) (any, error) {
 			text, err := compact()
 			return jsonrpc.RawResult(text), err

@@ -141,9 +141,9 @@ func TestWrongParametersAreNamed(t *testing.T) {
 			t.Fatalf("%s has no valid parameters in this test", m.Name)
 		}
 		for i, p := range m.Params {
-			bads := badValues[p.Form.Expects]
+			bads := badValues[p.Expects]
 			if len(bads) == 0 {
-				t.Fatalf("no bad values for %q", p.Form.Expects)
+				t.Fatalf("no bad values for %q", p.Expects)
 			}
 			if p.Required {
 				bads = append([]string{"null"}, bads...)
@@ -154,7 +154,7 @@ func TestWrongParametersAreNamed(t *testing.T) {
 				copy(params, good)
 				params[i] = json.RawMessage(bad)
 				e := h.refused(t, jsonrpc.CodeInvalidParams, "invalidParams", m.Name, params...)
-				if !strings.Contains(e.Message, fmt.Sprintf("%q", p.Name)) || !strings.Contains(e.Message, p.Form.Expects) || len(e.Message) > 1000 || strings.Contains(e.Message, "Go ") {
+				if !strings.Contains(e.Message, fmt.Sprintf("%q", p.Name)) || !strings.Contains(e.Message, p.Expects) || len(e.Message) > 1000 || strings.Contains(e.Message, "Go ") {
 					t.Errorf("%s with %s %.100s: %s", m.Name, p.Name, bad, e.Message)
 				}
 			}
@@ -224,7 +224,7 @@ func TestSchemasOfParametersAgreeWithTheServer(t *testing.T) {
 	for _, m := range everyMethod {
 		for i, p := range m.Params {
 		values:
-			for _, bad := range badValues[p.Form.Expects] {
+			for _, bad := range badValues[p.Expects] {
 				for _, text := range finer {
 					if strings.Contains(bad, text) {
 						continue values

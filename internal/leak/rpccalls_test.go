@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/openrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -61,10 +62,7 @@ func (c *chain) methodCalls(m *jsonrpc.Method, s subject) (calls []call) {
 
 // argumentsFor derives arguments from a parameter's schema. A nil value omits an optional parameter.
 func (c *chain) argumentsFor(m *jsonrpc.Method, p jsonrpc.Param, s subject) []argument {
-	schema := p.Form.Schema.Name
-	if schema == "" {
-		schema = p.Form.Schema.Type.Name()
-	}
+	schema := openrpc.ParamSchemaName(m.Name, p.Name)
 	switch schema + " " + p.Name {
 	case "Body tx":
 		return c.bodies(s)

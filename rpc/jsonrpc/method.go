@@ -3,21 +3,16 @@ package jsonrpc
 import (
 	"cmp"
 	"context"
-	"reflect"
 	"strings"
 
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// Method is an entry of the method table, which is used both to dispatch calls
-// and to generate the OpenRPC document.
+// Method is an entry of the method table. Package openrpc generates the OpenRPC document from the table and from its
+// own description of each method.
 type Method struct {
 	Name          string
-	Summary       string // one line
-	Description   string // further details that a caller needs
 	Params        []Param
-	Result        Result
-	Errors        []int         // error codes beyond those common to all methods
 	Waits         bool          // waits for a receipt
 	Heavy         bool          // may read thousands of blocks or receipts
 	Scope         apikey.Scopes // the scope that a key needs; zero means Read
@@ -75,56 +70,16 @@ func Answer3[A, B, C, R any](takeA func(*Request) A, takeB func(*Request) B, tak
 
 // Param is one positional parameter.
 type Param struct {
-	Name        string
-	Required    bool // optional parameters come last
-	Form        Form
-	Description string
+	Name     string
+	Required bool   // optional parameters come last
+	Expects  string // describes the accepted values, for error messages
 }
 
 // Required returns a required parameter.
-func Required(name string, f Form, description string) Param {
-	return Param{name, true, f, description}
-}
+func Required(name, expects string) Param { return Param{name, true, expects} }
 
 // Optional returns a parameter that may be omitted or null.
-func Optional(name string, f Form, description string) Param {
-	return Param{name, false, f, description}
-}
-
-// Form describes the values that a parameter accepts.
-type Form struct {
-	Expects string // a description for error messages
-	Schema  Schema
-}
-
-// NewForm returns a Form with a description and a JSON schema.
-func NewForm(expects string, s Schema) Form { return Form{expects, s} }
-
-// Schema identifies a value's JSON schema in the OpenRPC document, either by
-// the Go type that encoding/json encodes or by a schema name.
-type Schema struct {
-	Type reflect.Type
-	Name string
-}
-
-// SchemaOf returns the schema of T's JSON encoding.
-func SchemaOf[T any]() Schema { return Schema{Type: reflect.TypeFor[T]()} }
-
-// SchemaNamed returns a schema that package openrpc defines by name.
-func SchemaNamed(name string) Schema { return Schema{Name: name} }
-
-// Result describes what a method returns.
-type Result struct {
-	Name   string
-	Null   string // the condition under which it is null; empty if never
-	Schema Schema
-}
-
-// Returns describes a result that is never null.
-func Returns(name string, s Schema) Result { return Result{name, "", s} }
-
-// ReturnsOrNull describes a result that can be null. The nullable argument explains when it is null.
-func ReturnsOrNull(name, nullable string, s Schema) Result { return Result{name, nullable, s} }
+func Optional(name, expects string) Param { return Param{name, false, expects} }
 
 // MethodIndex returns a map from name to method.
 func MethodIndex(table []*Method) map[string]*Method {

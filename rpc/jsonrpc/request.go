@@ -47,7 +47,7 @@ func (req *Request) Fail(format string, args ...any) {
 	}
 	param := req.method.Params[req.next-1]
 	req.Err = KindParams.With("parameter %q (%d of %d) of %s %s; expected %s",
-		param.Name, req.next, len(req.method.Params), req.method.Name, fmt.Sprintf(format, args...), param.Form.Expects)
+		param.Name, req.next, len(req.method.Params), req.method.Name, fmt.Sprintf(format, args...), param.Expects)
 }
 
 // Request.is reports whether raw has the type that TypeName calls `want`. It records an error for any other type.

@@ -40,13 +40,16 @@ var (
 	errorsOfAll = []errorComponent{errorInvalidParams, errorInvalidInput, errorUnavailable}
 )
 
-// Document generates the OpenRPC document from the method table and the Go
-// types of the methods' parameters and results.
+// Document generates the OpenRPC document from the method table, the methods' documentation and the Go
+// types of their parameters and results. It fails if the table and the documentation disagree.
 func Document(methodTable []*jsonrpc.Method, version string) ([]byte, error) {
+	if err := checkDocs(methodTable); err != nil {
+		return nil, fmt.Errorf("rpc: build the OpenRPC document: %w", err)
+	}
 	g := &schemas{defined: map[string]schema{}}
 	methods := make([]schema, len(methodTable))
 	for i, m := range methodTable {
-		methods[i] = describe(m, g)
+		methods[i] = describe(m, methodDocs[m.Name], g)
 	}
 	refTo[wire.Notice](g) // include it although no method returns it
 	data := g.of(reflect.TypeFor[wire.ErrorData]())
@@ -86,23 +89,23 @@ func componentOf(code int) errorComponent {
 }
 
 // schema returns the schema of a parameter or result.
-func (g *schemas) schema(s jsonrpc.Schema) schema {
-	if s.Type != nil {
-		return g.of(s.Type)
+func (g *schemas) schema(s schemaID) schema {
+	if s.goType != nil {
+		return g.of(s.goType)
 	}
-	return named(s.Name)(g)
+	return named(s.name)(g)
 }
 
-func describe(m *jsonrpc.Method, g *schemas) schema {
+func describe(m *jsonrpc.Method, doc methodDoc, g *schemas) schema {
 	params := make([]schema, len(m.Params))
 	for i, p := range m.Params {
-		params[i] = schema{{"name", p.Name}, {"description", p.Description}, {"required", p.Required}, {"schema", g.schema(p.Form.Schema)}}
+		params[i] = schema{{"name", p.Name}, {"description", doc.params[i].description}, {"required", p.Required}, {"schema", g.schema(doc.params[i].schema)}}
 	}
-	of := g.schema(m.Result.Schema)
-	result := schema{{"name", m.Result.Name}}
-	if m.Result.Null != "" {
+	of := g.schema(doc.result.schema)
+	result := schema{{"name", doc.result.name}}
+	if doc.result.null != "" {
 		of = nullable(of)
-		result = append(result, member{"description", "null when " + m.Result.Null})
+		result = append(result, member{"description", "null when " + doc.result.null})
 	}
 	result = append(result, member{"schema", of})
 	errors := []schema{}
@@ -110,15 +113,15 @@ func describe(m *jsonrpc.Method, g *schemas) schema {
 	if jsonrpc.IsEthereum(m.Name) {
 		all = append(all, errorLimitExceeded)
 	}
-	for _, code := range m.Errors {
+	for _, code := range doc.errors {
 		all = append(all, componentOf(code))
 	}
 	for _, e := range all {
 		errors = append(errors, schema{{"$ref", "#/components/errors/" + e.key}})
 	}
-	out := schema{{"name", m.Name}, {"summary", m.Summary}}
-	if m.Description != "" {
-		out = append(out, member{"description", m.Description})
+	out := schema{{"name", m.Name}, {"summary", doc.summary}}
+	if doc.description != "" {
+		out = append(out, member{"description", doc.description})
 	}
 	return append(out, member{"paramStructure", "by-position"}, member{"params", params},
 		member{"result", result}, member{"errors", errors}, member{"x-scope", m.NeededScope().String()},
