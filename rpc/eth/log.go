@@ -31,15 +31,6 @@ type Log struct {
 	Removed          bool           `json:"removed"`  // always false: blocks are final
 }
 
-// logPosition holds the log fields that depend on the transaction.
-type logPosition struct {
-	height ledger.Height
-	block  crypto.Hash
-	time   uint64
-	hash   crypto.Hash
-	index  uint32
-}
-
 // isLog reports whether an event is shown as a log.
 func isLog(e *ledger.Event) bool { return e.Type.Movement().ChangesOwner() || isApproval(e) }
 
@@ -51,17 +42,18 @@ func isApproval(e *ledger.Event) bool {
 	return (revoked || e.Type == ledger.EventAllowanceGranted) && e.AllowanceID().Purpose == ledger.PurposePay
 }
 
-// log builds the log for an event that isLog accepts. From is zero for an issue, and To is zero for a redemption.
-func (w *logPosition) log(e *ledger.Event, logIndex uint32) *Log {
+// log builds the log for an event that isLog accepts, in the transaction with this hash. From is zero for an issue,
+// and To is zero for a redemption.
+func (w *Place) log(hash crypto.Hash, e *ledger.Event, logIndex uint32) *Log {
 	topic, amount := TransferTopic, e.Amount.Bytes32()
 	if isApproval(e) {
 		topic, amount = ApprovalTopic, e.Remaining.Bytes32()
 	}
 	return &Log{
 		Address: common.Address(e.Asset), Topics: []common.Hash{topic, topicOf(e.From), topicOf(e.To)},
-		Data: amount[:], BlockNumber: hexutil.Uint64(w.height), TransactionHash: common.Hash(w.hash),
-		TransactionIndex: hexutil.Uint64(w.index), BlockHash: common.Hash(w.block),
-		BlockTimestamp: hexutil.Uint64(w.time), LogIndex: hexutil.Uint64(logIndex),
+		Data: amount[:], BlockNumber: hexutil.Uint64(w.Height), TransactionHash: common.Hash(hash),
+		TransactionIndex: hexutil.Uint64(w.Index), BlockHash: common.Hash(w.Block),
+		BlockTimestamp: hexutil.Uint64(w.Time), LogIndex: hexutil.Uint64(logIndex),
 	}
 }
 
@@ -73,10 +65,10 @@ func topicOf(a crypto.Address) common.Hash { return common.BytesToHash(a[:]) }
 // first, with the block's hash in place of a transaction hash.
 func NewLogs(c *feed.BlockResults) []*Log {
 	logs := []*Log{}
-	own := logPosition{c.Height, c.Hash, uint64(c.Time), c.Hash, 0}
+	own := Place{Height: c.Height, Block: c.Hash, Time: c.Time}
 	for i := range c.Events {
 		if e := &c.Events[i]; isLog(e) {
-			logs = append(logs, own.log(e, uint32(len(logs))))
+			logs = append(logs, own.log(c.Hash, e, uint32(len(logs))))
 		}
 	}
 	for _, r := range c.Receipts {
@@ -88,10 +80,10 @@ func NewLogs(c *feed.BlockResults) []*Log {
 // logsOf returns the logs of one transaction, numbered from first.
 func logsOf(r *wire.Receipt, first uint32) []*Log {
 	logs := []*Log{}
-	at := logPosition{ledger.Height(r.Height), r.BlockHash, r.BlockTime, r.Hash, r.Index}
+	at := PlaceOf(r)
 	for i := range r.Events {
 		if e := &r.Events[i].Event; isLog(e) {
-			logs = append(logs, at.log(e, first+uint32(len(logs))))
+			logs = append(logs, at.log(r.Hash, e, first+uint32(len(logs))))
 		}
 	}
 	return logs

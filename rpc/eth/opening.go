@@ -90,10 +90,10 @@ func (x *openingLogs) matching(genesis *feed.BlockResults, b *apikey.Binding, f 
 		return nil, err
 	}
 	var logs []*Log
-	at := logPosition{0, genesis.Hash, uint64(genesis.Time), genesis.Hash, 0}
+	at := Place{Block: genesis.Hash, Time: genesis.Time}
 	for i, n := range numbers {
 		index, _ := slices.BinarySearch(seen, n)
-		if log := at.log(&events[i], uint32(index)); f.Matches(log) {
+		if log := at.log(genesis.Hash, &events[i], uint32(index)); f.Matches(log) {
 			logs = append(logs, log)
 		}
 	}
