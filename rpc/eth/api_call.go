@@ -1,12 +1,13 @@
 package eth
 
 import (
+	"fmt"
+
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -236,11 +237,10 @@ func (a *API) shortfallError(code ledger.Code, c *Call, from crypto.Address, sta
 		return err
 	}
 	if has := Wei(net, sum); has.Lt(c.Value) {
-		return insufficientFunds(from, has, c.Value, code)
+		e := native.Refusal(code)
+		e.Code = wire.CodeInvalidInput // as in go-ethereum
+		e.Message = fmt.Sprintf("insufficient funds for gas * price + value: address %s have %s want %s", from, has.Dec(), c.Value.Dec())
+		return e
 	}
 	return reverted(code.Info().Meaning)
-}
-
-func insufficientFunds(from crypto.Address, has, wants *uint256.Int, code ledger.Code) *jsonrpc.Error {
-	return refusalOf(code, "insufficient funds for gas * price + value: address %s have %s want %s", from, has.Dec(), wants.Dec())
 }

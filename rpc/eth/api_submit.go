@@ -24,7 +24,7 @@ func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw 
 	case err != nil:
 		return nil, err
 	case known != nil && known.Height == 0:
-		return nil, alreadyKnown(hash)
+		return nil, jsonrpc.KindAlreadyKnown.With("already known").About(hash)
 	case known != nil:
 		return nil, a.alreadyCommitted(hash, raw, known.Height)
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
@@ -18,14 +17,6 @@ import (
 func reverted(reason string) *jsonrpc.Error {
 	e := jsonrpc.KindReverted.With("execution reverted: %s", reason)
 	e.PlainData = hexutil.Encode(Revert(reason))
-	return e
-}
-
-// refusalOf converts the ledger's refusal to an error with go-ethereum's code and a message that Ethereum
-// clients recognise.
-func refusalOf(code ledger.Code, format string, args ...any) *jsonrpc.Error {
-	e := native.Refusal(code)
-	e.Code, e.Message = wire.CodeInvalidInput, fmt.Sprintf(format, args...)
 	return e
 }
 
@@ -79,8 +70,4 @@ func movesValue(tx *ledger.Tx, net *ledger.Network) bool {
 	}
 	var envelope types.Transaction
 	return envelope.UnmarshalBinary(tx.Raw) == nil && len(envelope.Data()) == 0
-}
-
-func alreadyKnown(hash crypto.Hash) *jsonrpc.Error {
-	return jsonrpc.KindAlreadyKnown.With("already known").About(hash)
 }
