@@ -1,7 +1,6 @@
 package eth
 
 import (
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -27,10 +26,6 @@ func RoundDown(net *ledger.Network, value *uint256.Int) *uint256.Int {
 	rest := new(uint256.Int).Mod(value, weiOfUnit(net))
 	return rest.Sub(value, rest)
 }
-
-// quantity converts a number to Ethereum's JSON form: hex without leading
-// zeros.
-func quantity(v *uint256.Int) hexutil.U256 { return hexutil.U256(*v) }
 
 // These gas amounts are shown to wallets. They match what similar transactions use on Ethereum, so that
 // wallets' checks pass. Gas is neither metered nor charged: its price is zero.

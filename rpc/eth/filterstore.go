@@ -52,7 +52,7 @@ func (a *API) filtersOf(req *jsonrpc.Request) ownedFilters {
 	if req.Binding() == nil {
 		return ownedFilters{filterStore: a.filters}
 	}
-	return ownedFilters{a.boundFilters, req.KeyHash()}
+	return ownedFilters{a.boundFilters, req.Key().Hash}
 }
 
 // add stores a filter and returns its id.

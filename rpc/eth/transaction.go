@@ -72,7 +72,7 @@ func NewTransaction(net *ledger.Network, raw []byte, hash crypto.Hash, at *Place
 func (f *fields) transaction(net *ledger.Network, hash crypto.Hash, sender crypto.Address, at *Place) *Transaction {
 	out := &Transaction{
 		Hash: common.Hash(hash), Type: hexutil.Uint64(f.kind), To: f.to, Nonce: hexutil.Uint64(f.nonce),
-		Value: quantity(f.value), Input: f.input, Gas: hexutil.Uint64(f.gas), ChainID: hexutil.Uint64(net.ChainID),
+		Value: hexutil.U256(*f.value), Input: f.input, Gas: hexutil.Uint64(f.gas), ChainID: hexutil.Uint64(net.ChainID),
 		From: common.Address(sender), Partial: f.partial,
 	}
 	if f.signed != nil {
@@ -100,7 +100,7 @@ func (t *Transaction) addSigned(signed *types.Transaction) {
 
 func bigQuantity(v *big.Int) hexutil.U256 {
 	u, _ := uint256.FromBig(v) // RLP decoding limits it to 256 bits
-	return quantity(u)
+	return hexutil.U256(*u)
 }
 
 // fields holds the transaction data that blocks, transactions and receipts

@@ -38,6 +38,3 @@ func (req *Request) Binding() *apikey.Binding { return req.caller.Binding }
 
 // Key returns the caller's key. If the server requires none, it is a key without restrictions.
 func (req *Request) Key() *apikey.Key { return req.caller }
-
-// KeyHash identifies the caller's key. It is zero if the server requires no key.
-func (req *Request) KeyHash() apikey.Hash { return req.caller.Hash }
