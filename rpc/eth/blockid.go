@@ -95,14 +95,7 @@ func parseBlockObject(raw []byte) (BlockID, error) {
 
 // stringOf reads a JSON string.
 func stringOf(raw []byte) (s string, err error) {
-	raw = bytes.TrimSpace(raw)
-	if len(raw) < 2 || raw[0] != '"' {
-		return "", errors.New("is not a string")
-	}
-	if bytes.IndexByte(raw, '\\') < 0 && raw[len(raw)-1] == '"' {
-		return string(raw[1 : len(raw)-1]), nil
-	}
-	if json.Unmarshal(raw, &s) != nil {
+	if !bytes.HasPrefix(bytes.TrimSpace(raw), []byte(`"`)) || json.Unmarshal(raw, &s) != nil {
 		return "", errors.New("is not a string")
 	}
 	return s, nil
