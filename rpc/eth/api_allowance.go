@@ -65,9 +65,11 @@ func (a *API) simulateAllowanceCall(c *Call, height ledger.Height, op ledger.Ope
 	case body.Sender.IsZero(): // go-ethereum sends an omitted sender as the zero address
 		return c.revert(ledger.CodeUnknownSender)
 	}
-	if body.Nonce, err = nextNonceIn(state, body.Sender); err != nil {
+	nonces, err := native.NonceWindow(state, body.Sender)
+	if err != nil {
 		return err
 	}
+	body.Nonce = nonces.Next
 	if code, err = a.simulateSigned(c, state, time, body); err != nil || code == ledger.Applied {
 		return err
 	}

@@ -180,15 +180,15 @@ func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 	if coin {
 		return a.shortfallError(code, c, leg.From, state)
 	}
-	next, err := nextNonceIn(state, leg.From)
+	nonces, err := native.NonceWindow(state, leg.From)
 	if err != nil {
 		return err
 	}
 	var result ledger.TxResult
 	if len(c.Data) > 0 {
-		result, err = ledger.SimulateCall(net, time, state, next, leg)
+		result, err = ledger.SimulateCall(net, time, state, nonces.Next, leg)
 	} else {
-		body := ledger.Body{Sender: leg.From, Nonce: next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
+		body := ledger.Body{Sender: leg.From, Nonce: nonces.Next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 		// An Ethereum envelope has one signature: that of the sender's own key.
 		result, err = ledger.SimulateBody(net, time, state, &body, []crypto.Address{leg.From})
 	}
@@ -199,16 +199,6 @@ func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 		return a.checkRecipient(c, state, leg.To)
 	}
 	return a.refusedCall(result.Code, c, leg, state)
-}
-
-// nextNonceIn returns an account's next nonce, or 0 if the account does not exist.
-func nextNonceIn(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
-	raw, err := state.Get(ledger.KeyAccount(address))
-	if err != nil || raw == nil {
-		return 0, err
-	}
-	account, err := ledger.DecodeAccount(raw)
-	return account.Window.Next, err
 }
 
 // refusedCall reports a refusal to a wallet as a revert with a reason. If the sender lacks native coin, it uses

@@ -80,8 +80,8 @@ func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID
 		if err != nil {
 			return 0, err
 		}
-		next, err := nextNonceIn(state, address)
-		return uint64(next), err
+		nonces, err := native.NonceWindow(state, address)
+		return uint64(nonces.Next), err
 	}
 	view, err := a.node.View(height)
 	if err != nil {

@@ -34,7 +34,11 @@ func (a *API) outcome(body ledger.Body) (*wire.Outcome, error) {
 	if spender != nil {
 		return wire.OutcomeOf(bodyHash, spender), nil
 	}
-	window, blockTime, err := a.nonceWindow(body.Sender, height)
+	state, blockTime, err := a.node.StateAt(height)
+	if err != nil {
+		return nil, err
+	}
+	window, err := NonceWindow(state, body.Sender)
 	if err != nil {
 		return nil, err
 	}
@@ -74,16 +78,12 @@ func (a *API) openMessage(body *ledger.Body, height ledger.Height) (string, erro
 	return message, err
 }
 
-// nonceWindow returns an account's spent nonces as of the end of a block, and that block's time.
-func (a *API) nonceWindow(address crypto.Address, height ledger.Height) (ledger.Window, ledger.UnixTime, error) {
-	state, blockTime, err := a.node.StateAt(height)
-	if err != nil {
-		return ledger.Window{}, 0, err
-	}
+// NonceWindow returns an account's spent nonces. The window is empty if the account does not exist.
+func NonceWindow(state ledger.Reader, address crypto.Address) (ledger.Window, error) {
 	value, err := state.Get(ledger.KeyAccount(address))
 	if err != nil || value == nil {
-		return ledger.Window{}, blockTime, err
+		return ledger.Window{}, err
 	}
 	account, err := ledger.DecodeAccount(value)
-	return account.Window, blockTime, err
+	return account.Window, err
 }
