@@ -21,10 +21,7 @@ type Bytes []byte
 
 // MarshalText writes 0x and lower-case hex.
 func (b Bytes) MarshalText() ([]byte, error) {
-	out := make([]byte, 2+hex.EncodedLen(len(b)))
-	copy(out, "0x")
-	hex.Encode(out[2:], b)
-	return out, nil
+	return hex.AppendEncode([]byte("0x"), b), nil
 }
 
 // UnmarshalText reads 0x and an even number of hex digits.
