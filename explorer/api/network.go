@@ -88,11 +88,9 @@ func describeEvents(a huma.API, _ *server, op huma.Operation) {
 		{Name: "Last-Event-ID", In: "header", Description: "The ID of the last event received", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
 		{Name: "after", In: "query", Description: "An alternative to Last-Event-ID, for clients that cannot send the header", Schema: &huma.Schema{Type: huma.TypeString, Pattern: "^[0-9]{1,16}$"}},
 	}
-	op.Responses = map[string]*huma.Response{
-		"200": {Description: "The stream", Content: map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeString}}}},
-		"422": problemResponse("Last-Event-ID is not a height"),
-		"429": problemResponse("Too many streams are open"),
-	}
+	op.Responses = fileResponse("The stream", "text/event-stream")
+	op.Responses["422"] = problemResponse("Last-Event-ID is not a height")
+	op.Responses["429"] = problemResponse("Too many streams are open")
 	a.OpenAPI().AddOperation(&op)
 }
 

@@ -61,12 +61,8 @@ func object(doc string, properties map[string]*huma.Schema, required ...string) 
 }
 
 func (eventJSON) Schema(huma.Registry) *huma.Schema {
-	names := []any{}
-	for _, t := range ledger.EventTypes() {
-		names = append(names, t.Name())
-	}
 	return object("An event's type and the fields of that type, which docs/FORMATS.md lists",
-		map[string]*huma.Schema{"type": {Type: huma.TypeString, Enum: names}}, "type")
+		map[string]*huma.Schema{"type": enumOf(ledger.EventTypes())}, "type")
 }
 
 func (bodyJSON) Schema(huma.Registry) *huma.Schema {
