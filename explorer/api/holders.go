@@ -84,7 +84,7 @@ func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool
 	for {
 		for _, h := range part.Items {
 			sum, _ = sum.Add(h.Total) // the comparison below detects an overflow
-			if err := out.Write([]string{h.Account.String(), orEmpty(h.Member), decimal(h.Available), decimal(h.Held), decimal(h.Total),
+			if err := out.Write([]string{h.Account.String(), OrEmpty(h.Member), decimal(h.Available), decimal(h.Held), decimal(h.Total),
 				strconv.FormatBool(h.Frozen), decimal(h.FrozenAmount), symbol, height, text(NameOf(ctx, &h.Account))}); err != nil {
 				return err
 			}

@@ -53,15 +53,15 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 func paymentRow(ctx context.Context, m query.Movement, zone Zone, at query.AsOf, text func(string) string) []string {
 	return []string{
 		m.ID, zone.rfc3339(m.Time), m.Type, describe.PlainDecimal(m.Amount, m.Decimals), text(m.Symbol),
-		orEmpty(m.From), orEmpty(m.To), text(m.ShownReference()), text(m.HoldReference), orEmpty(m.Hold), orEmpty(m.Hash),
+		OrEmpty(m.From), OrEmpty(m.To), text(m.ShownReference()), text(m.HoldReference), OrEmpty(m.Hold), OrEmpty(m.Hash),
 		strconv.FormatUint(at.Height, 10), text(NameOf(ctx, m.From)), text(NameOf(ctx, m.To)),
 	}
 }
 
-// orEmpty formats an optional value.
-func orEmpty[T fmt.Stringer](v *T) string {
+// OrEmpty formats an optional value, or returns "" for nil.
+func OrEmpty[T any](v *T) string {
 	if v == nil {
 		return ""
 	}
-	return (*v).String()
+	return fmt.Sprint(*v)
 }

@@ -177,7 +177,7 @@ type listData[T any] struct {
 func (d *listData[T]) Param(name string) string { return d.params.text(name, 42) }
 
 // Address returns the current value of an address filter, which the user may have pasted as a link.
-func (d *listData[T]) Address(name string) string { return optionalText(d.params.address(name)) }
+func (d *listData[T]) Address(name string) string { return api.OrEmpty(d.params.address(name)) }
 
 // The `list` function reads the requested page of a list, and returns the view v filled with that page. The
 // caller must first parse the list's filters from p.

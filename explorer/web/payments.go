@@ -2,7 +2,6 @@ package web
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -103,9 +102,9 @@ func (d *paymentsData) Amounts() string {
 func (d *paymentsData) CSV() string {
 	f := d.Filter
 	pairs := []string{
-		"asset", d.Symbol, "payer", optionalText(f.Payer), "payee", optionalText(f.Payee), "account", optionalText(f.Account),
+		"asset", d.Symbol, "payer", api.OrEmpty(f.Payer), "payee", api.OrEmpty(f.Payee), "account", api.OrEmpty(f.Account),
 		"minDecimal", plainNumber(f.Min, 0), "maxDecimal", plainNumber(f.Max, 0), "reference", f.Reference, "type", f.Type,
-		"from", optionalText(f.From), "to", optionalText(f.To), "timeZone", d.Period.Zone.String(), "spreadsheet", "true",
+		"from", api.OrEmpty(f.From), "to", api.OrEmpty(f.To), "timeZone", d.Period.Zone.String(), "spreadsheet", "true",
 	}
 	var given []string
 	for pair := range slices.Chunk(pairs, 2) {
@@ -114,12 +113,4 @@ func (d *paymentsData) CSV() string {
 		}
 	}
 	return withQuery(api.Prefix+"/payments.csv", given...)
-}
-
-// optionalText formats an optional value, or returns "" for nil.
-func optionalText[T any](v *T) string {
-	if v == nil {
-		return ""
-	}
-	return fmt.Sprint(*v)
 }
