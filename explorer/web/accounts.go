@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,19 +106,13 @@ func (s *site) account(r *http.Request) (*view, error) {
 // accountLists fills in the lists that do not depend on the page's parameters.
 func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
 	page := query.Page{Limit: accountRows}
-	if d.Payments, err = s.latestPayments(ctx, &d.Address, accountPayments); err != nil {
-		return err
-	}
-	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page); err != nil {
-		return err
-	}
-	if d.Granted, err = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page); err != nil {
-		return err
-	}
-	if d.Received, err = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page); err != nil {
-		return err
-	}
-	if d.History, err = s.q.AccountHistory(ctx, d.Address, page); err != nil || !d.IsMember {
+	var paymentsErr, holdsErr, grantedErr, receivedErr error
+	d.Payments, paymentsErr = s.latestPayments(ctx, &d.Address, accountPayments)
+	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page)
+	d.Granted, grantedErr = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page)
+	d.Received, receivedErr = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page)
+	d.History, err = s.q.AccountHistory(ctx, d.Address, page)
+	if err := cmp.Or(paymentsErr, holdsErr, grantedErr, receivedErr, err); err != nil || !d.IsMember {
 		return err
 	}
 	d.Recoveries, err = s.q.Recoveries(ctx)

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -73,17 +74,12 @@ func (s *site) myAccounts(r *http.Request) (*view, error) {
 
 // myLists fills in the latest payments, open holds, allowances and pending recoveries of all of the key's accounts.
 func (s *site) myLists(ctx context.Context, d *myAccountsData) (err error) {
-	if d.Payments, err = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments}); err != nil {
-		return err
-	}
-	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds}); err != nil {
-		return err
-	}
-	if d.Allowances, err = s.q.Allowances(ctx, query.AllowanceFilter{}, query.Page{Limit: myAllowances}); err != nil {
-		return err
-	}
+	var paymentsErr, holdsErr, allowancesErr error
+	d.Payments, paymentsErr = s.q.Payments(ctx, query.PaymentFilter{}, query.Page{Limit: myPayments})
+	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Status: "open"}, query.Page{Limit: myHolds})
+	d.Allowances, allowancesErr = s.q.Allowances(ctx, query.AllowanceFilter{}, query.Page{Limit: myAllowances})
 	d.Recoveries, err = s.q.Recoveries(ctx)
-	return err
+	return cmp.Or(paymentsErr, holdsErr, allowancesErr, err)
 }
 
 func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount, error) {
