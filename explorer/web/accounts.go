@@ -171,9 +171,10 @@ func (s *site) statementAsset(r *http.Request, balances []query.Balance, name st
 
 // accountMoney fills in the statement and the chart.
 func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (err error) {
-	if d.Statement, err = s.statementCard(r, d.Address, d.Selected.Asset, d.Period, page); err != nil {
+	if d.Statement, err = s.readStatement(r, d.Address, d.Selected.Asset, d.Period, page, cardSummedLines); err != nil {
 		return err
 	}
+	d.Statement.Pager = pagerOf(d.Period.fixed(r), d.Statement.Next, d.Statement.AsOf)
 	points, err := s.q.BalanceSeries(r.Context(), d.Address, d.Selected.Asset, query.NewSpan(d.Period.First, d.Period.Last, 120))
 	if err != nil {
 		return err

@@ -24,15 +24,6 @@ type statementView struct {
 // statement, because the page's default period is the account's whole history.
 const cardSummedLines = 10_000
 
-// statementCard returns the statement on an account's page.
-func (s *site) statementCard(r *http.Request, account, asset crypto.Address, period zonedPeriod, page query.Page) (*statementView, error) {
-	v, err := s.readStatement(r, account, asset, period, page, cardSummedLines)
-	if err == nil {
-		v.Pager = pagerOf(period.fixed(r), v.Next, v.AsOf)
-	}
-	return v, err
-}
-
 func (s *site) readStatement(r *http.Request, account, asset crypto.Address, period zonedPeriod, page query.Page, sumUpTo int) (*statementView, error) {
 	f := query.StatementFilter{Account: account, Asset: asset, From: period.First, SumUpTo: sumUpTo}
 	if period.Last != nil {
