@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,19 +106,13 @@ func (s *site) account(r *http.Request) (*view, error) {
 // accountLists fills in the lists that do not depend on the page's parameters.
 func (s *site) accountLists(ctx context.Context, d *accountData) (err error) {
 	page := query.Page{Limit: accountRows}
-	if d.Payments, err = s.latestPayments(ctx, &d.Address, accountPayments); err != nil {
-		return err
-	}
-	if d.Holds, err = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page); err != nil {
-		return err
-	}
-	if d.Granted, err = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page); err != nil {
-		return err
-	}
-	if d.Received, err = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page); err != nil {
-		return err
-	}
-	if d.History, err = s.q.AccountHistory(ctx, d.Address, page); err != nil || !d.IsMember {
+	var paymentsErr, holdsErr, grantedErr, receivedErr error
+	d.Payments, paymentsErr = s.latestPayments(ctx, &d.Address, accountPayments)
+	d.Holds, holdsErr = s.q.Holds(ctx, query.HoldFilter{Account: &d.Address, Status: "open"}, page)
+	d.Granted, grantedErr = s.q.Allowances(ctx, query.AllowanceFilter{Owner: &d.Address}, page)
+	d.Received, receivedErr = s.q.Allowances(ctx, query.AllowanceFilter{Spender: &d.Address}, page)
+	d.History, err = s.q.AccountHistory(ctx, d.Address, page)
+	if err := cmp.Or(paymentsErr, holdsErr, grantedErr, receivedErr, err); err != nil || !d.IsMember {
 		return err
 	}
 	d.Recoveries, err = s.q.Recoveries(ctx)
@@ -176,9 +171,10 @@ func (s *site) statementAsset(r *http.Request, balances []query.Balance, name st
 
 // accountMoney fills in the statement and the chart.
 func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (err error) {
-	if d.Statement, err = s.statementCard(r, d.Address, d.Selected.Asset, d.Period, page); err != nil {
+	if d.Statement, err = s.readStatement(r, d.Address, d.Selected.Asset, d.Period, page, cardSummedLines); err != nil {
 		return err
 	}
+	d.Statement.Pager = pagerOf(d.Period.fixed(r), d.Statement.Next, d.Statement.AsOf)
 	points, err := s.q.BalanceSeries(r.Context(), d.Address, d.Selected.Asset, query.NewSpan(d.Period.First, d.Period.Last, 120))
 	if err != nil {
 		return err

@@ -1,12 +1,13 @@
 package eth
 
 import (
+	"fmt"
+
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/holiman/uint256"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -179,15 +180,15 @@ func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 	if coin {
 		return a.shortfallError(code, c, leg.From, state)
 	}
-	next, err := nextNonceIn(state, leg.From)
+	nonces, err := native.NonceWindow(state, leg.From)
 	if err != nil {
 		return err
 	}
 	var result ledger.TxResult
 	if len(c.Data) > 0 {
-		result, err = ledger.SimulateCall(net, time, state, next, leg)
+		result, err = ledger.SimulateCall(net, time, state, nonces.Next, leg)
 	} else {
-		body := ledger.Body{Sender: leg.From, Nonce: next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
+		body := ledger.Body{Sender: leg.From, Nonce: nonces.Next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 		// An Ethereum envelope has one signature: that of the sender's own key.
 		result, err = ledger.SimulateBody(net, time, state, &body, []crypto.Address{leg.From})
 	}
@@ -198,16 +199,6 @@ func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 		return a.checkRecipient(c, state, leg.To)
 	}
 	return a.refusedCall(result.Code, c, leg, state)
-}
-
-// nextNonceIn returns an account's next nonce, or 0 if the account does not exist.
-func nextNonceIn(state ledger.Reader, address crypto.Address) (ledger.Nonce, error) {
-	raw, err := state.Get(ledger.KeyAccount(address))
-	if err != nil || raw == nil {
-		return 0, err
-	}
-	account, err := ledger.DecodeAccount(raw)
-	return account.Window.Next, err
 }
 
 // refusedCall reports a refusal to a wallet as a revert with a reason. If the sender lacks native coin, it uses
@@ -236,11 +227,10 @@ func (a *API) shortfallError(code ledger.Code, c *Call, from crypto.Address, sta
 		return err
 	}
 	if has := Wei(net, sum); has.Lt(c.Value) {
-		return insufficientFunds(from, has, c.Value, code)
+		e := native.Refusal(code)
+		e.Code = wire.CodeInvalidInput // as in go-ethereum
+		e.Message = fmt.Sprintf("insufficient funds for gas * price + value: address %s have %s want %s", from, has.Dec(), c.Value.Dec())
+		return e
 	}
 	return reverted(code.Info().Meaning)
-}
-
-func insufficientFunds(from crypto.Address, has, wants *uint256.Int, code ledger.Code) *jsonrpc.Error {
-	return refusalOf(code, "insufficient funds for gas * price + value: address %s have %s want %s", from, has.Dec(), wants.Dec())
 }
