@@ -10,8 +10,12 @@ import (
 // "Tallystick", version: "1", chainId, verifyingContract} with the last 20
 // bytes of the network hash as verifyingContract.
 func (n *Network) TypedDataDigest(body *Body) crypto.Hash {
-	m := messageOf(body, nil)
-	return crypto.TypedDataDigest(n.domain, m.hash())
+	return crypto.TypedDataDigest(n.TypedDataHashes(body))
+}
+
+// TypedDataHashes returns the two hashes that a hardware wallet shows when it signs body.
+func (n *Network) TypedDataHashes(body *Body) (domainSeparator, structHash crypto.Hash) {
+	return n.domain, messageOf(body, nil).hash()
 }
 
 // TypedData is a transaction body in the format that eth_signTypedData_v4 accepts.
