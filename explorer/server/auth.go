@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -20,13 +21,13 @@ type denial struct {
 
 var (
 	deniedNoKey = &denial{http.StatusUnauthorized,
-		"This explorer requires an API key. Send it as a bearer token in the Authorization header, or sign in with a browser."}
+		"This server requires an API key. Send it as a bearer token in the Authorization header, or sign in with a browser."}
 	deniedUnknown = &denial{http.StatusUnauthorized,
 		"This key is not valid. It may be incomplete or revoked. Check it, or ask its issuer for a new one."}
 	deniedExpired = &denial{http.StatusUnauthorized, "This key has expired. Ask its issuer for a new one."}
 	deniedScope   = &denial{http.StatusForbidden, "This key cannot read the ledger. Ask its issuer for a key with the read scope."}
 	deniedKeyFile = &denial{http.StatusServiceUnavailable,
-		"The explorer cannot check keys at the moment, and has logged the cause. Try again later."}
+		"The server cannot check keys at the moment, and has logged the cause. Try again later."}
 )
 
 // caller is an authenticated client.
@@ -35,20 +36,45 @@ type caller struct {
 	valid context.Context // ends when the grant or the session ends
 }
 
-// requireKeys loads the key file and enables sign-in.
-func (s *Server) requireKeys() {
-	s.keys = &keyFile{path: s.o.KeysFile, load: apikey.Load, log: s.o.Log}
+// enableSignIn loads the key file and starts accepting sessions.
+func (s *Server) enableSignIn(site, keysFile string) {
+	s.keys = &keyFile{site: site, path: keysFile, load: apikey.Load, log: s.o.Log}
 	s.keys.reload()
 	s.sessions = newSessions(s.keys, s.o.BasePath, s.o.Log)
 	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath)
+}
+
+// requireKeys enables sign-in and the keys' quotas.
+func (s *Server) requireKeys() {
+	s.enableSignIn("explorer", s.o.KeysFile)
 	s.connectionQuota = apikey.NewQuota("connections", s.o.Limits.Connections)
 	s.streamQuota = apikey.NewQuota("live streams", s.o.Limits.Streams)
 	s.exportQuota = apikey.NewQuota("exports", s.o.Limits.Exports)
 }
 
-// serveProtected serves a request to an explorer that requires keys. A request without a usable key reaches only
-// s.signIn, which cannot read the index.
+// RequireKeys puts another site behind the explorer's sign-in. Its requests reach next only with a key that has the
+// read scope, which is then in their context. The handler follows keysFile until ctx ends, and its log messages
+// start with site.
+func RequireKeys(ctx context.Context, site, keysFile string, log *slog.Logger, next http.Handler) http.Handler {
+	s := &Server{o: Options{Log: log}}
+	s.enableSignIn(site, keysFile)
+	go s.keys.watch(ctx)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.admit(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ bool, _ *apikey.Key) {
+			ratelimit.Pin(r.Context())
+			defer ratelimit.Unpin(r.Context())
+			next.ServeHTTP(w, r)
+		})
+	})
+}
+
+// serveProtected serves a request to an explorer that requires keys.
 func (s *Server) serveProtected(w http.ResponseWriter, r *http.Request, isAPI bool) {
+	s.admit(w, r, isAPI, s.serveWithinQuotas)
+}
+
+// admit passes a request with a usable key to serve. Other requests reach only s.signIn, which cannot read the index.
+func (s *Server) admit(w http.ResponseWriter, r *http.Request, isAPI bool, serve func(http.ResponseWriter, *http.Request, bool, *apikey.Key)) {
 	w = protect(w, r)
 	who, denied := s.authenticate(r)
 	public := web.IsPublic(r.URL.Path)
@@ -74,7 +100,7 @@ func (s *Server) serveProtected(w http.ResponseWriter, r *http.Request, isAPI bo
 	case denied != nil:
 		s.deny(w, r, isAPI, denied)
 	default:
-		s.serveWithinQuotas(w, r, isAPI, &who.grant.key)
+		serve(w, r, isAPI, &who.grant.key)
 	}
 }
 

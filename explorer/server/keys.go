@@ -49,6 +49,7 @@ type grants map[apikey.Hash]*grant
 
 // keyFile follows the key file, so that adding or revoking a key requires no restart.
 type keyFile struct {
+	site    string                                           // starts each log message
 	path    string                                           // empty if the setting was lost, so that no key is ever valid
 	load    func(string, *slog.Logger) ([]apikey.Key, error) // apikey.Load, except in tests
 	log     *slog.Logger
@@ -101,14 +102,14 @@ func (f *keyFile) reload() {
 	if err != nil {
 		f.replace(nil)
 		if err.Error() != f.problem {
-			f.log.Error("explorer: cannot load the API key file; every request is rejected until you correct the file", "err", err)
+			f.log.Error(f.site+": cannot load the API key file; every request is rejected until you correct the file", "err", err)
 		}
 		f.problem = err.Error()
 		return
 	}
 	f.replace(f.grantsFor(keys))
 	f.problem = ""
-	f.log.Info("explorer: loaded the API keys", "path", f.path, "keys", len(keys))
+	f.log.Info(f.site+": loaded the API keys", "path", f.path, "keys", len(keys))
 }
 
 // changed reports whether the file may differ from the one that is loaded.

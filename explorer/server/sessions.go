@@ -63,7 +63,7 @@ func (s *sessions) Open(w http.ResponseWriter, r *http.Request, secret string) (
 	id := rand.Text()
 	s.add(apikey.HashOf(id), g)
 	http.SetCookie(w, s.cookie(r, id))
-	s.log.Info("explorer: signed in", "key", g.key.Name)
+	s.log.Info(s.keys.site+": signed in", "key", g.key.Name)
 	return http.StatusOK, ""
 }
 

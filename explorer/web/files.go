@@ -42,6 +42,13 @@ func loadFiles(root string) *files {
 	return f
 }
 
+// StaticFiles lets another site use the explorer's styles. It returns the function that gives a file's URL path, and
+// the handler for the pattern /static/{name}.
+func StaticFiles() (pathOf func(name string) string, serve http.HandlerFunc) {
+	f := loadFiles("")
+	return f.path, f.serve
+}
+
 // path returns a file's URL path.
 func (f *files) path(name string) string {
 	p, ok := f.named[name]
