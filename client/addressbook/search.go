@@ -1,6 +1,7 @@
 package addressbook
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -28,6 +29,17 @@ func (b *Book) Search(text string) []crypto.Address {
 		found = append(found, b.byName[name]...)
 	}
 	return found
+}
+
+// Accounts returns every account in the book, sorted by name.
+func (b *Book) Accounts() (accounts []crypto.Address) {
+	if b == nil {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.byName)) {
+		accounts = append(accounts, b.byName[name]...)
+	}
+	return accounts
 }
 
 // plainLetters replaces the letters that Unicode does not decompose into a base letter and an accent.

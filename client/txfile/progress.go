@@ -96,6 +96,9 @@ func (f *File) accountProgress(account crypto.Address, authority *wire.Authority
 	return a
 }
 
+// Lacking returns the weight that the account's signatures still lack.
+func (a AccountProgress) Lacking() uint64 { return a.Threshold - min(a.Weight, a.Threshold) }
+
 // weightOf returns the total weight of those signers that are keys of the account.
 func (a AccountProgress) weightOf(signers ...crypto.Address) (total uint64) {
 	for _, k := range slices.Concat(a.Signed, a.Missing) {
