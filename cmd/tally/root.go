@@ -152,7 +152,7 @@ func addCommands(root *cobra.Command) {
 	}
 	section("Getting started", newDevnet(), newVersion())
 	root.SetHelpCommandGroupID("Getting started")
-	section("Accounts and payments", newTransfer(), newPay(), newAccount(), newAsset(), newAllowance(),
+	section("Accounts and payments", newTransfer(), newPay(), newApprovals(), newAccount(), newAsset(), newAllowance(),
 		group("key", "Create, import and export account keys", newKeyNew(), newKeyImport(), newKeyExport(), newKeyList(), newKeyShow()),
 		group("hold", "Reserve funds, then capture, release or settle them", newHoldCreate(), newHoldCapture(), newHoldRelease(), newHoldSettle(), newHoldShow()),
 		group("tx", "Build, sign, send and look up transactions", newTxBuild(), newTxShow(), newTxSign(), newTxJoin(), newTxSend(), newTxGet(), newTxFind(),

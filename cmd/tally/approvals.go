@@ -1,0 +1,156 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/internal/approvals"
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+const approvalsAddress = "127.0.0.1:8090"
+
+func newApprovals() *cobra.Command {
+	return group("approvals", "Collect signatures for payments and votes in a browser", newApprovalsServe(), newApprovalsSubmit(), newApprovalsNonce())
+}
+
+func newApprovalsServe() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "serve",
+		Short:   "Run the web service in which clerks create drafts and approvers sign them",
+		Long:    "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. The service holds no signing key, and sends each draft when it has enough signatures.",
+		Example: "  tally approvals serve --account 0xf39F… --address-book book.csv --explorer http://127.0.0.1:8845",
+	}
+	f, s := addNodeFlags(c), &approvals.Service{}
+	accounts := c.Flags().StringSlice("account", nil, "comma-separated `ADDRESSES` of your organisation's accounts; include the admin account to vote")
+	listen := c.Flags().String("listen", approvalsAddress, "serve the pages on `ADDRESS` (host:port); any host but loopback needs --keys-file and a TLS proxy")
+	c.Flags().StringVar(&s.Dir, "dir", "approvals", "store the drafts in `DIR`")
+	c.Flags().StringVar(&s.AddressBook, "address-book", "", "CSV `FILE` (address, name) of the payees, which also names your accounts and keys")
+	c.Flags().StringVar(&s.KeysFile, "keys-file", "", "require one of the API keys in this `FILE`; clerks need the scopes read and submit, and approvers read")
+	c.Flags().StringVar(&s.Explorer, "explorer", "", "link to the explorer at this `URL`")
+	durationVar(c, &s.ValidFor, "valid-for", 24*time.Hour, "time until a new draft or a reserved nonce expires")
+	return withAction(c, func(c *cobra.Command, _ []string) error {
+		s.Log, s.Explorer = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)), strings.TrimRight(s.Explorer, "/")
+		if err := checkApprovalsFlags(s, *accounts); err != nil {
+			return exitError(exitUsage, err, "")
+		}
+		listener, err := net.Listen("tcp", *listen)
+		if err != nil {
+			return exitError(exitFailed, fmt.Errorf("--listen %s: %w", *listen, err), "stop the process that uses this address, or pass another --listen")
+		}
+		defer listener.Close()
+		ctx, stop := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
+		defer stop()
+		return f.with(ctx, func(timed context.Context, node *client.Client) error {
+			s.Node = node
+			for _, account := range s.Accounts {
+				if _, err := node.Authority(timed, account); err != nil {
+					return err
+				}
+			}
+			if err := node.CheckSubmitScope(timed); err != nil {
+				return err
+			}
+			return s.Run(ctx, listener, func() { fmt.Fprintf(c.OutOrStdout(), "serving http://%s\n", listener.Addr()) })
+		})
+	})
+}
+
+func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
+	switch {
+	case len(accounts) == 0 || s.Dir == "":
+		return errors.New("--account and --dir must not be empty")
+	case s.ValidFor < time.Second:
+		return fmt.Errorf("--valid-for %s: must be at least 1s", s.ValidFor)
+	case s.Explorer != "" && !strings.HasPrefix(s.Explorer, "http://") && !strings.HasPrefix(s.Explorer, "https://"):
+		return errors.New("--explorer must start with http:// or https://")
+	}
+	for _, text := range accounts {
+		account, invalid := parseAddress(text)
+		s.Accounts, err = append(s.Accounts, account), cmp.Or(err, invalid)
+	}
+	if err == nil && s.AddressBook != "" {
+		_, err = addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
+	}
+	if err == nil && s.KeysFile != "" {
+		_, err = apikey.Load(s.KeysFile, s.Log)
+	}
+	return err
+}
+
+// approvalsCommand makes c post to a running service. prepare converts the command's argument to the path and the body.
+func approvalsCommand(c *cobra.Command, prepare func(argument string) (path string, body []byte, err error)) *cobra.Command {
+	f := &nodeFlags{}
+	service := c.Flags().String("service", "http://"+approvalsAddress, "`URL` of the approvals service")
+	durationVar(c, &f.timeout, "timeout", 30*time.Second, "maximum time to wait for the service")
+	f.access.add(c)
+	return withAction(c, func(c *cobra.Command, arguments []string) error {
+		site := strings.TrimRight(*service, "/")
+		path, body, invalid := prepare(arguments[0])
+		access, noAccess := f.access.options()
+		request, err := http.NewRequestWithContext(c.Context(), http.MethodPost, site+path, bytes.NewReader(body))
+		if err = cmp.Or(invalid, noAccess, exitError(exitUsage, err, "")); err != nil {
+			return err
+		}
+		request.Header = client.Header(access.APIKey)
+		response, err := (&http.Client{Timeout: f.timeout, Transport: &http.Transport{TLSClientConfig: access.TLS()}}).Do(request)
+		if err != nil {
+			return exitError(exitUnreachable, err, "check --service; it is safe to run this command again")
+		}
+		defer response.Body.Close()
+		var result approvals.Response
+		switch err := json.NewDecoder(io.LimitReader(response.Body, txfile.MaxBytes)).Decode(&result); {
+		case result.Detail != "":
+			return exitError(exitFailed, errors.New(result.Detail), "")
+		case err != nil || result.Nonce == nil:
+			return exitError(exitUnreachable, fmt.Errorf("%s gave no valid response (status %d)", site, response.StatusCode), "check --service")
+		case result.BodyHash != nil:
+			return show(c, result, fmt.Sprintf("%s/drafts/%s\n", site, result.BodyHash))
+		}
+		return show(c, result, fmt.Sprintln(*result.Nonce))
+	})
+}
+
+func newApprovalsSubmit() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "submit FILE",
+		Short:   "Submit a transaction file for approval",
+		Long:    "Submit the transaction in FILE, and print its page's URL. The service never changes it, and refuses it if its nonce is taken. If the service already has the transaction, it adds the file's signatures.",
+		Example: "  tally approvals submit payroll.json",
+	}
+	return approvalsCommand(c, func(name string) (string, []byte, error) {
+		data, err := readInput(c, name, txfile.MaxBytes)
+		return approvals.DraftsPath, data, err
+	})
+}
+
+func newApprovalsNonce() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "nonce ADDRESS",
+		Short:   "Reserve a nonce for a transaction that you will submit",
+		Long:    "Print a nonce of the account at ADDRESS that none of the service's drafts uses. The service gives it to nobody else until its --valid-for has passed.",
+		Example: "  tally approvals nonce 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
+	}
+	return approvalsCommand(c, func(text string) (string, []byte, error) {
+		account, err := parseAddress(text)
+		return approvals.NoncesPath + account.String(), nil, err
+	})
+}

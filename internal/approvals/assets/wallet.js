@@ -1,0 +1,49 @@
+// Finds the browser's wallets (EIP-6963) and asks one to sign. The service checks every signature itself.
+const wallets = document.getElementById("wallets");
+const note = document.getElementById("walletnote");
+const form = document.getElementById("sign");
+const pending = document.getElementById("pending");
+
+async function useWallet(provider) {
+  const [account] = await provider.request({ method: "eth_requestAccounts" });
+  if (!form) return location.assign(`/?signer=${encodeURIComponent(account)}`);
+  // Wallets sign typed data only for their selected chain.
+  const chainId = `0x${JSON.parse(form.dataset.typed).domain.chainId.toString(16)}`;
+  if ((await provider.request({ method: "eth_chainId" })) !== chainId) {
+    await provider.request({ method: "wallet_switchEthereumChain", params: [{ chainId }] });
+  }
+  form.elements.signature.value = await provider.request({ method: "eth_signTypedData_v4", params: [account, form.dataset.typed] });
+  form.submit();
+}
+
+const announced = new Set();
+function addButton({ detail: { info, provider } }) {
+  if (announced.has(info.uuid)) return;
+  announced.add(info.uuid);
+  const button = wallets.appendChild(document.createElement("button"));
+  button.type = "button";
+  button.textContent = `${wallets.dataset.label} ${info.name}`;
+  note.textContent = "";
+  button.addEventListener("click", () => {
+    note.textContent = "Continue in your wallet.";
+    useWallet(provider).catch((error) => {
+      const unknownChain = error.code === 4902;
+      note.textContent = unknownChain ? "Add this network to your wallet, and try again." : `The wallet reported: ${error.message}`;
+    });
+  });
+}
+
+if (wallets) {
+  addEventListener("eip6963:announceProvider", addButton);
+  dispatchEvent(new Event("eip6963:requestProvider"));
+}
+
+// Reload when the outcome changes. Polling is limited, so that an unattended page lets its session expire.
+for (let polls = 0; pending && polls < 120; polls++) {
+  await new Promise((resolve) => setTimeout(resolve, 500 + 50 * polls));
+  const html = await fetch(location.href).then((response) => (response.status < 500 ? response.text() : "")).catch(() => "");
+  if (html && new DOMParser().parseFromString(html, "text/html").getElementById("pending")?.dataset.version !== pending.dataset.version) {
+    location.reload();
+    break;
+  }
+}

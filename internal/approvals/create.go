@@ -1,0 +1,156 @@
+package approvals
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/tallystick/tallystick/client/noncefile"
+	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// maxOpen limits the drafts without a final outcome. Cancellations are possible even at the limit.
+const maxOpen = 200
+
+// holds matches a draft that has a nonce. A draft frees its nonce only by failing without a receipt. A spent nonce stays
+// taken, because a lagging node can report it as unspent.
+func holds(account crypto.Address, nonce ledger.Nonce) func(draft) bool {
+	return func(d draft) bool {
+		return d.File.Body.Sender == account && d.File.Body.Nonce == nonce && (d.Outcome == "" || d.Transaction != nil)
+	}
+}
+
+// reserve returns a nonce that no draft holds, and that the service gives to nobody else for the lifetime of a draft.
+// If a draft is imported with that nonce in the meantime, add refuses the second draft.
+func (s *Service) reserve(ctx context.Context, account crypto.Address) (ledger.Nonce, error) {
+	if !s.owns(account) {
+		return 0, reject(http.StatusForbidden, "%s is not one of this service's accounts", account)
+	}
+	next, err := s.Node.NextNonce(ctx, account)
+	if err != nil {
+		return 0, err
+	}
+	for { // each round reserves another nonce, until none is left
+		nonce, err := s.reservations(account).ReserveDraft(next, s.expiry())
+		if errors.Is(err, noncefile.ErrTooManyDrafts) {
+			return 0, reject(http.StatusTooManyRequests, "%v or reserved nonces: send some, or wait until they expire", err)
+		}
+		if err != nil || !slices.ContainsFunc(s.store.list(), holds(account, nonce)) {
+			return nonce, err
+		}
+	}
+}
+
+func (s *Service) reservations(account crypto.Address) noncefile.File {
+	return noncefile.In(filepath.Join(s.Dir, "nonces"), s.Node.Network(), account)
+}
+
+func (s *Service) expiry() ledger.UnixTime { return ledger.UnixTime(time.Now().Add(s.ValidFor).Unix()) }
+
+// add stores a new draft. If a draft has the same body or matches the function `earlier`, add returns that draft instead.
+func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (draft, error) {
+	body := &d.File.Body
+	if !keyOf(ctx).Operations.Allows(body.Op.Kind()) {
+		return d, reject(http.StatusForbidden, "your API key does not allow the operation %s", body.Op.Kind())
+	}
+	d.ID, d.Created, d.CreatedBy = d.File.Network.BodyHash(body), time.Now(), keyOf(ctx).Name
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	open := 0
+	for _, other := range s.store.drafts {
+		if other.ID == d.ID || earlier != nil && earlier(other) {
+			return other, nil
+		} else if other.Outcome == "" {
+			open++
+		}
+	}
+	switch holder, taken := s.store.find(holds(body.Sender, body.Nonce)); {
+	case d.Cancels != nil: // it shares a nonce by design
+	case taken:
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder.ID)
+	case open >= maxOpen:
+		return d, reject(http.StatusTooManyRequests, "the service already has %d open drafts: sign or cancel some, or wait until they expire", maxOpen)
+	}
+	return d, s.store.put(d)
+}
+
+// build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
+// It refuses an operation that the ledger would not apply now.
+func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Operation, form string, earlier func(draft) bool) (d draft, err error) {
+	drafts := s.store.list()
+	if i := slices.IndexFunc(drafts, earlier); i >= 0 { // before the simulation, which can fail once that draft is paid
+		return drafts[i], nil
+	}
+	f := &txfile.File{Network: s.Node.Network(), Body: ledger.Body{Sender: sender, Op: op, ValidUntil: s.expiry()}}
+	if f.Body.Nonce, err = s.reserve(ctx, sender); err != nil {
+		return d, err
+	}
+	if err = s.Node.Check(ctx, f.Body); err == nil {
+		d, err = s.add(ctx, draft{state: state{Form: form}, File: f}, earlier)
+	}
+	if err != nil || d.File != f {
+		s.reservations(sender).Shared().Release(sender, f.Body.Nonce)
+	}
+	return d, err
+}
+
+// pay creates the draft of a payment form. However often the form is submitted, it creates one draft.
+func (s *Service) pay(ctx context.Context, form string, leg ledger.Leg) (draft, error) {
+	op := &ledger.Transfer{Legs: []ledger.Leg{leg}}
+	d, err := s.build(ctx, leg.From, op, form, func(d draft) bool { return d.Form == form })
+	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
+		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
+	}
+	return d, err
+}
+
+// vote returns the draft of a member's vote. Directors who make the same choice get the same draft.
+func (s *Service) vote(ctx context.Context, member crypto.Address, op *ledger.CastVote) (draft, error) {
+	return s.build(ctx, member, op, "", func(d draft) bool {
+		return d.Outcome == "" && !d.Withdrawn && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
+	})
+}
+
+// cancel returns the draft that spends a withdrawn draft's nonce. Its body depends only on the withdrawn draft, so
+// there is at most one.
+func (s *Service) cancel(r *http.Request, d draft) (draft, error) {
+	body, network := d.File.Body, s.Node.Network()
+	if !d.Withdrawn || d.Outcome != "" || !s.owns(body.Sender) {
+		return d, reject(http.StatusConflict, "only a withdrawn draft from one of this service's accounts can be cancelled, and only until it is paid or has failed")
+	}
+	body.Memo = "Cancels " + d.ID.String()
+	body.Op = &ledger.Transfer{Legs: []ledger.Leg{{From: body.Sender, To: body.Sender, Asset: network.Settlement}}}
+	return s.add(r.Context(), draft{state: state{Cancels: &d.ID}, File: &txfile.File{Network: network, Body: body}}, nil)
+}
+
+// importFile makes a transaction file a draft. If the draft exists, it adds the file's signatures.
+func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err error) {
+	switch {
+	case f.IsRecord:
+		return d, reject(http.StatusBadRequest, "this is a payment record, which is already signed: finish it with `tally tx send`")
+	case !slices.ContainsFunc(f.Body.Authorisers(), s.owns):
+		return d, reject(http.StatusForbidden, "none of this service's accounts has to sign this transaction")
+	}
+	if err := cmp.Or(checkNetwork(f, s.Node.Network()), s.checkSigners(ctx, f)); err != nil {
+		return d, err
+	}
+	o, err := s.Node.OutcomeOn(ctx, f.Network, f.Body)
+	if err != nil {
+		return d, err
+	}
+	if o.Reason != wire.ReasonOpen {
+		return d, reject(http.StatusConflict, "this transaction can no longer be sent; its outcome is %s: %s", o.Outcome, o.Message)
+	}
+	if d, err = s.add(ctx, draft{File: f}, nil); err != nil || d.File == f {
+		return d, err
+	}
+	return s.merge(ctx, d, f)
+}

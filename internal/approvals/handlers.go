@@ -1,0 +1,166 @@
+package approvals
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/config/textfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// The command line posts to these paths.
+const (
+	DraftsPath = api.Prefix + "/drafts"  // the request is a transaction file
+	NoncesPath = api.Prefix + "/nonces/" // the path continues with an account
+)
+
+// Response is the response to the command line.
+type Response struct {
+	BodyHash *crypto.Hash  `json:"bodyHash,omitempty"` // of the submitted draft
+	Nonce    *ledger.Nonce `json:"nonce,omitempty"`
+	Detail   string        `json:"detail,omitempty"` // an error message
+}
+
+func (s *Service) postFile(w http.ResponseWriter, r *http.Request) error {
+	data, err := textfile.ReadFrom(r.Body, "the request", txfile.MaxBytes)
+	f, invalid := txfile.Parse(textfile.Plain(data))
+	if err = cmp.Or(err, invalid); err != nil {
+		return reject(http.StatusBadRequest, "the transaction file is invalid: %v", err)
+	}
+	d, err := s.importFile(r.Context(), f)
+	if err != nil {
+		return err
+	}
+	s.record(r, d)
+	return json.NewEncoder(w).Encode(Response{BodyHash: &d.ID, Nonce: &f.Body.Nonce})
+}
+
+func (s *Service) postNonce(w http.ResponseWriter, r *http.Request) error {
+	account, _ := crypto.ParseAddress(r.PathValue("account")) // the service does not own the zero address
+	nonce, err := s.reserve(r.Context(), account)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(Response{Nonce: &nonce})
+}
+
+// record logs who created or changed a draft.
+func (s *Service) record(r *http.Request, d draft) {
+	s.Log.Info("approvals: "+r.Pattern, "draft", d.ID, "user", keyOf(r.Context()).Name, "signers", d.File.Signers())
+}
+
+// draftOf returns the draft that the request's path names.
+func (s *Service) draftOf(r *http.Request) (draft, error) {
+	s.store.mu.Lock()
+	defer s.store.mu.Unlock()
+	if d, ok := s.store.find(func(d draft) bool { return d.ID.String() == r.PathValue("id") }); ok {
+		return d, nil
+	}
+	return draft{}, errNoDraft
+}
+
+// action returns the handler of a button. It passes the path's draft, if any, to act, and shows the resulting draft.
+func (s *Service) action(act func(*http.Request, draft) (draft, error)) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		d, err := s.draftOf(r)
+		if err == nil || r.PathValue("id") == "" {
+			d, err = act(r, d)
+		}
+		if err == nil {
+			s.record(r, d)
+			http.Redirect(w, r, "/drafts/"+d.ID.String(), http.StatusSeeOther)
+		}
+		return err
+	}
+}
+
+// download serves the transaction file. It omits a withdrawn draft's signatures, which could still pay it.
+func (s *Service) download(w http.ResponseWriter, r *http.Request) error {
+	d, err := s.draftOf(r)
+	if err != nil {
+		return err
+	}
+	if d.Withdrawn {
+		d.File = d.File.Without(d.File.Signers())
+	}
+	data, err := d.File.Marshal()
+	w.Header().Set("Content-Type", "application/json")
+	w.Write(data)
+	return err
+}
+
+// sign adds a wallet's signature. The signer is recovered from the stored body, and nothing else comes from the page.
+func (s *Service) sign(r *http.Request, d draft) (draft, error) {
+	var raw wire.Bytes
+	notHex := raw.UnmarshalText([]byte(r.PostForm.Get("signature")))
+	signature, invalid := crypto.ParseSignature(raw)
+	signer, err := crypto.Recover(d.File.Network.TypedDataDigest(&d.File.Body), signature)
+	if err = cmp.Or(notHex, invalid, err); err != nil {
+		return d, reject(http.StatusBadRequest, "the signature is malformed: %v", err)
+	}
+	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
+	signed.Add(ledger.SchemeTypedData, signature, signer)
+	return s.merge(r.Context(), d, signed)
+}
+
+var choices = map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.ChoiceNo, "veto": ledger.ChoiceVeto}
+
+func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
+	member, noMember := crypto.ParseAddress(r.PostForm.Get("member"))
+	proposal, err := strconv.ParseUint(r.PostForm.Get("proposal"), 10, 53)
+	choice, ok := choices[r.PostForm.Get("choice")]
+	if noMember != nil || err != nil || !ok {
+		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
+	}
+	return s.vote(r.Context(), member, &ledger.CastVote{Proposal: proposal, Choice: choice})
+}
+
+// paymentForm shows the form, or creates its draft. After an error it shows the form again, with the clerk's input.
+// The form's token is in its URL, so that going back or reloading returns to the same form.
+func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) (err error) {
+	p, token := s.newPage(r, "new", "New payment"), r.Form.Get("form")
+	if len(token) != len(rand.Text()) {
+		http.Redirect(w, r, "/new?form="+rand.Text(), http.StatusSeeOther)
+		return nil
+	}
+	if err = p.loadError; err == nil && r.Method == http.MethodPost {
+		if err = s.action(p.postPayment)(w, r); err == nil {
+			return nil
+		}
+	}
+	for _, d := range s.store.list() {
+		if d.Form == token {
+			p.Draft = &summary{draft: d}
+		}
+	}
+	return p.render(w, err)
+}
+
+func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
+	from, noPayer := crypto.ParseAddress(r.PostForm.Get("payer"))
+	to, noPayee := crypto.ParseAddress(r.PostForm.Get("payee"))
+	asset, noAsset := crypto.ParseAddress(r.PostForm.Get("asset"))
+	name, known := p.Asset(asset)
+	amount, err := client.ParseDecimal(strings.TrimSpace(r.PostForm.Get("amount")), name.Decimals)
+	leg := ledger.Leg{From: from, To: to, Asset: asset, Amount: amount, Reference: strings.TrimSpace(r.PostForm.Get("reference"))}
+	switch {
+	case cmp.Or(noPayer, noPayee, noAsset) != nil || !known || p.Account(to) == "":
+		return d, reject(http.StatusBadRequest, "choose a payer, an asset, and a payee from the address book")
+	case err != nil:
+		return d, reject(http.StatusBadRequest, "%v", err)
+	case amount.IsZero():
+		return d, reject(http.StatusBadRequest, "the amount must be greater than 0")
+	case len(leg.Reference) > ledger.MaxReferenceBytes:
+		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
+	}
+	return p.pay(r.Context(), r.Form.Get("form"), leg)
+}

@@ -1,0 +1,315 @@
+package approvals
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/client/addressbook"
+	"github.com/tallystick/tallystick/client/clearsign"
+	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/config/csvfile"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+var (
+	//go:embed templates assets
+	embedded                    embed.FS
+	explorerPath, explorerFiles = web.StaticFiles()
+
+	functions = template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC}
+	templates = template.Must(template.New("").Funcs(functions).ParseFS(embedded, "templates/*.html"))
+)
+
+// handovers warns of the operations that give someone else lasting control.
+var handovers = map[ledger.Kind]string{
+	ledger.KindSetKeys:            "This replaces the account's keys. Whoever holds the new keys controls the account and all its funds.",
+	ledger.KindGrantAllowance:     "This grants an allowance. Within its terms, the spender can act for the account without any further approval.",
+	ledger.KindApprove:            "This sets an allowance. Up to its amount, the spender can pay anyone from the account without any further approval.",
+	ledger.KindChangeIssuer:       "This hands over an asset. The new issuer can issue it and use all its controls.",
+	ledger.KindCloseAccount:       "This closes an account permanently.",
+	ledger.KindRotateValidatorKey: "This replaces the validator's key. Whoever holds the new key votes on blocks for the member.",
+	ledger.KindSetNodes:           "This replaces the member's nodes. Each listed node can read the whole ledger.",
+	ledger.KindProposeRecovery:    "This supports replacing a member's admin keys. Whoever holds the new keys controls that member's funds, assets and vote.",
+}
+
+// page is the data of a template. It implements describe.Names.
+type page struct {
+	*Service
+	Request           *http.Request
+	Name, Title, User string
+	Clerk             bool   // the user may create and withdraw drafts
+	Problem           string // why the page is incomplete, or the request was not completed
+	Book              *addressbook.Book
+	Assets            []wire.Asset
+	loadError         error // from reading Book or Assets
+	authorities       map[crypto.Address]*wire.Authority
+
+	Draft     *summary
+	Drafts    []*summary
+	Signer    *crypto.Address // if not nil, Drafts has only those that await this key
+	Proposals []wire.Proposal
+	members   []wire.Member // the organisation's
+}
+
+// newPage reads the address book each time, so that a removed payee cannot be chosen.
+func (s *Service) newPage(r *http.Request, name, title string) *page {
+	key := keyOf(r.Context())
+	p := &page{Service: s, Request: r, Name: name, Title: title, User: key.Name, Clerk: key.Scopes.Has(apikey.Submit), authorities: map[crypto.Address]*wire.Authority{}}
+	if p.Assets, p.loadError = s.Node.AllAssets(r.Context()); s.AddressBook != "" {
+		book, err := addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
+		p.Book, p.loadError = book, cmp.Or(p.loadError, err)
+	}
+	return p
+}
+
+// render writes the page, with a problem if it is not nil. It always returns nil, for handlers to return.
+func (p *page) render(w http.ResponseWriter, problem error) error {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	if problem != nil {
+		p.Problem = asRejection(problem).message
+		w.WriteHeader(asRejection(problem).status)
+	}
+	if err := templates.ExecuteTemplate(w, p.Name+".html", p); err != nil && p.Request.Context().Err() == nil {
+		p.Log.Error("approvals: cannot write a page", "page", p.Name, "err", err)
+	}
+	return nil
+}
+
+// Asset implements describe.Names.
+func (p *page) Asset(address crypto.Address) (name describe.AssetName, ok bool) {
+	i := slices.IndexFunc(p.Assets, func(a wire.Asset) bool { return a.Asset == address && a.Decimals <= ledger.MaxDecimals })
+	if i >= 0 {
+		name = describe.AssetName{Symbol: p.Assets[i].Symbol, Decimals: p.Assets[i].Decimals}
+	}
+	return name, i >= 0
+}
+
+// Account implements describe.Names. Names come only from the organisation's own address book.
+func (p *page) Account(address crypto.Address) string {
+	name, _ := p.Book.Name(address)
+	return name
+}
+
+// Party returns an account as a part of a sentence.
+func (p *page) Party(address crypto.Address) describe.Part {
+	return describe.Part{Kind: describe.Account, Text: cmp.Or(p.Account(address), address.String()), ID: address.String()}
+}
+
+// Hold implements describe.Names.
+func (p *page) Hold(id crypto.Address) (asset crypto.Address, ok bool) {
+	hold, err := p.Node.Hold(p.Request.Context(), id)
+	return cmp.Or(hold, &wire.OpenHold{}).Asset, err == nil
+}
+
+// Actions describes a proposal.
+func (p *page) Actions(actions ledger.ActionList) (sentences []describe.Sentence) {
+	for _, action := range actions {
+		sentences = append(sentences, describe.Describer{Names: p}.Action(action))
+	}
+	return sentences
+}
+
+// authority asks the node for an account's keys once for each page.
+func (p *page) authority(ctx context.Context, account crypto.Address) (_ *wire.Authority, err error) {
+	if p.authorities[account] == nil {
+		p.authorities[account], err = p.Node.Authority(ctx, account)
+	}
+	return p.authorities[account], err
+}
+
+// summary describes a draft.
+type summary struct {
+	draft
+	Status, Expiry, Warning string
+	Sentences               []describe.Sentence
+	More                    int              // the number of omitted sentences
+	Progress                *txfile.Progress // nil if the draft is finished, or the node has failed
+
+	// Only the draft's own page has these fields.
+	Obstacle                     string // why the draft would not succeed now
+	Statement, Fields, TypedData string
+	DomainHash, MessageHash      crypto.Hash
+	CanSign, CanCancel           bool
+	Pending                      bool   // the page waits for the outcome
+	Exposure                     string // whether a withdrawn draft can still be paid
+}
+
+// summarise describes a draft in at most limit sentences. If the node fails, it returns an incomplete summary and the error.
+func (p *page) summarise(d draft, limit int) (s *summary, err error) {
+	ctx, body := p.Request.Context(), &d.File.Body
+	sentences, more := describe.Describer{Names: p}.Operation(body.Sender, body.Op)
+	shown := min(limit, len(sentences))
+	s = &summary{draft: d, Status: statusOf(d), Expiry: clearsign.ExpiryText(body.ValidUntil, time.Now()), Sentences: sentences[:shown], More: more + len(sentences) - shown}
+	if d.Outcome != "" {
+		return s, nil
+	}
+	s.Warning = handovers[body.Op.Kind()]
+	if vote, ok := body.Op.(*ledger.CastVote); ok {
+		proposal, err := p.Node.Proposal(ctx, ledger.ProposalID(vote.Proposal))
+		if err != nil {
+			return s, err
+		}
+		s.Sentences = append(s.Sentences, p.Actions(proposal.Actions)...)
+		if vote.Choice == ledger.ChoiceYes && slices.ContainsFunc(proposal.Actions, isRecovery) {
+			s.Warning = handovers[ledger.KindProposeRecovery]
+		}
+	}
+	s.Progress, err = d.File.Progress(ctx, p.authority)
+	return s, err
+}
+
+func isRecovery(action ledger.Action) bool {
+	_, is := action.(*ledger.RecoverAdminAction)
+	return is
+}
+
+func statusOf(d draft) string {
+	switch {
+	case d.Outcome == wire.OutcomePaid && (d.File.Body.Op.Kind() != ledger.KindTransfer || d.Cancels != nil):
+		return "applied"
+	case d.Outcome != "":
+		return d.Outcome
+	case d.Withdrawn:
+		return "withdrawn, not cancelled"
+	case d.Sent:
+		return "sent, outcome unknown"
+	}
+	return "awaiting signatures"
+}
+
+// showList shows the open drafts and then the finished ones, or only the drafts that await the key in the query.
+func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
+	const listedSentences = 3
+	p := s.newPage(r, "list", "Drafts")
+	if signer, err := crypto.ParseAddress(r.Form.Get("signer")); err == nil {
+		p.Signer = &signer
+	}
+	problem := p.loadError
+	var finished []*summary
+	for _, d := range s.store.list() {
+		view, err := p.summarise(d, listedSentences)
+		problem = cmp.Or(problem, err)
+		switch {
+		case p.Signer == nil && d.Outcome != "":
+			finished = append(finished, view)
+		case p.Signer == nil || err != nil: // a draft that cannot be checked may await the key
+			p.Drafts = append(p.Drafts, view)
+		case d.Outcome == "" && !d.Withdrawn && view.Progress.Needs(*p.Signer):
+			p.Drafts = append(p.Drafts, view)
+		}
+	}
+	p.Drafts = append(p.Drafts, finished...)
+	return p.render(w, problem)
+}
+
+// showDraft shows a draft's current outcome. If anything about it cannot be read, the page offers no signing.
+func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
+	d, err := s.draftOf(r)
+	if err != nil {
+		return err
+	}
+	ctx, p, network, body := r.Context(), s.newPage(r, "draft", "Draft "+d.ID.String()[2:10]), d.File.Network, &d.File.Body
+	d, unknown := s.refresh(ctx, d)
+	view, err := p.summarise(d, describe.MaxSentences)
+	typed := network.TypedData(body)
+	data, invalid := json.Marshal(typed)
+	problem := cmp.Or(unknown, err, p.loadError, invalid)
+	view.TypedData, view.Fields = string(data), fieldsText(typed.Types, typed.PrimaryType, typed.Message, "")
+	view.Statement = clearsign.Online(ctx, s.Node).Statement(network, body, time.Now())
+	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
+	view.CanSign = problem == nil && d.Outcome == "" && !d.Withdrawn && !view.Progress.Complete
+	view.Pending = d.Outcome == "" && !d.Withdrawn && !view.CanSign
+	if d.Outcome == "" && d.Withdrawn {
+		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
+	}
+	if view.CanSign {
+		d.failure = s.Node.Check(ctx, *body)
+	}
+	if d.failure != nil && (view.CanSign || view.Pending) {
+		view.Obstacle = asRejection(d.failure).message
+	}
+	p.Draft = view
+	return p.render(w, problem)
+}
+
+// exposureOf says whether a withdrawn draft can still be paid.
+func exposureOf(d draft) string {
+	switch {
+	case d.Sent:
+		return "It can still be paid. It was sent before it was withdrawn, and any node that received it can include it."
+	case len(d.File.Signatures) > 0:
+		return "It can still be paid. Its signatures stay valid, so anyone who has a copy can add any missing ones and send it."
+	}
+	return "Nobody signed it here. It can be paid only if enough keys sign a copy elsewhere."
+}
+
+// fieldsText lists the fields of a typed-data struct in the order in which a wallet shows them.
+func fieldsText(types map[string][]ledger.TypedField, name string, values map[string]any, indent string) string {
+	var t strings.Builder
+	for _, field := range types[name] {
+		itemType, value := strings.TrimSuffix(field.Type, "[]"), values[field.Name]
+		if items, isList := value.([]any); isList && types[itemType] != nil {
+			for i, item := range items {
+				fmt.Fprintf(&t, "%s%s[%d]:\n%s", indent, field.Name, i, fieldsText(types, itemType, item.(map[string]any), indent+"  "))
+			}
+			continue
+		}
+		if field.Type == "string" {
+			value = safetext.Quote(fmt.Sprint(value))
+		}
+		fmt.Fprintf(&t, "%s%s: %v\n", indent, field.Name, value)
+	}
+	return t.String()
+}
+
+// showProposals shows the proposals that can be voted on or vetoed.
+func (s *Service) showProposals(w http.ResponseWriter, r *http.Request) error {
+	p := s.newPage(r, "proposals", "Proposals")
+	members, noMembers := s.Node.AllMembers(r.Context())
+	proposals, err := s.Node.AllProposals(r.Context())
+	p.members = slices.DeleteFunc(members, func(m wire.Member) bool { return !s.owns(m.Member) })
+	p.Proposals = slices.DeleteFunc(proposals, func(p wire.Proposal) bool {
+		return p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String()
+	})
+	return p.render(w, cmp.Or(noMembers, err, p.loadError))
+}
+
+// ballot is how one of the organisation's members has voted, and how it can vote.
+type ballot struct {
+	Member  crypto.Address
+	Cast    string
+	Choices []string
+}
+
+// Ballots applies the ledger's rule: a member votes once while a proposal is open, and can veto once after it passes.
+func (p *page) Ballots(proposal wire.Proposal) (ballots []ballot) {
+	for _, m := range p.members {
+		b := ballot{Member: m.Member}
+		for _, vote := range proposal.Votes {
+			if vote.Member == m.Member {
+				b.Cast = vote.Choice
+			}
+		}
+		if open := proposal.Status == ledger.ProposalOpen.String(); open && b.Cast == "" {
+			b.Choices = []string{"yes", "no"}
+		} else if !open && b.Cast != "veto" {
+			b.Choices = []string{"veto"}
+		}
+		ballots = append(ballots, b)
+	}
+	return ballots
+}
