@@ -118,6 +118,8 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 		defer response.Body.Close()
 		var result approvals.Response
 		switch err := json.NewDecoder(io.LimitReader(response.Body, txfile.MaxBytes)).Decode(&result); {
+		case response.StatusCode == http.StatusUnauthorized:
+			return exitError(exitConfig, errors.New("the service requires a valid API key"), "give a clerk's key in --api-key-file or $"+apiKeyVariable)
 		case result.Detail != "":
 			return exitError(exitFailed, errors.New(result.Detail), "")
 		case err != nil || result.Nonce == nil:
