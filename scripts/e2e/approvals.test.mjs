@@ -1,0 +1,214 @@
+// Clerks, approvers and a director use the approvals service in Chromium, with a wallet that signs with MetaMask's library.
+//
+// CAMPAIGN_SEED chooses when the service is killed. A campaign makes 50 pairs of payments instead of one.
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import path from "node:path";
+import { after, before, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { TypedDataUtils } from "@metamask/eth-sig-util";
+import { admin, approvers, otherAdmin, phone, supplier, Team, treasury } from "./approvals.mjs";
+import { call, until } from "./devnet.mjs";
+
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+const seed = process.env.CAMPAIGN_SEED ?? "1";
+const rounds = Math.ceil(Number(process.env.CAMPAIGN_PERCENT ?? 1) / 2);
+let draws = 0;
+const random = (below) => createHash("sha256").update(`${seed}/${draws++}`).digest().readUInt32BE() % below;
+
+const team = new Team();
+const signButton = "Sign with Test Wallet";
+let clerks, phones;
+
+before(async () => {
+  await team.start(Number(process.env.TALLY_E2E_PORT ?? 18545) + 10000);
+  clerks = await Promise.all([team.clerkKey, team.secondClerkKey].map((key) => team.newUser(key)));
+  phones = await Promise.all(approvers.map((account) => team.newUser(team.approverKey, account, phone)));
+});
+after(async () => assert.equal(await team.stop(), 0, team.log));
+
+const rpc = (method, ...params) => call(team.devnet.info.rpc[0], method, ...params);
+const shows = (user, text) => user.page.locator("main").getByText(text).first().waitFor();
+const reaches = (user, state) => user.page.locator(`[data-state="${state}"]`).waitFor();
+const balance = async () => BigInt((await rpc("ledger_getBalance", supplier.address, team.devnet.info.assets[1].asset)).available);
+const fileOf = (url) => path.join(team.dir, "approvals", `${path.basename(url)}.json`);
+const stored = (url) => JSON.parse(readFileSync(fileOf(url), "utf8"));
+const draftCount = () => readdirSync(path.join(team.dir, "approvals")).filter((name) => /^0x\w+\.json$/.test(name)).length;
+
+// audit checks the user's current page with axe-core, and that it needs no horizontal scrolling.
+async function audit({ page }, name) {
+  await page.waitForLoadState();
+  await page.evaluate(axe);
+  const violations = await page.evaluate(async () => (await axe.run()).violations.map((v) => `${v.id}: ${v.nodes[0].html}`));
+  assert.deepEqual(violations, [], name);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the screen`);
+  if (process.env.TALLY_SCREENSHOTS) await page.screenshot({ path: path.join(process.env.TALLY_SCREENSHOTS, `approvals-${name}.png`), fullPage: true });
+}
+
+async function createPayment(amount, reference) {
+  await clerks[0].open("/new");
+  await clerks[0].fillPayment(amount, reference);
+  await clerks[0].press("Create draft");
+  return clerks[0].page.url();
+}
+
+async function sign(user, url) {
+  await user.open(url);
+  await user.press(signButton);
+}
+
+// whileKilled clicks a button in each user's page, and kills the service at a random time after the first request.
+async function whileKilled(users, button) {
+  const posted = Promise.race(users.map(({ page }) => page.waitForRequest((request) => request.method() === "POST")));
+  const pressed = Promise.all(users.map((user) => user.press(button))); // an error page is a page too
+  await posted;
+  await sleep(random(2 ** random(11))); // from inside the request to after the transaction's block
+  await team.killAndRestart();
+  await pressed;
+}
+
+test(`two clerks pay at once, two of three approvers sign, and each payment is made once despite kills (seed ${seed})`, async () => {
+  const before = await balance();
+  for (let round = 0; round < rounds; round++) {
+    const fill = (clerk, i) => clerk.fillPayment(["100.25", "2000.50"][i], `INV-${round}-${i}`);
+    await Promise.all(clerks.map((clerk, i) => clerk.open("/new").then(() => fill(clerk, i))));
+    const forms = clerks.map(({ page }) => page.url());
+    await whileKilled(clerks, "Create draft");
+    // Each clerk goes back to the form, and submits it again unless it says that it has created a draft.
+    const drafts = await Promise.all(
+      clerks.map(async (clerk, i) => {
+        await clerk.open(forms[i]);
+        if (await clerk.page.getByText("already created").count()) await clerk.press("a draft", "link");
+        else await fill(clerk, i).then(() => clerk.press("Create draft"));
+        return clerk.page.url();
+      }),
+    );
+    assert.equal(draftCount(), 2 * (round + 1));
+    assert.notEqual(stored(drafts[0]).tx.nonce, stored(drafts[1]).tx.nonce);
+    for (const url of drafts) {
+      const absent = random(3);
+      for (const user of phones.filter((_, i) => i !== absent)) {
+        const signatures = stored(url).signatures.length;
+        await user.open(url);
+        await whileKilled([user], signButton);
+        if (stored(url).signatures.length === signatures) await sign(user, url);
+      }
+    }
+    const bothPaid = before + 210075n * BigInt(round + 1);
+    await until("both payments are made without a further request", async () => (await balance()) >= bothPaid);
+    for (const url of drafts) await clerks[0].open(url).then(() => reaches(clerks[0], "paid"));
+    assert.equal(await balance(), bothPaid);
+  }
+  await audit(clerks[0], "paid");
+  const link = await clerks[0].page.getByRole("link", { name: "Show in the explorer" }).getAttribute("href");
+  await until("the explorer shows the payment", async () => (await (await fetch(link)).text()).includes(`INV-${rounds - 1}-1`));
+});
+
+test("an approver finds what awaits their key, and the wallet, the page and the file agree", async () => {
+  const reference = "<img src=x onerror=alert(1)>";
+  await clerks[0].open("/new");
+  await clerks[0].fillPayment("1,5", reference);
+  await clerks[0].press("Create draft");
+  await shows(clerks[0], "write it like 1234.56");
+  await audit(clerks[0], "form");
+  await clerks[0].page.getByLabel("Amount").fill("1234.50"); // the other fields are kept
+  await clerks[0].press("Create draft");
+  const url = clerks[0].page.url();
+
+  const [first, second] = phones;
+  await sign(first, url);
+  await first.open("/");
+  await audit(first, "list");
+  await first.press("Show what awaits my key in Test Wallet");
+  await shows(first, "No draft awaits this key");
+  await second.open("/");
+  await second.press("Show what awaits my key in Test Wallet");
+  const listed = await second.page.locator("article").innerText();
+  for (const text of [/Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /Weight 1 of 2, 1 missing/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
+  await second.press(/^Draft \w+$/, "link");
+  await audit(second, "draft");
+  assert.equal(await second.page.locator("main q").innerText(), reference);
+  assert.equal(await second.page.locator("main img").count(), 0);
+
+  const typed = first.signed.at(-1);
+  const shown = (id) => second.page.locator(id).innerText();
+  const [domainHash, messageHash] = [TypedDataUtils.eip712DomainHash(typed, "V4"), TypedDataUtils.hashStruct(typed.primaryType, typed.message, typed.types, "V4")];
+  assert.deepEqual([await shown("#domainhash"), await shown("#messagehash")], [domainHash, messageHash].map((hash) => `0x${hash.toString("hex")}`));
+  const { legs, ...top } = typed.message;
+  const fields = (await shown("#fields")).replaceAll('"', "").split("\n").map((line) => line.trim());
+  for (const [name, value] of [...Object.entries(top), ...Object.entries(legs[0])]) assert.ok(fields.includes(`${name}: ${value}`.trim()), name);
+  const [download] = await Promise.all([second.page.waitForEvent("download"), second.page.getByRole("link", { name: "download the file" }).click()]);
+  const { digest } = JSON.parse(await team.tally("tx", "show", "--json", await download.path()));
+  assert.equal(digest, `0x${TypedDataUtils.eip712Hash(typed, "V4").toString("hex")}`);
+
+  await second.press(signButton);
+  await reaches(second, "paid"); // the page reloads itself
+});
+
+test("an altered page, an altered file and another account's key yield no signature", async () => {
+  const url = await createPayment("7", "ALTERED");
+  const [user] = phones;
+  for (const [from, to] of [[supplier.address, admin.address], ['"700"', '"700000"'], ['"version":"1"', '"version":"2"']]) {
+    await user.open(url);
+    await user.page.locator("#sign").evaluate((form, [from, to]) => (form.dataset.typed = form.dataset.typed.replace(new RegExp(from, "i"), to)), [from, to]);
+    await user.press(signButton);
+    await shows(user, "the signature was not accepted");
+  }
+  await audit(user, "rejected");
+  const outsider = await team.newUser(team.approverKey, supplier);
+  await sign(outsider, url);
+  await shows(outsider, "the signature was not accepted");
+  assert.deepEqual(stored(url).signatures, []);
+
+  await sign(user, url);
+  const original = readFileSync(fileOf(url), "utf8");
+  const altered = original.replace('"700"', '"700000"');
+  writeFileSync(path.join(team.dir, "altered.json"), altered);
+  await assert.rejects(team.tally("approvals", "submit", "altered.json", "--service", team.site), /changed after it was signed/);
+  writeFileSync(fileOf(url), JSON.stringify({ ...JSON.parse(altered), signatures: [] }));
+  await assert.rejects(team.killAndRestart(), /changed after it was stored/);
+  writeFileSync(fileOf(url), original);
+  await team.startService();
+});
+
+test("a draft that hands over the account has a warning, and is withdrawn and cancelled", async () => {
+  const nonce = (await team.tally("approvals", "nonce", treasury.address, "--service", team.site)).trim();
+  await team.tally("account", "keys", "set", "--from", treasury.address, "--threshold", "1", "--key", `${supplier.address}=1`, "--nonce", nonce, "--valid-for", "1d", "--build", "keys.json");
+  const url = (await team.tally("approvals", "submit", "keys.json", "--service", team.site)).trim();
+  await sign(phones[0], url);
+  assert.match(await phones[0].page.getByRole("alert").innerText(), /controls the account and all its funds/);
+  await audit(phones[0], "warning");
+
+  const [clerk] = clerks;
+  await clerk.open(url);
+  await clerk.page.getByText("Withdraw this draft").click();
+  await clerk.press("Withdraw");
+  await shows(clerk, "It can still be paid");
+  await audit(clerk, "withdrawn");
+  await clerk.press("Prepare the cancellation");
+  for (const user of phones.slice(1)) await sign(user, clerk.page.url());
+  await reaches(phones[2], "applied");
+  await clerk.open(url);
+  await reaches(clerk, "failed");
+});
+
+test("a director's vote passes a proposal", async () => {
+  await team.tally("key", "import", "--light", path.join(team.devnet.dir, "node1", "keys", "admin.key"));
+  await team.tally("proposal", "create", "--resolution", "Adopt the rulebook", "--from", otherAdmin.address, "--yes");
+  assert.equal((await rpc("ledger_getProposal", 1)).status, "open");
+  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
+  await director.open("/proposals");
+  await audit(director, "proposals");
+  await director.press("Vote yes");
+  const draft = director.page.url();
+  await director.open("/proposals");
+  await director.press("Vote yes");
+  assert.equal(director.page.url(), draft, "the same choice leads to the same draft");
+  await shows(director, "Adopt the rulebook");
+  await audit(director, "vote");
+  await director.press(signButton);
+  await reaches(director, "applied");
+  assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
+});
