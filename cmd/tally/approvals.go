@@ -35,7 +35,7 @@ func newApprovals() *cobra.Command {
 func newApprovalsServe() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "serve",
-		Short:   "Run the web service in which clerks create drafts and approvers sign them",
+		Short:   "Run the web service for clerks, approvers and directors",
 		Long:    "Serve the pages in which clerks create payments, and approvers sign them with browser wallets. The service holds no signing key, and sends each draft when it has enough signatures.",
 		Example: "  tally approvals serve --account 0xf39F… --address-book book.csv --explorer http://127.0.0.1:8845",
 	}
@@ -76,8 +76,8 @@ func newApprovalsServe() *cobra.Command {
 
 func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
 	switch {
-	case len(accounts) == 0 || s.Dir == "":
-		return errors.New("--account and --dir must not be empty")
+	case len(accounts) == 0:
+		return errors.New("--account is missing")
 	case s.ValidFor < time.Second:
 		return fmt.Errorf("--valid-for %s: must be at least 1s", s.ValidFor)
 	case s.Explorer != "" && !strings.HasPrefix(s.Explorer, "http://") && !strings.HasPrefix(s.Explorer, "https://"):
@@ -107,7 +107,7 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 		path, body, invalid := prepare(arguments[0])
 		access, noAccess := f.access.options()
 		request, err := http.NewRequestWithContext(c.Context(), http.MethodPost, site+path, bytes.NewReader(body))
-		if err = cmp.Or(invalid, noAccess, exitError(exitUsage, err, "")); err != nil {
+		if err = cmp.Or(invalid, noAccess, exitError(exitUsage, err, "give --service a URL such as http://"+approvalsAddress)); err != nil {
 			return err
 		}
 		request.Header = client.Header(access.APIKey)
