@@ -3,8 +3,6 @@ package api
 import (
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
@@ -13,24 +11,12 @@ const allowancesDoc = "An allowance lets its spender `pay` from the owner's bala
 	"if `monthly` is true. `spent`, `remaining` and `renews` are as of the time of the newest indexed block. " +
 	"The list omits ended and expired allowances, and is sorted by owner, spender, asset and purpose."
 
-// server.allowances registers the allowance operations.
-func (s *server) allowances(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listAllowances", Path: "/allowances", Tags: []string{"Allowances"},
-		Summary: "List allowances by owner or spender", Description: allowancesDoc}, s.listAllowances)
-}
-
 func (s *server) listAllowances(ctx context.Context, in *struct {
 	PageParams
 	Owner   string `query:"owner" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account granted"`
 	Spender string `query:"spender" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only allowances that this account received"`
 }) (*response[query.List[query.Allowance]], error) {
-	var f query.AllowanceFilter
-	var err error
-	if f.Owner, err = optionalAddress("owner", in.Owner); err != nil {
-		return nil, err
-	}
-	if f.Spender, err = optionalAddress("spender", in.Spender); err != nil {
-		return nil, err
-	}
-	return current(s.q.Allowances(ctx, f, in.page()))
+	p := s.parser(ctx)
+	f := query.AllowanceFilter{Owner: p.address("owner", in.Owner), Spender: p.address("spender", in.Spender)}
+	return list(p, s.q.Allowances, f, in.page())
 }

@@ -33,29 +33,7 @@ type HashParam struct {
 	hash crypto.Hash // set by resolve
 }
 
-func (p *HashParam) resolve(context.Context, *server) (err error) {
-	p.hash, err = hashOf("hash", p.Hash)
-	return err
-}
-
-// server.chain registers the block and transaction operations.
-func (s *server) chain(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listBlocks", Path: "/blocks", Tags: []string{"Blocks"}, Summary: "List blocks by height"}, s.blocks)
-	read(a, s, huma.Operation{OperationID: "getBlock", Path: "/blocks/{block}", Tags: []string{"Blocks"}, Summary: "Get a block",
-		Description: "Blocks never change. A block requested by hash can be cached indefinitely. A block requested by height can be cached for an hour, because this server may later serve another network."}, s.block)
-	read(a, s, huma.Operation{OperationID: "listBlockTransactions", Path: "/blocks/{height}/transactions", Tags: []string{"Blocks"},
-		Summary: "List a block's transactions"}, s.blockTransactions)
-	read(a, s, huma.Operation{OperationID: "listBlockEvents", Path: "/blocks/{height}/events", Tags: []string{"Blocks"},
-		Summary: "List block-level events", Description: "These events belong to no transaction: scheduled actions, expiries, evidence and upgrades. For height 0, they describe the genesis state."}, s.blockEvents)
-	read(a, s, huma.Operation{OperationID: "listTransactions", Path: "/transactions", Tags: []string{"Transactions"}, Summary: "List transactions in chain order",
-		Description: "With several filters, a page can be short or empty without being the last. Continue until the `next` field is null."}, s.transactions)
-	read(a, s, huma.Operation{OperationID: "getTransaction", Path: "/transactions/{hash}", Tags: []string{"Transactions"}, Summary: "Get a transaction",
-		Description: "Returns the decoded and raw transaction, its signers and its first 100 events."}, s.transaction)
-	read(a, s, huma.Operation{OperationID: "listTransactionEvents", Path: "/transactions/{hash}/events", Tags: []string{"Transactions"},
-		Summary: "List a transaction's events"}, s.transactionEvents)
-	read(a, s, huma.Operation{OperationID: "getReceipt", Path: "/transactions/{hash}/receipt", Tags: []string{"Transactions"}, Summary: "Get a transaction's receipt",
-		Description: "Returns the same result as the JSON-RPC method ledger_getReceipt."}, s.receipt)
-}
+func (in *HashParam) resolve(p *parser) { in.hash = required(p, "hash", in.Hash, crypto.ParseHash) }
 
 func (s *server) blocks(ctx context.Context, in *struct {
 	OrderedParams
@@ -63,49 +41,21 @@ func (s *server) blocks(ctx context.Context, in *struct {
 	Proposer string `query:"proposer" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only blocks proposed by this validator (consensus address)"`
 	NonEmpty bool   `query:"nonEmpty" doc:"Only blocks that contain transactions"`
 }) (*response[query.List[query.Block]], error) {
-	from, to, err := in.times()
-	if err != nil {
-		return nil, err
-	}
-	f := query.BlockFilter{From: from, To: to, NonEmpty: in.NonEmpty}
-	if in.Proposer != "" {
-		p, err := consensusOf("proposer", in.Proposer)
-		if err != nil {
-			return nil, err
-		}
-		f.Proposer = &p
-	}
-	return current(s.q.Blocks(ctx, f, in.OrderedParams.page()))
+	p := s.parser(ctx)
+	from, to := in.times(p)
+	f := query.BlockFilter{From: from, To: to, NonEmpty: in.NonEmpty, Proposer: optional(p, "proposer", in.Proposer, ParseConsensus)}
+	return list(p, s.q.Blocks, f, in.page())
 }
 
 func (s *server) block(ctx context.Context, in *BlockParam) (*response[query.Block], error) {
+	p := s.parser(ctx)
 	switch {
 	case in.Block == "latest":
-		status, err := s.q.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return current(s.q.Block(ctx, ledger.Height(status.Height)))
+		return current(s.q.LatestBlock(ctx))
 	case strings.HasPrefix(in.Block, "0x"):
-		h, err := hashOf("block", in.Block)
-		if err != nil {
-			return nil, err
-		}
-		b, err := s.q.BlockByHash(ctx, h)
-		if err != nil {
-			return nil, err
-		}
-		return &response[query.Block]{CacheControl: cacheImmutable, Body: *b}, nil
+		return get(p, s.q.BlockByHash, required(p, "block", in.Block, crypto.ParseHash), cacheImmutable)
 	}
-	n, err := number("block", in.Block)
-	if err != nil {
-		return nil, err
-	}
-	b, err := s.q.Block(ctx, ledger.Height(n))
-	if err != nil {
-		return nil, err
-	}
-	return &response[query.Block]{CacheControl: cacheOneHour, Body: *b}, nil
+	return get(p, s.q.Block, required(p, "block", in.Block, parseNumber[ledger.Height]), cacheOneHour)
 }
 
 func (s *server) blockTransactions(ctx context.Context, in *struct {
@@ -136,46 +86,20 @@ type TransactionParams struct {
 	Code    string `query:"code" pattern:"^[0-9]{1,5}$" doc:"Only transactions with this result code; docs/RPC.md lists the codes"`
 }
 
-func (p TransactionParams) filter() (f query.TransactionFilter, err error) {
-	if f.From, f.To, err = p.times(); err != nil {
-		return f, err
-	}
-	if p.Height != "" {
-		n, err := number("height", p.Height)
-		if err != nil {
-			return f, err
-		}
-		f.Height = new(ledger.Height(n))
-	}
-	if f.Account, err = optionalAddress("account", p.Account); err != nil {
-		return f, err
-	}
-	if f.Sender, err = optionalAddress("sender", p.Sender); err != nil {
-		return f, err
-	}
-	if p.Status != "" {
-		f.Refused = new(p.Status == "refused")
-	}
-	if p.Code != "" {
-		n, err := number("code", p.Code)
-		if err != nil {
-			return f, err
-		}
-		f.Code = new(ledger.Code(n))
-	}
-	f.Kind = p.Kind
-	if kinds := ledger.KindNames(); p.Kind != "" && !slices.Contains(kinds, p.Kind) {
-		return f, invalidParam("kind", p.Kind, "must be one of "+strings.Join(kinds, ", "))
-	}
-	return f, nil
-}
-
 func (s *server) transactions(ctx context.Context, in *TransactionParams) (*response[query.List[query.Transaction]], error) {
-	f, err := in.filter()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	f := query.TransactionFilter{Kind: in.Kind}
+	f.From, f.To = in.times(p)
+	f.Height = optional(p, "height", in.Height, parseNumber[ledger.Height])
+	f.Account, f.Sender = p.address("account", in.Account), p.address("sender", in.Sender)
+	f.Code = optional(p, "code", in.Code, parseNumber[ledger.Code])
+	if in.Status != "" {
+		f.Refused = new(in.Status == "refused")
 	}
-	return current(s.q.Transactions(ctx, f, in.OrderedParams.page()))
+	if kinds := ledger.KindNames(); in.Kind != "" && !slices.Contains(kinds, in.Kind) {
+		p.fail("kind", in.Kind, "must be one of "+strings.Join(kinds, ", "))
+	}
+	return list(p, s.q.Transactions, f, in.page())
 }
 
 // cachePolicy returns the Cache-Control value for a transaction's result. A transaction that did
@@ -224,17 +148,6 @@ func (s *server) receipt(ctx context.Context, in *HashParam) (*response[wire.Rec
 
 // proofRetry is the Retry-After value, in seconds, while a proof needs the next block.
 const proofRetry = "2"
-
-// server.proof registers the proof operations, which call the node.
-func (s *server) proof(a huma.API) {
-	forward(a, s, huma.Operation{OperationID: "getReceiptProof", Path: "/transactions/{hash}/proof", Tags: []string{"Transactions"}, Summary: "Get a receipt proof",
-		Description: "The proof lets you verify a transaction's result without trusting this explorer or its node. Check it with `tally receipt verify`; docs/FORMATS.md specifies the format. " +
-			"The explorer fetches the proof from the node. The endpoint returns 409 with Retry-After until the next block exists, 410 if the node has pruned the block, and 502 if the node does not respond.",
-		Errors: []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.receiptProof)
-	forward(a, s, huma.Operation{OperationID: "getFullReceiptProof", Path: "/transactions/{hash}/full-proof", Tags: []string{"Transactions"}, Summary: "Get a full receipt proof",
-		Description: "A full proof also links the genesis document to the signing validators, so the genesis hash is enough to verify it: `tally receipt verify FILE --genesis-hash …`. The errors are the same as for a receipt proof.",
-		Errors:      []int{http.StatusConflict, http.StatusGone, http.StatusBadGateway}}, s.fullReceiptProof)
-}
 
 func (s *server) receiptProof(ctx context.Context, in *HashParam) (*response[wire.ReceiptProof], error) {
 	return serveProof(ctx, s, in, explorer.Prover.ReceiptProof)

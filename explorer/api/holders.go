@@ -13,18 +13,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// holderLists registers the operations for an asset's holders.
-func (s *server) holderLists(a huma.API) {
-	read(a, s, huma.Operation{OperationID: "listHolders", Path: "/assets/{asset}/holders", Tags: []string{"Assets"},
-		Summary: "List an asset's holders, now or at a record date",
-		Description: "Current holders are sorted by balance, largest first. With `day`, `time` or `height`, holders are sorted by " +
-			"address, and a page can be short or empty without being the last."}, s.holders)
-	read(a, s, huma.Operation{OperationID: "exportHolders", Path: "/assets/{asset}/holders.csv", Tags: []string{"Assets"},
-		Summary:     "Export an asset's holders as CSV",
-		Description: "Returns all holders, now or at a record date, sorted by address. Their totals add up to the supply.",
-		Responses:   fileResponse("The holders", "text/csv")}, s.holdersCSV)
-}
-
 // RecordDateParams select a moment in a time zone.
 type RecordDateParams struct {
 	Day    string `query:"day" maxLength:"10" example:"2026-01-31" doc:"The record date: the end of this day. Use only one of 'day', 'time' and 'height'"`
@@ -33,19 +21,12 @@ type RecordDateParams struct {
 	ZoneParam
 }
 
-func (p RecordDateParams) moment() (m query.Moment, z Zone, err error) {
-	if z, err = p.zone(); err != nil {
-		return m, z, err
+func (in RecordDateParams) moment(p *parser) query.Moment {
+	p.useZone(in.ZoneParam)
+	if in.Height != "" && in.Day+in.Time != "" {
+		p.fail("height", in.Height, "cannot be combined with day or time")
 	}
-	if p.Height == "" {
-		_, m.Time, err = z.timeOrDay("time", p.Time, "day", p.Day)
-		return m, z, err
-	}
-	if p.Day+p.Time != "" {
-		return m, z, invalidParam("height", p.Height, "cannot be combined with day or time")
-	}
-	n, err := number("height", p.Height)
-	return query.Moment{Height: new(ledger.Height(n))}, z, err
+	return MomentParams{Height: in.Height, Time: in.Time, Day: in.Day}.moment(p)
 }
 
 func (s *server) holders(ctx context.Context, in *struct {
@@ -53,9 +34,10 @@ func (s *server) holders(ctx context.Context, in *struct {
 	RecordDateParams
 	PageParams
 }) (*response[query.HolderList], error) {
-	at, _, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	return current(s.q.HoldersAt(ctx, in.address, at, in.page()))
 }
@@ -65,9 +47,10 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 	RecordDateParams
 	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets: start with a UTF-8 byte-order mark, and end with the supply"`
 }) (*huma.StreamResponse, error) {
-	at, zone, err := in.moment()
-	if err != nil {
-		return nil, err
+	p := s.parser(ctx)
+	at := in.moment(p)
+	if p.err != nil {
+		return nil, p.err
 	}
 	if at == (query.Moment{}) { // a cursor for current holders can expire, but a cursor for a height cannot
 		newest, err := s.q.AsOf(ctx)
@@ -83,7 +66,7 @@ func (s *server) holdersCSV(ctx context.Context, in *struct {
 	// If the record date has not passed, the name must not claim it.
 	name := fmt.Sprintf("holders-%s-at-block-%d.csv", first.Symbol, first.AsOf.Height)
 	if at.Time != nil && !first.AsOf.Provisional {
-		name = fmt.Sprintf("holders-%s-at-%s.csv", first.Symbol, zone.fileTime(uint64(*at.Time), uint64(*at.Time)+1))
+		name = fmt.Sprintf("holders-%s-at-%s.csv", first.Symbol, p.zone.fileTime(uint64(*at.Time), uint64(*at.Time)+1))
 	}
 	return s.download(name, csvType, first.AsOf, func(ctx context.Context, w io.Writer) error {
 		return s.writeHolders(ctx, w, in.Spreadsheet, at, first)
@@ -100,12 +83,8 @@ func (s *server) writeHolders(ctx context.Context, w io.Writer, spreadsheet bool
 	var sum ledger.Amount
 	for {
 		for _, h := range part.Items {
-			member := ""
-			if h.Member != nil {
-				member = h.Member.String()
-			}
 			sum, _ = sum.Add(h.Total) // the comparison below detects an overflow
-			if err := out.Write([]string{h.Account.String(), member, decimal(h.Available), decimal(h.Held), decimal(h.Total),
+			if err := out.Write([]string{h.Account.String(), orEmpty(h.Member), decimal(h.Available), decimal(h.Held), decimal(h.Total),
 				strconv.FormatBool(h.Frozen), decimal(h.FrozenAmount), symbol, height, text(NameOf(ctx, &h.Account))}); err != nil {
 				return err
 			}

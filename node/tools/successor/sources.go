@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/dustin/go-humanize"
@@ -16,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -113,11 +115,7 @@ func openSource(path string) (*Source, *genesis.Document, error) {
 // inspect passes the chain of a home to `use`.
 func (s *Source) inspect(use func(comet.Chain) error) (err error) {
 	err = datadir.Inspect(nodehome.Dir(s.Path), func(chain comet.Chain) (err error) {
-		defer func() { // CometBFT panics if a store is damaged
-			if p := recover(); p != nil {
-				err = fmt.Errorf("the databases in %s are damaged: %v", s.Path, p)
-			}
-		}()
+		defer pebbledb.Recover(&err, "the databases in %s are damaged", s.Path)
 		return use(chain)
 	})
 	if errors.Is(err, store.ErrLocked) {
@@ -225,17 +223,8 @@ const spaceFactor = 4
 func (p *predecessor) checkSpace(work string) error {
 	var largest uint64
 	for _, s := range p.sources {
-		var size uint64
-		_ = filepath.WalkDir(nodehome.Dir(s.Path).LedgerDir(), func(_ string, entry fs.DirEntry, err error) error { // an archive has no such directory
-			if err != nil {
-				return err
-			}
-			if info, err := entry.Info(); err == nil {
-				size += uint64(info.Size())
-			}
-			return nil
-		})
-		largest = max(largest, size)
+		size, _ := disk.Usage(nodehome.Dir(s.Path).LedgerDir(), time.Now()) // an archive has no such directory
+		largest = max(largest, uint64(size))
 	}
 	if space, known := disk.SpaceOf(work); known {
 		return checkSpace(filepath.Dir(work), space, largest)
