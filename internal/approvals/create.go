@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"time"
 
@@ -64,18 +63,20 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	d.ID, d.Created, d.CreatedBy = d.File.Network.BodyHash(body), time.Now(), keyOf(ctx).Name
 	s.store.mu.Lock()
 	defer s.store.mu.Unlock()
-	open := 0
+	open, holder := 0, crypto.Hash{}
 	for _, other := range s.store.drafts {
 		if other.ID == d.ID || earlier != nil && earlier(other) {
 			return other, nil
+		} else if holds(body.Sender, body.Nonce)(other) {
+			holder = other.ID
 		} else if other.Outcome == "" {
 			open++
 		}
 	}
-	switch holder, taken := s.store.find(holds(body.Sender, body.Nonce)); {
+	switch {
 	case d.Cancels != nil: // it shares a nonce by design
-	case taken:
-		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder.ID)
+	case holder != crypto.Hash{}:
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder)
 	case open >= maxOpen:
 		return d, reject(http.StatusTooManyRequests, "the service already has %d open drafts: sign or cancel some, or wait until they expire", maxOpen)
 	}
@@ -85,9 +86,8 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
 // It refuses an operation that the ledger would not apply now.
 func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Operation, form string, earlier func(draft) bool) (d draft, err error) {
-	drafts := s.store.list()
-	if i := slices.IndexFunc(drafts, earlier); i >= 0 { // before the simulation, which can fail once that draft is paid
-		return drafts[i], nil
+	if d, err := s.store.find(earlier); err == nil { // before the simulation, which can fail once that draft is paid
+		return d, nil
 	}
 	f := &txfile.File{Network: s.Node.Network(), Body: ledger.Body{Sender: sender, Op: op, ValidUntil: s.expiry()}}
 	if f.Body.Nonce, err = s.reserve(ctx, sender); err != nil {
@@ -100,23 +100,6 @@ func (s *Service) build(ctx context.Context, sender crypto.Address, op ledger.Op
 		s.reservations(sender).Shared().Release(sender, f.Body.Nonce)
 	}
 	return d, err
-}
-
-// pay creates the draft of a payment form. However often the form is submitted, it creates one draft.
-func (s *Service) pay(ctx context.Context, form string, leg ledger.Leg) (draft, error) {
-	op := &ledger.Transfer{Legs: []ledger.Leg{leg}}
-	d, err := s.build(ctx, leg.From, op, form, func(d draft) bool { return d.Form == form })
-	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
-		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
-	}
-	return d, err
-}
-
-// vote returns the draft of a member's vote. Directors who make the same choice get the same draft.
-func (s *Service) vote(ctx context.Context, member crypto.Address, op *ledger.CastVote) (draft, error) {
-	return s.build(ctx, member, op, "", func(d draft) bool {
-		return d.Outcome == "" && !d.Withdrawn && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
-	})
 }
 
 // cancel returns the draft that spends a withdrawn draft's nonce. Its body depends only on the withdrawn draft, so

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"net/http"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -60,12 +61,7 @@ func (s *Service) record(r *http.Request, d draft) {
 
 // draftOf returns the draft that the request's path names.
 func (s *Service) draftOf(r *http.Request) (draft, error) {
-	s.store.mu.Lock()
-	defer s.store.mu.Unlock()
-	if d, ok := s.store.find(func(d draft) bool { return d.ID.String() == r.PathValue("id") }); ok {
-		return d, nil
-	}
-	return draft{}, errNoDraft
+	return s.store.find(func(d draft) bool { return d.ID.String() == r.PathValue("id") })
 }
 
 // action returns the handler of a button. It passes the path's draft, if any, to act, and shows the resulting draft.
@@ -114,6 +110,7 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 
 var choices = map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.ChoiceNo, "veto": ledger.ChoiceVeto}
 
+// postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.
 func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 	member, noMember := crypto.ParseAddress(r.PostForm.Get("member"))
 	proposal, err := strconv.ParseUint(r.PostForm.Get("proposal"), 10, 53)
@@ -121,7 +118,10 @@ func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 	if noMember != nil || err != nil || !ok {
 		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
 	}
-	return s.vote(r.Context(), member, &ledger.CastVote{Proposal: proposal, Choice: choice})
+	op := &ledger.CastVote{Proposal: proposal, Choice: choice}
+	return s.build(r.Context(), member, op, "", func(d draft) bool {
+		return d.active() && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
+	})
 }
 
 // paymentForm shows the form, or creates its draft. After an error it shows the form again, with the clerk's input.
@@ -145,6 +145,7 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) (err error
 	return p.render(w, err)
 }
 
+// postPayment creates the draft of a payment form. However often the form is submitted, it creates one draft.
 func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 	from, noPayer := crypto.ParseAddress(r.PostForm.Get("payer"))
 	to, noPayee := crypto.ParseAddress(r.PostForm.Get("payee"))
@@ -162,5 +163,10 @@ func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 	case len(leg.Reference) > ledger.MaxReferenceBytes:
 		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
 	}
-	return p.pay(r.Context(), r.Form.Get("form"), leg)
+	op, form := &ledger.Transfer{Legs: []ledger.Leg{leg}}, r.Form.Get("form")
+	d, err = p.build(r.Context(), from, op, form, func(d draft) bool { return d.Form == form })
+	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
+		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
+	}
+	return d, err
 }

@@ -164,17 +164,12 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 			return s, err
 		}
 		s.Sentences = append(s.Sentences, p.Actions(proposal.Actions)...)
-		if vote.Choice == ledger.ChoiceYes && slices.ContainsFunc(proposal.Actions, isRecovery) {
+		if vote.Choice == ledger.ChoiceYes && slices.ContainsFunc(proposal.Actions, func(a ledger.Action) bool { return a.ActionKind() == ledger.ActionRecoverAdmin }) {
 			s.Warning = handovers[ledger.KindProposeRecovery]
 		}
 	}
 	s.Progress, err = d.File.Progress(ctx, p.authority)
 	return s, err
-}
-
-func isRecovery(action ledger.Action) bool {
-	_, is := action.(*ledger.RecoverAdminAction)
-	return is
 }
 
 func statusOf(d draft) string {
@@ -203,12 +198,9 @@ func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
 	for _, d := range s.store.list() {
 		view, err := p.summarise(d, listedSentences)
 		problem = cmp.Or(problem, err)
-		switch {
-		case p.Signer == nil && d.Outcome != "":
+		if p.Signer == nil && d.Outcome != "" {
 			finished = append(finished, view)
-		case p.Signer == nil || err != nil: // a draft that cannot be checked may await the key
-			p.Drafts = append(p.Drafts, view)
-		case d.Outcome == "" && !d.Withdrawn && view.Progress.Needs(*p.Signer):
+		} else if p.Signer == nil || d.active() && (err != nil || view.Progress.Needs(*p.Signer)) { // an unchecked draft may await the key
 			p.Drafts = append(p.Drafts, view)
 		}
 	}
@@ -231,8 +223,8 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.TypedData, view.Fields = string(data), fieldsText(typed.Types, typed.PrimaryType, typed.Message, "")
 	view.Statement = clearsign.Online(ctx, s.Node).Statement(network, body, time.Now())
 	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
-	view.CanSign = problem == nil && d.Outcome == "" && !d.Withdrawn && !view.Progress.Complete
-	view.Pending = d.Outcome == "" && !d.Withdrawn && !view.CanSign
+	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
+	view.Pending = d.active() && !view.CanSign
 	if d.Outcome == "" && d.Withdrawn {
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}

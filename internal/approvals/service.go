@@ -141,7 +141,7 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	d, err := s.refresh(ctx, d)
-	if err != nil || d.Outcome != "" || d.Withdrawn {
+	if err != nil || !d.active() {
 		return err
 	}
 	progress, err := d.File.Progress(ctx, s.Node.Authority)

@@ -56,6 +56,9 @@ type draft struct {
 	failure error
 }
 
+// active reports whether the service collects signatures for the draft, or sends it.
+func (d draft) active() bool { return d.Outcome == "" && !d.Withdrawn }
+
 // store keeps the drafts in memory, and makes each change durable before it becomes visible.
 type store struct {
 	dir  string
@@ -121,14 +124,13 @@ func (s *store) list() []draft {
 	return slices.SortedFunc(maps.Values(s.drafts), func(a, b draft) int { return b.Created.Compare(a.Created) })
 }
 
-// find returns a draft that matches. The caller holds mu.
-func (s *store) find(matches func(draft) bool) (draft, bool) {
-	for _, d := range s.drafts {
-		if matches(d) {
-			return d, true
-		}
+// find returns a draft that matches, or errNoDraft.
+func (s *store) find(matches func(draft) bool) (draft, error) {
+	drafts := s.list()
+	if i := slices.IndexFunc(drafts, matches); i >= 0 {
+		return drafts[i], nil
 	}
-	return draft{}, false
+	return draft{}, errNoDraft
 }
 
 // update changes the current version of a draft atomically, and returns the result. After an error it returns seen.
