@@ -90,14 +90,10 @@ func (p *Program) SignDigest(ctx context.Context, digest crypto.Hash) (crypto.Si
 
 // SignTypedData is like SignDigest, but also gives the program the typed data of the digest.
 func (p *Program) SignTypedData(ctx context.Context, digest crypto.Hash, data ledger.TypedData) (crypto.Signature, error) {
-	encoded, err := json.Marshal(data)
-	if err != nil {
-		return crypto.Signature{}, err
-	}
-	return p.sign(ctx, digest, encoded)
+	return p.sign(ctx, digest, data)
 }
 
-func (p *Program) sign(ctx context.Context, digest crypto.Hash, typedData []byte) (signature crypto.Signature, err error) {
+func (p *Program) sign(ctx context.Context, digest crypto.Hash, typedData any) (signature crypto.Signature, err error) {
 	err = p.call(ctx, request{Method: methodSign, Digest: &digest, TypedData: typedData}, func(r response) (err error) {
 		signature, err = ParseSignature(r.Signature, digest, p.Address())
 		if errors.Is(err, crypto.ErrSigner) {

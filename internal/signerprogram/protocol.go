@@ -13,7 +13,6 @@ package signerprogram
 
 import (
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"strings"
 
@@ -31,10 +30,10 @@ const (
 )
 
 type request struct {
-	Version   int             `json:"version"`
-	Method    string          `json:"method"`
-	Digest    *crypto.Hash    `json:"digest,omitempty"`
-	TypedData json.RawMessage `json:"typedData,omitempty"`
+	Version   int          `json:"version"`
+	Method    string       `json:"method"`
+	Digest    *crypto.Hash `json:"digest,omitempty"`
+	TypedData any          `json:"typedData,omitempty"` // a ledger.TypedData
 }
 
 type response struct {
