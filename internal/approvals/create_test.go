@@ -3,7 +3,6 @@
 package approvals
 
 import (
-	"crypto/rand"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -56,7 +55,8 @@ func TestNoncesNeverCollide(t *testing.T) {
 }
 
 func TestFormMakesOneDraft(t *testing.T) {
-	f, token := newFixture(t), rand.Text()
+	f := newFixture(t)
+	token := f.openForm()
 	var clicks sync.WaitGroup
 	for range 6 {
 		clicks.Go(func() { f.expect(f.submitForm(token, f.form("100")), http.StatusSeeOther, "") })
@@ -74,6 +74,26 @@ func TestFormMakesOneDraft(t *testing.T) {
 	if n := len(f.service.store.list()); n != 1 {
 		t.Errorf("%d drafts", n)
 	}
+}
+
+func TestFormOfADeletedDraftMakesNoSecondDraft(t *testing.T) {
+	f := newFixture(t)
+	token, st := f.openForm(), f.service.store
+	paid := f.submitForm(token, f.form("1")).url
+	f.sign(paid, f.keys[:2]...)
+	f.waitFor(paid, inState("paid"))
+	st.mu.Lock()
+	for i := range maxFinished { // only the last one is written, which deletes the paid draft
+		d := draft{ID: crypto.Keccak256([]byte(strconv.Itoa(i))), File: f.draftFile(ledger.Nonce(100+i), "1"), state: state{Outcome: "failed", Finished: time.Now()}}
+		if st.drafts[d.ID] = d; i == maxFinished-1 {
+			check(t, st.write(draft{}, d))
+		}
+	}
+	st.mu.Unlock()
+	f.expect(f.request("GET", paid, ""), http.StatusNotFound, "no such draft")
+	f.expect(f.submitForm(token, f.form("1")), http.StatusConflict, "this form is too old")
+	f.expect(f.request("GET", "/new?form="+token, ""), http.StatusConflict, "this form is too old")
+	f.create("1")
 }
 
 func TestInvalidFormsCreateNothing(t *testing.T) {
@@ -94,7 +114,7 @@ func TestInvalidFormsCreateNothing(t *testing.T) {
 	} {
 		form := f.form("1")
 		form.Set(c.field, c.value)
-		if r := f.submitForm(rand.Text(), form); r.status/100 != 4 || !strings.Contains(r.text, c.want) {
+		if r := f.submitForm(f.openForm(), form); r.status/100 != 4 || !strings.Contains(r.text, c.want) {
 			t.Errorf("%s=%.40q: status %d, want %q in:\n%s", c.field, c.value, r.status, c.want, r.text)
 		}
 	}
@@ -191,7 +211,7 @@ func TestNumberOfDraftsIsLimited(t *testing.T) {
 		}
 	}
 	st.mu.Unlock()
-	f.expect(f.submitForm(rand.Text(), f.form("1")), http.StatusTooManyRequests, "200 open drafts")
+	f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusTooManyRequests, "200 open drafts")
 	f.expect(f.submit(f.draftFile(50, "1")), http.StatusTooManyRequests, "200 open drafts")
 
 	cancellation := f.expect(f.request("POST", withdrawn+"/cancel", ""), http.StatusSeeOther, "").url

@@ -5,7 +5,6 @@ package approvals
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"html"
@@ -214,6 +213,11 @@ func (f *fixture) form(amount string) url.Values {
 	return url.Values{"payer": {f.account.String()}, "payee": {f.payee.String()}, "asset": {usd().String()}, "amount": {amount}}
 }
 
+// openForm returns the token of a new form.
+func (f *fixture) openForm() string {
+	return strings.TrimPrefix(f.request("GET", "/new", "").url, "/new?form=")
+}
+
 func (f *fixture) submitForm(token string, form url.Values) reply {
 	return f.request("POST", "/new?form="+token, form.Encode())
 }
@@ -221,7 +225,7 @@ func (f *fixture) submitForm(token string, form url.Values) reply {
 // create submits a new form, and returns the path of its draft.
 func (f *fixture) create(amount string) string {
 	f.Helper()
-	return f.expect(f.submitForm(rand.Text(), f.form(amount)), http.StatusSeeOther, "").url
+	return f.expect(f.submitForm(f.openForm(), f.form(amount)), http.StatusSeeOther, "").url
 }
 
 // file reads a draft's transaction file from the directory.

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/txfile"
@@ -124,22 +125,31 @@ func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 	})
 }
 
+// formTime is the layout of the time at which a form was opened, which starts its token. It sorts chronologically.
+const formTime = "20060102150405.000000"
+
 // paymentForm shows the form, or creates its draft. After an error it shows the form again, with the clerk's input.
 // The form's token is in its URL, so that going back or reloading returns to the same form.
-func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) (err error) {
-	p, token := s.newPage(r, "new", "New payment"), r.Form.Get("form")
-	if len(token) != len(rand.Text()) {
-		http.Redirect(w, r, "/new?form="+rand.Text(), http.StatusSeeOther)
+func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
+	token, fresh := r.Form.Get("form"), time.Now().UTC().Format(formTime)+rand.Text()
+	if len(token) != len(fresh) {
+		http.Redirect(w, r, "/new?form="+fresh, http.StatusSeeOther)
 		return nil
 	}
-	if err = p.loadError; err == nil && r.Method == http.MethodPost {
-		if err = s.action(p.postPayment)(w, r); err == nil {
-			return nil
-		}
-	}
+	p, finishedSince := s.newPage(r, "new", "New payment"), 0
 	for _, d := range s.store.list() {
 		if d.Form == token {
 			p.Draft = &summary{draft: d}
+		} else if d.Finished.UTC().Format(formTime) >= token[:len(formTime)] {
+			finishedSince++
+		}
+	}
+	err := p.loadError
+	if p.Draft == nil && finishedSince >= maxFinished { // its draft may have been paid and then deleted
+		return reject(http.StatusConflict, "this form is too old, and may already have been paid; check in the explorer before you start a new payment")
+	} else if err == nil && r.Method == http.MethodPost {
+		if err = s.action(p.postPayment)(w, r); err == nil {
+			return nil
 		}
 	}
 	return p.render(w, err)

@@ -3,7 +3,6 @@
 package approvals
 
 import (
-	"crypto/rand"
 	"net"
 	"net/http"
 	"os"
@@ -20,7 +19,7 @@ import (
 func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
 	f := newFixture(t)
 	draft := f.create("1")
-	posts := []string{draft + "/withdraw", draft + "/sign", draft + "/cancel", "/new?form=" + rand.Text(), "/votes", DraftsPath, NoncesPath + f.account.String()}
+	posts := []string{draft + "/withdraw", draft + "/sign", draft + "/cancel", "/new?form=" + f.openForm(), "/votes", DraftsPath, NoncesPath + f.account.String()}
 	for _, headers := range [][]string{
 		{"Host", "rebound.test", "Origin", "http://rebound.test", "Sec-Fetch-Site", "same-origin"},
 		{"Host", "127.0.0.1.rebound.test:8090"},
@@ -37,7 +36,7 @@ func TestOtherSitesCannotUseAKeylessService(t *testing.T) {
 		}
 	}
 	// GET is exempt from the cross-site check, so it must change nothing.
-	f.request("GET", "/new?form="+rand.Text()+"&"+f.form("1").Encode(), "")
+	f.request("GET", "/new?form="+f.openForm()+"&"+f.form("1").Encode(), "")
 	f.request("GET", draft+"/withdraw", "")
 	if drafts := f.service.store.list(); len(drafts) != 1 || drafts[0].Withdrawn {
 		t.Errorf("the drafts changed: %+v", drafts)
@@ -119,7 +118,7 @@ func TestTextStaysText(t *testing.T) {
 	file.Body.Memo = `"></form><b>memo</b>`
 	file.Body.Op.(*ledger.Transfer).Legs[0].Reference = "<b>ref</b>\u3164"
 	f.expect(f.submit(file), http.StatusOK, "")
-	for _, page := range []string{"/", pathOf(file), "/new?form=" + rand.Text()} {
+	for _, page := range []string{"/", pathOf(file), "/new?form=" + f.openForm()} {
 		if r := f.expect(f.request("GET", page, ""), http.StatusOK, "<b>Payee</b>"); strings.Contains(r.raw, "<b>") {
 			t.Errorf("%s contains a user's markup", page)
 		}

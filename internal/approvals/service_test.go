@@ -4,7 +4,6 @@ package approvals
 
 import (
 	"bytes"
-	"crypto/rand"
 	"net/http"
 	"os"
 	"strings"
@@ -117,7 +116,7 @@ func TestUnreachableNodeDecidesNothing(t *testing.T) {
 		}
 	}
 	f.expect(f.trySign(draft, f.keys[0]), http.StatusBadGateway, "request to its node failed")
-	f.expect(f.submitForm(rand.Text(), f.form("1")), http.StatusBadGateway, "request to its node failed")
+	f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusBadGateway, "request to its node failed")
 	f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 }
 
