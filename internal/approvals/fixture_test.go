@@ -106,6 +106,7 @@ type fixture struct {
 	service         *Service
 	stop            func() error
 	offline, holds  atomic.Bool            // the proxy fails every call, or every submission
+	pruned          atomic.Bool            // the node no longer has the blocks that could prove an outcome
 	heldTransaction atomic.Pointer[[]byte] // the latest submission that the proxy did not forward
 }
 
@@ -149,7 +150,15 @@ func (f *fixture) startProxy() string {
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		forward.ServeHTTP(w, r)
+		if !f.pruned.Load() {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		r.Header.Del("Accept-Encoding")
+		answer := httptest.NewRecorder()
+		forward.ServeHTTP(answer, r)
+		w.Header().Set("Content-Type", "application/json")
+		w.Write(bytes.ReplaceAll(answer.Body.Bytes(), []byte(`"reason":"open"`), []byte(`"reason":"notRetained"`)))
 	}))
 	f.Cleanup(proxy.Close)
 	return proxy.URL

@@ -5,6 +5,7 @@ import (
 	"context"
 	"embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"html/template"
 	"net/http"
@@ -178,6 +179,8 @@ func statusOf(d draft) string {
 		return "applied"
 	case d.Outcome != "":
 		return d.Outcome
+	case errors.Is(d.failure, errUnknown):
+		return "outcome unknown"
 	case d.Withdrawn:
 		return "withdrawn, not cancelled"
 	case d.Sent:
@@ -216,6 +219,7 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, p, network, body := r.Context(), s.newPage(r, "draft", "Draft "+d.ID.String()[2:10]), d.File.Network, &d.File.Body
 	d, unknown := s.refresh(ctx, d)
+	d.failure = cmp.Or(unknown, d.failure)
 	view, err := p.summarise(d, describe.MaxSentences)
 	typed := network.TypedData(body)
 	data, invalid := json.Marshal(typed)
@@ -225,13 +229,13 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
 	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
 	view.Pending = d.active() && !view.CanSign
-	if d.Outcome == "" && d.Withdrawn {
+	if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
 	if view.CanSign {
 		d.failure = s.Node.Check(ctx, *body)
 	}
-	if d.failure != nil && (view.CanSign || view.Pending) {
+	if d.failure != nil && unknown == nil && (view.CanSign || view.Pending) {
 		view.Obstacle = asRejection(d.failure).message
 	}
 	p.Draft = view

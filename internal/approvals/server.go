@@ -173,10 +173,11 @@ func reject(status int, format string, arguments ...any) error {
 }
 
 var errNoDraft = reject(http.StatusNotFound, "there is no such draft; if it finished long ago, look for it in the explorer")
+var errUnknown = reject(http.StatusConflict, "the outcome is unknown")
 
 func asRejection(err error) rejection {
 	if r, ok := errors.AsType[rejection](err); ok {
-		return r
+		return rejection{r.status, err.Error()}
 	}
 	switch e, fromNode := errors.AsType[*client.Error](err); {
 	case !fromNode:

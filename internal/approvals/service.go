@@ -9,6 +9,7 @@ package approvals
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -60,7 +61,7 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 	case err != nil || o.Reason == wire.ReasonOpen:
 		return d, err
 	case o.Outcome == wire.OutcomeUnknown:
-		return d, reject(http.StatusConflict, "the outcome is unknown: %s", o.Message)
+		return d, fmt.Errorf("%w: %s", errUnknown, o.Message)
 	}
 	s.Log.Info("approvals: finished", "draft", d.ID, "outcome", o.Outcome, "reason", o.Reason)
 	return s.store.update(d, func(d *draft) error {

@@ -120,6 +120,25 @@ func TestUnreachableNodeDecidesNothing(t *testing.T) {
 	f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 }
 
+// Either draft may have been paid from a copy, in a block that the node has pruned.
+func TestPrunedNodeLeavesTheOutcomeUnknown(t *testing.T) {
+	f := newFixture(t)
+	drafts := []string{f.create("1"), f.create("2")}
+	f.expect(f.request("POST", drafts[1]+"/withdraw", ""), http.StatusSeeOther, "")
+	f.pruned.Store(true)
+	for _, draft := range drafts {
+		r := f.expect(f.request("GET", draft, ""), http.StatusConflict, inState("outcome unknown"))
+		for _, claim := range []string{"would not succeed", "can be paid only", `id="sign"`} {
+			if strings.Contains(r.text, claim) {
+				t.Errorf("%s says %q", draft, claim)
+			}
+		}
+	}
+	f.waitFor("/", inState("outcome unknown"))
+	f.pruned.Store(false)
+	f.waitFor(drafts[0], inState("awaiting signatures"))
+}
+
 func TestOneServicePerDirectory(t *testing.T) {
 	f := newFixture(t)
 	if err := f.start(); err == nil || !strings.Contains(err.Error(), "another approvals service") {
