@@ -141,7 +141,7 @@ type summary struct {
 	Progress                *txfile.Progress // nil if the draft is finished, or the node has failed
 
 	// Only the draft's own page has these fields.
-	Obstacle                     string // why the draft would not succeed now
+	Obstacle                     string // the error of the latest check or attempt, which decides nothing
 	Statement, Fields, TypedData string
 	DomainHash, MessageHash      crypto.Hash
 	CanSign, CanCancel           bool

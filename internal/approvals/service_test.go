@@ -20,7 +20,10 @@ func TestSendingResumesAfterARestart(t *testing.T) {
 	f.expect(f.request("GET", draft, ""), http.StatusOK, "Weight 1 of 2, 1 missing")
 	f.sign(draft, f.keys[1])
 	f.waitFor(draft, inState("sent, outcome unknown"))
-	f.waitFor(draft, "do not create it again")
+	f.waitFor(draft, "It can still be paid, so do not create it again")
+	if strings.Contains(f.request("GET", draft, "").text, "would not succeed") {
+		t.Error("a submission without an answer is shown as a rejection")
+	}
 
 	check(t, f.stop())
 	state := must(os.ReadFile(f.path(draft, stateSuffix)))
@@ -42,7 +45,7 @@ func TestRejectionIsNotAFailure(t *testing.T) {
 	f := newFixture(t)
 	file := signed(f.draftFile(1, "15000"), f.keys[:2]...)
 	f.expect(f.submit(file), http.StatusOK, "")
-	f.waitFor(pathOf(file), "would not succeed now")
+	f.waitFor(pathOf(file), "The latest attempt reported")
 	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, inState("sent, outcome unknown"))
 	f.fund("5000")
 	f.waitFor(pathOf(file), inState("paid"))
