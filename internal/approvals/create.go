@@ -76,7 +76,7 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	switch {
 	case d.Cancels != nil: // it shares a nonce by design
 	case holder != crypto.Hash{}:
-		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder)
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; unless that is the same payment, submit the form again, or build the file again with a nonce from `tally approvals nonce`", body.Nonce, holder)
 	case open >= maxOpen:
 		return d, reject(http.StatusTooManyRequests, "the service already has %d open drafts: sign or cancel some, or wait until they expire", maxOpen)
 	}

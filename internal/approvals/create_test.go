@@ -141,13 +141,13 @@ func TestImport(t *testing.T) {
 		return other
 	}
 	for want, refused := range map[string]*txfile.File{
-		"is taken by the draft":        f.draftFile(file.Body.Nonce, "1"),
-		"spent by another transaction": f.draftFile(0, "1"),
-		"expired":                      change(func(o *txfile.File) { o.Body.ValidUntil = 1 }),
-		"payment record":               signed(change(func(o *txfile.File) { o.IsRecord = true }), f.keys...),
-		"is for the network other":     change(func(o *txfile.File) { o.Network = must(ledger.NewNetwork("other", 7077, crypto.Address{}, 0)) }),
-		"none of this service's":       change(func(o *txfile.File) { o.Body.Sender, o.Body.Op = stranger, transfer(stranger, f.payee, "1") }),
-		"signature was not accepted":   signed(file, newKey()),
+		"unless that is the same payment": f.draftFile(file.Body.Nonce, "1"),
+		"spent by another transaction":    f.draftFile(0, "1"),
+		"expired":                         change(func(o *txfile.File) { o.Body.ValidUntil = 1 }),
+		"payment record":                  signed(change(func(o *txfile.File) { o.IsRecord = true }), f.keys...),
+		"is for the network other":        change(func(o *txfile.File) { o.Network = must(ledger.NewNetwork("other", 7077, crypto.Address{}, 0)) }),
+		"none of this service's":          change(func(o *txfile.File) { o.Body.Sender, o.Body.Op = stranger, transfer(stranger, f.payee, "1") }),
+		"signature was not accepted":      signed(file, newKey()),
 	} {
 		if r := f.submit(refused); r.status/100 != 4 || !strings.Contains(r.text, want) {
 			t.Errorf("status %d, want %q in %s", r.status, want, r.text)

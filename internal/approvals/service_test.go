@@ -58,6 +58,7 @@ func TestWithdrawalSaysWhetherTheDraftCanBePaid(t *testing.T) {
 		f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 		f.restart()
 		f.expect(f.request("GET", draft, ""), http.StatusOK, want)
+		f.expect(f.request("GET", draft, ""), http.StatusOK, "Do not create it again until this page shows Failed")
 		f.expect(f.trySign(draft, f.keys[2]), http.StatusConflict, "was withdrawn")
 	}
 	withdraw(f.create("1"), "Nobody signed it here")
