@@ -6,12 +6,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -168,6 +170,21 @@ func TestImport(t *testing.T) {
 	if got := f.received(); got != "123" {
 		t.Errorf("the payee received %s", got)
 	}
+}
+
+func TestRemovedKeyNeitherCountsNorBlocksAFile(t *testing.T) {
+	f := newFixture(t)
+	file := signed(f.draftFile(9, "100"), f.keys[0])
+	f.expect(f.submit(file), http.StatusOK, "")
+	remaining := &ledger.SetKeys{Threshold: 2, Keys: []ledger.Key{{Address: f.keys[1].Address(), Weight: 1}, {Address: f.keys[2].Address(), Weight: 1}}}
+	slices.SortFunc(remaining.Keys, func(a, b ledger.Key) int { return a.Address.Compare(b.Address) })
+	must(node.Pay(t.Context(), f.account, remaining, client.PayOptions{}, f.keys[1:]...))
+
+	f.expect(f.submit(signed(f.draftFile(10, "1"), f.keys[0])), http.StatusForbidden, "signature was not accepted")
+	f.expect(f.submit(signed(file, f.keys[1])), http.StatusOK, "")
+	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, "Weight 1 of 2, 1 missing")
+	f.expect(f.submit(signed(file, f.keys[1:]...)), http.StatusOK, "")
+	f.waitFor(pathOf(file), inState("paid"))
 }
 
 func TestNonceSpentOutsideTheService(t *testing.T) {

@@ -73,9 +73,13 @@ func (s *Service) refresh(ctx context.Context, d draft) (draft, error) {
 	})
 }
 
-// checkSigners checks that each signer of f is a key of an account that must authorise it. A signature of anything
+// checkSigners checks that each new signer of f is a key of an account that must authorise it. A signature of anything
 // other than f's own digest recovers to an unrelated address, and is therefore rejected too.
 func (s *Service) checkSigners(ctx context.Context, f *txfile.File) error {
+	id := f.Network.BodyHash(&f.Body)
+	if d, err := s.store.find(func(d draft) bool { return d.ID == id }); err == nil {
+		f = f.Without(d.File.Signers()) // these were accepted, though their keys may since have been removed
+	}
 	progress, err := f.Progress(ctx, s.Node.Authority)
 	if err == nil && slices.ContainsFunc(f.Signers(), func(key crypto.Address) bool { return !progress.Lists(key) }) {
 		err = reject(http.StatusForbidden, "the signature was not accepted: either its key cannot sign for this account, or it signs something other than this draft")
