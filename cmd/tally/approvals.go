@@ -23,6 +23,7 @@ import (
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/internal/approvals"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -61,6 +62,13 @@ func newApprovalsServe() *cobra.Command {
 		defer stop()
 		return f.with(ctx, func(timed context.Context, node *client.Client) error {
 			s.Node = node
+			s.Warnings = func(ctx context.Context, body *ledger.Body) string { // the same as those of `tally tx sign`
+				page, text := &cobra.Command{}, &strings.Builder{}
+				page.SetErr(text)
+				warnOfAllowances(ctx, page, node, body)
+				(&signFlags{node: f}).warnOfProposal(ctx, page, node, body.Op)
+				return text.String()
+			}
 			for _, account := range s.Accounts {
 				if _, err := node.Authority(timed, account); err != nil {
 					return err

@@ -125,7 +125,10 @@ func newFixture(t *testing.T) *fixture {
 	book := filepath.Join(t.TempDir(), "book.csv")
 	check(t, os.WriteFile(book, []byte("address,name\n"+f.payee.String()+",<b>Payee</b>\n"), 0o600))
 	f.template = Service{Dir: t.TempDir(), Node: must(client.Dial(t.Context(), f.startProxy())), Accounts: []crypto.Address{f.account},
-		AddressBook: book, ValidFor: time.Hour, Log: slog.New(slog.DiscardHandler)}
+		AddressBook: book, ValidFor: time.Hour, Log: slog.New(slog.DiscardHandler),
+		Warnings: func(_ context.Context, body *ledger.Body) string {
+			return "<b>effects</b> of " + body.Op.Kind().String()
+		}}
 	check(t, f.start())
 	t.Cleanup(func() { _ = f.stop() })
 	return f

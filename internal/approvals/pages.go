@@ -143,6 +143,7 @@ type summary struct {
 	// Only the draft's own page has these fields.
 	Obstacle                     string // the error of the latest check or attempt, which decides nothing
 	Statement, Fields, TypedData string
+	Effects                      string // the result of Service.Warnings
 	DomainHash, MessageHash      crypto.Hash
 	CanSign, CanCancel           bool
 	Pending                      bool   // the page waits for the outcome
@@ -233,7 +234,7 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
 	if view.CanSign {
-		d.failure = s.Node.Check(ctx, *body)
+		d.failure, view.Effects = s.Node.Check(ctx, *body), s.Warnings(ctx, body)
 	}
 	if d.failure != nil && unknown == nil && (view.CanSign || view.Pending) {
 		view.Obstacle = asRejection(d.failure).message

@@ -123,6 +123,7 @@ func TestTextStaysText(t *testing.T) {
 			t.Errorf("%s contains a user's markup", page)
 		}
 	}
+	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, "<b>effects</b> of transfer")
 	f.expect(f.request("GET", "/", ""), http.StatusOK, `<b>ref</b>\u3164`)
 }
 

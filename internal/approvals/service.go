@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/txfile"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -39,6 +40,7 @@ type Service struct {
 	Explorer    string           // the URL of an explorer, without a final slash; optional
 	ValidFor    time.Duration    // the lifetime of built drafts and of reserved nonces
 	Log         *slog.Logger
+	Warnings    func(context.Context, *ledger.Body) string // a transaction's side effects, as text for its signers
 
 	store *store
 }

@@ -212,3 +212,12 @@ test("a director's vote passes a proposal", async () => {
   await reaches(director, "applied");
   assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
 });
+
+test("a vote's page has the command line's warnings", async () => {
+  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--from", otherAdmin.address, "--yes");
+  const [director] = phones;
+  await director.open("/proposals");
+  await director.press("Vote yes");
+  assert.match(await director.page.locator("#effects").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
+  await audit(director, "effects");
+});
