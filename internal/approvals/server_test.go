@@ -3,6 +3,7 @@
 package approvals
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -11,8 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -143,5 +147,34 @@ func TestHandoversHaveAWarning(t *testing.T) {
 	}
 	if strings.Contains(f.request("GET", f.create("1"), "").text, "Warning") {
 		t.Error("a payment has a warning")
+	}
+}
+
+// The devnet has one member, so its proposal passes at once and then waits for its delay.
+func TestRecoveryHasAWarningAndCanBeVetoed(t *testing.T) {
+	f := newFixture(t)
+	admin := client.NewLocalSigner(must(mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin)))
+	f.template.Accounts = append(f.template.Accounts, admin.Address())
+	f.restart()
+	recovery := &ledger.ProposeRecovery{Member: admin.Address(), Threshold: 1, Keys: []ledger.Key{{Address: f.payee, Weight: 1}}, VotingPeriod: 86400, Delay: 86400}
+	must(node.Pay(t.Context(), admin.Address(), recovery, client.PayOptions{}, admin))
+	id, warning := must(node.AllProposals(t.Context()))[0].Proposal, handovers[ledger.KindProposeRecovery]
+
+	yes := f.draftFile(1, "1")
+	yes.Body.Op = &ledger.CastVote{Proposal: id, Choice: ledger.ChoiceYes}
+	f.expect(f.submit(yes), http.StatusOK, "")
+	f.expect(f.request("GET", pathOf(yes), ""), http.StatusOK, warning)
+
+	if r := f.expect(f.request("GET", "/proposals", ""), http.StatusOK, "Vote veto"); strings.Contains(r.text, "Vote yes") {
+		t.Error("a proposal that has passed offers a yes vote")
+	}
+	veto := f.expect(f.request("POST", "/votes", fmt.Sprintf("member=%s&proposal=%d&choice=veto", admin.Address(), id)), http.StatusSeeOther, "").url
+	if r := f.expect(f.request("GET", veto, ""), http.StatusOK, "Recover the admin account"); strings.Contains(r.text, warning) {
+		t.Error("a veto has the warning of a yes vote")
+	}
+	f.sign(veto, admin)
+	f.waitFor(veto, inState("applied"))
+	if status := must(node.Proposal(t.Context(), ledger.ProposalID(id))).Status; status != "vetoed" {
+		t.Errorf("the proposal is %s", status)
 	}
 }
