@@ -19,12 +19,10 @@ import (
 // maxOpen limits the drafts without a final outcome. Cancellations are possible even at the limit.
 const maxOpen = 200
 
-// holds matches a draft that has a nonce. A draft frees its nonce only by failing without a receipt. A spent nonce stays
+// holds reports whether the draft has a nonce. A draft frees its nonce only by failing without a receipt. A spent nonce stays
 // taken, because a lagging node can report it as unspent.
-func holds(account crypto.Address, nonce ledger.Nonce) func(draft) bool {
-	return func(d draft) bool {
-		return d.File.Body.Sender == account && d.File.Body.Nonce == nonce && (d.Outcome == "" || d.Transaction != nil)
-	}
+func (d draft) holds(account crypto.Address, nonce ledger.Nonce) bool {
+	return d.File.Body.Sender == account && d.File.Body.Nonce == nonce && (d.Outcome == "" || d.Transaction != nil)
 }
 
 // reserve returns a nonce that no draft holds, and that the service gives to nobody else for the lifetime of a draft.
@@ -42,7 +40,7 @@ func (s *Service) reserve(ctx context.Context, account crypto.Address) (ledger.N
 		if errors.Is(err, noncefile.ErrTooManyDrafts) {
 			return 0, reject(http.StatusTooManyRequests, "%v or reserved nonces: send some, or wait until they expire", err)
 		}
-		if err != nil || !slices.ContainsFunc(s.store.list(), holds(account, nonce)) {
+		if err != nil || !slices.ContainsFunc(s.store.list(), func(d draft) bool { return d.holds(account, nonce) }) {
 			return nonce, err
 		}
 	}
@@ -67,7 +65,7 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	for _, other := range s.store.drafts {
 		if other.ID == d.ID || earlier != nil && earlier(other) {
 			return other, nil
-		} else if holds(body.Sender, body.Nonce)(other) {
+		} else if other.holds(body.Sender, body.Nonce) {
 			holder = other.ID
 		} else if other.Outcome == "" {
 			open++
@@ -122,11 +120,8 @@ func (s *Service) importFile(ctx context.Context, f *txfile.File) (d draft, err 
 	case !slices.ContainsFunc(f.Body.Authorisers(), s.owns):
 		return d, reject(http.StatusForbidden, "none of this service's accounts has to sign this transaction")
 	}
-	if err := cmp.Or(checkNetwork(f, s.Node.Network()), s.checkSigners(ctx, f)); err != nil {
-		return d, err
-	}
 	o, err := s.Node.OutcomeOn(ctx, f.Network, f.Body)
-	if err != nil {
+	if err = cmp.Or(checkNetwork(f, s.Node.Network()), err, s.checkSigners(ctx, f)); err != nil {
 		return d, err
 	}
 	if o.Reason != wire.ReasonOpen {

@@ -109,13 +109,11 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	return s.merge(r.Context(), d, signed)
 }
 
-var choices = map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.ChoiceNo, "veto": ledger.ChoiceVeto}
-
 // postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.
 func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
 	member, noMember := crypto.ParseAddress(r.PostForm.Get("member"))
 	proposal, err := strconv.ParseUint(r.PostForm.Get("proposal"), 10, 53)
-	choice, ok := choices[r.PostForm.Get("choice")]
+	choice, ok := map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.ChoiceNo, "veto": ledger.ChoiceVeto}[r.PostForm.Get("choice")]
 	if noMember != nil || err != nil || !ok {
 		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
 	}

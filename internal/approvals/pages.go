@@ -31,8 +31,7 @@ var (
 	embedded                    embed.FS
 	explorerPath, explorerFiles = web.StaticFiles()
 
-	functions = template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC}
-	templates = template.Must(template.New("").Funcs(functions).ParseFS(embedded, "templates/*.html"))
+	templates = template.Must(template.New("").Funcs(template.FuncMap{"file": explorerPath, "visible": safetext.Escape, "utc": describe.UTC}).ParseFS(embedded, "templates/*.html"))
 )
 
 // handovers warns of the operations that give someone else lasting control.
@@ -230,13 +229,12 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
 	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
 	view.Pending = d.active() && !view.CanSign
-	if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
-		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
-	}
 	if view.CanSign {
 		d.failure, view.Effects = s.Node.Check(ctx, *body), s.Warnings(ctx, body)
+	} else if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
+		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
-	if d.failure != nil && unknown == nil && (view.CanSign || view.Pending) {
+	if d.failure != nil && unknown == nil && d.active() {
 		view.Obstacle = asRejection(d.failure).message
 	}
 	p.Draft = view
