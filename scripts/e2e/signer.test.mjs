@@ -60,6 +60,7 @@ test("a failure of cast is reported", () => {
   const { status, stderr } = shell(`tally transfer --to ${payee} --asset USD --amount 1 --yes ${signer.replace(/password'/, "wrong'")}`);
   assert.equal(status, 3);
   assert.match(stderr, /refused: "cast failed"/);
+  assert.match(stderr, /password|decrypt/i); // cast's own reason
 });
 
 test("an offline device sees the hashes that tally shows, and its signature pays", async () => {
