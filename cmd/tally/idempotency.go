@@ -39,7 +39,7 @@ func (f *sendFlags) resume(o *operationBuilder, body ledger.Body) (found bool, e
 	}
 	ctx, cancel := f.node.newTimeout(o.c.Context())
 	defer cancel()
-	receipt, err := o.node.Pay(ctx, body.Sender, body.Op, client.PayOptions{Memo: body.Memo, IdempotencyKey: f.key, Store: f.store})
+	receipt, err := payStored(ctx, o.node, body, f.key, f.store)
 	if e, is := errors.AsType[*client.Error](err); is && e.LedgerCode == ledger.CodeUnauthorized && e.Submitted == nil {
 		return false, nil
 	}
