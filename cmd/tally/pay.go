@@ -75,7 +75,9 @@ func newPay() *cobra.Command {
 	flags.BoolVar(&f.restart, "restart", false, "abandon an interrupted run that is too old to resume automatically, or whose file was edited, and start a new run")
 	flags.StringVar(&f.journals, "journal-dir", nodehome.UserPath("journals"), "`DIR` of the journals that make interrupted runs resumable")
 	flags.Lookup("valid-for").Usage = "time until each transaction expires; 24h with --build; 0 means no expiry"
-	flags.Lookup("record").Hidden = true
+	for _, name := range []string{"record", "idempotency-key", "idempotency-store"} { // the run's journal replaces them
+		flags.Lookup(name).Hidden = true
+	}
 	c.MarkFlagsMutuallyExclusive("resume", "restart")
 	c.MarkFlagsMutuallyExclusive("dry-run", "build")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
