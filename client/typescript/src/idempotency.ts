@@ -47,6 +47,7 @@ export const keyDigest = (key: string) => toHex(keccak(utf8("tallystick/idempote
 /** Appends the key's tag to a memo. The tag makes the transactions of different keys differ, whatever the signer and nonce. */
 export function taggedMemo(key: string, memo = ""): string {
   const tag = `idem:${keyDigest(key).slice(0, 32)}`;
+  if (typeof memo === "string" && memo.endsWith(tag)) return memo;
   const limit = maxMemoBytes - tag.length - 1;
   if (typeof memo !== "string" || utf8(memo).length > limit) {
     throw new TallystickError(
