@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"sync"
 	"testing"
@@ -23,12 +24,17 @@ import (
 // payment is paid, and then has a receipt, or if it has failed.
 type keyedCall func(*intent, context.Context) (r *wire.Receipt, final bool, err error)
 
-var keyedCalls = []keyedCall{(*intent).keyInGo, (*intent).keyByCommand, (*intent).keyInTypeScript}
-
-func buildTypeScript(t *testing.T) {
+// clientsOnThisMachine returns the calls of the three clients, or omits TypeScript's if npm is missing.
+func clientsOnThisMachine(t *testing.T) []keyedCall {
+	calls := []keyedCall{(*intent).keyInGo, (*intent).keyByCommand}
+	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
+		t.Log("npm is missing, so the TypeScript client is not tested")
+		return calls
+	}
 	if out, err := exec.Command("../../scripts/build-typescript").CombinedOutput(); err != nil {
 		t.Fatalf("build the TypeScript package, which needs Node.js 20 and npm: %v\n%s", err, out)
 	}
+	return append(calls, (*intent).keyInTypeScript)
 }
 
 // useKey makes the intent pay with an idempotency key, in a store of its own. One time in
@@ -139,14 +145,17 @@ func (in *intent) keyInTypeScript(ctx context.Context) (*wire.Receipt, bool, err
 
 // sharedKeyIntents returns one intent for each client, which pays it. The other clients then
 // repeat it from the same store, and must return the same receipt.
-func sharedKeyIntents(t *testing.T, template intent) (intents []*intent) {
+func sharedKeyIntents(t *testing.T, template intent, keyedCalls []keyedCall) (intents []*intent) {
 	for i, first := range keyedCalls {
 		in := template
 		in.id, in.store, in.random = -1-i, client.DirectoryStore(t.TempDir()), rand.New(rand.NewPCG(template.random.Uint64(), 0))
 		in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
 			r, err := in.repeat(ctx, first)
+			for r == nil && err == nil { // the transaction expired, and a failed key may try again
+				r, err = in.repeat(ctx, first)
+			}
 			for _, other := range keyedCalls {
-				if r != nil && err == nil {
+				if err == nil {
 					_, err = in.checkAnswers(ctx, other, []*wire.Receipt{r})
 				}
 			}

@@ -44,7 +44,7 @@ const (
 // payment is, whatever happens to the senders and their requests.
 func TestIntents(t *testing.T) {
 	t.Parallel()
-	buildTypeScript(t)
+	keyedCalls := clientsOnThisMachine(t)
 	n, random := newIntentNetwork(t), Random(t)
 	url := func(i int) string { return "http://" + n.validators[i].rpc }
 	gateway := newFaultyGateway(rand.New(rand.NewPCG(random.Uint64(), 0)), url(fullNode), url(fullNode), url(prunedNode), url(prunedNode), url(laggingNode))
@@ -63,11 +63,11 @@ func TestIntents(t *testing.T) {
 	keyed := Rounds(t, 1, 3, 2000/intentGroup) * intentGroup
 	machines := n.newMachines(direct, &kills, server.URL+"/a", server.URL+"/b")
 	intents := planIntents(random, Rounds(t, 60, 280, 10_000)+keyed, asset.Asset, machines)
-	assignKeys(t, random, intents, keyed, machines)
+	assignKeys(t, random, intents, keyed, machines, keyedCalls)
 	// These intents bypass the gateway, because a client may reject a receipt that another client stored with a flipped bit.
 	shared := *intents[0]
 	shared.machine, shared.validFor = n.newMachines(direct, &kills, url(fullNode))[0], time.Minute
-	intents = append(intents, sharedKeyIntents(t, shared)...)
+	intents = append(intents, sharedKeyIntents(t, shared, keyedCalls)...)
 	n.runIntents(intents)
 
 	// A failure must be permanent: deliver every transaction that was ever sent once more.
@@ -188,7 +188,7 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 
 // assignKeys gives idempotency keys to count intents, in whole groups chosen at random.
 // The intents of a group are identical, but have separate stores.
-func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine) {
+func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine, keyedCalls []keyedCall) {
 	stores, groups := t.TempDir(), random.Perm(len(intents)/intentGroup)
 	for i := range count {
 		group := groups[i/intentGroup]
