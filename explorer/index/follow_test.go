@@ -106,3 +106,16 @@ func TestBacklogIsCommittedInPartsThatFitOnTheDisk(t *testing.T) {
 		})
 	}
 }
+
+func TestBacklogOfSingleTransfersIsCommittedTogether(t *testing.T) {
+	const backlog = 22
+	chain := newFinished(t, 10, backlog*1000, 1000)
+	synctest.Test(t, func(t *testing.T) {
+		db := explorertest.SQLite(t).Open(t)
+		run(t, db, until{chain, 0}, 0, Options{})
+		run(t, db, slowSource{chain}, 1, Options{})
+		if height, _ := db.Height(); height != backlog {
+			t.Errorf("block 1 was committed with the blocks up to %d, want %d", height, backlog)
+		}
+	})
+}
