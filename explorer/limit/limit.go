@@ -5,12 +5,14 @@ package limit
 import (
 	"context"
 	"sync"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // Limit is safe for concurrent use. It keeps state only for active addresses.
 type Limit struct {
-	all        chan struct{} // one element per slot in use
-	perAddress int           // the limit per address
+	all        *semaphore.Weighted // the slots of all addresses together
+	perAddress int64               // the limit per address
 
 	mu        sync.Mutex // guards the fields below
 	addresses map[string]*slots
@@ -18,13 +20,13 @@ type Limit struct {
 
 // slots tracks one address.
 type slots struct {
-	taken chan struct{}
+	taken *semaphore.Weighted
 	users int // holders and waiters; guarded by Limit.mu
 }
 
 // New returns a Limit. `all` is the total number of slots, and `address` is the number per client address.
 func New(all, address int) *Limit {
-	return &Limit{all: make(chan struct{}, all), perAddress: address, addresses: map[string]*slots{}}
+	return &Limit{all: semaphore.NewWeighted(int64(all)), perAddress: int64(address), addresses: map[string]*slots{}}
 }
 
 // Acquire waits for a per-address slot and then a global slot, or until ctx ends. If ok is true,
@@ -36,11 +38,11 @@ func (l *Limit) Acquire(ctx context.Context, address string) (release func(), ok
 		return nil, false
 	}
 	if !take(ctx, l.all) {
-		<-s.taken
+		s.taken.Release(1)
 		l.leave(address, s)
 		return nil, false
 	}
-	return func() { <-l.all; <-s.taken; l.leave(address, s) }, true
+	return func() { l.all.Release(1); s.taken.Release(1); l.leave(address, s) }, true
 }
 
 // TryAcquire is Acquire without waiting.
@@ -51,18 +53,8 @@ func (l *Limit) TryAcquire(address string) (release func(), ok bool) {
 }
 
 // take acquires a slot. A free slot is acquired even if ctx has already ended.
-func take(ctx context.Context, slots chan struct{}) bool {
-	select {
-	case slots <- struct{}{}:
-		return true
-	default:
-	}
-	select {
-	case slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+func take(ctx context.Context, slots *semaphore.Weighted) bool {
+	return slots.TryAcquire(1) || slots.Acquire(ctx, 1) == nil
 }
 
 func (l *Limit) join(address string) *slots {
@@ -70,7 +62,7 @@ func (l *Limit) join(address string) *slots {
 	defer l.mu.Unlock()
 	s := l.addresses[address]
 	if s == nil {
-		s = &slots{taken: make(chan struct{}, l.perAddress)}
+		s = &slots{taken: semaphore.NewWeighted(l.perAddress)}
 		l.addresses[address] = s
 	}
 	s.users++

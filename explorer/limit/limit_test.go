@@ -40,7 +40,7 @@ func TestLimit(t *testing.T) {
 		for _, release := range releases {
 			release()
 		}
-		if len(l.addresses) != 0 || len(l.all) != 0 {
+		if len(l.addresses) != 0 || !l.all.TryAcquire(3) {
 			t.Error("something is kept of those that have ended")
 		}
 	})
