@@ -78,11 +78,11 @@ func (s *Server) admit(w http.ResponseWriter, r *http.Request, isAPI bool, serve
 	w = protect(w, r)
 	who, denied := s.authenticate(r)
 	public := web.IsPublic(r.URL.Path)
-	if denied != nil || public {
-		if s.overLimit(w, r, isAPI) {
-			return
-		}
-	} else if s.overKeyLimit(w, r, isAPI, who.grant) {
+	charged := who.grant // nil if the request is denied
+	if public {
+		charged = nil
+	}
+	if s.overLimit(w, r, isAPI, charged) {
 		return
 	}
 	if denied == nil {
@@ -181,22 +181,6 @@ func (c caller) context(parent context.Context) (context.Context, context.Cancel
 		stop()
 		cancel()
 	}
-}
-
-// overKeyLimit is like overLimit, with the rules of JSON-RPC: a key's own rate replaces the limit of the
-// client's address, and a key with the admin scope has no limit.
-func (s *Server) overKeyLimit(w http.ResponseWriter, r *http.Request, isAPI bool, g *grant) bool {
-	if g.key.Scopes.Has(apikey.Admin) {
-		return false
-	}
-	if g.limit == nil {
-		return s.overLimit(w, r, isAPI)
-	}
-	wait := ratelimit.Take(g.limit, time.Now())
-	if wait > 0 {
-		refuse(w, isAPI, wait, "too many requests with this key; try again shortly")
-	}
-	return wait > 0
 }
 
 // deny answers a request that has no usable key. A page gets the sign-in form at its own URL rather than a

@@ -202,7 +202,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if s.keys != nil {
 		s.serveProtected(w, r, isAPI)
-	} else if !s.overLimit(w, r, isAPI) {
+	} else if !s.overLimit(w, r, isAPI, nil) {
 		ratelimit.Pin(r.Context())
 		s.route(w, r, isAPI)
 	}
@@ -296,15 +296,20 @@ func (s *Server) crossOrigin(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// overLimit applies the rate limit of the client's address. If the limit is exceeded, overLimit responds and
-// returns true.
-func (s *Server) overLimit(w http.ResponseWriter, r *http.Request, isAPI bool) bool {
-	if s.limits == nil {
-		return false
+// overLimit applies the rate limit, with the rules of JSON-RPC: a key's own rate replaces the limit of the client's
+// address, and a key with the admin scope has no limit. g is nil if the request does not count against a key. If the
+// limit is exceeded, overLimit responds and returns true.
+func (s *Server) overLimit(w http.ResponseWriter, r *http.Request, isAPI bool, g *grant) bool {
+	wait, source := time.Duration(0), "from this address"
+	switch {
+	case g != nil && g.key.Scopes.Has(apikey.Admin):
+	case g != nil && g.limit != nil:
+		wait, source = ratelimit.Take(g.limit, time.Now()), "with this key"
+	case s.limits != nil:
+		wait = ratelimit.Take(s.limits.Of(ratelimit.AddressOf(r, s.o.TrustedProxies())), time.Now())
 	}
-	wait := ratelimit.Take(s.limits.Of(ratelimit.AddressOf(r, s.o.TrustedProxies())), time.Now())
 	if wait > 0 {
-		refuse(w, isAPI, wait, "too many requests from this address; try again shortly")
+		refuse(w, isAPI, wait, "too many requests "+source+"; try again shortly")
 	}
 	return wait > 0
 }
