@@ -40,7 +40,7 @@ type caller struct {
 func (s *Server) enableSignIn(site, keysFile string) {
 	s.keys = &keyFile{site: site, path: keysFile, load: apikey.Load, log: s.o.Log}
 	s.keys.reload()
-	s.sessions = newSessions(s.keys, s.o.BasePath, s.o.Log)
+	s.sessions = &sessions{keys: s.keys, path: s.o.BasePath, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
 	s.signIn = web.NewSignIn(s.sessions, s.o.BasePath)
 }
 
@@ -66,11 +66,6 @@ func RequireKeys(ctx context.Context, site, keysFile string, log *slog.Logger, n
 			next.ServeHTTP(w, r)
 		})
 	})
-}
-
-// serveProtected serves a request to an explorer that requires keys.
-func (s *Server) serveProtected(w http.ResponseWriter, r *http.Request, isAPI bool) {
-	s.admit(w, r, isAPI, s.serveWithinQuotas)
 }
 
 // admit passes a request with a usable key to serve. Other requests reach only s.signIn, which cannot read the index.

@@ -201,7 +201,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.keys != nil {
-		s.serveProtected(w, r, isAPI)
+		s.admit(w, r, isAPI, s.serveWithinQuotas)
 	} else if !s.overLimit(w, r, isAPI, nil) {
 		ratelimit.Pin(r.Context())
 		s.route(w, r, isAPI)

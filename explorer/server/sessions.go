@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
@@ -40,15 +39,10 @@ type session struct {
 type sessions struct {
 	keys *keyFile
 	path string // the explorer's base path
-	log  *slog.Logger
 
 	mu    sync.Mutex               // guards the fields below
 	byID  map[apikey.Hash]*session // by the hash of the cookie's value, so that the timing of lookups reveals no ID
 	byKey map[*grant][]*session    // oldest first
-}
-
-func newSessions(keys *keyFile, basePath string, log *slog.Logger) *sessions {
-	return &sessions{keys: keys, path: basePath, log: log, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
 }
 
 // Open implements web.Sessions. The ID is always new, so nobody can choose it for the user in advance.
@@ -63,7 +57,7 @@ func (s *sessions) Open(w http.ResponseWriter, r *http.Request, secret string) (
 	id := rand.Text()
 	s.add(apikey.HashOf(id), g)
 	http.SetCookie(w, s.cookie(r, id))
-	s.log.Info(s.keys.site+": signed in", "key", g.key.Name)
+	s.keys.log.Info(s.keys.site+": signed in", "key", g.key.Name)
 	return http.StatusOK, ""
 }
 
