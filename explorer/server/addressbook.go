@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
-	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -89,13 +87,6 @@ func (f *bookFile) reload() {
 	case err.Error() != f.problem:
 		f.problem = err.Error()
 		f.log.Error("explorer: cannot load the address book; the pages show no names until you correct the file", "err", err)
-	}
-}
-
-// watch reloads the file until ctx ends.
-func (f *bookFile) watch(ctx context.Context) {
-	for awake.Sleep(ctx, bookInterval) {
-		f.reload()
 	}
 }
 

@@ -58,7 +58,7 @@ func (s *Server) requireKeys() {
 func RequireKeys(ctx context.Context, site, keysFile string, log *slog.Logger, next http.Handler) http.Handler {
 	s := &Server{o: Options{Log: log}}
 	s.enableSignIn(site, keysFile)
-	go s.keys.watch(ctx)
+	go watch(ctx, keysInterval, s.keys.reload)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.admit(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ bool, _ *apikey.Key) {
 			ratelimit.Pin(r.Context())

@@ -82,10 +82,10 @@ func (f *keyFile) find(secret string) (*grant, *denial) {
 	return g, nil
 }
 
-// watch reloads the file until ctx ends.
-func (f *keyFile) watch(ctx context.Context) {
-	for awake.Sleep(ctx, keysInterval) {
-		f.reload()
+// watch calls a file's reload method at every interval, until ctx ends.
+func watch(ctx context.Context, interval time.Duration, reload func()) {
+	for awake.Sleep(ctx, interval) {
+		reload()
 	}
 }
 

@@ -156,10 +156,10 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var background sync.WaitGroup
 	background.Go(func() { s.hub.Run(ctx) })
 	if s.book != nil {
-		background.Go(func() { s.book.watch(ctx) })
+		background.Go(func() { watch(ctx, bookInterval, s.book.reload) })
 	}
 	if s.keys != nil {
-		background.Go(func() { s.keys.watch(ctx) })
+		background.Go(func() { watch(ctx, keysInterval, s.keys.reload) })
 	}
 	server := &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderSize,
