@@ -25,34 +25,27 @@ func protect(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 // privateWriter overwrites Cache-Control just before the headers are sent, and closes the connection after a 401.
 type privateWriter struct {
 	http.ResponseWriter
-	sent bool
 }
 
+// forbidCaching has no effect once the headers are sent.
 func (w *privateWriter) forbidCaching() { w.Header().Set("Cache-Control", "private, no-store") }
-
-func (w *privateWriter) beforeSending() {
-	if !w.sent {
-		w.sent = true
-		w.forbidCaching()
-	}
-}
 
 func (w *privateWriter) WriteHeader(status int) {
 	if status == http.StatusUnauthorized {
 		w.Header().Set("Connection", "close")
 	}
-	w.beforeSending()
+	w.forbidCaching()
 	w.ResponseWriter.WriteHeader(status)
 }
 
 func (w *privateWriter) Write(p []byte) (int, error) {
-	w.beforeSending()
+	w.forbidCaching()
 	return w.ResponseWriter.Write(p)
 }
 
 // FlushError is called by http.ResponseController.
 func (w *privateWriter) FlushError() error {
-	w.beforeSending()
+	w.forbidCaching()
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
