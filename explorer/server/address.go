@@ -30,7 +30,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			return c, nil
 		}
 		if release, ok := l.limit.TryAcquire(address.String()); ok {
-			return &connection{Conn: c, release: release}, nil
+			return &connection{Conn: c, release: sync.OnceFunc(release)}, nil
 		}
 		c.Close()
 	}
@@ -39,12 +39,11 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 // connection holds a slot until it is closed.
 type connection struct {
 	net.Conn
-	once    sync.Once
 	release func()
 }
 
 // Close implements net.Conn.
 func (c *connection) Close() error {
-	defer c.once.Do(c.release)
+	defer c.release()
 	return c.Conn.Close()
 }
