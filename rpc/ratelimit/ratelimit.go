@@ -153,11 +153,7 @@ func clientOf(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return a
 	}
-	whole, err := a.Prefix(clientBits)
-	if err != nil {
-		return a
-	}
-	return whole.Addr()
+	return netip.PrefixFrom(a, clientBits).Masked().Addr()
 }
 
 func trusted(a netip.Addr, proxies []netip.Prefix) bool {
