@@ -15,7 +15,6 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
-	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
 const (
@@ -40,7 +39,7 @@ func newGrant(k apikey.Key) *grant {
 	g := &grant{key: k}
 	g.valid, g.revoke = context.WithCancel(context.Background())
 	if k.Rate > 0 {
-		g.limit = ratelimit.NewLimiter(k.Rate, k.Burst)
+		g.limit = rate.NewLimiter(rate.Limit(k.Rate), k.Burst)
 	}
 	return g
 }

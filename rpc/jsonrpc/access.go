@@ -93,7 +93,7 @@ func renewLimiter(old *rate.Limiter, perSecond, burst int) *rate.Limiter {
 	case old != nil && old.Limit() == rate.Limit(perSecond) && old.Burst() == burst:
 		return old
 	}
-	return ratelimit.NewLimiter(perSecond, burst)
+	return rate.NewLimiter(rate.Limit(perSecond), burst)
 }
 
 // sender is the identity that a request presents.

@@ -59,14 +59,9 @@ func (l *Limits) Of(address netip.Addr) *rate.Limiter {
 	if limit, ok := l.table.Get(address); ok {
 		return limit
 	}
-	limit := NewLimiter(l.rate, l.burst)
+	limit := rate.NewLimiter(rate.Limit(l.rate), l.burst)
 	l.table.Add(address, limit)
 	return limit
-}
-
-// NewLimiter returns a single token bucket limiter.
-func NewLimiter(perSecond, burst int) *rate.Limiter {
-	return rate.NewLimiter(rate.Limit(perSecond), burst)
 }
 
 // Take charges one call to the rate limit and returns 0. If the limit is exhausted, it returns how long to wait
