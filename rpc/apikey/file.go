@@ -150,29 +150,23 @@ func decode(text []byte) ([]entry, error) {
 
 // key validates an entry and converts it to a Key.
 func (e entry) key() (Key, error) {
-	if err := CheckName(e.Name); err != nil {
+	scopes, scopesErr := ParseScopes(e.Scopes)
+	if err := cmp.Or(CheckName(e.Name), scopesErr); err != nil {
 		return Key{}, err
 	}
-	k := Key{Name: e.Name}
-	var err error
-	if k.Scopes, err = ParseScopes(e.Scopes); err != nil {
-		return Key{}, err
-	}
-	if raw, err := hex.DecodeString(e.SHA256); err != nil || len(raw) != len(k.Hash) {
+	hash, err := hex.DecodeString(e.SHA256)
+	if err != nil || len(hash) != len(Hash{}) {
 		return Key{}, errors.New("sha256: want the 64 hexadecimal digits of the secret's SHA-256, never the secret itself")
-	} else {
-		copy(k.Hash[:], raw)
 	}
-	if k.Rate, err = number("rate", e.Rate); err != nil {
+	rate, rateErr := number("rate", e.Rate)
+	burst, burstErr := number("burst", e.Burst)
+	if err := cmp.Or(rateErr, burstErr); err != nil {
 		return Key{}, err
 	}
-	if k.Burst, err = number("burst", e.Burst); err != nil {
-		return Key{}, err
-	}
-	if k.Burst != 0 && k.Rate == 0 {
+	if burst != 0 && rate == 0 {
 		return Key{}, errors.New("burst: requires a rate")
 	}
-	k.Burst = cmp.Or(k.Burst, k.Rate)
+	k := Key{Name: e.Name, Scopes: scopes, Hash: Hash(hash), Rate: rate, Burst: cmp.Or(burst, rate)}
 	if k.Binding, err = parseAccounts(e.Accounts); err != nil {
 		return Key{}, fmt.Errorf("accounts: %w", err)
 	}
