@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/btcsuite/btcd/btcec/v2"
 )
@@ -81,12 +82,7 @@ func ParseAddress(s string) (Address, error) {
 
 // mixedCase reports whether digits contains both lowercase and uppercase letters.
 func mixedCase(digits string) bool {
-	var lower, upper bool
-	for _, c := range []byte(digits) {
-		lower = lower || c >= 'a'
-		upper = upper || (c >= 'A' && c <= 'F')
-	}
-	return lower && upper
+	return strings.ContainsAny(digits, "abcdef") && strings.ContainsAny(digits, "ABCDEF")
 }
 
 // publicKeySize is the number of bytes in an uncompressed public key:
