@@ -30,14 +30,11 @@ var (
 // derivation takes 4 MiB and a tenth of a second, which suits tests and constrained machines. Encrypt fails
 // only if the system's random source fails.
 func Encrypt(key *crypto.PrivateKey, passphrase string, light bool) ([]byte, error) {
-	id, err := uuid.NewRandom()
-	if err != nil {
-		return nil, fmt.Errorf("encrypt key of %s: %w", key.Address(), err)
-	}
 	secret := key.Bytes()
 	defer clear(secret)
-	private, err := gethcrypto.ToECDSA(secret)
-	if err != nil {
+	id, idErr := uuid.NewRandom()
+	private, keyErr := gethcrypto.ToECDSA(secret)
+	if err := errors.Join(idErr, keyErr); err != nil {
 		return nil, fmt.Errorf("encrypt key of %s: %w", key.Address(), err)
 	}
 	n, p := gethkeystore.StandardScryptN, gethkeystore.StandardScryptP
