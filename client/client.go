@@ -61,34 +61,26 @@ func DialWith(ctx context.Context, o Options, urls ...string) (*Client, error) {
 
 // identify asks every node which network it belongs to.
 func (c *Client) identify(ctx context.Context) error {
-	type answer struct {
-		status wire.Status
-		err    error
-	}
-	answers := make([]chan answer, len(c.nodes))
+	statuses, results := make([]wire.Status, len(c.nodes)), make([]chan error, len(c.nodes))
 	for i, n := range c.nodes {
-		answers[i] = make(chan answer, 1)
-		go func() {
-			var a answer
-			a.err = n.attempt(ctx, requestTimeout, &a.status, "ledger_status")
-			answers[i] <- a
-		}()
+		results[i] = make(chan error, 1)
+		go func() { results[i] <- n.attempt(ctx, requestTimeout, &statuses[i], "ledger_status") }()
 	}
 	var first *wire.Status
 	var failure error
 	for i, n := range c.nodes {
-		a := <-answers[i]
+		status, err := &statuses[i], <-results[i]
 		switch {
-		case a.err != nil:
-			failure = cmp.Or(failure, a.err)
+		case err != nil:
+			failure = cmp.Or(failure, err)
 		case first == nil:
-			first = &a.status
+			first = status
 			c.current.Store(int32(i))
 			n.identified.Store(true)
-		case first.NetworkID != a.status.NetworkID || first.ChainID != a.status.ChainID:
+		case first.NetworkID != status.NetworkID || first.ChainID != status.ChainID:
 			return &Error{Name: NameNetwork, Node: n.url, Message: fmt.Sprintf(
-				"node %s belongs to network %q (chain %d), but node %s belongs to %q (chain %d)", n.url, a.status.NetworkID,
-				a.status.ChainID, c.nodes[c.current.Load()].url, first.NetworkID, first.ChainID),
+				"node %s belongs to network %q (chain %d), but node %s belongs to %q (chain %d)", n.url, status.NetworkID,
+				status.ChainID, c.nodes[c.current.Load()].url, first.NetworkID, first.ChainID),
 				Hint: oneNetworkHint}
 		default:
 			n.identified.Store(true)
