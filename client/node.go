@@ -91,10 +91,7 @@ func (n *node) attempt(ctx context.Context, limit time.Duration, result any, met
 func (n *node) call(ctx context.Context, result any, method string, args ...any) error {
 	conn, err := n.connect(ctx)
 	if err != nil {
-		if e := refusedKey(n.url, n.key != "", err); e != nil {
-			return e
-		}
-		e := asError(ctx, n.url, err)
+		e := cmp.Or(refusedKey(n.url, n.key != "", err), asError(ctx, n.url, err))
 		e.unsent = true
 		return e
 	}
