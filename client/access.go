@@ -96,10 +96,7 @@ var handshakeTimeout = requestTimeout
 // http.DefaultTransport with a custom type, that transport is used, unless Options.Authorities is set.
 func (n *node) dialOptions() []rpc.ClientOption {
 	// Cancelling the context does not interrupt a WebSocket handshake.
-	dialer := websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeTimeout}
-	if n.authorities != nil {
-		dialer.TLSClientConfig = Options{Authorities: n.authorities}.TLS()
-	}
+	dialer := websocket.Dialer{Proxy: http.ProxyFromEnvironment, HandshakeTimeout: handshakeTimeout, TLSClientConfig: Options{Authorities: n.authorities}.TLS()}
 	options := []rpc.ClientOption{rpc.WithWebsocketMessageSizeLimit(maxAnswerBytes), rpc.WithHeaders(Header(n.key)), rpc.WithWebsocketDialer(dialer)}
 	transport, ok := http.DefaultTransport.(*http.Transport)
 	switch {
