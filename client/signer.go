@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -233,10 +234,8 @@ func OpenKeystore(path string, address crypto.Address, ask PassphraseFunc) (*Key
 		return nil, fmt.Errorf("%s does not contain its address: specify the address", path)
 	case !named.IsZero() && !address.IsZero() && named != address:
 		return nil, fmt.Errorf("%s: %w: it is for %s, not %s", path, keystore.ErrAddress, named, address)
-	case address.IsZero():
-		address = named
 	}
-	return &KeystoreSigner{path: path, data: data, address: address, ask: ask}, nil
+	return &KeystoreSigner{path: path, data: data, address: cmp.Or(address, named), ask: ask}, nil
 }
 
 // Address implements Signer. Until the file is decrypted, the address is only
