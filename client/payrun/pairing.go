@@ -72,7 +72,6 @@ func (o origin) String() string {
 type candidate struct {
 	payment
 	origin
-	paired bool
 }
 
 // evidence is the reason why a row is paired with an earlier payment.
@@ -152,9 +151,6 @@ type pairing struct {
 // pair returns the match of each row that has one. Stronger evidence is used first, then earlier rows and later payments.
 func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
 	candidates = slices.Clone(candidates)
-	for _, c := range candidates {
-		c.paired = false
-	}
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.time, a.time) }) // pending ones last
 	p := &pairing{plan, slices.Clone(rows), candidates, map[int]match{}}
 	hasInvoice := func(p payment) bool { return p.invoice != "" }
@@ -234,19 +230,19 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		key                 payment
 		hasInvoice, grouped bool
 	}
-	next := map[search]int{}
+	next, paired := map[search]int{}, map[*candidate]bool{}
 	p.rows = slices.DeleteFunc(p.rows, func(index int) bool {
 		row := p.plan.payment(index)
 		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
-			if c := list[next[s]]; !c.paired && fits(c, row) {
-				c.paired, p.matches[index] = true, match{candidate: c, evidence: e}
+			if c := list[next[s]]; !paired[c] && fits(c, row) {
+				paired[c], p.matches[index] = true, match{candidate: c, evidence: e}
 				return true
 			}
 		}
 		return false
 	})
-	p.candidates = slices.DeleteFunc(p.candidates, func(c *candidate) bool { return c.paired })
+	p.candidates = slices.DeleteFunc(p.candidates, func(c *candidate) bool { return paired[c] })
 }
 
 // normal returns a leg with the Unicode form in which references are compared.
