@@ -218,10 +218,8 @@ func (c *checker) checkFunds(ctx context.Context, total Total) error {
 	if err != nil {
 		return err
 	}
-	spendable := Total{Asset: total.Asset}
-	if left, ok := balance.Available.Sub(holder.FrozenAmount); ok {
-		spendable.Amount = left
-	}
+	left, _ := balance.Available.Sub(holder.FrozenAmount) // zero if more is frozen than is available
+	spendable := Total{Asset: total.Asset, Amount: left}
 	if total.exceeds(spendable.Amount) {
 		c.problems = append(c.problems, fmt.Sprintf("the rows add up to %s, but the payer can spend only %s", total.Text(), spendable.Text()))
 	}
