@@ -18,15 +18,10 @@ func (b *Book) Search(text string) []crypto.Address {
 	if len(found) > 0 || b == nil || part == "" {
 		return found
 	}
-	var names []string
-	for name := range b.byName {
+	for _, name := range slices.Sorted(maps.Keys(b.byName)) {
 		if strings.Contains(withoutAccents(name), part) {
-			names = append(names, name)
+			found = append(found, b.byName[name]...)
 		}
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		found = append(found, b.byName[name]...)
 	}
 	return found
 }
