@@ -35,11 +35,7 @@ func sendCommand(c *cobra.Command, build func(o *operationBuilder) ledger.Operat
 }
 
 // fail records err, unless there is an earlier error.
-func (o *operationBuilder) fail(err error) {
-	if o.err == nil {
-		o.err = err
-	}
-}
+func (o *operationBuilder) fail(err error) { o.err = cmp.Or(o.err, err) }
 
 func (o *operationBuilder) address(text string) crypto.Address {
 	address, err := parseAddress(text)

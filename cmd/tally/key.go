@@ -224,10 +224,7 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 	case count > 1 || index > 0 || mnemonicPassphraseFile != "":
 		return nil, exitError(exitUsage, errors.New("--index, --count and --mnemonic-passphrase-file apply only to a mnemonic"), "omit these flags")
 	case isFile:
-		old := *f
-		if passphraseFile != "" {
-			old.passphraseFile = passphraseFile
-		}
+		old := keyFlags{passphraseFile: cmp.Or(passphraseFile, f.passphraseFile)}
 		passphrase, err := old.passphrase(c, "passphrase of the imported file", false)
 		if err != nil {
 			return nil, err

@@ -211,16 +211,12 @@ func (f *sendFlags) sender() (keyFile, error) {
 // body builds the transaction. Without --nonce the body gets the account's next
 // nonce, which the caller replaces with a reserved nonce.
 func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Client, sender crypto.Address, op ledger.Operation) (ledger.Body, error) {
-	o := client.BuildOptions{ValidFor: f.validFor, Memo: f.memo}
-	switch {
-	case f.validFor < 0:
+	if f.validFor < 0 {
 		return ledger.Body{}, exitError(exitUsage, fmt.Errorf("--valid-for %s: must not be negative", f.validFor), "")
-	case f.validFor == 0:
-		o.ValidFor = -1 // no expiry
 	}
+	o := client.BuildOptions{ValidFor: cmp.Or(f.validFor, -1), Memo: f.memo} // a negative ValidFor means no expiry
 	if c.Flags().Changed("nonce") {
-		nonce := ledger.Nonce(f.nonce)
-		o.Nonce = &nonce
+		o.Nonce = new(ledger.Nonce(f.nonce))
 	}
 	if err := requireProtocol(ctx, node, op); err != nil {
 		return ledger.Body{}, err
