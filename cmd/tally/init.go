@@ -173,12 +173,7 @@ func defaultMoniker(name string) string {
 		}
 		return r
 	}, name)
-	settings := config.Default()
-	settings.Moniker = strings.TrimSpace(plain[:min(len(plain), 64)])
-	if settings.Validate() != nil {
-		return config.Default().Moniker
-	}
-	return settings.Moniker
+	return cmp.Or(strings.TrimSpace(plain[:min(len(plain), 64)]), config.Default().Moniker)
 }
 
 // initDocument is the JSON output of `tally init`. Organisation is nil without --name.
