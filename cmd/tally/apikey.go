@@ -183,9 +183,6 @@ func newAPIKeyRevoke() *cobra.Command {
 		if err := apikey.CheckName(arguments[0]); err != nil {
 			return exitError(exitUsage, err, "give the name that `tally apikey list` shows")
 		}
-		if *path == "" {
-			return exitError(exitUsage, errors.New("--file: the path is empty"), "")
-		}
 		key, err := apikey.Revoke(c.Context(), *path, arguments[0])
 		if errors.Is(err, apikey.ErrNoSuchKey) {
 			return exitError(exitFailed, err, "`tally apikey list` shows the names; if you have already revoked the key, send the node SIGHUP")

@@ -240,9 +240,6 @@ type action func(c *cobra.Command, arguments []string) error
 func run(f action) action {
 	return func(c *cobra.Command, arguments []string) error {
 		err := fromClient(f(c, arguments))
-		if err == nil {
-			return nil
-		}
 		if _, ok := err.(*failure); ok {
 			return err
 		}

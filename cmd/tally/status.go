@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	neturl "net/url"
 	"strings"
 	"time"
 
@@ -113,11 +112,8 @@ func fetchHealth(ctx context.Context, url string, limit time.Duration) (monitor.
 		return h, err
 	}
 	response, err := http.DefaultClient.Do(request)
-	if failed, ok := errors.AsType[*neturl.Error](err); ok {
-		return h, fmt.Errorf("%s: %w", url, failed.Err)
-	}
 	if err != nil {
-		return h, err
+		return h, fmt.Errorf("%s: %w", url, errors.Unwrap(err)) // err is always a *url.Error
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxHealthBytes))
