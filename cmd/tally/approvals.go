@@ -91,10 +91,7 @@ func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
 	case s.Explorer != "" && !strings.HasPrefix(s.Explorer, "http://") && !strings.HasPrefix(s.Explorer, "https://"):
 		return errors.New("--explorer must start with http:// or https://")
 	}
-	for _, text := range accounts {
-		account, invalid := parseAddress(text)
-		s.Accounts, err = append(s.Accounts, account), cmp.Or(err, invalid)
-	}
+	s.Accounts, err = tryMapItems(accounts, parseAddress)
 	if err == nil && s.AddressBook != "" {
 		_, err = addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -41,8 +40,8 @@ func parseBlockID(name string) (any, error) {
 		hash, err := pasted.Hash(name)
 		return hash, exitError(exitUsage, err, "give a height, a block hash or latest")
 	}
-	height, err := strconv.ParseUint(name, 10, 64)
-	if err != nil || height > ledger.MaxJSONInteger {
+	height, err := parseJSONInteger(name)
+	if err != nil {
 		return nil, exitError(exitUsage, fmt.Errorf("block %q: expected a height, a block hash or latest", name), "")
 	}
 	return ledger.Height(height), nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -115,8 +114,8 @@ func (o *operationBuilder) proposal(id ledger.ProposalID) (p *wire.Proposal) {
 
 // parseProposal parses a proposal number.
 func parseProposal(text string) (ledger.ProposalID, error) {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n == 0 || n > ledger.MaxJSONInteger {
+	n, err := parseJSONInteger(text)
+	if err != nil || n == 0 {
 		return 0, exitError(exitUsage, fmt.Errorf("proposal %q: must be a number from 1", text), "see `tally proposal list`")
 	}
 	return ledger.ProposalID(n), nil

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client"
@@ -318,7 +317,7 @@ func provenText(p *proof.Proven, t *proof.Trust) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Transaction %s\nis in block %d of %s, dated %s,\n", p.Hash, p.Height, safetext.Quote(p.NetworkID), describe.UTC(uint64(p.Time)))
 	if p.Code == ledger.Applied {
-		fmt.Fprintf(&b, "and was applied, with %d %s.\n\n", len(p.Events), english.PluralWord(len(p.Events), "effect", ""))
+		fmt.Fprintf(&b, "and was applied, with %s.\n\n", countOf(len(p.Events), "effect"))
 	} else {
 		fmt.Fprintf(&b, "and was refused: %s (%s).\n\n", p.Code.Info().Meaning, p.Code.Info().Name)
 	}
