@@ -214,11 +214,9 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 	if !isFile {
 		secret, _ = pasted.Find(secret)
 	}
-	var key *crypto.PrivateKey
-	var err error
 	switch {
 	case secret == "":
-		err = errors.New("there is nothing to import")
+		return nil, exitError(exitConfig, errors.New("there is nothing to import"), secretForms)
 	case !isFile && hasWords(secret):
 		return deriveKeys(c, secret, mnemonicPassphraseFile, index, count)
 	case count > 1 || index > 0 || mnemonicPassphraseFile != "":
@@ -229,16 +227,12 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 		if err != nil {
 			return nil, err
 		}
-		err = passphrase.try(func(p string) (err error) {
-			key, err = keystore.Decrypt([]byte(secret), p)
-			return err
-		})
+		key, err := passphrase.try(func(p string) (*crypto.PrivateKey, error) { return keystore.Decrypt([]byte(secret), p) })
 		return []*crypto.PrivateKey{key}, cmp.Or(
 			exitErrorIf(err, keystore.ErrPassphrase, exitConfig, "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
 			exitError(exitConfig, err, "export the key from its wallet again"))
-	default:
-		key, err = parseDigits(secret)
 	}
+	key, err := parseDigits(secret)
 	return []*crypto.PrivateKey{key}, exitError(exitConfig, err, secretForms)
 }
 

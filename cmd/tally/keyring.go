@@ -150,14 +150,12 @@ func (f *keyFlags) unlock(c *cobra.Command, k keyFile) (*crypto.PrivateKey, erro
 	if err != nil {
 		return nil, err
 	}
-	var key *crypto.PrivateKey
-	err = passphrase.try(func(p string) (err error) {
+	key, err := passphrase.try(func(p string) (*crypto.PrivateKey, error) {
 		// Standard key derivation needs 256 MiB. Freeing memory beforehand lowers the peak. Freeing it afterwards stops
 		// the garbage collector from keeping a doubled heap target for the rest of a long command.
 		debug.FreeOSMemory()
 		defer debug.FreeOSMemory()
-		key, err = keystore.Load(k.File, p)
-		return err
+		return keystore.Load(k.File, p)
 	})
 	return key, exitError(exitConfig, err, "")
 }
@@ -265,12 +263,12 @@ func passphraseOf(text, raw string) passphrase {
 
 // The try method calls the open function with the normalised passphrase and, if that passphrase is wrong, with
 // the raw passphrase.
-func (p passphrase) try(open func(passphrase string) error) error {
-	err := open(p.normalised)
+func (p passphrase) try(open func(passphrase string) (*crypto.PrivateKey, error)) (*crypto.PrivateKey, error) {
+	key, err := open(p.normalised)
 	if errors.Is(err, keystore.ErrPassphrase) && p.raw != p.normalised {
-		err = open(p.raw)
+		return open(p.raw)
 	}
-	return err
+	return key, err
 }
 
 // passphrase reads the passphrase from the file, the environment or the terminal. On the terminal,
