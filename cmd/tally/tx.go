@@ -21,12 +21,10 @@ import (
 // buildFlags are the flags of tx build.
 type buildFlags struct {
 	node      *nodeFlags
+	terms     sendFlags // only --memo, --nonce and --valid-for
 	body      string
 	sender    string
 	legs      []string
-	memo      string
-	nonce     uint64
-	validFor  time.Duration
 	networkID string
 	chainID   uint64
 	out       string
@@ -45,9 +43,9 @@ func newTxBuild() *cobra.Command {
 	c.Flags().StringVar(&f.body, "body", "", "read the transaction in JSON from `FILE`, or - for standard input")
 	c.Flags().StringVar(&f.sender, "sender", "", "`ADDRESS` whose nonce is used; defaults to the first leg's payer")
 	c.Flags().StringArrayVar(&f.legs, "leg", nil, "add a payment `LEG`, written as FROM:TO:ASSET:AMOUNT[:REFERENCE]; can be repeated")
-	c.Flags().StringVar(&f.memo, "memo", "", "public `TEXT` of up to 256 bytes")
-	c.Flags().Uint64Var(&f.nonce, "nonce", 0, "use nonce `N`; defaults to the sender's next free nonce")
-	durationVar(c, &f.validFor, "valid-for", 24*time.Hour, "time until the transaction expires; 0 means no expiry")
+	c.Flags().StringVar(&f.terms.memo, "memo", "", "public `TEXT` of up to 256 bytes")
+	c.Flags().Uint64Var(&f.terms.nonce, "nonce", 0, "use nonce `N`; defaults to the sender's next free nonce")
+	durationVar(c, &f.terms.validFor, "valid-for", 24*time.Hour, "time until the transaction expires; 0 means no expiry")
 	c.Flags().StringVar(&f.networkID, "network-id", "", "network `ID`, for building without a node")
 	c.Flags().Uint64Var(&f.chainID, "chain-id", 0, "chain `ID`, for building without a node")
 	c.Flags().StringVar(&f.out, "out", "-", "write to `FILE`, or - for standard output")
@@ -122,8 +120,7 @@ func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *clien
 			return body, err
 		}
 	}
-	flags := sendFlags{nonce: f.nonce, validFor: f.validFor, memo: f.memo}
-	body, err := flags.body(ctx, c, node, sender, transfer)
+	body, err := f.terms.body(ctx, c, node, sender, transfer)
 	return body, withHint(err, client.NameNotPermitted, "name one of the key's accounts with --sender")
 }
 
