@@ -30,7 +30,6 @@ func newAudit() *cobra.Command {
 		Example: "  tally audit --home /srv/tally\n" +
 			"  tally audit --genesis genesis.json /mnt/archive\n" +
 			"  tally audit --genesis genesis.json --rpc https://node.bank-a.example",
-		Args: cobra.ArbitraryArgs,
 	}
 	a := auditCommand{}
 	home := homeFlag(c)

@@ -193,7 +193,6 @@ func newGenesisVerify() *cobra.Command {
 			"The output is a summary of the network and the file's SHA-256 hash, as printed by `sha256sum`. All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
 			"With --from, the document of a successor network is also compared with the old chain, by repeating `tally genesis export`. The exit code is 9 if they differ.",
 		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
-		Args:    cobra.ArbitraryArgs,
 	}
 	home := homeFlag(c)
 	sources := sourceFlags(c, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")

@@ -280,7 +280,7 @@ func checkArguments(names, given []string) error {
 		return nil
 	case len(names) == 0:
 		return fmt.Errorf("unexpected argument %q", given[0])
-	case strings.HasSuffix(names[len(names)-1], "..."):
+	case strings.Contains(names[len(names)-1], "..."):
 		return nil
 	}
 	return fmt.Errorf("unexpected argument %q: the command accepts only %s", given[len(names)], strings.Join(names, " "))
