@@ -21,7 +21,7 @@ var commandHints = map[string]string{
 	"catchingUp":                             "wait until `tally status` reports that the node is up to date, or use --rpc to ask another node",
 	client.NameUnreachable:                   "check that the node is running, or select another node with --rpc or $" + rpcVariable,
 	client.NameTimeout:                       "increase --timeout, or select another node with --rpc or $" + rpcVariable,
-	client.NamePredecessor:                   predecessorHint,
+	client.NamePredecessor:                   wire.PredecessorHint,
 	"rateLimited":                            "try again shortly, or use --rpc to ask another node",
 	"methodNotFound":                         "the node's release is incompatible with this binary: compare `tally version` with `tally status`",
 	"invalidRequest":                         "the node's release may be incompatible with this binary: compare `tally version` with `tally status`",

@@ -20,9 +20,6 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 )
 
-// maxSecretBytes limits the size of an imported secret.
-const maxSecretBytes = keystore.MaxFileSize
-
 func newKeyNew() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new",
@@ -193,7 +190,7 @@ const minMnemonicWords = 12
 
 // readSecret reads the named file, or standard input if the name is "-".
 func readSecret(c *cobra.Command, name string) (string, error) {
-	data, err := readBytes(c, name, maxSecretBytes)
+	data, err := readBytes(c, name, keystore.MaxFileSize)
 	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
 		return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
 			"pass the name of a file that contains the secret, or pass - and type the secret")

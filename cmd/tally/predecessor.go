@@ -15,10 +15,7 @@ import (
 
 // This file has the messages about payments from the time of a successor network's predecessor.
 
-const (
-	predecessorHint = wire.PredecessorHint
-	earlierRunsPage = "docs/BULK-PAYMENTS.md#successor-networks"
-)
+const earlierRunsPage = "docs/BULK-PAYMENTS.md#successor-networks"
 
 // predecessorOf returns the predecessor of the node's network. It returns nil if there is none, or if no node answers.
 func predecessorOf(ctx context.Context, node *client.Client) *ledger.Predecessor {
@@ -30,7 +27,7 @@ func predecessorOf(ctx context.Context, node *client.Client) *ledger.Predecessor
 
 // mayBePaidEarlier returns the failure for a payment that the predecessor may have made.
 func mayBePaidEarlier(err error) *failure {
-	return &failure{code: exitPending, name: client.NamePredecessor, err: err, hint: predecessorHint, payment: paymentReport{Outcome: wire.OutcomeUnknown}}
+	return &failure{code: exitPending, name: client.NamePredecessor, err: err, hint: wire.PredecessorHint, payment: paymentReport{Outcome: wire.OutcomeUnknown}}
 }
 
 // earlierOutcome returns the outcome of a file that was built for a network before the node's. It returns nil for any

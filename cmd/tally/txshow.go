@@ -123,7 +123,7 @@ func (s *txStatus) text(file string) string {
 	text := signatureProgressText(s.progress, s.signers) + fmt.Sprintf("outcome     %s: %s\n", s.outcome.Outcome, s.outcome.Message)
 	switch {
 	case s.outcome.Reason == wire.ReasonPredecessor:
-		text += "next        " + predecessorHint + "\n"
+		text += "next        " + wire.PredecessorHint + "\n"
 	case s.outcome.Outcome == wire.OutcomeUnknown && client.IsNotPermitted(s.rejection):
 		text += "not checked " + notSimulatedText + "\n" +
 			fmt.Sprintf("next        when every party has signed, a party can send it with `tally tx send %s`\n", shellWord(file))
