@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -44,7 +45,7 @@ func newProposalCreate() *cobra.Command {
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
-			if recovery.given(c) {
+			if slices.ContainsFunc([]string{"recover-admin", "key", "threshold"}, c.Flags().Changed) {
 				return recovery.operation(o, actions, period.seconds(), delay.seconds())
 			}
 			return &ledger.Propose{Actions: o.actions(actions, checkNotice), VotingPeriod: period.seconds(), Delay: delay.seconds()}
@@ -196,8 +197,8 @@ func nextStepText(p *wire.Proposal) string {
 	case "waiting":
 		return fmt.Sprintf("passed, and takes effect at %s; members may veto it until then", describe.UTC(p.Due))
 	case "executed":
-		if recovery := recoveryIn(p.Actions); recovery != nil {
-			return recoveryStartedText(recovery)
+		if recovery := recoveryIn(p.Actions); recovery != nil { // the proposal has not yet changed any keys
+			return fmt.Sprintf("passed, and started the recovery; `tally member show %s` shows whether it is still pending", recovery.Member)
 		}
 		return "passed, and has taken effect"
 	case "failed":

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,11 +30,6 @@ func (f *recoveryFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.member, "recover-admin", "", "replace the lost keys of this `MEMBER`'s admin account after 7 days; cannot be combined with other actions")
 	c.Flags().StringArrayVar(&f.keys, "key", nil, "with --recover-admin, add a new key, as `ADDRESS=WEIGHT`; can be repeated for up to 16 keys")
 	c.Flags().Uint64Var(&f.threshold, "threshold", 0, "with --recover-admin, the total `WEIGHT` that signatures of the new keys must reach")
-}
-
-// given reports whether the command line has any of the flags.
-func (f *recoveryFlags) given(c *cobra.Command) bool {
-	return slices.ContainsFunc([]string{"recover-admin", "key", "threshold"}, c.Flags().Changed)
 }
 
 // operation builds the proposal. others are the actions that the remaining flags specify.
@@ -83,11 +77,6 @@ func recoveryIn(actions ledger.ActionList) *ledger.RecoverAdminAction {
 func containsRecovery(data []byte) bool {
 	var actions ledger.ActionList
 	return jsonfile.Unmarshal(data, &actions) == nil && recoveryIn(actions) != nil
-}
-
-// recoveryStartedText describes the outcome of an executed recovery proposal, which has not yet changed any keys.
-func recoveryStartedText(a *ledger.RecoverAdminAction) string {
-	return fmt.Sprintf("passed, and started the recovery; `tally member show %s` shows whether it is still pending", a.Member)
 }
 
 // recoveryText returns the lines of `tally member show` that concern the recovery of the member's admin account.
