@@ -150,16 +150,15 @@ func statusText(s *wire.Status) string {
 	if s.Halted != "" {
 		state = "halted: " + s.Halted
 	}
-	retained := ""
-	if s.EarliestHeight != 0 {
-		retained = fmt.Sprintf("retains     blocks from %d (%s)\n", s.EarliestHeight, describe.UTC(s.EarliestBlockTime))
-	}
-	predecessor := ""
-	if p := s.Predecessor; p != nil {
-		predecessor = fmt.Sprintf("continues   network %s (chain %d) from its block %d (%s)\n", p.NetworkID, p.ChainID, p.Height, describe.UTC(uint64(p.BlockTime)))
-	}
-	return fmt.Sprintf("network     %s (chain %d)\nheight      %d, %s\nblock       %s\ntime        %s\n"+
+	text := fmt.Sprintf("network     %s (chain %d)\nheight      %d, %s\nblock       %s\ntime        %s\n"+
 		"app hash    %s\nnode        %s\nvalidator   0x%x\nsettlement  %s\nversion     %s\n",
 		s.NetworkID, s.ChainID, s.Height, state, s.BlockHash, describe.UTC(s.BlockTime), s.AppHash, s.NodeID,
-		s.ValidatorAddress, s.SettlementAsset, s.Version) + retained + predecessor
+		s.ValidatorAddress, s.SettlementAsset, s.Version)
+	if s.EarliestHeight != 0 {
+		text += fmt.Sprintf("retains     blocks from %d (%s)\n", s.EarliestHeight, describe.UTC(s.EarliestBlockTime))
+	}
+	if p := s.Predecessor; p != nil {
+		text += fmt.Sprintf("continues   network %s (chain %d) from its block %d (%s)\n", p.NetworkID, p.ChainID, p.Height, describe.UTC(uint64(p.BlockTime)))
+	}
+	return text
 }
