@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"strings"
@@ -24,11 +23,11 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	os.Exit(execute(ctx, os.Args[1:]))
 }
 
 // execute runs one command line and returns its exit code. The codes match those of tally.
-func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
+func execute(ctx context.Context, arguments []string) int {
 	root := &cobra.Command{
 		Use: "tally-signer", Short: "Sign with a validator's consensus key or an account key in an HSM",
 		SilenceErrors: true, SilenceUsage: true,
@@ -39,8 +38,7 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 	root.AddCommand(signing.AccountCommands(pkcs11.OpenAccountKey))
 	helptext.Install(root)
 	root.SetArgs(arguments)
-	root.SetOut(out)
-	root.SetErr(errs)
+	root.SetOut(os.Stdout)
 	err := strictflags.Rules{AllowEmpty: []string{"start --network"}}.Apply(root, arguments)
 	if err == nil {
 		err = root.ExecuteContext(ctx)
@@ -55,6 +53,6 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 			message += "; " + f.Hint
 		}
 	}
-	fmt.Fprintln(errs, "tally-signer:", message)
+	fmt.Fprintln(os.Stderr, "tally-signer:", message)
 	return code
 }
