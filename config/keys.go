@@ -222,11 +222,7 @@ func goodListen(s string) bool {
 // goodDial accepts an address that other nodes can connect to.
 func goodDial(s string) bool {
 	host, port, ok := splitAddress(s)
-	if !ok || port == 0 {
-		return false
-	}
-	ip, err := netip.ParseAddr(host)
-	return err != nil || !ip.IsUnspecified()
+	return ok && port != 0 && !everyInterface(host)
 }
 
 // peerID returns the node ID of "nodeID@host:port".
