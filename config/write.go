@@ -55,8 +55,8 @@ func render(c Config) []byte {
 			fmt.Fprintf(&b, "\n# %s\n[%s]\n", section.doc, section.name)
 		}
 		for i, s := range settings {
-			table, key := splitName(s.name)
-			if table != section.name {
+			key := s.name[strings.Index(s.name, ".")+1:] // a top-level key has no dot
+			if s.name != joined(section.name, key) {
 				continue
 			}
 			fmt.Fprintf(&b, "\n# %s\n# Allowed: %s. Default: %s.\n%s = %s\n",
@@ -84,15 +84,6 @@ func renderTable(b *strings.Builder, path string, table map[string]any) {
 			renderTable(b, path+"."+name, inner)
 		}
 	}
-}
-
-// splitName splits "section.key". The section is "" for a top-level key.
-func splitName(name string) (section, key string) {
-	section, key, found := strings.Cut(name, ".")
-	if !found {
-		return "", name
-	}
-	return section, key
 }
 
 // tomlString formats valid UTF-8 as a TOML 1.0 basic string.
