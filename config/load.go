@@ -69,14 +69,10 @@ func parse(data []byte, environ []string) (Config, map[string]Source, error) {
 	problems := slices.Concat(unknownKeys(tree), unknownVariables(environ))
 	c, sources := Default(), map[string]Source{}
 	for _, s := range c.settings() {
-		if err := v.BindEnv(s.name, s.environment()); err != nil {
-			return Config{}, nil, fmt.Errorf("bind %s: %w", s.environment(), err)
-		}
+		v.MustBindEnv(s.name, s.environment())
 		source, err := s.take(v, &c)
 		sources[s.name] = source
-		if err != nil {
-			problems = append(problems, err)
-		}
+		problems = append(problems, err) // errors.Join drops nil
 	}
 	if table, isTable := tree["comet"].(map[string]any); isTable && len(table) > 0 {
 		c.Comet = v.GetStringMap("comet")
