@@ -133,9 +133,9 @@ func duration(name string, defaultValue time.Duration, doc string, field *time.D
 	return scalar(name, defaultValue, doc, want, durationForm, field, func(d time.Duration) bool { return d >= low && d <= high })
 }
 
-// The many function defines a list setting. The caller must set the setting's check function. An empty list is
-// nil.
-func many[T any](name, doc, want string, of form[T], field *[]T, render func([]T) string) setting {
+// The many function defines a list setting of at most limit items, which the check function validates. An empty
+// list is nil.
+func many[T any](name, doc, want string, of form[T], field *[]T, limit int, render func([]T) string, check func([]T) error) setting {
 	add := func(text string) bool {
 		v, err := of.parse(text)
 		*field = append(*field, v)
@@ -164,15 +164,20 @@ func many[T any](name, doc, want string, of form[T], field *[]T, render func([]T
 			return ok
 		},
 		render: func() string { return render(*field) },
+		check: func() error {
+			if len(*field) > limit {
+				return fmt.Errorf("%d items: want at most %d", len(*field), limit)
+			}
+			return check(*field)
+		},
 	}
 }
 
 // list defines a setting of at most limit strings. The key function validates an item and returns its identifier,
 // which must be unique in the list.
 func list(name, doc, want string, field *[]string, limit int, key func(string) (string, bool)) setting {
-	s := many(name, doc, "a list in which each entry is "+want, textForm, field, listText)
-	s.check = func() error { return checkList(*field, want, limit, key) }
-	return s
+	check := func(items []string) error { return checkList(items, want, key) }
+	return many(name, doc, "a list in which each entry is "+want, textForm, field, limit, listText, check)
 }
 
 const (
@@ -182,20 +187,14 @@ const (
 
 // heights defines a list of block heights.
 func heights(name, doc string, field *[]uint64) setting {
-	s := many(name, doc, heightsForm, heightForm, field, heightsText)
-	s.check = func() error {
-		list := *field
-		if len(list) > maxHeights {
-			return fmt.Errorf("%d items: want at most %d", len(list), maxHeights)
-		}
+	return many(name, doc, heightsForm, heightForm, field, maxHeights, heightsText, func(list []uint64) error {
 		for i, height := range list {
 			if height == 0 || height > 1<<63-1 || slices.Contains(list[:i], height) {
 				return fmt.Errorf("%s: want %s", heightsText(list), heightsForm)
 			}
 		}
 		return nil
-	}
-	return s
+	})
 }
 
 func heightsText(list []uint64) string {
@@ -203,10 +202,7 @@ func heightsText(list []uint64) string {
 }
 
 // checkList reports the first item that is malformed or repeated.
-func checkList(items []string, form string, limit int, key func(string) (string, bool)) error {
-	if len(items) > limit {
-		return fmt.Errorf("%d items: want at most %d", len(items), limit)
-	}
+func checkList(items []string, form string, key func(string) (string, bool)) error {
 	seen := map[string]int{}
 	for i, item := range items {
 		k, ok := key(item)
