@@ -102,7 +102,12 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{Ignored: h.ignored, Units: h.units, header: h}
+	t := &Table{Units: h.units, header: h}
+	for at, name := range h.names {
+		if name != "" && !slices.Contains(h.index, at) {
+			t.Ignored = append(t.Ignored, name)
+		}
+	}
 	if legacy {
 		t.Notes = append(t.Notes, "The file is not UTF-8, so it was read as Windows-1252.")
 	}

@@ -32,8 +32,7 @@ type header struct {
 	index   []int    // for each requested column, its position in names, or -1
 	units   []string // for each requested column, the unit in its header
 	found   int      // the number of requested columns that exist
-	ignored []string
-	clash   error // set if two headers match one column
+	clash   error    // set if two headers match one column
 	above   []record
 	body    scanner
 	numeric map[int]bool // the cached results of holdsNumbers
@@ -137,11 +136,6 @@ func newHeader(r record, body scanner, columns []Column, mapping Mapping) *heade
 	}
 	for i := range columns {
 		h.locate(i)
-	}
-	for at, name := range h.names {
-		if name != "" && !slices.Contains(h.index, at) {
-			h.ignored = append(h.ignored, name)
-		}
 	}
 	return h
 }
