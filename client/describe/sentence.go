@@ -260,18 +260,10 @@ func document(h crypto.Hash) Sentence {
 	return compose(", with the document hash %", hash(h))
 }
 
+var choiceNames = map[ledger.Choice]string{ledger.ChoiceYes: "yes", ledger.ChoiceNo: "no", ledger.ChoiceVeto: "veto"}
+
 // Choice returns the name of a vote.
-func Choice(n ledger.Choice) string {
-	switch n {
-	case ledger.ChoiceYes:
-		return "yes"
-	case ledger.ChoiceNo:
-		return "no"
-	case ledger.ChoiceVeto:
-		return "veto"
-	}
-	return fmt.Sprint(uint8(n))
-}
+func Choice(n ledger.Choice) string { return cmp.Or(choiceNames[n], fmt.Sprint(uint8(n))) }
 
 // Spaced splits a lowerCamelCase name into words: holdCreated becomes "hold
 // created".
