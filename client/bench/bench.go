@@ -13,7 +13,7 @@ import (
 // Scheme selects how transactions are signed.
 type Scheme uint8
 
-// Signing schemes.
+// Signing schemes. The native ones have the values of ledger.Scheme.
 const (
 	SchemeTypedData Scheme = iota // native envelope, EIP-712 typed data
 	SchemeBodyHash                // native envelope, the body hash

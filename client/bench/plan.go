@@ -114,10 +114,7 @@ func (p *plan) sign(i uint64) []byte {
 	if p.scheme == SchemeEthereum {
 		return p.signEthereum(key, &body)
 	}
-	scheme := ledger.SchemeTypedData
-	if p.scheme == SchemeBodyHash {
-		scheme = ledger.SchemeBodyHash
-	}
+	scheme := ledger.Scheme(p.scheme)
 	signature := ledger.Signature{Scheme: scheme, Signature: key.Sign(p.network.Digest(&body, scheme))}
 	return ledger.EncodeNative(p.network, &body, []ledger.Signature{signature})
 }
