@@ -57,13 +57,12 @@ func (p *plan) fund(ctx context.Context, c *client.Client, cfg *Config) error {
 			funder, client.FormatDecimal(b.Available, p.asset.Decimals), p.asset.Symbol,
 			client.FormatDecimal(need, p.asset.Decimals), len(p.accounts))
 	}
-	for done := 0; done < len(unfunded); {
+	for done := 0; done < len(unfunded); done += fundingLegs {
 		cfg.Stage("fund", done, len(unfunded))
 		part := unfunded[done:min(done+fundingLegs, len(unfunded))]
 		if err := p.pay(ctx, c, cfg.Funder, part, need); err != nil {
 			return fmt.Errorf("fund accounts from %s: %w", funder, err)
 		}
-		done += len(part)
 	}
 	cfg.Stage("fund", len(unfunded), len(unfunded))
 	return nil
@@ -114,7 +113,7 @@ func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent 
 	if cfg.Registrar == nil {
 		return nil
 	}
-	for done := 0; done < len(absent); {
+	for done := 0; done < len(absent); done += admissionBatch {
 		cfg.Stage("admit", done, len(absent))
 		part := absent[done:min(done+admissionBatch, len(absent))]
 		group, ctx := errgroup.WithContext(ctx)
@@ -124,7 +123,6 @@ func (p *plan) admit(ctx context.Context, c *client.Client, cfg *Config, absent 
 		if err := group.Wait(); err != nil {
 			return fmt.Errorf("admit accounts through registrar %s: %w", cfg.Registrar.Address(), err)
 		}
-		done += len(part)
 	}
 	cfg.Stage("admit", len(absent), len(absent))
 	return nil
