@@ -33,12 +33,10 @@ func withTimeout[T any](limit time.Duration, call func() (T, error)) (T, error) 
 		value, err := call()
 		answered <- answer{value, err}
 	}()
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case a := <-answered:
 		return a.value, a.err
-	case <-timer.C:
+	case <-time.After(limit):
 		var none T
 		return none, fmt.Errorf("%w: no response within %s", remotesigner.ErrHSMUnavailable, limit)
 	}
