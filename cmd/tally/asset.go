@@ -116,18 +116,17 @@ func newAssetRedeem() *cobra.Command {
 }
 
 func newAssetPause() *cobra.Command {
-	c := newAssetCommand("pause", "Stop all movements of an asset", func(a crypto.Address) ledger.Operation { return &ledger.PauseAsset{Asset: a} })
-	c.Long = "Stop all movements of an asset until `tally asset resume`. While the asset is paused, its holds cannot be captured but still expire. Resume the asset before its holds expire, or the payers must create new holds."
-	return c
+	const long = "Stop all movements of an asset until `tally asset resume`. While the asset is paused, its holds cannot be captured but still expire. Resume the asset before its holds expire, or the payers must create new holds."
+	return newAssetCommand("pause", "Stop all movements of an asset", long, func(a crypto.Address) ledger.Operation { return &ledger.PauseAsset{Asset: a} })
 }
 
 func newAssetResume() *cobra.Command {
-	return newAssetCommand("resume", "Resume a paused asset", func(a crypto.Address) ledger.Operation { return &ledger.ResumeAsset{Asset: a} })
+	return newAssetCommand("resume", "Resume a paused asset", "", func(a crypto.Address) ledger.Operation { return &ledger.ResumeAsset{Asset: a} })
 }
 
 // newAssetCommand returns a command for an operation whose only field is an asset.
-func newAssetCommand(verb, short string, operation func(crypto.Address) ledger.Operation) *cobra.Command {
-	return sendCommand(&cobra.Command{Use: verb + " ASSET", Short: short, Example: "  tally asset " + verb + " GOLD"},
+func newAssetCommand(verb, short, long string, operation func(crypto.Address) ledger.Operation) *cobra.Command {
+	return sendCommand(&cobra.Command{Use: verb + " ASSET", Short: short, Long: long, Example: "  tally asset " + verb + " GOLD"},
 		func(o *operationBuilder) ledger.Operation { return operation(o.asset(o.arguments[0])) })
 }
 
@@ -203,10 +202,9 @@ func parseAssetFlags(names []string) (flags uint32, err error) {
 }
 
 func newAssetRetire() *cobra.Command {
-	c := newAssetCommand("retire", "Retire an asset permanently", func(a crypto.Address) ledger.Operation { return &ledger.RetireAsset{Asset: a} })
-	c.Long = "Retire an asset permanently. Afterwards it cannot be issued, transferred, put on hold or changed. The asset must not be paused or have open holds.\n\n" +
+	const long = "Retire an asset permanently. Afterwards it cannot be issued, transferred, put on hold or changed. The asset must not be paused or have open holds.\n\n" +
 		"Holders keep their balances but cannot redeem them alone: the issuer must send each redemption and the holder must sign it (`tally asset redeem --holder`), unless the asset allows clawback. Redeem as much as possible first, and keep the issuer's key."
-	return c
+	return newAssetCommand("retire", "Retire an asset permanently", long, func(a crypto.Address) ledger.Operation { return &ledger.RetireAsset{Asset: a} })
 }
 
 func newAssetIssuer() *cobra.Command {
