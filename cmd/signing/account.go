@@ -1,7 +1,9 @@
 package signing
 
 import (
+	"encoding/hex"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -50,7 +52,16 @@ func (f *moduleFlags) accountKey(open OpenAccountKey, create bool) (key signerpr
 	return key, homeFailure(err)
 }
 
+// showAddress prints the public key's address, if the private key can sign for it.
 func showAddress(c *cobra.Command, key signerprogram.Key) error {
+	digest := [32]byte([]byte("tally-signer test of a key pair.")) // not a hash, so no transaction has this digest
+	signature, err := key.Sign(digest)
+	if err != nil {
+		return fmt.Errorf("make a test signature: %w", err)
+	}
+	if _, err := signerprogram.ParseSignature(hex.EncodeToString(signature), digest, key.Address); err != nil {
+		return errors.New("the token's private key does not match its public key, so funds sent to that address could be lost; choose another --key-label")
+	}
 	return show(c, map[string]any{"address": key.Address}, key.Address.String()+"\n")
 }
 

@@ -115,13 +115,14 @@ func open(m remotesigner.Module, a algorithm, create bool) (*key, error) {
 	return k, nil
 }
 
-// create generates a key, unless its label is in use.
+// create generates a key, unless a private or a public key has its label.
 func (k *key) create(label string) error {
-	err := k.find(label)
-	if _, missing := errors.AsType[noKeyError](err); missing {
-		return k.generate(label)
+	for _, class := range []uint{pkcs11.CKO_PRIVATE_KEY, pkcs11.CKO_PUBLIC_KEY} {
+		if _, err := k.object(class, label); !errors.Is(err, noKeyError(k.algorithm.name)) {
+			return cmp.Or(err, remotesigner.ErrKeyExists)
+		}
 	}
-	return cmp.Or(err, remotesigner.ErrKeyExists)
+	return k.generate(label)
 }
 
 // openError adds the HSM's name to err. The result wraps ErrHSMUnavailable if it is safe to retry by restarting the signer.
@@ -198,7 +199,7 @@ func (k *key) find(label string) error {
 	}
 	public, err := k.object(pkcs11.CKO_PUBLIC_KEY, label)
 	if err != nil {
-		return err
+		return fmt.Errorf("find the public half of the private key: %w", err)
 	}
 	k.private = private
 	return k.read(public)
