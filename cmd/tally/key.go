@@ -20,9 +20,6 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 )
 
-// maxSecretBytes limits the size of an imported secret.
-const maxSecretBytes = keystore.MaxFileSize
-
 func newKeyNew() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new",
@@ -193,7 +190,7 @@ const minMnemonicWords = 12
 
 // readSecret reads the named file, or standard input if the name is "-".
 func readSecret(c *cobra.Command, name string) (string, error) {
-	data, err := readBytes(c, name, maxSecretBytes)
+	data, err := readBytes(c, name, keystore.MaxFileSize)
 	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
 		return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
 			"pass the name of a file that contains the secret, or pass - and type the secret")
@@ -214,34 +211,25 @@ func (f *keyFlags) parseSecret(c *cobra.Command, secret string, index, count uin
 	if !isFile {
 		secret, _ = pasted.Find(secret)
 	}
-	var key *crypto.PrivateKey
-	var err error
 	switch {
 	case secret == "":
-		err = errors.New("there is nothing to import")
+		return nil, exitError(exitConfig, errors.New("there is nothing to import"), secretForms)
 	case !isFile && hasWords(secret):
 		return deriveKeys(c, secret, mnemonicPassphraseFile, index, count)
 	case count > 1 || index > 0 || mnemonicPassphraseFile != "":
 		return nil, exitError(exitUsage, errors.New("--index, --count and --mnemonic-passphrase-file apply only to a mnemonic"), "omit these flags")
 	case isFile:
-		old := *f
-		if passphraseFile != "" {
-			old.passphraseFile = passphraseFile
-		}
+		old := keyFlags{passphraseFile: cmp.Or(passphraseFile, f.passphraseFile)}
 		passphrase, err := old.passphrase(c, "passphrase of the imported file", false)
 		if err != nil {
 			return nil, err
 		}
-		err = passphrase.try(func(p string) (err error) {
-			key, err = keystore.Decrypt([]byte(secret), p)
-			return err
-		})
+		key, err := passphrase.try(func(p string) (*crypto.PrivateKey, error) { return keystore.Decrypt([]byte(secret), p) })
 		return []*crypto.PrivateKey{key}, cmp.Or(
 			exitErrorIf(err, keystore.ErrPassphrase, exitConfig, "use the file's original passphrase; if it differs from the new one, pass it with --from-passphrase-file"),
 			exitError(exitConfig, err, "export the key from its wallet again"))
-	default:
-		key, err = parseDigits(secret)
 	}
+	key, err := parseDigits(secret)
 	return []*crypto.PrivateKey{key}, exitError(exitConfig, err, secretForms)
 }
 

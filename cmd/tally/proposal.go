@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -45,7 +45,7 @@ func newProposalCreate() *cobra.Command {
 	}
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		return f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
-			if recovery.given(c) {
+			if slices.ContainsFunc([]string{"recover-admin", "key", "threshold"}, c.Flags().Changed) {
 				return recovery.operation(o, actions, period.seconds(), delay.seconds())
 			}
 			return &ledger.Propose{Actions: o.actions(actions, checkNotice), VotingPeriod: period.seconds(), Delay: delay.seconds()}
@@ -115,8 +115,8 @@ func (o *operationBuilder) proposal(id ledger.ProposalID) (p *wire.Proposal) {
 
 // parseProposal parses a proposal number.
 func parseProposal(text string) (ledger.ProposalID, error) {
-	n, err := strconv.ParseUint(text, 10, 64)
-	if err != nil || n == 0 || n > ledger.MaxJSONInteger {
+	n, err := parseJSONInteger(text)
+	if err != nil || n == 0 {
 		return 0, exitError(exitUsage, fmt.Errorf("proposal %q: must be a number from 1", text), "see `tally proposal list`")
 	}
 	return ledger.ProposalID(n), nil
@@ -197,8 +197,8 @@ func nextStepText(p *wire.Proposal) string {
 	case "waiting":
 		return fmt.Sprintf("passed, and takes effect at %s; members may veto it until then", describe.UTC(p.Due))
 	case "executed":
-		if recovery := recoveryIn(p.Actions); recovery != nil {
-			return recoveryStartedText(recovery)
+		if recovery := recoveryIn(p.Actions); recovery != nil { // the proposal has not yet changed any keys
+			return fmt.Sprintf("passed, and started the recovery; `tally member show %s` shows whether it is still pending", recovery.Member)
 		}
 		return "passed, and has taken effect"
 	case "failed":

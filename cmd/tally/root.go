@@ -240,9 +240,6 @@ type action func(c *cobra.Command, arguments []string) error
 func run(f action) action {
 	return func(c *cobra.Command, arguments []string) error {
 		err := fromClient(f(c, arguments))
-		if err == nil {
-			return nil
-		}
 		if _, ok := err.(*failure); ok {
 			return err
 		}
@@ -283,7 +280,7 @@ func checkArguments(names, given []string) error {
 		return nil
 	case len(names) == 0:
 		return fmt.Errorf("unexpected argument %q", given[0])
-	case strings.HasSuffix(names[len(names)-1], "..."):
+	case strings.Contains(names[len(names)-1], "..."):
 		return nil
 	}
 	return fmt.Errorf("unexpected argument %q: the command accepts only %s", given[len(names)], strings.Join(names, " "))
