@@ -257,14 +257,10 @@ func (n *Node) openMonitors() {
 // openAPI creates the JSON-RPC server over the other components.
 func (n *Node) openAPI() error {
 	g, chain := n.data.Genesis, n.engine.Chain
-	founders, err := g.Founders()
-	if err != nil {
-		return err
-	}
 	n.backend = &backend.Backend{
 		Net: n.Network(), Genesis: backend.GenesisBlock(g, n.data.Index), Params: g.Params, Protocol: g.Ledger.InitialProtocol(),
 		App: n.app, Store: n.data.Ledger, Index: n.data.Index,
-		History: backend.History{Genesis: g.Text(), Predecessor: g.Ledger.Predecessor, Founders: founders, Links: func(height int64) ([]*types.LightBlock, error) {
+		History: backend.History{Genesis: g.Text(), Predecessor: g.Ledger.Predecessor, Founders: g.Founders(), Links: func(height int64) ([]*types.LightBlock, error) {
 			return chainproof.Links(n.home.LinksDir()).Until(chain, height)
 		}},
 		Blocks: chain.BlockStore, States: chain.States, Failed: n.fail, Behind: n.CatchingUp, StatusReason: n.monitor.Explain,

@@ -145,7 +145,7 @@ type Document struct {
 	resaved  bool   // the file's encoding or line endings differ from the normalised text
 	dir      string // the directory that contains the file
 	opening  opening
-	founders []abci.ValidatorUpdate
+	founders []*types.Validator
 
 	Validators int // the number of initial validators
 }
@@ -164,13 +164,7 @@ func (g *Document) BlockHash() crypto.Hash {
 func (g *Document) Text() string { return string(g.text) }
 
 // Founders returns the validator set of the first block.
-func (g *Document) Founders() (*types.ValidatorSet, error) {
-	validators, err := types.PB2TM.ValidatorUpdates(g.founders)
-	if err != nil {
-		return nil, err
-	}
-	return types.NewValidatorSet(validators), nil
-}
+func (g *Document) Founders() *types.ValidatorSet { return types.NewValidatorSet(g.founders) }
 
 // Read reads and validates the genesis document at path. It normalises the encoding and line endings, so
 // that all members compute the same hash.
@@ -302,7 +296,7 @@ func checkParams(doc *types.GenesisDoc) error {
 
 // founders returns the initial validators: the members' validators, or those listed in the document if
 // there are no members.
-func founders(doc *types.GenesisDoc, state *ledger.Genesis) ([]abci.ValidatorUpdate, error) {
+func founders(doc *types.GenesisDoc, state *ledger.Genesis) ([]*types.Validator, error) {
 	listed := make([]abci.ValidatorUpdate, len(doc.Validators))
 	for i, v := range doc.Validators {
 		listed[i] = abci.UpdateValidator(v.PubKey.Bytes(), v.Power, ed25519.KeyType)
@@ -311,10 +305,13 @@ func founders(doc *types.GenesisDoc, state *ledger.Genesis) ([]abci.ValidatorUpd
 	if err == nil && len(validators) == 0 {
 		validators, err = listed, app.CheckFoundingPowers(state.InitialProtocol(), listed)
 	}
-	if err == nil && len(validators) == 0 {
-		err = errors.New("validators: at least one validator is required")
+	if err != nil {
+		return nil, err
 	}
-	return validators, err
+	if len(validators) == 0 {
+		return nil, errors.New("validators: at least one validator is required")
+	}
+	return types.PB2TM.ValidatorUpdates(validators)
 }
 
 func checkValidators(doc *types.GenesisDoc) error {

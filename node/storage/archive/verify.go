@@ -86,16 +86,12 @@ type Follower struct {
 
 // Follow returns a Follower that starts at block 1 of the network that g defines.
 func Follow(g *genesis.Document) (*Follower, error) {
-	founders, err := g.Founders()
-	if err != nil {
-		return nil, err
-	}
 	state, err := g.InitialState()
 	if err != nil {
 		return nil, err
 	}
 	root := store.RootOf(state.Changes)
-	return &Follower{network: g.Doc.ChainID, validators: founders.Hash(), last: &types.BlockID{}, root: root[:]}, nil
+	return &Follower{network: g.Doc.ChainID, validators: g.Founders().Hash(), last: &types.BlockID{}, root: root[:]}, nil
 }
 
 // Take verifies the next block. It rejects a block that shows a Flaw.

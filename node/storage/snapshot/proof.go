@@ -27,11 +27,7 @@ func (s *Snapshot) Prove(g *genesis.Document) (*Proven, error) {
 	if s.NetworkHash != g.Network.Hash {
 		return nil, fmt.Errorf("the snapshot belongs to network %q, but the genesis document belongs to %q", s.Network, g.Network.ID)
 	}
-	founders, err := g.Founders()
-	if err != nil {
-		return nil, err
-	}
-	proof, state, err := chainproof.Read(s.Proof, int64(s.Height), g.Doc.ChainID, founders, *g.Doc.ConsensusParams)
+	proof, state, err := chainproof.Read(s.Proof, int64(s.Height), g.Doc.ChainID, g.Founders(), *g.Doc.ConsensusParams)
 	if err != nil {
 		return nil, err
 	}
@@ -44,15 +40,11 @@ func (s *Snapshot) Prove(g *genesis.Document) (*Proven, error) {
 // ProveHeight builds the proof of the state after a block, and verifies it as a peer would. The next block
 // contains the state root, and the block after that contains the votes, so both blocks must be stored.
 func ProveHeight(g *genesis.Document, links chainproof.Links, chain chainproof.Chain, height int64) (*chainproof.Proof, sm.State, error) {
-	founders, err := g.Founders()
-	if err != nil {
-		return nil, sm.State{}, err
-	}
 	proof, err := links.Build(chain, height, chainproof.HeadersFor(g.Doc.ConsensusParams.Evidence))
 	if err != nil {
 		return nil, sm.State{}, err
 	}
-	state, err := proof.Verify(g.Doc.ChainID, founders, *g.Doc.ConsensusParams)
+	state, err := proof.Verify(g.Doc.ChainID, g.Founders(), *g.Doc.ConsensusParams)
 	return proof, state, err
 }
 

@@ -79,15 +79,11 @@ type inclusion struct {
 // add processes the next block and its results.
 func (s *search) add(b *archive.Block, results []ledger.TxResult) error {
 	if in := s.found; in != nil {
-		founders, err := s.genesis.Founders()
-		if err != nil {
-			return err
-		}
 		receipt, err := backend.ProveExecuted(s.genesis.Network, in.block, in.results, in.index, signed(b))
 		if err != nil {
 			return err
 		}
-		s.proof = backend.FullProof(s.genesis.Text(), founders, slices.Clone(s.links), receipt)
+		s.proof = backend.FullProof(s.genesis.Text(), s.genesis.Founders(), slices.Clone(s.links), receipt)
 		s.found, s.final = nil, in.results[in.index].Code.SpendsNonce()
 	}
 	if !bytes.Equal(b.ValidatorsHash, b.NextValidatorsHash) {

@@ -33,14 +33,11 @@ type Outcome struct {
 
 // begin builds the state before block 1, as CometBFT does. root is the ledger's genesis state root.
 func (c *chain) begin(g *genesis.Document, root []byte) error {
-	founders, err := g.Founders()
-	if err != nil {
-		return err
-	}
 	state, err := sm.MakeGenesisState(g.Doc)
 	if err != nil {
 		return err
 	}
+	founders := g.Founders()
 	state.Validators, state.NextValidators = founders, founders.CopyIncrementProposerPriority(1)
 	state.Version.Consensus.App = state.ConsensusParams.Version.App
 	state.AppHash, state.LastResultsHash = root, merkle.HashFromByteSlices(nil)
