@@ -4,21 +4,16 @@ import (
 	"context"
 
 	abci "github.com/cometbft/cometbft/abci/types"
-	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/types"
 )
 
-// InitGenesis initialises the state from a genesis document, as CometBFT would through
+// InitGenesis initialises the state from a genesis document and its initial validators, as CometBFT would through
 // InitChain, and returns the state root.
-func (a *Application) InitGenesis(doc *types.GenesisDoc) (root []byte, err error) {
-	listed := make([]abci.ValidatorUpdate, len(doc.Validators))
-	for i, v := range doc.Validators {
-		listed[i] = abci.UpdateValidator(v.PubKey.Bytes(), v.Power, ed25519.KeyType)
-	}
+func (a *Application) InitGenesis(doc *types.GenesisDoc, founders *types.ValidatorSet) (root []byte, err error) {
 	params := doc.ConsensusParams.ToProto()
 	response, err := a.InitChain(context.Background(), &abci.RequestInitChain{
 		Time: doc.GenesisTime, ChainId: doc.ChainID, InitialHeight: doc.InitialHeight, ConsensusParams: &params,
-		Validators: listed, AppStateBytes: doc.AppState,
+		Validators: types.TM2PB.ValidatorUpdates(founders), AppStateBytes: doc.AppState,
 	})
 	if err != nil {
 		return nil, err

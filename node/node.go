@@ -294,7 +294,7 @@ func (n *Node) Start(ctx context.Context) error {
 			return fmt.Errorf("wait for the genesis time: %w", ctx.Err())
 		}
 	}
-	if len(c.P2P.Peers) == 0 && g.Validators > 1 {
+	if len(c.P2P.Peers) == 0 && g.Founders().Size() > 1 {
 		n.log.Warn("p2p.peers is empty, so this node receives no blocks unless another node connects to it", "home", string(n.home))
 	}
 	if err := n.failureOr(n.startConsensus()); err != nil {

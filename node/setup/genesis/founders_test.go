@@ -56,7 +56,7 @@ func TestFounders(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if g, err := Parse(data); err != nil || g.Validators != 2 {
+			if g, err := Parse(data); err != nil || g.Founders().Size() != 2 {
 				t.Errorf("read back: %+v, %v", g, err)
 			}
 		})

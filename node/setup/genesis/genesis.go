@@ -146,8 +146,6 @@ type Document struct {
 	dir      string // the directory that contains the file
 	opening  opening
 	founders []*types.Validator
-
-	Validators int // the number of initial validators
 }
 
 // BlockHash returns the hash of the unsigned block 0 as which the APIs present the genesis. It commits to the network
@@ -218,7 +216,6 @@ func Parse(data []byte) (*Document, error) {
 	if err := doc.ValidateAndComplete(); err != nil {
 		return nil, err
 	}
-	g.Validators = len(g.founders)
 	return g, nil
 }
 

@@ -99,10 +99,10 @@ func (g *Document) report() (*Report, error) {
 		Members: []MemberReport{}, Assets: []AssetReport{}, Thresholds: []ThresholdReport{}, Warnings: []string{},
 		Accounts: len(l.Accounts), Balances: len(l.Balances), Predecessor: l.Predecessor, cards: g.Cards,
 	}
-	powers := g.powers()
-	total := uint64(0)
-	for _, p := range powers {
-		total += p
+	powers, total := make([]uint64, len(g.founders)), uint64(0)
+	for i, v := range g.founders {
+		powers[i] = uint64(v.VotingPower)
+		total += powers[i]
 	}
 	for i, m := range l.Members {
 		report := MemberReport{
@@ -157,23 +157,6 @@ func (r *Report) addCarriedOver(g *Document) error {
 		}
 	}
 	return nil
-}
-
-// powers returns the initial voting powers: the members' powers, or those of the listed validators if
-// there are no members.
-func (g *Document) powers() (powers []uint64) {
-	for _, m := range g.Ledger.Members {
-		if m.Power > 0 {
-			powers = append(powers, m.Power)
-		}
-	}
-	if len(g.Ledger.Members) > 0 {
-		return powers
-	}
-	for _, v := range g.Doc.Validators {
-		powers = append(powers, uint64(v.Power))
-	}
-	return powers
 }
 
 // MemberName returns the name of the member with the given admin account, or "".

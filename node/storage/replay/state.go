@@ -29,7 +29,7 @@ func NewState(s *store.Store, o app.Options, g *genesis.Document) (*State, error
 	}
 	out := &State{store: s, app: a}
 	if s.Height() == 0 {
-		if out.root, err = a.InitGenesis(g.Doc); err != nil {
+		if out.root, err = a.InitGenesis(g.Doc, g.Founders()); err != nil {
 			return nil, errors.Join(err, out.Close())
 		}
 	}

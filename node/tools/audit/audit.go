@@ -253,7 +253,7 @@ func (a *auditor) open() error {
 		a.chain.state = a.Start.State
 		return nil
 	}
-	root, err := a.app.InitGenesis(a.Genesis.Doc)
+	root, err := a.app.InitGenesis(a.Genesis.Doc, a.Genesis.Founders())
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func newMaker(t testing.TB, changes ...func(*genesis.Spec)) *maker {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conns.Stop() })
-	root, err := application.InitGenesis(m.genesis.Doc)
+	root, err := application.InitGenesis(m.genesis.Doc, m.genesis.Founders())
 	if err != nil {
 		t.Fatal(err)
 	}
