@@ -145,10 +145,10 @@ const progressEvery = time.Second
 // count counts the keys of all key spaces in parallel. `expected` is used only to log progress.
 func (x *Index) count(expected []uint64) (found keyCounts, err error) {
 	var n atomic.Uint64
-	counts, problems := make([]uint64, len(spaces)), make([]error, len(spaces))
+	problems := make([]error, len(spaces))
 	var group sync.WaitGroup
 	for i, s := range spaces {
-		group.Go(func() { counts[i], problems[i] = countSpace(x.db, s.letter, &n) })
+		group.Go(func() { found[s.letter], problems[i] = countSpace(x.db, s.letter, &n) })
 	}
 	counted := make(chan struct{})
 	go func() {
@@ -166,9 +166,6 @@ func (x *Index) count(expected []uint64) (found keyCounts, err error) {
 		case <-progress.C:
 			x.log.Info("checking the receipt index", "keys", n.Load(), "of", all)
 		case <-counted:
-			for i, s := range spaces {
-				found[s.letter] = counts[i]
-			}
 			return found, errors.Join(problems...)
 		}
 	}
