@@ -69,7 +69,7 @@ func (x *Index) writeOut() error {
 
 // importKey writes one state key at a height, if the index stores keys of its type.
 func (w *writer) importKey(key, value, height []byte) error {
-	if account, ok := bytes.CutPrefix(key, accountPrefix); ok {
+	if account, ok := bytes.CutPrefix(key, ledger.KeyAccounts()); ok {
 		record, err := importAccount(value)
 		w.put(w.at(spaceAccount, account, height), &record)
 		return err
@@ -96,8 +96,5 @@ func importAccount(value []byte) (accountRecord, error) {
 	return accountRecord{uint64(a.Window.Next), uint8(a.Status), a.Member}, err
 }
 
-// The state key prefixes of accounts and balances.
-var (
-	accountPrefix = bytes.TrimSuffix(ledger.KeyAccount(crypto.Address{}), make([]byte, len(crypto.Address{})))
-	balancePrefix = bytes.TrimSuffix(ledger.KeyBalances(crypto.Address{}), make([]byte, len(crypto.Address{})))
-)
+// balancePrefix is the state key prefix of balances.
+var balancePrefix = bytes.TrimSuffix(ledger.KeyBalances(crypto.Address{}), make([]byte, len(crypto.Address{})))
