@@ -97,7 +97,7 @@ func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
 	for height := r.First; height <= r.Last; height++ {
 		block, err := chainproof.ReadMessage(messages, &cmtproto.Block{}, types.BlockFromProto)
 		if err != nil || ledger.Height(block.Height) != height {
-			return errors.Join(fmt.Errorf("block %d is missing or invalid", height), unexpected(err))
+			return errors.Join(fmt.Errorf("block %d is missing or invalid", height), chainproof.UnexpectedEOF(err))
 		}
 		if previous != nil {
 			previous.Commit = block.LastCommit
@@ -113,7 +113,7 @@ func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
 		}
 	}
 	if previous.Commit, err = chainproof.ReadMessage(messages, &cmtproto.Commit{}, types.CommitFromProto); err != nil {
-		return fmt.Errorf("commit of block %d: %w", r.Last, unexpected(err))
+		return fmt.Errorf("commit of block %d: %w", r.Last, chainproof.UnexpectedEOF(err))
 	}
 	if _, err := from.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		return errors.Join(fmt.Errorf("unexpected data after block %d", r.Last), err)
@@ -124,17 +124,9 @@ func readBlocks(from io.Reader, r Range, use func(*Block) error) error {
 func readValidators(messages protoio.Reader) (*types.ValidatorSet, error) {
 	set, err := chainproof.ReadMessage(messages, &cmtproto.ValidatorSet{}, types.ValidatorSetFromProto)
 	if err != nil {
-		return nil, fmt.Errorf("validators: %w", unexpected(err))
+		return nil, fmt.Errorf("validators: %w", chainproof.UnexpectedEOF(err))
 	}
 	return set, nil
-}
-
-// unexpected converts io.EOF to io.ErrUnexpectedEOF.
-func unexpected(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
 }
 
 // Find returns an intact range that contains height, and that range's archive. The archive is nil if there is

@@ -147,3 +147,11 @@ func ReadMessage[M proto.Message, T any](r protoio.Reader, empty M, decode func(
 	}
 	return decode(empty)
 }
+
+// UnexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that must have more data.
+func UnexpectedEOF(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
 // Export writes the snapshot as a tar file, with the manifest first.
@@ -70,7 +71,7 @@ func Extract(from io.Reader, dir string) (*Snapshot, error) {
 func readEntry(r *tar.Reader, name string, maxBytes int64) ([]byte, error) {
 	h, err := r.Next()
 	if err != nil {
-		return nil, unexpected(err)
+		return nil, chainproof.UnexpectedEOF(err)
 	}
 	if h.Name != name || h.Size > maxBytes {
 		return nil, fmt.Errorf("found %q with %d bytes, expected %s", h.Name, h.Size, name)

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/smt"
+	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
 // Snapshot is a snapshot on disk.
@@ -129,19 +130,11 @@ func readPart(r *bufio.Reader, maxBytes uint64) ([]byte, error) {
 		err = fmt.Errorf("a key or value has the invalid length %d", n)
 	}
 	if err != nil {
-		return nil, unexpected(err)
+		return nil, chainproof.UnexpectedEOF(err)
 	}
 	part := make([]byte, n)
 	_, err = io.ReadFull(r, part)
-	return part, unexpected(err)
-}
-
-// unexpected converts io.EOF to io.ErrUnexpectedEOF.
-func unexpected(err error) error {
-	if errors.Is(err, io.EOF) {
-		return io.ErrUnexpectedEOF
-	}
-	return err
+	return part, chainproof.UnexpectedEOF(err)
 }
 
 // Verify checks that the snapshot's state matches the snapshot's state root, as ProvenState does.
