@@ -24,9 +24,6 @@ func (b *Backend) Header(height ledger.Height) (*wire.BlockContents, error) {
 		out.Params = native.ParamsOf(b.Protocol, &b.Params)
 		return out, nil
 	}
-	if err := b.checkRetained(height); err != nil {
-		return nil, err
-	}
 	meta, block, err := b.load(height)
 	if err != nil {
 		return nil, err
