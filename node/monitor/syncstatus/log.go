@@ -10,7 +10,6 @@ import (
 	"time"
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/node/monitor/liveness"
@@ -105,14 +104,10 @@ func (t *Tracker) missingVoters() string {
 	return strings.Join(out, ", ")
 }
 
-// voted reports whether the validator has cast any vote in the given round.
+// voted reports whether the validator has cast any vote in the given round. A round without votes has nil sets,
+// which GetByIndex accepts.
 func voted(votes *cstypes.HeightVoteSet, round int32, validator int) bool {
-	for _, set := range []*types.VoteSet{votes.Prevotes(round), votes.Precommits(round)} {
-		if set != nil && set.GetByIndex(int32(validator)) != nil {
-			return true
-		}
-	}
-	return false
+	return votes.Prevotes(round).GetByIndex(int32(validator)) != nil || votes.Precommits(round).GetByIndex(int32(validator)) != nil
 }
 
 // timeOf formats a block's time as a suffix, or returns "" if the block is not stored.
