@@ -42,18 +42,28 @@ func Database(ctx context.Context, home, name string, progress backup.Progress) 
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	rows, err := db.Iterator(nil, nil)
+	keys := 0
+	err = ReadAll(db.Iterator, func() bool {
+		if keys++; keys%reportEvery == 0 {
+			progress(fmt.Sprintf("Verifying %s: %d keys read.", name, keys))
+		}
+		return ctx.Err() == nil
+	})
+	return errors.Join(err, ctx.Err())
+}
+
+// ReadAll reads a database's keys and values in order, so that their checksums are verified. `open` is the database's
+// Iterator method. ReadAll calls `more` before each value, and stops if that returns false.
+func ReadAll[I cosmosdb.Iterator](open func(start, end []byte) (I, error), more func() bool) error {
+	rows, err := open(nil, nil)
 	if err != nil {
 		return err
 	}
 	defer rows.Close() // Close would only repeat rows.Error
-	for keys := 0; rows.Valid() && ctx.Err() == nil; rows.Next() {
+	for ; rows.Valid() && more(); rows.Next() {
 		rows.Value()
-		if keys++; keys%reportEvery == 0 {
-			progress(fmt.Sprintf("Verifying %s: %d keys read.", name, keys))
-		}
 	}
-	return errors.Join(rows.Error(), ctx.Err())
+	return rows.Error()
 }
 
 // Chain is the part of CometBFT's block store that the checks read. Its methods panic if the

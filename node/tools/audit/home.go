@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/storage/archive"
+	"github.com/tallystick/tallystick/node/storage/backupcheck"
 )
 
 // Home is a read-only Source for the data of a stopped node.
@@ -162,21 +163,9 @@ func (s *Home) Finish(ctx context.Context) error {
 		return err
 	}
 	for _, dir := range slices.Sorted(maps.Keys(s.Databases)) {
-		if err := readAll(ctx, s.Databases[dir]); err != nil {
+		if err := backupcheck.ReadAll(s.Databases[dir].Iterator, func() bool { return ctx.Err() == nil }); err != nil {
 			return fmt.Errorf("the database %s is damaged: %w", dir, err)
 		}
 	}
 	return ctx.Err()
-}
-
-func readAll(ctx context.Context, db cometdb.DB) error {
-	rows, err := db.Iterator(nil, nil)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for ; rows.Valid() && ctx.Err() == nil; rows.Next() {
-		rows.Value()
-	}
-	return rows.Error()
 }

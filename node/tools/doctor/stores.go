@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/storage/backupcheck"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/scrub"
 )
@@ -67,15 +68,8 @@ func (db database) read(home nodehome.Dir) error {
 	}
 	name := strings.TrimSuffix(filepath.Base(dir), ".db")
 	return pebbledb.Inspect(name, filepath.Dir(dir), func(db *pebbledb.DB) error {
-		it, err := db.Iterator(nil, nil)
-		if err != nil {
-			return err
-		}
-		defer it.Close()
-		for until := time.Now().Add(scanLimit); it.Valid() && time.Now().Before(until); it.Next() {
-			it.Value()
-		}
-		return it.Error()
+		until := time.Now().Add(scanLimit)
+		return backupcheck.ReadAll(db.Iterator, func() bool { return time.Now().Before(until) })
 	})
 }
 
