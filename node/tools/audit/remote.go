@@ -95,15 +95,10 @@ func decode(signed *wire.SignedBlock) (*archive.Block, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &archive.Block{}
-	if b.Block, err = types.BlockFromProto(&block); err != nil {
-		return nil, err
-	}
-	if b.Commit, err = types.CommitFromProto(&commit); err != nil {
-		return nil, err
-	}
-	b.Validators, err = types.ValidatorSetFromProto(&validators)
-	return b, err
+	b, blockErr := types.BlockFromProto(&block)
+	votes, commitErr := types.CommitFromProto(&commit)
+	set, validatorsErr := types.ValidatorSetFromProto(&validators)
+	return &archive.Block{Block: b, Commit: votes, Validators: set}, cmp.Or(blockErr, commitErr, validatorsErr)
 }
 
 // Compare implements Source. Remote nodes supply only blocks.
