@@ -62,7 +62,7 @@ func TestBackup(t *testing.T) {
 		if left, err := os.ReadDir(home.CheckpointDir()); err != nil || len(left) != 1 {
 			t.Errorf("the backup leaves %v, %v", left, err)
 		}
-		checked, err := recovery.CheckBackup(t.Context(), dir, quietly)
+		checked, err := recovery.CheckBackup(t.Context(), dir, false, quietly)
 		if err != nil {
 			t.Fatal(err)
 		}

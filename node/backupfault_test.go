@@ -107,14 +107,14 @@ func (f *backupFixture) corruptSource(t *testing.T) {
 		noErrors(t, err)
 		_, _, err = w.Write(t.Context(), string(source), *f.backup.Manifest, func() error { return nil }, quietly)
 		noErrors(t, err, w.Close())
-		_, err = recovery.CheckBackup(t.Context(), unverified, quietly)
+		_, err = recovery.CheckBackup(t.Context(), unverified, false, quietly)
 		errorContains(t, err, want)
 
 		noErrors(t, os.CopyFS(source.KeysDir(), os.DirFS(f.home.KeysDir())))
 		dir := copyOfDir(t, f.backup.Dir)
 		_, _, err = recovery.Backup(t.Context(), string(source), dir, quietly)
 		errorContains(t, err, "failed verification")
-		_, err = recovery.CheckBackup(t.Context(), dir, quietly)
+		_, err = recovery.CheckBackup(t.Context(), dir, false, quietly)
 		noErrors(t, err)
 	}
 }
@@ -130,7 +130,7 @@ func (f *backupFixture) sourceBehind(t *testing.T) {
 	dir, home := copyOfDir(t, f.backup.Dir), f.lostHome(t)
 	_, _, err := recovery.Backup(t.Context(), string(f.home), dir, quietly)
 	noErrors(t, err)
-	_, err = recovery.CheckPreviousBackup(t.Context(), dir, quietly)
+	_, err = recovery.CheckBackup(t.Context(), dir, true, quietly)
 	noErrors(t, err)
 	previous := f.options
 	previous.Previous = true

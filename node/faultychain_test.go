@@ -68,7 +68,7 @@ func TestRecoveryFromFaultyBlock(t *testing.T) {
 				dir := t.TempDir()
 				_, _, err := recovery.Backup(t.Context(), string(f.files.Home(0)), dir, quietly)
 				noErrors(t, err)
-				_, err = recovery.CheckBackup(t.Context(), dir, quietly)
+				_, err = recovery.CheckBackup(t.Context(), dir, false, quietly)
 				noErrors(t, err)
 			})
 		})

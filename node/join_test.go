@@ -172,7 +172,7 @@ func (n *testnet) keepsBase(i int) {
 	if !slices.ContainsFunc(b.Files, func(f backup.File) bool { return f.Path == base }) {
 		n.t.Errorf("the backup has no %s", base)
 	}
-	if _, err := recovery.CheckBackup(n.t.Context(), dir, quietly); err != nil {
+	if _, err := recovery.CheckBackup(n.t.Context(), dir, false, quietly); err != nil {
 		n.t.Error(err)
 	}
 }

@@ -86,11 +86,7 @@ func newRestore() *cobra.Command {
 }
 
 func checkBackup(c *cobra.Command, dir string, previous bool) error {
-	check := recovery.CheckBackup
-	if previous {
-		check = recovery.CheckPreviousBackup
-	}
-	checked, err := check(c.Context(), dir, newProgress(c).status)
+	checked, err := recovery.CheckBackup(c.Context(), dir, previous, newProgress(c).status)
 	if err != nil {
 		return backupFailure(err, dir, previous)
 	}

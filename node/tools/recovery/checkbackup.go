@@ -31,20 +31,11 @@ type Checked struct {
 	LastBlock ledger.Height `json:"lastBlock"`
 }
 
-// CheckBackup verifies the current generation of the backup in dir. It needs no keys and no network.
-func CheckBackup(ctx context.Context, dir string, progress backup.Progress) (*Checked, error) {
-	return checkGeneration(ctx, dir, backup.Open, progress)
-}
-
-// CheckPreviousBackup is CheckBackup for the previous generation.
-func CheckPreviousBackup(ctx context.Context, dir string, progress backup.Progress) (*Checked, error) {
-	return checkGeneration(ctx, dir, backup.OpenPrevious, progress)
-}
-
-func checkGeneration(ctx context.Context, dir string, open func(string) (*backup.Backup, error), progress backup.Progress) (_ *Checked, err error) {
-	b, err := open(dir)
+// CheckBackup verifies the current or the previous generation of the backup in dir. It needs no keys and no network.
+func CheckBackup(ctx context.Context, dir string, previous bool, progress backup.Progress) (_ *Checked, err error) {
+	b, err := openBackup(dir, previous)
 	if err != nil {
-		return nil, disk.Advise(err, dir)
+		return nil, err
 	}
 	scratch, remove, err := b.Scratch()
 	if err != nil {

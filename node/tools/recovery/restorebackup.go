@@ -40,13 +40,9 @@ var ErrArchiveUnusable = errors.New("the archive may have blocks after the backu
 // last-sign state is never created, and a validator pauses voting. If only the replay fails, RestoreBackup returns
 // both the backup's last block and an error.
 func RestoreBackup(ctx context.Context, dir, home string, o RestoreOptions, progress backup.Progress) (*Block, error) {
-	open := backup.Open
-	if o.Previous {
-		open = backup.OpenPrevious
-	}
-	b, err := open(dir)
+	b, err := openBackup(dir, o.Previous)
 	if err != nil {
-		return nil, disk.Advise(err, dir)
+		return nil, err
 	}
 	if err := installSettings(ctx, b, nodehome.Dir(home)); err != nil {
 		return nil, disk.Advise(err, home)
@@ -75,6 +71,16 @@ func RestoreBackup(ctx context.Context, dir, home string, o RestoreOptions, prog
 			"before starting the node, finish with `tally archive restore --home %s %s`", b.Height, err, home, later[0].Dir)
 	}
 	return replayed, nil
+}
+
+// openBackup opens the current or the previous generation of the backup in dir.
+func openBackup(dir string, previous bool) (*backup.Backup, error) {
+	open := backup.Open
+	if previous {
+		open = backup.OpenPrevious
+	}
+	b, err := open(dir)
+	return b, disk.Advise(err, dir)
 }
 
 // stageBackup extracts a backup's data for datadir.FinishRestore.
