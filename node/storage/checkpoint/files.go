@@ -28,10 +28,7 @@ var databaseFiles = []string{
 // copyFiles puts the files of a home that match patterns into a checkpoint.
 func copyFiles(from, to nodehome.Dir, patterns ...string) error {
 	for _, pattern := range patterns {
-		paths, err := fs.Glob(os.DirFS(string(from)), pattern)
-		if err != nil {
-			return err
-		}
+		paths, _ := fs.Glob(os.DirFS(string(from)), pattern) // the pattern is valid
 		for _, path := range paths {
 			if err := copyFile(filepath.Join(string(from), path), filepath.Join(string(to), path)); err != nil {
 				return err

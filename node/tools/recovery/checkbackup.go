@@ -106,11 +106,7 @@ func verifyCopy(ctx context.Context, home nodehome.Dir, m *backup.Manifest, prog
 
 // verifyFiles reads every database and snapshot in home.
 func verifyFiles(ctx context.Context, home nodehome.Dir, progress backup.Progress) error {
-	dirs, err := databaseDirs(home)
-	if err != nil {
-		return err
-	}
-	for _, dir := range dirs {
+	for _, dir := range databaseDirs(home) {
 		if err := backupcheck.Database(ctx, string(home), dir, progress); err != nil {
 			return err
 		}

@@ -21,17 +21,13 @@ import (
 // so later blocks are dropped. Opening each database also converts its write-ahead log, which can be large,
 // into a compact table.
 func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
-	dirs, err := databaseDirs(home)
-	if err != nil {
-		return nil, 0, err
-	}
 	open := map[string]*comet.DB{}
 	defer func() {
 		for _, db := range open {
 			err = errors.Join(err, db.Close())
 		}
 	}()
-	for _, dir := range dirs {
+	for _, dir := range databaseDirs(home) {
 		at := filepath.Join(string(home), filepath.Dir(dir))
 		db, err := pebbledb.OpenAtRest(strings.TrimSuffix(filepath.Base(dir), cosmosdb.DBFileSuffix), at)
 		if err != nil {
@@ -63,20 +59,17 @@ func prepareCheckpoint(home nodehome.Dir) (last *Block, base int64, err error) {
 }
 
 // databaseDirs returns the directories of all databases, relative to home.
-func databaseDirs(home nodehome.Dir) (dirs []string, err error) {
+func databaseDirs(home nodehome.Dir) (dirs []string) {
 	files := os.DirFS(string(home))
 	for _, pattern := range []string{"data/*" + cosmosdb.DBFileSuffix, "data/*/*" + cosmosdb.DBFileSuffix} {
-		paths, err := fs.Glob(files, pattern)
-		if err != nil {
-			return nil, err
-		}
+		paths, _ := fs.Glob(files, pattern) // the pattern is valid
 		for _, path := range paths {
 			if info, err := fs.Stat(files, path); err == nil && info.IsDir() { // explorer.db is a file
 				dirs = append(dirs, filepath.FromSlash(path))
 			}
 		}
 	}
-	return dirs, nil
+	return dirs
 }
 
 var errNoBlocks = errors.New("this node has no blocks, so there is nothing to back up: if it has lost its data, recover it with `tally restore` or `tally join`")
