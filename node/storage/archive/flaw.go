@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/cometbft/cometbft/crypto/merkle"
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/storage/chainproof"
@@ -94,13 +95,8 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 	return Signed{}, err
 }
 
-// PartStore provides the original encoding of a node's blocks.
-type PartStore interface {
-	LoadBlockPart(height int64, index int) *types.Part
-}
-
 // HashParts returns the part set header of the bytes that are stored for a block with `total` parts.
-func HashParts(s PartStore, height int64, total uint32) types.PartSetHeader {
+func HashParts(s sm.BlockStore, height int64, total uint32) types.PartSetHeader {
 	var parts [][]byte
 	for i := range int(total) {
 		part := s.LoadBlockPart(height, i)

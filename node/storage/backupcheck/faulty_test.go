@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/node/storage/chainproof/chaintest"
@@ -11,13 +12,13 @@ import (
 
 // alteredChain changes the stored bytes or the separately stored commit of block 5.
 type alteredChain struct {
-	Chain
+	sm.BlockStore
 	part   func(*types.Part)
 	commit func(*types.Commit)
 }
 
 func (c alteredChain) LoadBlockPart(height int64, index int) *types.Part {
-	part := c.Chain.LoadBlockPart(height, index)
+	part := c.BlockStore.LoadBlockPart(height, index)
 	if height == 5 && c.part != nil {
 		c.part(part)
 	}
@@ -25,7 +26,7 @@ func (c alteredChain) LoadBlockPart(height int64, index int) *types.Part {
 }
 
 func (c alteredChain) LoadBlockCommit(height int64) *types.Commit {
-	commit := c.Chain.LoadBlockCommit(height).Clone()
+	commit := c.BlockStore.LoadBlockCommit(height).Clone()
 	if height == 5 && c.commit != nil {
 		c.commit(commit)
 	}
@@ -38,14 +39,14 @@ func TestBlocksDistinguishesFaultyBlocksFromDamage(t *testing.T) {
 		3: {Padded: true},
 		7: {Round: 1, LastCommit: func(c *types.Commit) { c.Height, c.BlockID.Hash = 0, make([]byte, 32) }},
 	})
-	check := func(chain Chain) error { return Blocks(t.Context(), chain, c.After[9], func(string) {}) }
+	check := func(chain sm.BlockStore) error { return Blocks(t.Context(), chain, c.After[9], func(string) {}) }
 	if err := check(c); err != nil {
 		t.Error(err)
 	}
 	for name, altered := range map[string]alteredChain{
-		"bytes":  {Chain: c, part: func(p *types.Part) { p.Bytes = append(p.Bytes, 0xa0, 0x06, 1) }},
-		"round":  {Chain: c, commit: func(c *types.Commit) { c.Round++ }},
-		"height": {Chain: c, commit: func(c *types.Commit) { c.Height++ }},
+		"bytes":  {BlockStore: c, part: func(p *types.Part) { p.Bytes = append(p.Bytes, 0xa0, 0x06, 1) }},
+		"round":  {BlockStore: c, commit: func(c *types.Commit) { c.Round++ }},
+		"height": {BlockStore: c, commit: func(c *types.Commit) { c.Height++ }},
 	} {
 		if check(altered) == nil {
 			t.Errorf("a change of the %s was not detected", name)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	sm "github.com/cometbft/cometbft/state"
+
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/archive"
@@ -17,7 +19,7 @@ const newDirectory = "keep this backup and back up to a new directory"
 
 // Source is the data that is about to be backed up.
 type Source struct {
-	Chain       Chain
+	Chain       sm.BlockStore
 	HasSnapshot bool        // the data includes a snapshot
 	Keep        config.Keep // the node's storage.keep
 	Archive     string      // the directory of its storage.archive; empty if it has none

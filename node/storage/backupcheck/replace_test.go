@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
@@ -14,7 +15,7 @@ import (
 
 // headers is a chain with one block a minute, of which only the headers can be read.
 type headers struct {
-	Chain
+	sm.BlockStore
 	base, top int64
 }
 
@@ -38,7 +39,7 @@ func TestMayReplace(t *testing.T) {
 	full := &backup.Manifest{Base: 1, Height: 100, Hash: hashOf(100)}
 	released := &backup.Manifest{Height: 100, Hash: hashOf(100)} // 0.2.0 did not record the base
 	pruned := &backup.Manifest{Height: 100, Hash: hashOf(100), Files: []backup.File{{Path: "data/snapshots/0000000000000000050/manifest.json"}}}
-	chain := func(base, top int64) Chain { return headers{base: base, top: top} }
+	chain := func(base, top int64) sm.BlockStore { return headers{base: base, top: top} }
 	for name, c := range map[string]struct {
 		existing *backup.Manifest
 		source   Source

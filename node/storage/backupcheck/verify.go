@@ -1,5 +1,7 @@
 // Package backupcheck decides whether a copy of a node's data is intact, and whether it may
 // replace an existing backup. It only reads. Package backup stores the files.
+//
+// The checks that read CometBFT's block store panic if that store is corrupt.
 package backupcheck
 
 import (
@@ -66,22 +68,10 @@ func ReadAll[I cosmosdb.Iterator](open func(start, end []byte) (I, error), more 
 	return rows.Error()
 }
 
-// Chain is the part of CometBFT's block store that the checks read. Its methods panic if the
-// store is corrupt.
-type Chain interface {
-	Base() int64
-	Height() int64
-	LoadBlock(height int64) *types.Block
-	LoadBlockMeta(height int64) *types.BlockMeta
-	LoadBlockCommit(height int64) *types.Commit
-	LoadSeenCommit(height int64) *types.Commit
-	archive.PartStore
-}
-
 // Blocks checks that every stored block is complete and is the parent of the next, and that the last block is
 // signed by the validators in CometBFT's state. The caller must verify a recent block with a proof that starts
 // at genesis; the hash links extend that proof to all earlier blocks.
-func Blocks(ctx context.Context, chain Chain, state sm.State, progress backup.Progress) error {
+func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress backup.Progress) error {
 	top, validators := chain.Height(), state.LastValidators
 	if top == state.LastBlockHeight+1 { // stored, but not yet executed
 		validators = state.Validators
@@ -110,7 +100,7 @@ func Blocks(ctx context.Context, chain Chain, state sm.State, progress backup.Pr
 }
 
 // committedBlock loads the block with the given ID, and checks the block's stored bytes, header and commit.
-func committedBlock(chain Chain, height int64, id types.BlockID, commit *types.Commit) (*types.Block, error) {
+func committedBlock(chain sm.BlockStore, height int64, id types.BlockID, commit *types.Commit) (*types.Block, error) {
 	block, meta := chain.LoadBlock(height), chain.LoadBlockMeta(height) // LoadBlock checks the body against the header
 	if block == nil || meta == nil {
 		return nil, errors.New("it is missing")
