@@ -196,35 +196,25 @@ func add(to *ledger.Amount, more ledger.Amount) {
 func (r *Report) checkSupplies(state *store.View) error {
 	sums, bad := map[crypto.Address]ledger.Amount{}, error(nil)
 	prefix := bytes.TrimSuffix(ledger.KeyBalances(crypto.Address{}), make([]byte, crypto.AddressSize))
-	err := state.Scan(prefix, nil, func(key, value []byte) bool {
-		b, err := ledger.DecodeBalance(value)
-		asset := crypto.Address(key[len(key)-crypto.AddressSize:])
+	err := Scan(state, prefix, ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
+		asset := crypto.Address(id[len(id)-crypto.AddressSize:])
 		sum, ok1 := sums[asset].Add(b.Available)
 		sum, ok2 := sum.Add(b.Held)
-		if sums[asset] = sum; err == nil && !(ok1 && ok2) {
-			err = differs(int64(r.Last), Supply, "the sum of the balances of %s overflows", asset)
+		if sums[asset] = sum; !(ok1 && ok2) && bad == nil {
+			bad = differs(int64(r.Last), Supply, "the sum of the balances of %s overflows", asset)
 		}
-		bad = err
-		return err == nil
 	})
-	if err := cmp.Or(err, bad); err != nil {
+	if err := cmp.Or(bad, err); err != nil {
 		return err
 	}
 	r.Assets = []Asset{}
-	prefix = ledger.KeyAssets()
-	err = state.Scan(prefix, nil, func(key, value []byte) bool {
-		a, err := ledger.DecodeAsset(value)
-		if err != nil {
-			bad = err
-			return false
-		}
-		address := crypto.Address(key[len(prefix):])
+	err = Scan(state, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
+		address := crypto.Address(id)
 		r.Assets = append(r.Assets, Asset{address, a.Symbol, a.Decimals, a.Supply, sums[address]})
 		if sums[address] != a.Supply && bad == nil {
 			bad = differs(int64(r.Last), Supply, "the balances of %s add up to %s, but its supply is %s", a.Symbol, sums[address], a.Supply)
 		}
 		delete(sums, address)
-		return true
 	})
 	slices.SortFunc(r.Assets, func(a, b Asset) int { return cmp.Compare(a.Symbol, b.Symbol) })
 	for _, address := range slices.SortedFunc(maps.Keys(sums), crypto.Address.Compare) {
@@ -234,4 +224,17 @@ func (r *Report) checkSupplies(state *store.View) error {
 		return fmt.Errorf("add up the balances: %w", err)
 	}
 	return nil
+}
+
+// Scan calls `visit` with each record under a prefix, and with the rest of its key.
+func Scan[V any](state ledger.Reader, prefix []byte, decode func([]byte) (V, error), visit func(id []byte, v V)) error {
+	var bad error
+	err := state.Scan(prefix, nil, func(key, value []byte) bool {
+		var v V
+		if v, bad = decode(value); bad == nil {
+			visit(key[len(prefix):], v)
+		}
+		return bad == nil
+	})
+	return cmp.Or(err, bad)
 }

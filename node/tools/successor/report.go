@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/audit"
 )
 
 // Report describes a successor's genesis, and what the successor changes or does not carry over. Sources, LaterBlocks
@@ -147,16 +148,16 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	}
 	issued := map[crypto.Address][]string{}
 	assets := map[string]ledger.Asset{}
-	err := scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
+	err := audit.Scan(old, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
 		assets[string(id)], issued[a.Issuer] = a, append(issued[a.Issuer], a.Symbol)
 	})
 	for _, m := range r.Gone {
-		err = cmp.Or(err, scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
+		err = cmp.Or(err, audit.Scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
 			total, _ := b.Available.Add(b.Held) // at most the asset's supply
 			m.Balances = append(m.Balances, describe.Decimal(total, assets[string(id)].Decimals)+" "+assets[string(id)].Symbol)
 		}))
 	}
-	return cmp.Or(err, scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
+	return cmp.Or(err, audit.Scan(old, ledger.KeyAccounts(), ledger.DecodeAccount, func(id []byte, a ledger.Account) {
 		m, address := gone[a.Member], crypto.Address(id)
 		if m == nil {
 			return
@@ -188,7 +189,7 @@ func (r *Report) addDropped(old ledger.Reader) error {
 	if scheduled {
 		r.DroppedUpgrade = &DroppedUpgrade{upgrade.Version, upgrade.Name}
 	}
-	return cmp.Or(err, err2, scan(old, tablePrefix(ledger.KeyRecovery(crypto.Address{})), ledger.DecodeRecovery, func(_ []byte, recovery ledger.Recovery) {
+	return cmp.Or(err, err2, audit.Scan(old, tablePrefix(ledger.KeyRecovery(crypto.Address{})), ledger.DecodeRecovery, func(_ []byte, recovery ledger.Recovery) {
 		r.DroppedRecoveries = append(r.DroppedRecoveries, recovery.Member)
 		r.markRecovering(recovery.Member)
 	}))
@@ -216,8 +217,8 @@ func (r *Report) checkAbandoned(consent []crypto.Address) (err error) {
 // addTimed counts the records that expire.
 func (r *Report) addTimed(g *genesis.Document, old ledger.Reader) error {
 	return cmp.Or(
-		scan(old, tablePrefix(ledger.KeyHold(crypto.Address{})), ledger.DecodeHold, func([]byte, ledger.Hold) { r.Holds++ }),
-		scan(old, tablePrefix(ledger.KeyAllowancesTo(crypto.Address{})), ledger.DecodeAllowance, func(_ []byte, a ledger.Allowance) {
+		audit.Scan(old, tablePrefix(ledger.KeyHold(crypto.Address{})), ledger.DecodeHold, func([]byte, ledger.Hold) { r.Holds++ }),
+		audit.Scan(old, tablePrefix(ledger.KeyAllowancesTo(crypto.Address{})), ledger.DecodeAllowance, func(_ []byte, a ledger.Allowance) {
 			if r.Allowances++; int64(a.Expiry) <= g.Doc.GenesisTime.Unix() {
 				r.ExpiredAllowances++
 			}
@@ -226,19 +227,6 @@ func (r *Report) addTimed(g *genesis.Document, old ledger.Reader) error {
 
 // tablePrefix removes the address from the end of a state key.
 func tablePrefix(key []byte) []byte { return key[:len(key)-crypto.AddressSize] }
-
-// scan calls `visit` with each record under a prefix, and with the rest of its key.
-func scan[V any](state ledger.Reader, prefix []byte, decode func([]byte) (V, error), visit func(id []byte, v V)) error {
-	var bad error
-	err := state.Scan(prefix, nil, func(key, value []byte) bool {
-		var v V
-		if v, bad = decode(value); bad == nil {
-			visit(key[len(prefix):], v)
-		}
-		return bad == nil
-	})
-	return cmp.Or(err, bad)
-}
 
 // write saves the report and the lists of accounts in dir.
 func (r *Report) write(dir string) error {
