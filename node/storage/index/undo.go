@@ -8,15 +8,12 @@ import (
 	dbm "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // Checkpoint copies the index to dir, which must be empty or absent. It is safe to call during Run.
 func (x *Index) Checkpoint(dir string) error {
-	db, can := x.db.(interface{ Checkpoint(dir string) error })
-	if !can {
-		return fmt.Errorf("receipt index: its database %T does not support checkpoints", x.db)
-	}
-	if err := db.Checkpoint(filepath.Join(dir, databaseName+dbm.DBFileSuffix)); err != nil {
+	if err := x.db.(*pebbledb.DB).Checkpoint(filepath.Join(dir, databaseName+dbm.DBFileSuffix)); err != nil {
 		return fmt.Errorf("receipt index: checkpoint: %w", err)
 	}
 	return nil
