@@ -232,10 +232,7 @@ func (w *writer) nonce(sender crypto.Address, nonce uint64) {
 	if err == nil && !ok {
 		err = fmt.Errorf("the events do not add up: %s spends a nonce and has no account", sender)
 	}
-	if err != nil {
-		w.err = err
-		return
-	}
+	w.err = err
 	record.NextNonce = max(record.NextNonce, nonce+1)
 	w.state.accounts[sender] = record
 }
