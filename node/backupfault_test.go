@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	sm "github.com/cometbft/cometbft/state"
+
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -168,7 +170,7 @@ func (f *backupFixture) laterBlocks(t *testing.T) {
 }
 
 // prunedChain is a chain that appears to start at block 3.
-type prunedChain struct{ backupcheck.Chain }
+type prunedChain struct{ sm.BlockStore }
 
 func (prunedChain) Base() int64 { return 3 }
 
