@@ -195,7 +195,7 @@ func TestGrantDoesNotTellAFrozenSpenderFromAMissingOne(t *testing.T) {
 	}
 }
 
-// docs/SECURITY.md lists this under "What a customer can learn".
+// docs/BOUND-KEYS.md lists this under "What a customer can learn".
 func TestSpenderThatMayAdmitAnyoneLearnsWhetherAnAccountExists(t *testing.T) {
 	k := newBankWithAllowances(t)
 	admit := k.terms(k.shop, 5)

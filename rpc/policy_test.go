@@ -46,7 +46,7 @@ func TestPolicyTableIsGenerated(t *testing.T) {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(policies)), func(name string) bool { return policies[name] != policy })
 		table += fmt.Sprintf("| %s | `%s` |\n", policy, strings.Join(names, "`, `"))
 	}
-	const path, begin, end = "../docs/ACCESS.md", "<!-- begin policies -->\n", "<!-- end policies -->"
+	const path, begin, end = "../docs/BOUND-KEYS.md", "<!-- begin policies -->\n", "<!-- end policies -->"
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -173,7 +173,7 @@ func (s *survey) checkUnchanged(t *testing.T, before []*answer) {
 	problems, after := problemsOf(t), s.ask(calls)
 	for i, a := range after {
 		mayDiffer := progressFields
-		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // docs/SECURITY.md lists this count as public
+		if a.entry == "ledger_getAsset" || a.entry == "ledger_listAssets" { // docs/BOUND-KEYS.md lists this count as public
 			mayDiffer = append(slices.Clone(mayDiffer), "holds")
 		}
 		if found := differences(before[i], a, mayDiffer); found != nil {
