@@ -12,18 +12,19 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// docs/CLI.md has an example of every command, and every exit code.
+// docs/CLI.md names every top-level command and every exit code. The examples are in each command's help.
 func TestDocumented(t *testing.T) {
 	data, err := os.ReadFile("../../docs/CLI.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(data)
-	eachCommand(newRoot(), func(c *cobra.Command) {
-		if !strings.Contains(text, c.CommandPath()+" ") && !strings.Contains(text, c.CommandPath()+"\n") {
-			t.Errorf("docs/CLI.md has no example of `%s`", c.CommandPath())
+	overview, _, _ := strings.Cut(text, "\n## ")
+	for _, c := range newRoot().Commands() {
+		if c.Name() != "help" && c.Name() != "completion" && !strings.Contains(overview, "`"+c.Name()+"`") {
+			t.Errorf("the table of commands in docs/CLI.md lacks `%s`", c.CommandPath())
 		}
-	})
+	}
 	for code, name := range exitNames {
 		if !strings.Contains(text, fmt.Sprintf("| %d | `%s` |", code, name)) {
 			t.Errorf("docs/CLI.md does not explain the exit code %d, %s", code, name)
