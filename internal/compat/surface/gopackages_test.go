@@ -10,7 +10,9 @@ import (
 	"go/types"
 	"io"
 	"io/fs"
+	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,12 +23,65 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/released"
 )
 
-const module = "github.com/tallystick/tallystick/"
+const (
+	module     = "github.com/tallystick/tallystick/"
+	moduleRoot = "../../.."
+)
 
 // promised are the Go packages that programs outside may build on.
 var promised = []string{
 	"client", "client/proof", "rpc/wire", "ledger",
-	"crypto", "crypto/keystore", "crypto/mnemonic", "crypto/smt",
+	"crypto", "crypto/keystore", "crypto/mnemonic", "crypto/pasted", "crypto/smt",
+}
+
+// The promise covers crypto/..., so the list must have each such package, whether current or released.
+func TestEveryCryptoPackageIsPromised(t *testing.T) {
+	trees := map[string]fs.FS{"the working tree": os.DirFS(moduleRoot)}
+	for _, r := range released.All {
+		trees["release "+r.Name] = openSource(t, r)
+	}
+	for where, tree := range trees {
+		for _, name := range cryptoPackages(t, tree) {
+			if !slices.Contains(promised, name) {
+				t.Errorf("%s has the package %s: add it to promised and to docs/COMPATIBILITY.md", where, name)
+			}
+		}
+	}
+}
+
+func TestPromisedPackagesAreDocumented(t *testing.T) {
+	page, err := os.ReadFile(path.Join(moduleRoot, "docs/COMPATIBILITY.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, item, _ := strings.Cut(string(page), "\n- **Go packages.**")
+	item, _, _ = strings.Cut(item, "\n- ")
+	for _, name := range promised {
+		if !strings.Contains(item, "`"+name+"`") {
+			t.Errorf("docs/COMPATIBILITY.md: the guarantee for Go packages omits %s", name)
+		}
+	}
+}
+
+// cryptoPackages lists crypto and the packages below it that another module can import.
+func cryptoPackages(t *testing.T, tree fs.FS) []string {
+	t.Helper()
+	var names []string
+	err := fs.WalkDir(tree, "crypto", func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && (e.Name() == "internal" || e.Name() == "testdata"):
+			return fs.SkipDir
+		case path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go"):
+			names = append(names, path.Dir(name))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return unique(names)
 }
 
 // Programs that were written for the released packages compile with today's.
@@ -44,7 +99,11 @@ func TestGoPackagesStay(t *testing.T) {
 func changedPackages(t *testing.T, before *sourceImporter, today map[string]*types.Package) []string {
 	before.others = today
 	var changes []string
+	recorded := cryptoPackages(t, before.archive)
 	for _, name := range promised {
+		if strings.HasPrefix(name, "crypto/") && !slices.Contains(recorded, name) {
+			continue // source.zip has all of crypto/..., so the package is newer than the release
+		}
 		old, err := before.Import(module + name)
 		if err != nil {
 			t.Fatal(err)
@@ -82,7 +141,7 @@ func incompatible(name string, old, now *types.Package) []string {
 // loaded are missing.
 func load(t *testing.T, paths []string) map[string]*types.Package {
 	t.Helper()
-	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadTypes &^ packages.NeedImports, Context: t.Context(), Dir: "../../.."}, paths...)
+	loaded, err := packages.Load(&packages.Config{Mode: packages.LoadTypes &^ packages.NeedImports, Context: t.Context(), Dir: moduleRoot}, paths...)
 	if err != nil {
 		t.Fatal(err)
 	}
