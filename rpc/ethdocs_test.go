@@ -9,7 +9,7 @@ import (
 )
 
 // docs/ETHEREUM.md has a row for each of Ethereum's methods that are served, and for
-// none other but those that it calls refused.
+// none other but those that it calls refused. A row can name several methods.
 func TestEthereumDocsHaveEveryMethod(t *testing.T) {
 	raw, err := os.ReadFile("../docs/ETHEREUM.md")
 	if err != nil {
@@ -25,22 +25,25 @@ func TestEthereumDocsHaveEveryMethod(t *testing.T) {
 		if len(cells) != 5 || !strings.Contains(cells[1], "`") {
 			continue
 		}
-		name, how := strings.Trim(cells[1], " `"), strings.TrimSpace(cells[2])
-		if rows[name] != "" {
-			t.Errorf("%s has two rows", name)
-		}
-		rows[name] = how
-		switch served := methodNamed(name) != nil; how {
-		case "exact", "adapted":
-			if !served {
-				t.Errorf("%s is said to be %s, and is not served", name, how)
+		how := strings.TrimSpace(cells[2])
+		for name := range strings.SplitSeq(cells[1], ",") {
+			name = strings.Trim(name, " `")
+			if rows[name] != "" {
+				t.Errorf("%s has two rows", name)
 			}
-		case "refused":
-			if served {
-				t.Errorf("%s is said to be refused, and is served", name)
+			rows[name] = how
+			switch served := methodNamed(name) != nil; how {
+			case "exact", "adapted":
+				if !served {
+					t.Errorf("%s is said to be %s, and is not served", name, how)
+				}
+			case "refused":
+				if served {
+					t.Errorf("%s is said to be refused, and is served", name)
+				}
+			default:
+				t.Errorf("%s is %q, not exact, adapted or refused", name, how)
 			}
-		default:
-			t.Errorf("%s is %q, not exact, adapted or refused", name, how)
 		}
 	}
 	for _, m := range everyMethod {
