@@ -159,7 +159,33 @@ func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict,
 	return v, nil
 }
 
-func (b *Backend) Receipt(hash crypto.Hash) (*wire.Receipt, error) { return b.Index.Receipt(hash) }
+// wireReceipt converts a receipt to its API form. It returns nil if r is nil.
+func wireReceipt(r *index.Receipt) *wire.Receipt {
+	if r == nil {
+		return nil
+	}
+	if shared, ok := r.Converted.Load().(*wire.Receipt); ok {
+		return shared
+	}
+	out := &wire.Receipt{
+		Hash: r.Hash, BodyHash: r.BodyHash, Height: uint64(r.Height), Index: r.Index,
+		BlockHash: r.BlockHash, BlockTime: uint64(r.BlockTime), Sender: r.Sender, Nonce: uint64(r.Nonce),
+		Kind: r.Kind.String(), Code: uint32(r.Code), Status: "applied", Events: make([]wire.Event, len(r.Events)),
+	}
+	if r.Code != ledger.Applied {
+		out.Status, out.Message = "refused", r.Code.Info().Meaning
+	}
+	for i := range r.Events {
+		out.Events[i].Event = r.Events[i]
+	}
+	r.Converted.Store(out)
+	return out
+}
+
+func (b *Backend) Receipt(hash crypto.Hash) (*wire.Receipt, error) {
+	r, err := b.Index.Receipt(hash)
+	return wireReceipt(r), err
+}
 
 // ReceiptByNonce returns NotKeptError, instead of reporting that no receipt exists, if the nonce may have been
 // spent in a block that is not retained, or on the predecessor.
@@ -167,7 +193,7 @@ func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wi
 	r, err := b.Index.ReceiptByNonce(sender, nonce)
 	base := b.Index.Base()
 	if r != nil || err != nil || base == 0 && b.Predecessor() == nil {
-		return r, err
+		return wireReceipt(r), err
 	}
 	account, _, err := b.Index.AccountAt(sender, base)
 	if b.Index.Base() != base { // pruned in the meantime
@@ -180,11 +206,12 @@ func (b *Backend) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wi
 }
 
 func (b *Backend) WaitReceipt(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
-	return b.Index.WaitReceipt(ctx, hash, b.isPending(hash))
+	r, err := b.Index.WaitReceipt(ctx, hash, b.isPending(hash))
+	return wireReceipt(r), err
 }
 
 func (b *Backend) WatchReceipt(hash crypto.Hash, found func(*wire.Receipt)) (stop func(), err error) {
-	return b.Index.WatchReceipt(hash, b.isPending(hash), found)
+	return b.Index.WatchReceipt(hash, b.isPending(hash), func(r *index.Receipt) { found(wireReceipt(r)) })
 }
 
 // isPending returns a function that reports whether a transaction is in the mempool.
@@ -293,8 +320,12 @@ func (b *Backend) results(height ledger.Height) (*feed.BlockResults, error) {
 	if err != nil {
 		return nil, err
 	}
-	events, err := b.Index.BlockEvents(height)
-	return &feed.BlockResults{Height: height, Hash: block.Hash, Time: block.Time, Receipts: receipts, Events: events}, err
+	out := &feed.BlockResults{Height: height, Hash: block.Hash, Time: block.Time}
+	for _, r := range receipts {
+		out.Receipts = append(out.Receipts, wireReceipt(r))
+	}
+	out.Events, err = b.Index.BlockEvents(height)
+	return out, err
 }
 
 func (b *Backend) Raw(height ledger.Height) ([][]byte, error) {

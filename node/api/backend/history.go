@@ -38,8 +38,8 @@ func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 		return nil, err
 	}
 	return &feed.BlockResults{
-		Height: at.Height, Hash: receipt.BlockHash, Time: ledger.UnixTime(receipt.BlockTime),
-		Receipts: []*wire.Receipt{receipt}, Events: []ledger.Event{},
+		Height: at.Height, Hash: receipt.BlockHash, Time: receipt.BlockTime,
+		Receipts: []*wire.Receipt{wireReceipt(receipt)}, Events: []ledger.Event{},
 	}, nil
 }
 

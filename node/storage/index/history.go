@@ -8,10 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // placeBytes encodes a chain position as an 8-byte height and a 4-byte transaction index. Receipt keys and
@@ -37,7 +38,7 @@ func placeAt(raw []byte) ledger.Place {
 // text, so references cannot collide. Similar references, such as invoice numbers, get adjacent keys.
 // References never contain a zero byte.
 func referencePrefix(reference string) []byte {
-	return key(spaceReference, []byte(wire.NormalReference(reference)), []byte{0})
+	return key(spaceReference, []byte(norm.NFC.String(reference)), []byte{0})
 }
 
 // Query selects the history of one account, asset or reference, between From and To inclusive.
@@ -123,7 +124,7 @@ func (x *Index) HaveHistory(addresses []crypto.Address) (have []bool, err error)
 }
 
 // ReceiptAt returns the receipt at a chain position, or nil if the index has no receipt there.
-func (x *Index) ReceiptAt(at ledger.Place) (r *wire.Receipt, err error) {
+func (x *Index) ReceiptAt(at ledger.Place) (r *Receipt, err error) {
 	defer x.watch(&err)
 	if at.Height > x.Height() {
 		return nil, nil
@@ -147,7 +148,7 @@ func (s *subjects) add(e *ledger.Event) {
 	s.accounts = append(s.accounts, parties[:]...)
 	s.assets = append(s.assets, e.Asset)
 	if reference := e.SenderReference(); reference != "" {
-		s.references = append(s.references, wire.NormalReference(reference))
+		s.references = append(s.references, norm.NFC.String(reference))
 	}
 }
 

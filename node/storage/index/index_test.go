@@ -137,7 +137,7 @@ func TestReceiptsAreTheSameBytesAfterARestart(t *testing.T) {
 	if after := receipts(t, x, c); after != before {
 		t.Error("receipts differ after a restart")
 	}
-	if !strings.Contains(before, `"refused"`) || !strings.Contains(before, `"applied"`) {
+	if applied := strings.Count(before, `"Code":0,`); applied == 0 || applied == strings.Count(before, `"Code":`) {
 		t.Error("the chain must hold applied and refused transactions")
 	}
 }
@@ -153,7 +153,7 @@ func receipts(t *testing.T, x *Index, c *chain) string {
 			if err != nil || r == nil {
 				t.Fatalf("no receipt for %s: %v", tx.Hash, err)
 			}
-			if r.Index != uint32(i) || r.BlockHash != b.Hash || r.BlockTime != uint64(b.Time) || r.Code != uint32(b.Results[i].Code) || len(r.Events) != len(b.Results[i].Events) {
+			if r.Index != uint32(i) || r.BlockHash != b.Hash || r.BlockTime != b.Time || r.Code != b.Results[i].Code || len(r.Events) != len(b.Results[i].Events) {
 				t.Errorf("receipt %+v does not fit its block", r)
 			}
 			text, err := json.Marshal(r)
@@ -188,7 +188,7 @@ func TestWaitersAreServedOnceTheHeightIsVisible(t *testing.T) {
 						t.Errorf("wait for %s: %+v, %v", tx.Hash, r, err)
 						return
 					}
-					if x.Height() < ledger.Height(r.Height) {
+					if x.Height() < r.Height {
 						t.Errorf("receipt of height %d at height %d", r.Height, x.Height())
 					}
 				})

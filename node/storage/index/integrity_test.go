@@ -225,7 +225,7 @@ func TestATransactionTwiceIsCountedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r, err := x.Receipt(tx.Hash); err != nil || r == nil || r.Height != 2 || r.Index != 0 || r.Code != uint32(ledger.CodeNotIssuer) {
+	if r, err := x.Receipt(tx.Hash); err != nil || r == nil || r.Height != 2 || r.Index != 0 || r.Code != ledger.CodeNotIssuer {
 		t.Errorf("receipt %+v, %v", r, err)
 	}
 	if err := x.Close(); err != nil {

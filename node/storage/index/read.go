@@ -9,7 +9,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // BlockInfo is the index's record of a block.
@@ -88,7 +87,7 @@ func (x *Index) Place(tx crypto.Hash) (at ledger.Place, ok bool, err error) {
 }
 
 // Receipt returns a transaction's receipt, or nil if it is not indexed.
-func (x *Index) Receipt(tx crypto.Hash) (r *wire.Receipt, err error) {
+func (x *Index) Receipt(tx crypto.Hash) (r *Receipt, err error) {
 	defer x.watch(&err)
 	at, ok, err := x.Place(tx)
 	if err != nil || !ok {
@@ -98,7 +97,7 @@ func (x *Index) Receipt(tx crypto.Hash) (r *wire.Receipt, err error) {
 }
 
 // ReceiptByNonce returns the receipt of the transaction that spent a nonce, or nil.
-func (x *Index) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (r *wire.Receipt, err error) {
+func (x *Index) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (r *Receipt, err error) {
 	defer x.watch(&err)
 	raw, err := x.db.Get(key(spaceNonce, sender[:], be64(uint64(nonce))))
 	if err != nil || raw == nil {
@@ -112,7 +111,7 @@ func (x *Index) ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (r *wi
 }
 
 // receiptAt returns the receipt at an indexed chain position, or nil if the receipt was pruned concurrently.
-func (x *Index) receiptAt(p ledger.Place) (*wire.Receipt, error) {
+func (x *Index) receiptAt(p ledger.Place) (*Receipt, error) {
 	r, err := x.readReceipt(p)
 	if p.Height <= x.Base() {
 		return nil, nil
@@ -120,7 +119,7 @@ func (x *Index) receiptAt(p ledger.Place) (*wire.Receipt, error) {
 	return r, err
 }
 
-func (x *Index) readReceipt(p ledger.Place) (*wire.Receipt, error) {
+func (x *Index) readReceipt(p ledger.Place) (*Receipt, error) {
 	raw, err := x.db.Get(key(spaceReceipt, placeBytes(p)))
 	if err != nil {
 		return nil, fmt.Errorf("receipt %d/%d: %w", p.Height, p.Index, err)
@@ -136,7 +135,7 @@ func (x *Index) readReceipt(p ledger.Place) (*wire.Receipt, error) {
 }
 
 // Receipts returns a block's receipts in order, or nil if the block is not indexed.
-func (x *Index) Receipts(height ledger.Height) (out []*wire.Receipt, err error) {
+func (x *Index) Receipts(height ledger.Height) (out []*Receipt, err error) {
 	defer x.watch(&err)
 	block, err := x.Block(height)
 	if err != nil || block == nil {
@@ -158,7 +157,7 @@ func (x *Index) Receipts(height ledger.Height) (out []*wire.Receipt, err error) 
 }
 
 // decodeReceipt decodes the stored receipt at a chain position.
-func decodeReceipt(raw []byte, at ledger.Place, block *BlockInfo) (*wire.Receipt, error) {
+func decodeReceipt(raw []byte, at ledger.Place, block *BlockInfo) (*Receipt, error) {
 	var r receiptRecord
 	if err := rlp.DecodeBytes(raw, &r); err != nil {
 		return nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
@@ -299,10 +298,7 @@ func (x *Index) Results(height ledger.Height, txs int) ([]ledger.TxResult, error
 	}
 	out := make([]ledger.TxResult, txs)
 	for i, r := range receipts {
-		out[i] = ledger.TxResult{Code: ledger.Code(r.Code), BodyHash: r.BodyHash}
-		for _, e := range r.Events {
-			out[i].Events = append(out[i].Events, e.Event)
-		}
+		out[i] = r.TxResult
 	}
 	return out, nil
 }

@@ -4,12 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // formatVersion is the version of the keys and values below. rekey migrates format 2, and earlier
@@ -34,7 +35,7 @@ const (
 //	a account20 height8 order4   account history (empty value): order 0 is the block-level
 //	                             events, and n is the transaction with index n - 1
 //	h asset20 height8 order4     asset history (empty value)
-//	f reference 00 height8 order4  reference history (empty value); see wire.NormalReference
+//	f reference 00 height8 order4  reference history (empty value); the reference is in Unicode NFC
 //	v account20 asset20 height8  balance from this height on: [available, held]
 //	u account20 height8          account from this height on: [nextNonce, status, member]
 //	s asset20 height8            asset from this height on
@@ -289,22 +290,31 @@ func (r *eventRecord) event() (ledger.Event, error) {
 	return e, nil
 }
 
-// newReceipt converts a stored receipt to its API form.
-func newReceipt(r *receiptRecord, at ledger.Place, block crypto.Hash, time ledger.UnixTime) (*wire.Receipt, error) {
-	out := &wire.Receipt{
-		Hash: r.Hash, BodyHash: r.BodyHash, Height: uint64(at.Height), Index: at.Index,
-		BlockHash: block, BlockTime: uint64(time), Sender: r.Sender, Nonce: r.Nonce,
-		Kind: ledger.Kind(r.Kind).String(), Code: r.Code, Status: "applied", Events: make([]wire.Event, len(r.Events)),
-	}
-	if code := ledger.Code(r.Code); code != ledger.Applied {
-		out.Status, out.Message = "refused", code.Info().Meaning
+// Receipt is a committed transaction's result and its position in the chain.
+type Receipt struct {
+	ledger.Place
+	ledger.TxResult
+	Hash, BlockHash crypto.Hash
+	BlockTime       ledger.UnixTime
+	Sender          crypto.Address
+	Nonce           ledger.Nonce
+	Kind            ledger.Kind
+	// Converted is for the caller. The watchers of a transaction get the same Receipt, and can share one conversion.
+	Converted atomic.Value
+}
+
+// newReceipt decodes a stored receipt.
+func newReceipt(r *receiptRecord, at ledger.Place, block crypto.Hash, time ledger.UnixTime) (*Receipt, error) {
+	out := &Receipt{
+		Place: at, TxResult: ledger.TxResult{Code: ledger.Code(r.Code), BodyHash: r.BodyHash, Events: slices.Grow([]ledger.Event(nil), len(r.Events))},
+		Hash: r.Hash, BlockHash: block, BlockTime: time, Sender: r.Sender, Nonce: ledger.Nonce(r.Nonce), Kind: ledger.Kind(r.Kind),
 	}
 	for i := range r.Events {
 		event, err := r.Events[i].event()
 		if err != nil {
 			return nil, fmt.Errorf("receipt of %s: %w", r.Hash, err)
 		}
-		out.Events[i] = wire.Event{Event: event}
+		out.Events = append(out.Events, event)
 	}
 	return out, nil
 }

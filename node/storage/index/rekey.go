@@ -7,8 +7,7 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/rlp"
-
-	"github.com/tallystick/tallystick/rpc/wire"
+	"golang.org/x/text/unicode/norm"
 )
 
 // rekeyBatchSize is the number of keys that rekey replaces per batch. A batch is at most a megabyte.
@@ -48,7 +47,7 @@ func (x *Index) rekey(m *metaRecord, batchSize int) (err error) {
 // normalKey returns a reference history key with the reference normalised.
 func normalKey(k []byte) []byte {
 	end := len(k) - positionSize - 1
-	return slices.Concat(k[:1], []byte(wire.NormalReference(string(k[1:end]))), k[end:])
+	return slices.Concat(k[:1], []byte(norm.NFC.String(string(k[1:end]))), k[end:])
 }
 
 // replaceKeys normalises the stale keys and writes the cursor in one batch. Two spellings of a reference at the

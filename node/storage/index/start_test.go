@@ -52,7 +52,7 @@ func TestStartFromState(t *testing.T) {
 		for _, b := range c.blocks {
 			for i, tx := range b.Txs {
 				r, err := x.Receipt(tx.Hash)
-				if err != nil || (r != nil) != (b.Height > base) || r != nil && (r.Height != uint64(b.Height) || int(r.Index) != i) {
+				if err != nil || (r != nil) != (b.Height > base) || r != nil && (r.Height != b.Height || int(r.Index) != i) {
 					t.Fatalf("receipt %d of block %d: %v, %v", i, b.Height, r, err)
 				}
 			}

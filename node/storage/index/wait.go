@@ -6,7 +6,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // WaitHeight blocks until height is indexed or ctx ends.
@@ -32,9 +31,9 @@ func (x *Index) wait(ctx context.Context, done func() bool) error {
 }
 
 // WaitReceipt blocks until the receipt of hash exists or ctx ends. See WatchReceipt for `pending`.
-func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func() bool) (*wire.Receipt, error) {
-	ready := make(chan *wire.Receipt, 1)
-	stop, err := x.WatchReceipt(hash, pending, func(r *wire.Receipt) {
+func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func() bool) (*Receipt, error) {
+	ready := make(chan *Receipt, 1)
+	stop, err := x.WatchReceipt(hash, pending, func(r *Receipt) {
 		select {
 		case ready <- r:
 		default: // the caller gets the first receipt
@@ -56,7 +55,7 @@ func (x *Index) WaitReceipt(ctx context.Context, hash crypto.Hash, pending func(
 }
 
 // watcher identifies one call of WatchReceipt.
-type watcher struct{ found func(*wire.Receipt) }
+type watcher struct{ found func(*Receipt) }
 
 // WatchReceipt calls found as soon as the receipt of hash exists. If it already exists, WatchReceipt calls found
 // before it returns. found must not block or use the index. It can be called more than once, but not after stop
@@ -64,7 +63,7 @@ type watcher struct{ found func(*wire.Receipt) }
 //
 // If the optional `pending` callback returns true, WatchReceipt skips the database lookup and waits for a later
 // block. The callback must therefore return false for every transaction in a block that Source.Block has returned.
-func (x *Index) WatchReceipt(hash crypto.Hash, pending func() bool, found func(*wire.Receipt)) (stop func(), err error) {
+func (x *Index) WatchReceipt(hash crypto.Hash, pending func() bool, found func(*Receipt)) (stop func(), err error) {
 	w := &watcher{found}
 	x.mu.Lock()
 	x.waiting[hash] = append(x.waiting[hash], w)
