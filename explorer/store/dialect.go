@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// dialect holds the differences between SQLite and PostgreSQL. All other SQL is portable.
+// dialect holds the column types and most of the SQL that differ between SQLite and PostgreSQL.
 type dialect struct {
 	name string
 	// schema replaces the {placeholders} in the schema files.

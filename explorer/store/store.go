@@ -1,6 +1,6 @@
 // Package store is the explorer's database: its schema, its migrations, and support for SQLite (a
-// file) and PostgreSQL (a URL). Both databases have the same tables, rows and queries; dialect.go
-// holds the differences.
+// file) and PostgreSQL (a URL). Both databases have the same tables, rows and queries. Only this
+// package distinguishes between them, mostly in dialect.go.
 //
 // One Writer at a time changes the tables. Each transaction adds whole blocks and advances the cursor (the last
 // indexed height), so every block is indexed atomically and exactly once. Readers see the last commit.
