@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/internal/testca"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -167,7 +168,7 @@ func newSecured(t *testing.T) *secured {
 	s.authority.Install("first", filepath.Join(string(home), "cert.pem"), filepath.Join(string(home), "key.pem"))
 	put(t, string(home), "keys.toml", nil, 0o600)
 	n, err := New(s.settings, string(home), Options{
-		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: s.level})), Version: "test",
+		Logger: slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: s.level})), Version: "test", BlockReaders: new(blockreaders.Services),
 		Reload: api.Reload{When: s.when, Level: s.level, Read: func() (config.Config, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config/atomicfile"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
@@ -225,7 +226,7 @@ func TestUpgrade(t *testing.T) {
 		}
 	}
 	n.stop(old)
-	_, err := New(n.configuration(old), string(n.files.Home(old)), Options{Logger: n.log, Application: oldRules})
+	_, err := New(n.configuration(old), string(n.files.Home(old)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log, Application: oldRules})
 	if outdated := new(app.OutdatedError); !errors.As(err, &outdated) || outdated.Needs.Version != 2 || !outdated.Starting {
 		t.Errorf("the old program starts again: %v", err)
 	}

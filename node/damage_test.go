@@ -14,6 +14,7 @@ import (
 
 	"github.com/cometbft/cometbft/privval"
 
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -112,7 +113,7 @@ func TestChainThatDoesNotFitTogetherIsRefusedWithAdvice(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		n, err := New(net.o.Configuration(0, net.files.Identities), string(home), Options{Logger: net.log})
+		n, err := New(net.o.Configuration(0, net.files.Identities), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 		if err == nil {
 			n.Stop(context.Background())
 			t.Fatalf("it starts at height %d, having lost %v", last, c.back)

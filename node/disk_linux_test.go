@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
@@ -96,7 +97,7 @@ func TestDiskFills(t *testing.T) {
 	}
 	net.stop()
 	open := func() error {
-		n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+		n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 		if err == nil {
 			err = errors.Join(errors.New("the node was opened"), n.Stop(t.Context()))
 		}

@@ -73,7 +73,7 @@ func (f *faultnet) pays(count int) {
 
 func (f *faultnet) get(path string) (code int, body string) {
 	f.t.Helper()
-	res, err := http.Get("http://" + f.nodes[0].ExplorerAddress() + path)
+	res, err := http.Get("http://" + f.nodes[0].readers().ExplorerAddress() + path)
 	if err != nil {
 		f.t.Fatal(err)
 	}

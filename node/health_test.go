@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -224,7 +225,7 @@ func TestPortTaken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := New(testnet.o.Configuration(0, testnet.files.Identities), string(testnet.files.Home(0)), Options{Logger: testnet.log})
+		n, err := New(testnet.o.Configuration(0, testnet.files.Identities), string(testnet.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: testnet.log})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/control"
@@ -78,7 +79,7 @@ func (n *testnet) notKept(i int) {
 // startWithoutPeers has a validator write what a first start writes, and no block.
 func (n *testnet) startWithoutPeers(i int) {
 	n.t.Helper()
-	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{Logger: n.log})
+	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})
 	if err != nil {
 		n.t.Fatal(err)
 	}

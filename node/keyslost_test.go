@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -30,7 +31,7 @@ func TestLostKeysSettingDoesNotOpenTheLedger(t *testing.T) {
 		}
 		_, err := net.files.WriteConfig(0, c)
 		noErrors(t, err)
-		n, err = New(c, home, Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+		n, err = New(c, home, Options{BlockReaders: new(blockreaders.Services), Logger: slog.New(slog.NewTextHandler(log, nil))})
 		noErrors(t, err)
 		net.nodes[0] = n
 		noErrors(t, n.Start(t.Context()))
@@ -55,7 +56,7 @@ func TestLostKeysSettingDoesNotOpenTheLedger(t *testing.T) {
 			}
 		}
 		check(http.MethodPost, n.RPCAddress(), rpcStatus)
-		check(http.MethodGet, n.explorer.Address()+"/api/v1/openapi.json", explorerStatus)
+		check(http.MethodGet, n.readers().ExplorerAddress()+"/api/v1/openapi.json", explorerStatus)
 	}
 
 	restart(true)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -54,7 +55,7 @@ func TestStuckCommitShowsInReadinessAndMetrics(t *testing.T) {
 	net := newTestnet(t, 1)
 	logged := new(atomic.Bool)
 	log := slog.New(messageSpy{net.log.Handler(), "this node is not committing blocks", logged})
-	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: log})
+	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +116,7 @@ func TestCorruptionDuringBlockSyncDoesNotPanic(t *testing.T) {
 	net.reach(0, net.nodes[0].Height()+5)
 	home := net.files.Home(3)
 	corruptUnreadTable(t, filepath.Join(home.DataDir(), comet.BlockDB), 1)
-	n, err := New(net.o.Configuration(3, net.files.Identities), string(home), Options{Logger: net.log})
+	n, err := New(net.o.Configuration(3, net.files.Identities), string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,6 +51,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/replay"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/node/validator/signer"
 	"github.com/tallystick/tallystick/rpc"
@@ -76,6 +77,8 @@ type Options struct {
 	// to make a node dishonest.
 	Application app.Options
 	Reload      api.Reload
+	// BlockReaders runs the explorer and webhooks. If it is nil, New rejects the settings that enable them.
+	BlockReaders BlockReaders
 	// LocalPages accepts JSON-RPC requests from pages served on the client's own machine, in addition
 	// to rpc.allowed_origins.
 	LocalPages bool
@@ -98,7 +101,7 @@ type Node struct {
 	sync      *syncstatus.Tracker
 	monitor   *monitor.Monitor
 	backend   *backend.Backend
-	services
+	snapshots *snapshot.Keeper
 
 	id p2p.ID
 	// settled is the latest height whose commit has finished and removed the block's transactions from the mempool.
@@ -129,7 +132,7 @@ func New(c config.Config, home string, o Options) (*Node, error) {
 // open reads and checks all input files before it writes anything, then opens the components.
 func (n *Node) open(c config.Config) error {
 	started := time.Now()
-	if err := c.Validate(); err != nil {
+	if err := errors.Join(c.Validate(), n.options.CheckServices(c)); err != nil {
 		return fmt.Errorf("configuration:\n%w", err)
 	}
 	cometConfig, err := comet.Config(c, n.home, n.log)

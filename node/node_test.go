@@ -15,6 +15,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -59,7 +60,7 @@ func TestNewRefuses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			settings := net.o.Configuration(0, net.files.Identities)
 			c.spoil(t, &settings)
-			n, err := New(settings, string(home), Options{Logger: net.log})
+			n, err := New(settings, string(home), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 			if err == nil {
 				n.Stop(context.Background())
 			}
@@ -75,7 +76,7 @@ func TestHomeIsLocked(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
 	net.startAll()
-	_, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+	_, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	if !errors.Is(err, store.ErrLocked) {
 		t.Errorf("a second node in one home: %v", err)
 	}
@@ -85,7 +86,7 @@ func TestHomeIsLocked(t *testing.T) {
 func TestStopWithoutStart(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
-	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +187,7 @@ func (h turnedAway) Handle(_ context.Context, r slog.Record) error {
 func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
 	t.Parallel()
 	net := newTestnet(t, 1)
-	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{Logger: net.log})
+	n, err := New(net.o.Configuration(0, net.files.Identities), string(net.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: net.log})
 	noErrors(t, err)
 	net.nodes[0] = n
 	ctx, cancel := context.WithCancel(t.Context())

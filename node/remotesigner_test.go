@@ -13,6 +13,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -46,7 +47,7 @@ func TestStopLetsSignerGo(t *testing.T) {
 		ended <- s.Run(ctx, []remotesigner.Node{{ID: p2p.ID(testnet.files.Identities[0].NodeID), Address: c.Signer.Listen}})
 	}()
 	for range 2 {
-		n, err := New(c, string(home), Options{Logger: testnet.log})
+		n, err := New(c, string(home), Options{BlockReaders: new(blockreaders.Services), Logger: testnet.log})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	explorerstore "github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
@@ -36,7 +37,7 @@ func TestRollBack(t *testing.T) {
 	}
 	last++ // has the root of the payment, and then nothing is to be done
 	explorer := func() ledger.Height {
-		needs, _ := net.nodes[0].explorer.Needs()
+		needs := net.nodes[0].readers().Needs()["the explorer"]
 		return needs.Above
 	}
 	for i := range net.nodes {
@@ -93,7 +94,7 @@ func TestRollBack(t *testing.T) {
 // last block.
 func (n *testnet) falsify(i int) {
 	n.t.Helper()
-	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{Logger: n.log})
+	node, err := New(n.o.Configuration(i, n.files.Identities), string(n.files.Home(i)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})
 	if err != nil {
 		n.t.Fatal(err)
 	}

@@ -2,50 +2,72 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/tallystick/tallystick/config"
-	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/node/api/explorerhost"
-	"github.com/tallystick/tallystick/node/api/webhook"
+	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/api/backend"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/monitor/clock"
 	"github.com/tallystick/tallystick/node/monitor/diskspace"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 	"github.com/tallystick/tallystick/node/storage/checkpoint"
+	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/prune"
+	"github.com/tallystick/tallystick/node/storage/replay"
 	"github.com/tallystick/tallystick/node/storage/scrub"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 )
 
-// services holds the optional services that the node calls after they have started. This file wires all
-// optional services. Each service owns its state, and consensus depends on none of them.
-type services struct {
-	snapshots *snapshot.Keeper
-	webhooks  *webhook.Sender    // nil if there are none
-	explorer  *explorerhost.Host // nil if disabled, and before Start
+// This file wires the optional services. Each service owns its state, and consensus depends on none of them.
+
+// BlockReaders are the services that read every block at their own pace: the explorer and webhooks.
+type BlockReaders interface {
+	// Open reads the services' files, so that New reports any error in them.
+	Open(*datadir.Dir, *api.Server, *backend.Backend, *replay.Source, *prometheus.Registry) error
+	// Start opens the services' ports and spawns their tasks. A task that returns an error stops the node.
+	Start(spawn func(func(context.Context) error)) error
+	// Needs lists the blocks that each service still needs.
+	Needs() map[string]prune.Reader
 }
 
-// openServices reads the services' files, so that New reports any error in those files.
+// ErrNoService means that a setting enables a service that Options do not provide.
+var ErrNoService = errors.New("this binary does not include the service")
+
+// CheckServices returns an error that wraps ErrNoService if the node cannot run a service that c enables.
+func (o Options) CheckServices(c config.Config) (err error) {
+	if o.BlockReaders == nil && c.Explorer.Listen != "" {
+		err = fmt.Errorf("explorer.listen is set, but %w", ErrNoService)
+	}
+	if o.BlockReaders == nil && c.Webhooks.File != "" {
+		err = errors.Join(err, fmt.Errorf("webhooks.file is set, but %w", ErrNoService))
+	}
+	return err
+}
+
 func (n *Node) openServices() error {
-	if err := explorerhost.CheckFiles(n.data.Config, n.home, n.log); err != nil {
+	if err := n.openSnapshots(); err != nil || n.options.BlockReaders == nil {
 		return err
 	}
-	if err := n.openSnapshots(); err != nil {
-		return err
-	}
-	return n.openWebhooks()
+	return n.options.BlockReaders.Open(n.data, n.api, n.backend, n.source(), n.registry)
 }
 
 func (n *Node) startServices() error {
-	readers, err := n.startBlockReaders()
-	if err != nil {
-		return err
+	needs := func() map[string]prune.Reader { return nil }
+	if readers := n.options.BlockReaders; readers != nil {
+		if err := readers.Start(n.spawnFallible); err != nil {
+			return err
+		}
+		needs = readers.Needs
 	}
-	n.spawn(n.snapshots.Run, func(ctx context.Context) { n.archiveAndPrune(ctx, readers) })
+	n.spawn(n.snapshots.Run, func(ctx context.Context) { n.archiveAndPrune(ctx, needs) })
 	n.spawn(func(ctx context.Context) { n.engine.TrimResults(ctx, n.Height) }, func(ctx context.Context) {
 		n.engine.TrimWAL(ctx, func() (ledger.Height, time.Time) { return n.data.Ledger.Height(), n.sync.LastCommit() })
 	})
@@ -116,59 +138,4 @@ func (n *Node) archiveAndPrune(ctx context.Context, readers func() map[string]pr
 	if keep != (config.Keep{}) || chain.Base() > 1 {
 		prune.New(o).Run(ctx)
 	}
-}
-
-func (n *Node) openWebhooks() error {
-	hooks, err := webhook.LoadConfigured(n.data.Config.Webhooks, string(n.home), n.log)
-	if err != nil || len(hooks) == 0 {
-		return err
-	}
-	n.webhooks, err = webhook.New(hooks, webhook.Options{
-		Dir: n.home.WebhooksDir(), NetworkID: n.Network().ID, ChainID: n.Network().ChainID,
-		Feed: n.api.RPC.Feed(), Logger: n.log.With("module", "webhook"), Metrics: n.registry,
-	})
-	return err
-}
-
-// startBlockReaders starts the services that read every block at their own pace: the explorer and webhooks.
-// It returns a function that lists the blocks that each service still needs.
-func (n *Node) startBlockReaders() (needs func() map[string]prune.Reader, err error) {
-	if n.data.Config.Explorer.Listen != "" {
-		if n.explorer, err = explorerhost.Listen(explorerhost.Options{
-			Config: n.data.Config, Home: n.home, Source: n.explorerSource(), TrustedProxies: n.api.TrustedProxies,
-			Version: n.options.Version, Registry: n.registry, Log: n.log,
-		}); err != nil {
-			return nil, err
-		}
-		n.spawn(n.explorer.Run)
-	}
-	if n.webhooks != nil {
-		n.spawnFallible(n.webhooks.Run)
-	}
-	return func() map[string]prune.Reader {
-		readers := map[string]prune.Reader{}
-		if n.explorer != nil {
-			if r, ok := n.explorer.Needs(); ok {
-				readers["the explorer"] = r
-			}
-		}
-		if n.webhooks != nil {
-			for name, height := range n.webhooks.Needs() {
-				readers["webhook "+name] = prune.Reader{Above: ledger.Height(height)}
-			}
-		}
-		return readers
-	}, nil
-}
-
-func (n *Node) explorerSource() explorer.Source {
-	return explorerhost.NewSource(n.backend, n.source(), n.data.Genesis)
-}
-
-// ExplorerAddress returns the host:port of the explorer after Start, or "" if it is disabled.
-func (n *Node) ExplorerAddress() string {
-	if n.explorer == nil {
-		return ""
-	}
-	return n.explorer.Address()
 }

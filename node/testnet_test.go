@@ -17,7 +17,10 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
+	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -82,7 +85,7 @@ func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 // start starts a validator.
 func (n *testnet) start(i int) *Node {
 	n.t.Helper()
-	options := Options{Logger: n.log.With("node", i), Version: "test"}
+	options := Options{Logger: n.log.With("node", i), Version: "test", BlockReaders: new(blockreaders.Services)}
 	if n.application != nil {
 		options.Application = n.application(i)
 	}
@@ -95,6 +98,16 @@ func (n *testnet) start(i int) *Node {
 		n.t.Fatalf("validator %d: %v", i, err)
 	}
 	return node
+}
+
+// readers returns the node's explorer and webhooks.
+func (n *Node) readers() *blockreaders.Services {
+	return n.options.BlockReaders.(*blockreaders.Services)
+}
+
+// explorerSource returns the blocks as an embedded explorer reads them.
+func (n *Node) explorerSource() explorer.Source {
+	return explorerhost.NewSource(n.backend, n.source(), n.data.Genesis)
 }
 
 // startAll starts every validator and waits until all are ready.

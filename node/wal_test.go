@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/cometbft/cometbft/consensus"
+
+	"github.com/tallystick/tallystick/internal/blockreaders"
 )
 
 // TestLostMarkIsAdded: a log that lacks the end of the chain's last height, as
@@ -24,7 +26,7 @@ func TestLostMarkIsAdded(t *testing.T) {
 	wal := openLog(t, path) // it begins with the end of height 0
 	closeLog(t, wal)
 
-	node, err := New(n.configuration(0), string(n.files.Home(0)), Options{Logger: n.log})
+	node, err := New(n.configuration(0), string(n.files.Home(0)), Options{BlockReaders: new(blockreaders.Services), Logger: n.log})
 	if err != nil {
 		t.Fatal(err)
 	}

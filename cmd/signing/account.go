@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/internal/signerprogram"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
@@ -26,7 +27,7 @@ func AccountCommands(open OpenAccountKey) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return exitError(exitFailed, action(c, key), "")
+			return program.Error(program.ExitFailed, action(c, key), "")
 		}
 		group.AddCommand(c)
 	}
@@ -40,14 +41,14 @@ func AccountCommands(open OpenAccountKey) *cobra.Command {
 
 func (f *moduleFlags) accountKey(open OpenAccountKey, create bool) (key signerprogram.Key, err error) {
 	if f.Library == "" {
-		return key, exitError(exitUsage, errors.New("--module: missing"), "")
+		return key, program.Error(program.ExitUsage, errors.New("--module: missing"), "")
 	}
 	m, err := f.module()
 	if err != nil {
 		return key, err
 	}
 	if key, err = open(*m, create); errors.Is(err, remotesigner.ErrKeyExists) {
-		return key, exitError(exitConfig, err, "choose another --key-label, or print this key's address with `tally-signer key show`")
+		return key, program.Error(program.ExitConfig, err, "choose another --key-label, or print this key's address with `tally-signer key show`")
 	}
 	return key, homeFailure(err)
 }

@@ -11,38 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
-// The exit codes match those of tally.
-const (
-	exitFailed = 1
-	exitUsage  = 2
-	exitConfig = 3
-)
-
-// Failure is an error with an exit code and an optional hint.
-type Failure struct {
-	Code int
-	Err  error
-	Hint string
-}
-
-func (f *Failure) Error() string { return f.Err.Error() }
-
-func (f *Failure) Unwrap() error { return f.Err }
-
-func exitError(code int, err error, hint string) error {
-	if err == nil {
-		return nil
-	}
-	return &Failure{code, err, hint}
-}
-
-// program describes the binary that provides the commands.
-type program struct {
+// binary describes the executable that provides the commands.
+type binary struct {
 	name    string // the command prefix, such as "tally signer"
 	modules remotesigner.Modules
 }
@@ -50,7 +26,7 @@ type program struct {
 // Commands returns the signer's commands. The name argument is their prefix in help and messages, such as "tally
 // signer". The modules argument is nil if the binary does not support HSMs.
 func Commands(name string, modules remotesigner.Modules) []*cobra.Command {
-	p := program{name, modules}
+	p := binary{name, modules}
 	return []*cobra.Command{p.init(), p.start(), p.invite(), p.send(), p.receive()}
 }
 
@@ -64,7 +40,7 @@ func withHome(c *cobra.Command, action func(home string, arguments []string) err
 // moduleFlags locate a key in an HSM.
 type moduleFlags struct{ remotesigner.Module }
 
-func (p program) moduleFlags(c *cobra.Command) *moduleFlags {
+func (p binary) moduleFlags(c *cobra.Command) *moduleFlags {
 	if p.modules == nil {
 		return new(moduleFlags)
 	}
@@ -86,12 +62,12 @@ func addModuleFlags(c *cobra.Command, defaultLabel string) *moduleFlags {
 func (f *moduleFlags) module() (*remotesigner.Module, error) {
 	if f.Library == "" {
 		if f.Token != "" || f.PINFile != "" {
-			return nil, exitError(exitUsage, errors.New("--token and --pin-file require --module"), "")
+			return nil, program.Error(program.ExitUsage, errors.New("--token and --pin-file require --module"), "")
 		}
 		return nil, nil
 	}
 	if f.Token == "" || f.PINFile == "" {
-		return nil, exitError(exitUsage, errors.New("--module requires both --token and --pin-file"), "")
+		return nil, program.Error(program.ExitUsage, errors.New("--module requires both --token and --pin-file"), "")
 	}
 	for _, file := range []*string{&f.Library, &f.PINFile} {
 		absolute, err := filepath.Abs(*file)
@@ -103,7 +79,7 @@ func (f *moduleFlags) module() (*remotesigner.Module, error) {
 	return &f.Module, nil
 }
 
-func (p program) init() *cobra.Command {
+func (p binary) init() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "init",
 		Short:   "Create a signer with a new consensus key",
@@ -123,7 +99,7 @@ func (p program) init() *cobra.Command {
 		}
 		identity, err := remotesigner.Init(remotesigner.Home(home), m, p.modules, signed)
 		if errors.Is(err, remotesigner.ErrKeyExists) {
-			return exitError(exitConfig, err, "choose another --key-label, or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
+			return program.Error(program.ExitConfig, err, "choose another --key-label, or reuse this key by passing --signed-up-to with the greatest height that it may have signed")
 		}
 		if err != nil {
 			return homeFailure(err)
@@ -133,7 +109,7 @@ func (p program) init() *cobra.Command {
 }
 
 // showIdentity prints the signer's identity and the commands that connect it to a node.
-func (p program) showIdentity(c *cobra.Command, home string, i remotesigner.Identity) error {
+func (p binary) showIdentity(c *cobra.Command, home string, i remotesigner.Identity) error {
 	return show(c, i, fmt.Sprintf(`Created a signer in %s
 
   consensus key  %s
@@ -147,7 +123,7 @@ Next, create the node (or edit an existing node's config.toml) and start the sig
 `, home, i.ConsensusKey, i.ID, i.ConsensusKey, i.ID, p.name, home))
 }
 
-func (p program) start() *cobra.Command {
+func (p binary) start() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start",
 		Short: "Run the signer for a node",
@@ -160,13 +136,13 @@ func (p program) start() *cobra.Command {
 	signed := c.Flags().Int64("signed-up-to", 0, "refuse to sign at or below this `HEIGHT`; if the last-sign state is lost, pass the greatest height that the key may have signed")
 	return withHome(c, func(home string, _ []string) error {
 		if len(*nodes) == 0 {
-			return exitError(exitUsage, errors.New("--node: missing"), "pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
+			return program.Error(program.ExitUsage, errors.New("--node: missing"), "pass the node's ID, which `tally init` prints, and the signer.listen address from its config.toml")
 		}
 		var serve []remotesigner.Node
 		for _, text := range *nodes {
 			n, err := remotesigner.ParseNode(text)
 			if err != nil {
-				return exitError(exitUsage, fmt.Errorf("--node %w", err), "")
+				return program.Error(program.ExitUsage, fmt.Errorf("--node %w", err), "")
 			}
 			serve = append(serve, n)
 		}
@@ -180,7 +156,7 @@ func (p program) start() *cobra.Command {
 			log.Warn("omit --signed-up-to at the next start: this height would be unsafe if the last-sign state were lost again", "height", *signed)
 		}
 		s := remotesigner.Server{Keeper: o.Keeper, Key: o.Key.PrivKey, ChainID: *network, Log: log}
-		return exitError(exitFailed, errors.Join(s.Run(c.Context(), serve), o.Close()), "")
+		return program.Error(program.ExitFailed, errors.Join(s.Run(c.Context(), serve), o.Close()), "")
 	})
 }
 
@@ -188,17 +164,17 @@ func (p program) start() *cobra.Command {
 func homeFailure(err error) error {
 	switch {
 	case errors.Is(err, remotesigner.ErrInUse), errors.Is(err, remotesigner.ErrHSMUnavailable): // temporary
-		return exitError(exitFailed, err, "")
+		return program.Error(program.ExitFailed, err, "")
 	case errors.Is(err, remotesigner.ErrNoSignState):
-		return exitError(exitConfig, err, "the signer cannot start without its last-sign state: restore the file if your copy is the latest, or wait until the network "+
+		return program.Error(program.ExitConfig, err, "the signer cannot start without its last-sign state: restore the file if your copy is the latest, or wait until the network "+
 			"is beyond every height that this key may have signed, then pass the network's height with --signed-up-to")
 	case errors.Is(err, nodehome.ErrMoved):
-		return exitError(exitConfig, err, "start the signer on the machine to which the key was sent")
+		return program.Error(program.ExitConfig, err, "start the signer on the machine to which the key was sent")
 	}
-	return exitError(exitConfig, err, "")
+	return program.Error(program.ExitConfig, err, "")
 }
 
-func (p program) invite() *cobra.Command {
+func (p binary) invite() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "invite",
 		Short: "Start moving a key to this machine",
@@ -211,13 +187,13 @@ func (p program) invite() *cobra.Command {
 	return withHome(c, func(home string, _ []string) error {
 		invitation, err := remotesigner.Invite(remotesigner.Home(home))
 		if err != nil {
-			return exitError(exitConfig, err, "")
+			return program.Error(program.ExitConfig, err, "")
 		}
 		return show(c, map[string]string{"invitation": invitation}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s > key.json\n", invitation))
 	})
 }
 
-func (p program) send() *cobra.Command {
+func (p binary) send() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "send",
 		Short: "Export this machine's key to another machine",
@@ -228,7 +204,7 @@ func (p program) send() *cobra.Command {
 	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
 	return withHome(c, func(home string, _ []string) error {
 		if *to == "" {
-			return exitError(exitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
+			return program.Error(program.ExitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
 		}
 		sealed, err := remotesigner.Send(nodehome.Dir(home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {
@@ -238,7 +214,7 @@ func (p program) send() *cobra.Command {
 	})
 }
 
-func (p program) receive() *cobra.Command {
+func (p binary) receive() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "receive FILE",
 		Short:   "Import a key sent from another machine",
@@ -254,11 +230,11 @@ func (p program) receive() *cobra.Command {
 		}
 		data, err := textfile.Read(files[0], textfile.MaxBytes)
 		if err != nil {
-			return exitError(exitConfig, err, "")
+			return program.Error(program.ExitConfig, err, "")
 		}
 		sealed, err := remotesigner.ParseSealed(textfile.Plain(data))
 		if err != nil {
-			return exitError(exitConfig, fmt.Errorf("%s: %w", files[0], err), "")
+			return program.Error(program.ExitConfig, fmt.Errorf("%s: %w", files[0], err), "")
 		}
 		received, err := remotesigner.Receive(remotesigner.Home(home), sealed, m, p.modules)
 		if err != nil {

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
@@ -94,7 +96,7 @@ func newArchiveCreate() *cobra.Command {
 			return err
 		}
 		s, text := summarizeArchive(a)
-		return show(c, s, fmt.Sprintf("The node's blocks are in the archive %s.\n\n%s\nTo verify the archive or a copy, on any machine:\n\n  tally archive verify %s\n", dir, text, shellWord(dir)))
+		return show(c, s, fmt.Sprintf("The node's blocks are in the archive %s.\n\n%s\nTo verify the archive or a copy, on any machine:\n\n  tally archive verify %s\n", dir, text, program.ShellWord(dir)))
 	})
 }
 
@@ -174,16 +176,16 @@ func newArchiveRestore() *cobra.Command {
 			return err
 		}
 		if _, err := genesis.Read(n.dir().GenesisFile()); err != nil {
-			return homeFailure(err, n.home, fmt.Sprintf("compare the hash of the archive's genesis document with another member's, then install it with `tally genesis install --home %s %s`",
-				shellWord(n.home), shellWord(archives[0].GenesisFile())))
+			return nodecmd.HomeFailure(err, n.home, fmt.Sprintf("compare the hash of the archive's genesis document with another member's, then install it with `tally genesis install --home %s %s`",
+				program.ShellWord(n.home), program.ShellWord(archives[0].GenesisFile())))
 		}
 		log := node.NewLogger(c.ErrOrStderr(), n.settings.Log)
-		restored, err := recovery.RestoreArchives(c.Context(), n.settings, n.home, archives, recovery.Options{Log: log, Version: readBuild().Version},
+		restored, err := recovery.RestoreArchives(c.Context(), n.settings, n.home, archives, recovery.Options{Log: log, Version: build.Version},
 			counter[ledger.Height](newProgress(c), "Restored block %d of %d"))
 		if err != nil {
 			return resumable(c, err)
 		}
 		return show(c, restored, fmt.Sprintf("Restored the node up to block %d, %s. Start it to fetch later blocks from its peers:\n\n  tally start --home %s\n",
-			restored.Height, restored.Hash, shellWord(n.home))+pauseNotice)
+			restored.Height, restored.Hash, program.ShellWord(n.home))+pauseNotice)
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -32,7 +33,7 @@ func newAudit() *cobra.Command {
 			"  tally audit --genesis genesis.json --rpc https://node.bank-a.example",
 	}
 	a := auditCommand{}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	f := addOptionalNodeFlags(c)
 	c.Flags().StringVar(&a.genesis, "genesis", "", "`FILE` with the network's genesis document; defaults to the one in the home or archive")
 	c.Flags().Uint64Var(&a.from, "from", 0, "first `HEIGHT` to audit; a height above 1 needs an earlier snapshot")

@@ -10,6 +10,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
@@ -69,7 +71,7 @@ func newRestore() *cobra.Command {
 			"--check restores nothing. It reads every database, block and snapshot in the backup, and compares the state with the root that the validators signed.",
 		Example: "  tally restore --home /srv/tally /mnt/backup/tally\n  tally restore --check /mnt/backup/tally",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	var o recovery.RestoreOptions
 	check := c.Flags().Bool("check", false, "only verify the backup")
 	c.Flags().BoolVar(&o.Previous, "previous", false, "use the generation before the latest backup")
@@ -97,7 +99,7 @@ func checkBackup(c *cobra.Command, dir string, previous bool) error {
 
 func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions) error {
 	o.Log = node.NewLogger(c.ErrOrStderr(), config.Default().Log)
-	o.Version = readBuild().Version
+	o.Version = build.Version
 	restored, err := recovery.RestoreBackup(c.Context(), dir, home, o, newProgress(c).status)
 	switch {
 	case restored == nil && c.Context().Err() != nil:
@@ -118,7 +120,7 @@ func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions
 	if _, err := nodehome.ReadIdentity(nodehome.Dir(home)); err != nil {
 		text += fmt.Sprintf("  copy node_key.json and priv_validator_key.json into %s\n", nodehome.Dir(home).KeysDir())
 	}
-	return show(c, restored, text+fmt.Sprintf("  tally start --home %s\n", shellWord(home))+pauseNotice)
+	return show(c, restored, text+fmt.Sprintf("  tally start --home %s\n", program.ShellWord(home))+pauseNotice)
 }
 
 // pauseNotice ends the output of each command that restores a node.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -23,7 +25,7 @@ func newConfigShow() *cobra.Command {
 		Long:    "Show the effective settings of the node in --home. Environment variables override config.toml, which overrides the defaults.",
 		Example: "  tally config show --home /srv/tally\n  tally config show --json",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		settings, err := config.Show(nodehome.Dir(*home).ConfigFile())
 		if err != nil {
@@ -52,7 +54,7 @@ func newConfigCheck() *cobra.Command {
 		Short:   "Check a node's configuration without starting the node",
 		Example: "  tally config check --home /srv/tally",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		file := nodehome.Dir(*home).ConfigFile()
 		settings, err := config.Load(file)
@@ -71,9 +73,9 @@ func newConfigCheck() *cobra.Command {
 func configFailure(home string, err error) error {
 	hint := "correct the file or the environment variable, and check again"
 	if errors.Is(err, fs.ErrNotExist) {
-		hint = fmt.Sprintf("create a node with `tally init --home %s`", shellWord(home))
+		hint = fmt.Sprintf("create a node with `tally init --home %s`", program.ShellWord(home))
 	}
-	return homeFailure(err, home, hint)
+	return nodecmd.HomeFailure(err, home, hint)
 }
 
 func newConfigAddPeers() *cobra.Command {

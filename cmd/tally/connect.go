@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -264,7 +265,7 @@ func checkAddresses(rpc *pflag.Flag, source string, code int) error {
 
 // rpcURL returns the local JSON-RPC address of the node in home.
 func rpcURL(home string) (string, error) {
-	settings, err := loadConfig(home)
+	settings, err := nodecmd.LoadConfig(home)
 	if err != nil {
 		return "", err
 	}

@@ -71,7 +71,7 @@ func newDevnet() *cobra.Command {
 				c.Consensus.SkipUpgrades = append(c.Consensus.SkipUpgrades, uint64(height))
 			}
 		}
-		o.JSON, o.Version = asJSON(c), readBuild().Version
+		o.JSON, o.Version = asJSON(c), build.Version
 		o.Out, o.Log = c.OutOrStdout(), node.NewLogger(c.ErrOrStderr(), settings.Log)
 		if _, err := os.Stat(filepath.Join(o.Dir, layout.RecordFile)); err != nil || o.Reset {
 			o.Ready = func(devnet.Description) { // after the welcome screen, which would scroll the warning away

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/tools/doctor"
 )
@@ -18,7 +19,7 @@ func newDoctor() *cobra.Command {
 			"The exit code is 0 if no problems are found, and 10 otherwise.",
 		Example: "  tally doctor --home /srv/tally\n  tally doctor --home /srv/tally --json",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	f := addOptionalNodeFlags(c)
 	c.Flags().Lookup("rpc").Usage = "the node's JSON-RPC `URL`; defaults to the address configured in --home"
 	return withAction(c, func(c *cobra.Command, _ []string) error {
@@ -26,7 +27,7 @@ func newDoctor() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		o := doctor.Options{Client: options, Version: readBuild().Version, Timeout: f.timeout}
+		o := doctor.Options{Client: options, Version: build.Version, Timeout: f.timeout}
 		if len(f.urls) > 0 {
 			o.RPC = f.urls[0]
 		}

@@ -10,14 +10,15 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 )
 
 // The exit codes. They are stable: scripts depend on them.
 const (
 	exitOK        = 0
-	exitFailed    = 1 // the operation failed; for start, the node had to stop
-	exitUsage     = 2 // the command line is invalid
-	exitConfig    = 3 // a required file, setting or key is missing or invalid
+	exitFailed    = program.ExitFailed
+	exitUsage     = program.ExitUsage
+	exitConfig    = program.ExitConfig
 	exitUnhealthy = 4 // health: the node is unhealthy or does not respond
 
 	// Codes of the commands that connect to a node.
@@ -91,6 +92,9 @@ func prefixError(subject string, err error) error {
 func asFailure(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f
+	}
+	if f, ok := errors.AsType[*program.Failure](err); ok {
+		return &failure{code: f.Code, err: f.Err, hint: f.Hint}
 	}
 	return &failure{code: exitUsage, err: err}
 }

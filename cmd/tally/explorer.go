@@ -105,7 +105,7 @@ func (f *siteFlags) options() (o server.Options, err error) {
 	f.keysFile = cmp.Or(f.keysFile, os.Getenv("TALLY_EXPLORER_KEYS_FILE")) // the variable that a node reads
 	o = server.Options{
 		TrustedProxies: func() []netip.Prefix { return proxies },
-		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, Version: readBuild().Version,
+		KeysFile:       f.keysFile, AddressBook: f.addressBook, OperatorName: f.operatorName, Version: build.Version,
 	}
 	var ok bool
 	if o.BasePath, ok = config.ParseBasePath(f.basePath); !ok {

@@ -15,6 +15,8 @@ import (
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -91,7 +93,7 @@ func (f *createFlags) create(c *cobra.Command, files []string) error {
 		return err
 	}
 	return show(c, report, genesisText(report)+fmt.Sprintf("\nWrote %s. Each founder should compare the hash with the others over a\nseparate channel, and then run:\n\n"+
-		"  tally genesis install --home HOME %s\n", f.output, shellWord(f.output)))
+		"  tally genesis install --home HOME %s\n", f.output, program.ShellWord(f.output)))
 }
 
 // writeNew durably creates a file. If the file exists with different content, writeNew fails.
@@ -194,7 +196,7 @@ func newGenesisVerify() *cobra.Command {
 			"With --from, the document of a successor network is also compared with the old chain, by repeating `tally genesis export`. The exit code is 9 if they differ.",
 		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --from /mnt/archive\n  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	sources := sourceFlags(c, "for a successor: the home `DIR` of a stopped node of the old network, or its archive; can be repeated")
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		path := nodehome.Dir(*home).GenesisFile()
@@ -248,7 +250,7 @@ func newGenesisInstall() *cobra.Command {
 		for _, peer := range done.Peers {
 			text += "  peer    " + peer + "\n"
 		}
-		return show(c, done, text+fmt.Sprintf("\nNext, %s:\n\n  tally start --home %s\n", next, shellWord(string(done.Home))))
+		return show(c, done, text+fmt.Sprintf("\nNext, %s:\n\n  tally start --home %s\n", next, program.ShellWord(string(done.Home))))
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
@@ -66,7 +67,7 @@ func newGenesisExport() *cobra.Command {
 		}
 		return show(c, report, successorText(report)+fmt.Sprintf("\nWrote %s. Keep %s in the same directory as %s.\n"+
 			"Each member should compare the hash with the others over a separate channel,\nand then run:\n\n  tally genesis install --home NEW_HOME %s\n",
-			*output, genesis.StateFileName, successor.GenesisName, shellWord(filepath.Join(*output, successor.GenesisName))))
+			*output, genesis.StateFileName, successor.GenesisName, program.ShellWord(filepath.Join(*output, successor.GenesisName))))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/cmd/signing"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
@@ -28,7 +29,7 @@ func TestEveryTopLevelCommandHasAGroup(t *testing.T) {
 // eachHelpPage visits every command of tally and of tally-signer, which has extra flags for HSMs.
 func eachHelpPage(t *testing.T, visit func(*cobra.Command)) {
 	t.Setenv("HOME", "/home/user") // defaults appear in the help
-	t.Setenv(homeVariable, "")
+	t.Setenv(nodecmd.HomeVariable, "")
 	signer := &cobra.Command{Use: "tally-signer"}
 	signer.AddCommand(signing.Commands(signer.Use, struct{ remotesigner.Modules }{})...)
 	signer.AddCommand(signing.AccountCommands(nil))

@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -40,7 +42,7 @@ func newInit() *cobra.Command {
 		Example: "  tally init --home /srv/tally --name \"Bank A\" --address node.bank-a.example:26656\n" +
 			"  tally init --home /srv/tally --moniker reader-1",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	f := initFlags{}
 	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME` on the ledger; also creates its admin key")
 	c.Flags().StringVar(&f.memberFrom, "member-from", "", "instead of --name: copy the organisation's name and encrypted account keys from the node in `DIR`, as for a successor network")
@@ -192,7 +194,7 @@ under p2p.peers in %s, and run:
   tally start --home %s
 
 To found or join a network as an organisation, use --name.
-`, home.ConfigFile(), shellWord(string(home))))
+`, home.ConfigFile(), program.ShellWord(string(home))))
 }
 
 func identityText(home nodehome.Dir, identity nodehome.Identity) string {
@@ -237,5 +239,5 @@ Next, create the organisation's card. Send it to the other founders, or to the
 member that will propose your admission:
 
   tally member card --home %s%s > card.json
-`, o.Name, o.Admin, home.KeysDir(), signerText(identity, signer), shellWord(string(home)), option))
+`, o.Name, o.Admin, home.KeysDir(), signerText(identity, signer), program.ShellWord(string(home)), option))
 }

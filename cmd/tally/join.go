@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -25,11 +26,11 @@ func newJoin() *cobra.Command {
 		Example: "  tally join --home /srv/tally --genesis genesis.json --peers 8c1f…@node.bank-a.example:26656\n" +
 			"  tally join --home /srv/tally",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	document := c.Flags().String("genesis", "", "`FILE` with the network's genesis document; defaults to the one in --home")
 	peers := c.Flags().StringSlice("peers", nil, "comma-separated `ID@HOST:PORT` of the nodes to fetch from; defaults to p2p.peers and the member cards in the genesis document")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
-		return runNode(c, *home, func() (config.Config, error) {
+		return nodecmd.Run(c, *home, nodeOptions(), func() (config.Config, error) {
 			settings, err := prepareJoin(nodehome.Dir(*home), *document, *peers)
 			if err != nil {
 				return settings, err
@@ -74,7 +75,7 @@ func prepareJoin(home nodehome.Dir, document string, peers []string) (config.Con
 			return config.Config{}, exitError(exitConfig, err, "")
 		}
 	}
-	settings, err := loadConfig(string(home))
+	settings, err := nodecmd.LoadConfig(string(home))
 	if err == nil && len(settings.P2P.Peers) == 0 {
 		err = noPeerFailure()
 	}
@@ -90,7 +91,7 @@ func join(c *cobra.Command, settings config.Config, home string) error {
 	log := node.NewLogger(c.ErrOrStderr(), settings.Log)
 	identity, err := nodehome.ReadIdentity(nodehome.Dir(home))
 	if err != nil {
-		return homeFailure(err, home, "")
+		return nodecmd.HomeFailure(err, home, "")
 	}
 	p := newProgress(c)
 	p.notify(fmt.Sprintf("Asking %d peers for a snapshot. This node's ID is %s: on a network with members, a member must list this ID among its nodes.", len(settings.P2P.Peers), identity.NodeID))

@@ -16,6 +16,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
@@ -40,7 +42,7 @@ func addKeyFlags(c *cobra.Command) *keyFlags {
 
 // defaultKeys returns $TALLY_HOME/keys, or ~/.tallystick/keys if the variable is not set.
 func defaultKeys() string {
-	if home := os.Getenv(homeVariable); home != "" {
+	if home := os.Getenv(nodecmd.HomeVariable); home != "" {
 		return filepath.Join(home, "keys")
 	}
 	return nodehome.UserPath("keys")
@@ -78,7 +80,7 @@ func (f *keyFlags) list() (found []keyFile, skipped []error, err error) {
 		case err != nil:
 			skipped = append(skipped, err)
 		default:
-			skipped = append(skipped, fmt.Errorf("%s: the key file has no address field; import it with `tally key import %s`", path, shellWord(path)))
+			skipped = append(skipped, fmt.Errorf("%s: the key file has no address field; import it with `tally key import %s`", path, program.ShellWord(path)))
 		}
 	}
 	return found, skipped, nil
@@ -110,7 +112,7 @@ func (f *keyFlags) findFile(name string) (keyFile, error) {
 		const hint = "pass an address from `tally key list`, or the path of a key file"
 		k, err := keyFileAt(name)
 		if !errors.Is(err, os.ErrNotExist) {
-			return k, exitError(exitConfig, err, fmt.Sprintf("if this is an unencrypted private key, such as a devnet's admin.key, import it with `tally key import %s` and then pass its address", shellWord(name)))
+			return k, exitError(exitConfig, err, fmt.Sprintf("if this is an unencrypted private key, such as a devnet's admin.key, import it with `tally key import %s` and then pass its address", program.ShellWord(name)))
 		}
 		if address, notAddress = pasted.Address(name); notAddress != nil {
 			if text, _ := pasted.Find(name); strings.HasPrefix(text, "0x") {

@@ -7,16 +7,14 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
+
+	"github.com/tallystick/tallystick/cmd/internal/program"
 )
 
-func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal cancels ctx for a graceful shutdown. Restoring the default
-	// handlers then lets a second signal kill the process.
-	context.AfterFunc(ctx, stop)
-	os.Exit(execute(ctx, os.Args[1:], os.Stdout, os.Stderr))
-}
+// version is set in release builds by -ldflags '-X main.version=v1.2.3'.
+var version string
+
+var build = program.ReadBuild(version)
+
+func main() { os.Exit(execute(program.Context(), os.Args[1:], os.Stdout, os.Stderr)) }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 )
 
 // Each command has a man page. They are written into $TALLY_MAN_PAGES, where scripts/release
@@ -19,7 +21,7 @@ func TestManPages(t *testing.T) {
 	}
 	// The defaults of flags are to name nobody's directory.
 	t.Setenv("HOME", "~")
-	t.Setenv(homeVariable, "")
+	t.Setenv(nodecmd.HomeVariable, "")
 	root := newRoot()
 	root.DisableAutoGenTag = true
 	if err := doc.GenManTree(root, &doc.GenManHeader{Source: "Tallystick", Manual: "Tallystick"}, dir); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -25,7 +26,6 @@ import (
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator"
-	"github.com/tallystick/tallystick/node/validator/remotesigner"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -200,7 +200,7 @@ func newMemberCard() *cobra.Command {
 		Example: "  tally member card --home /srv/tally > bank-a.json\n" +
 			"  tally member card --home /srv/tally --address node.bank-a.example:26656 --network-id eu-clearing",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	f := cardFlags{}
 	c.Flags().StringVar(&f.name, "name", "", "the organisation's `NAME`; defaults to the name given to tally init")
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; defaults to the address in its configuration")
@@ -224,7 +224,7 @@ func newMemberCard() *cobra.Command {
 }
 
 func (f *cardFlags) sign(c *cobra.Command, home nodehome.Dir) (*card.Card, error) {
-	settings, err := loadConfig(string(home))
+	settings, err := nodecmd.LoadConfig(string(home))
 	if err != nil {
 		return nil, err
 	}
@@ -263,18 +263,10 @@ func signCardRemotely(c *cobra.Command, settings config.Config, home nodehome.Di
 	fmt.Fprintf(c.ErrOrStderr(), "waiting for the validator's signer at %s\n", settings.Signer.Listen)
 	key, closeSigner, err := validator.CardSigner(settings, home, node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "error"}))
 	if err != nil {
-		return nil, signerFailure(err)
+		return nil, nodecmd.Failure(err)
 	}
 	signed, err := nodehome.SignCardWith(home, unsigned, admin, key)
 	return signed, exitError(exitConfig, errors.Join(err, closeSigner()), "")
-}
-
-// signerFailure adds an exit code and a hint to a remote signer's error.
-func signerFailure(err error) error {
-	return cmp.Or(
-		exitErrorIf(err, remotesigner.ErrWrongSigner, exitConfig, "correct the node's signer.key or signer.id, or the signer's flags"),
-		exitErrorIf(err, remotesigner.ErrUnreachable, exitFailed, "run `tally signer start` with this node's ID and signer.listen address"),
-		err)
 }
 
 // fill reads the defaults of omitted flags from the node's home.

@@ -7,7 +7,6 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -51,7 +51,7 @@ func (f *failure) advice() string {
 	case p.Key != "":
 		return "run the same command again, which cannot pay twice"
 	case p.File != "":
-		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", shellWord(p.File))
+		return fmt.Sprintf("do not pay again: retry with `tally tx send %s`, which cannot pay twice", program.ShellWord(p.File))
 	case p.Hash != nil && f.code == exitPending:
 		return fmt.Sprintf("do not pay again: `tally tx get --wait %s` waits for the receipt", p.Hash)
 	}
@@ -61,17 +61,6 @@ func (f *failure) advice() string {
 // warn prints a warning on standard error.
 func warn(c *cobra.Command, format string, args ...any) {
 	fmt.Fprintln(c.ErrOrStderr(), safetext.Escape("tally: warning: "+fmt.Sprintf(format, args...)))
-}
-
-// shellWord quotes text, if necessary, for use as one word of a shell command.
-func shellWord(text string) string {
-	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-+:,@%=", r)
-	}
-	if text != "" && !strings.ContainsFunc(text, special) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // predictRejection returns the reason for which the ledger would reject body now. It

@@ -3,6 +3,8 @@ package main
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/tallystick/tallystick/cmd/internal/program"
 )
 
 // A shell reads a hint's path as the path.
@@ -11,7 +13,7 @@ func TestShellWord(t *testing.T) {
 		"/srv/tally-1/config.toml": "/srv/tally-1/config.toml", "Bänk": "Bänk",
 		"Bank A": "'Bank A'", "it's": `'it'\''s'`, "": "''", "~/x": "'~/x'", "$HOME": "'$HOME'", "a;b": "'a;b'", "`id`": "'`id`'", "a\nb": "'a\nb'",
 	} {
-		word := shellWord(text)
+		word := program.ShellWord(text)
 		if word != want {
 			t.Errorf("%q is %s, want %s", text, word, want)
 		}

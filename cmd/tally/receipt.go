@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -128,7 +129,7 @@ func writeProof(c *cobra.Command, name string, p any) error {
 	if err := writeNew(name, data.Bytes()); err != nil {
 		return exitError(exitConfig, err, "choose another --out, or remove the existing file")
 	}
-	return show(c, map[string]string{"file": name}, fmt.Sprintf("Wrote %s. "+next, name, shellWord(name)))
+	return show(c, map[string]string{"file": name}, fmt.Sprintf("Wrote %s. "+next, name, program.ShellWord(name)))
 }
 
 // verifyFlags specify what the user trusts, independently of the proof.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/tools/recovery"
@@ -20,11 +21,11 @@ func newRollback() *cobra.Command {
 	}
 	return localCommand(c, func(n localNode, _ []string) error {
 		log := node.NewLogger(c.ErrOrStderr(), n.settings.Log)
-		reverted, err := recovery.RollBack(context.WithoutCancel(c.Context()), n.settings, n.home, recovery.Options{Log: log, Version: readBuild().Version}, explorerhost.RollBack)
+		reverted, err := recovery.RollBack(context.WithoutCancel(c.Context()), n.settings, n.home, recovery.Options{Log: log, Version: build.Version}, explorerhost.RollBack)
 		if err != nil {
 			return err
 		}
 		return show(c, reverted, fmt.Sprintf("Rolled back block %d. It is executed again at the next start.\n\nNext, once all other affected nodes have reported the same block:\n\n"+
-			"  tally start --home %s\n", reverted.Height, shellWord(n.home)))
+			"  tally start --home %s\n", reverted.Height, program.ShellWord(n.home)))
 	})
 }

@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,10 +16,11 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/cmd/helptext"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/cmd/signing"
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/comet"
-	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // execute runs one command line and returns its exit code.
@@ -50,9 +49,7 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 
 // executeRoot runs the selected command, and reports a damaged database as an ordinary error.
 func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
-	defer comet.OnDatabaseFailure(func(cause error) {
-		err = exitError(exitFailed, cause, "check the disk, then recover the node with `tally restore` or `tally join`")
-	})
+	defer comet.OnDatabaseFailure(func(cause error) { err = nodecmd.DatabaseFailure(cause) })
 	return root.ExecuteContext(awake.Pausable(ctx))
 }
 
@@ -125,7 +122,7 @@ func newRoot() *cobra.Command {
 	version := root.Flags().Bool("version", false, "show version and build information")
 	root.RunE = func(c *cobra.Command, arguments []string) error {
 		if *version {
-			return showVersion(c)
+			return build.Print(c)
 		}
 		return c.Help()
 	}
@@ -151,7 +148,7 @@ func addCommands(root *cobra.Command) {
 		}
 		root.AddCommand(commands...)
 	}
-	section("Getting started", newDevnet(), newVersion())
+	section("Getting started", newDevnet(), adopt(build.Command("tally")))
 	root.SetHelpCommandGroupID("Getting started")
 	section("Accounts and payments", newTransfer(), newPay(), newApprovals(), newAccount(), newAsset(), newAllowance(),
 		group("key", "Create, import and export account keys", newKeyNew(), newKeyImport(), newKeyExport(), newKeyList(), newKeyShow()),
@@ -167,10 +164,10 @@ func addCommands(root *cobra.Command) {
 			newMemberRotateKey(), newMemberCancelRecovery(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
 		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
 			newProposalList(), newProposalParams()))
-	section("Running a node", newInit(), newStart(), newJoin(),
+	section("Running a node", newInit(), adopt(nodecmd.Start("tally", nodeOptions())), newJoin(),
 		group("config", "Show and check a node's configuration, and add peers", newConfigShow(), newConfigCheck(), newConfigAddPeers()),
 		group("apikey", "Create, list and revoke API keys for a node's clients", newAPIKeyNew(), newAPIKeyList(), newAPIKeyRevoke()),
-		group("signer", "Run a remote signer for a validator's consensus key", signerCommands()...))
+		group("signer", "Run a remote signer for a validator's consensus key", mapItems(signing.Commands("tally signer", nil), adopt)...))
 	section("Monitoring and diagnostics", newStatus(), newPeers(), newHealth(), newDoctor(), newBench())
 	section("Backup and recovery", newBackup(), newRestore(),
 		group("snapshot", "Manage the state snapshots from which new nodes start", newSnapshotList(), newSnapshotCreate(), newSnapshotExport(),
@@ -179,14 +176,10 @@ func addCommands(root *cobra.Command) {
 		newRollback(), newResumeVotes())
 }
 
-// signerCommands returns the remote signer's commands, for keys in files. HSMs need tally-signer.
-func signerCommands() []*cobra.Command {
-	all := signing.Commands("tally signer", nil)
-	for _, c := range all {
-		c.RunE = run(c.RunE)
-		c.Args = nil // setArgumentChecks gives clearer messages than cobra
-	}
-	return all
+// adopt gives a command that other binaries share the error handling of tally's own commands.
+func adopt(c *cobra.Command) *cobra.Command {
+	c.Args = nil // setArgumentChecks gives clearer messages than cobra
+	return withAction(c, c.RunE)
 }
 
 // flagForms describes the valid values of each flag type, to replace strconv's errors.
@@ -240,11 +233,9 @@ type action func(c *cobra.Command, arguments []string) error
 func run(f action) action {
 	return func(c *cobra.Command, arguments []string) error {
 		err := fromClient(f(c, arguments))
-		if _, ok := err.(*failure); ok {
+		switch err.(type) {
+		case *failure, *program.Failure:
 			return err
-		}
-		if f, ok := errors.AsType[*signing.Failure](err); ok {
-			return exitError(f.Code, f.Err, f.Hint)
 		}
 		if errors.Is(err, context.Canceled) && c.Context().Err() != nil {
 			err = errors.New("interrupted")
@@ -298,11 +289,4 @@ func show(c *cobra.Command, v any, text string) error {
 	}
 	_, err := fmt.Fprint(c.OutOrStdout(), safetext.Escape(text))
 	return err
-}
-
-// homeVariable is the environment variable for the node's home directory.
-const homeVariable = "TALLY_HOME"
-
-func homeFlag(c *cobra.Command) *string {
-	return c.Flags().String("home", cmp.Or(os.Getenv(homeVariable), nodehome.UserPath("node")), "the node's home `DIR`; can also be set with $"+homeVariable)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/control"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
@@ -97,7 +98,7 @@ func newSnapshotExport() *cobra.Command {
 		} else if err != nil {
 			return err
 		}
-		return show(c, summarizeSnapshot(newest), fmt.Sprintf("%s contains the snapshot of height %d.\n\nOn the other machine:\n\n  tally snapshot import --home HOME %s\n", path, newest.Height, shellWord(path)))
+		return show(c, summarizeSnapshot(newest), fmt.Sprintf("%s contains the snapshot of height %d.\n\nOn the other machine:\n\n  tally snapshot import --home HOME %s\n", path, newest.Height, program.ShellWord(path)))
 	})
 }
 
@@ -115,7 +116,7 @@ func newSnapshotImport() *cobra.Command {
 		if err != nil {
 			return exitError(exitConfig, err, "")
 		}
-		return show(c, restored, checkHashText(restored)+fmt.Sprintf("Next:\n\n  tally start --home %s\n", shellWord(n.home))+pauseNotice)
+		return show(c, restored, checkHashText(restored)+fmt.Sprintf("Next:\n\n  tally start --home %s\n", program.ShellWord(n.home))+pauseNotice)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -34,7 +35,7 @@ func newHealth() *cobra.Command {
 		Example: "  tally health --home /srv/tally\n  tally health --url http://127.0.0.1:9464 --ready\n" +
 			"  tally health --rpc http://node1:8545 --ready",
 	}
-	home := homeFlag(c)
+	home := nodecmd.HomeFlag(c)
 	url := c.Flags().String("url", "", "the `URL` of the node's metrics server; defaults to the address configured in --home")
 	ready := c.Flags().Bool("ready", false, "check whether the node is ready for clients")
 	f := addOptionalNodeFlags(c)
@@ -93,7 +94,7 @@ func (f *nodeFlags) health(c *cobra.Command, ready bool) error {
 
 // metricsURL returns the local URL of the metrics server of the node in home.
 func metricsURL(home string) (string, error) {
-	settings, err := loadConfig(home)
+	settings, err := nodecmd.LoadConfig(home)
 	if err != nil {
 		return "", err
 	}

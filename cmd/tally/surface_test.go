@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/compat/surface"
 	"github.com/tallystick/tallystick/ledger"
@@ -15,7 +16,7 @@ import (
 // Command lines that were written for the released commit work.
 func TestCommandLineStays(t *testing.T) {
 	surface.CheckCommands(t, surface.DescribeCommands(t, newRoot, exitNames,
-		homeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
+		nodecmd.HomeVariable, passphraseVariable, apiKeyVariable, rpcVariable, authorityVariable, databaseVariable, signerVariable))
 }
 
 // Several people sign one transaction with the programs that each of them has: a file

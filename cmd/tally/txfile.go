@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/noncefile"
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
@@ -149,7 +150,7 @@ func writeDraft(c *cobra.Command, name string, network *ledger.Network, body *le
 	}
 	return show(c, map[string]any{"file": name, "bodyHash": network.BodyHash(body), "validUntil": body.ValidUntil},
 		fmt.Sprintf("wrote %s (body hash %s)\n%s\nsign it with `tally tx sign %s` (add --rpc to see asset names), then send it with `tally tx send %s`\n",
-			name, network.BodyHash(body), expiry, shellWord(name), shellWord(name)))
+			name, network.BodyHash(body), expiry, program.ShellWord(name), program.ShellWord(name)))
 }
 
 // nonceFile returns the file of nonce reservations that all of this user's commands share.

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/txfile"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -126,12 +127,12 @@ func (s *txStatus) text(file string) string {
 		text += "next        " + wire.PredecessorHint + "\n"
 	case s.outcome.Outcome == wire.OutcomeUnknown && client.IsNotPermitted(s.rejection):
 		text += "not checked " + notSimulatedText + "\n" +
-			fmt.Sprintf("next        when every party has signed, a party can send it with `tally tx send %s`\n", shellWord(file))
+			fmt.Sprintf("next        when every party has signed, a party can send it with `tally tx send %s`\n", program.ShellWord(file))
 	case s.outcome.Reason != wire.ReasonOpen:
 	case s.rejection != nil:
 		text += "warning     the ledger would reject this transaction now: " + s.rejection.Message + "\n"
 	case s.progress.Complete:
-		text += fmt.Sprintf("complete    send it with `tally tx send %s`\n", shellWord(file))
+		text += fmt.Sprintf("complete    send it with `tally tx send %s`\n", program.ShellWord(file))
 	}
 	return text
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -32,6 +33,7 @@ func TestOnlyAnAcceptedHomeChangesItsFormat(t *testing.T) {
 	index := nodehome.Dir(n.home).IndexDir() // the database that is checked last
 	check(t, os.RemoveAll(index))
 	check(t, os.Rename(nodehome.Dir(filepath.Join(n.dir, homes.SuccessorNode)).IndexDir(), index))
+	n.options.BlockReaders = new(blockreaders.Services)
 	if _, err := node.New(n.settings, n.home, n.options); err == nil || !strings.Contains(err.Error(), "another network") {
 		t.Fatalf("got %v, want a rejection of the other network's index", err)
 	}

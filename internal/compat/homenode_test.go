@@ -26,6 +26,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/node"
@@ -82,6 +83,8 @@ func (n *opened) start() {
 	t := n.t
 	t.Helper()
 	var log record
+	readers := new(blockreaders.Services)
+	n.options.BlockReaders = readers
 	n.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	running, err := node.New(n.settings, n.home, n.options)
 	if err != nil {
@@ -98,7 +101,7 @@ func (n *opened) start() {
 	if err := running.Start(t.Context()); err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
-	n.rpc, n.explorer = "http://"+running.RPCAddress(), "http://"+running.ExplorerAddress()
+	n.rpc, n.explorer = "http://"+running.RPCAddress(), "http://"+readers.ExplorerAddress()
 	if n.client, err = client.DialWith(t.Context(), client.Options{APIKey: n.was.APIKey}, n.rpc); err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,7 @@ func (v *validator) signIn(key string) *client {
 	}}
 	v.t.Cleanup(c.http.CloseIdleConnections)
 	await(v.t, "the explorer to accept a key", func() bool {
-		response := must(c.http.PostForm("http://"+v.ExplorerAddress()+"/sign-in", url.Values{"key": {key}}))
+		response := must(c.http.PostForm("http://"+v.readers.ExplorerAddress()+"/sign-in", url.Values{"key": {key}}))
 		defer response.Body.Close()
 		return response.StatusCode == http.StatusSeeOther
 	})
@@ -98,7 +98,7 @@ func (c *client) open(what call, body string) *http.Response {
 		r.Header.Set("Content-Type", "application/json")
 	} else {
 		method, _, _ := strings.Cut(what.entry, "/")
-		r = must(http.NewRequest(strings.TrimSpace(method), "http://"+c.ExplorerAddress()+what.text, nil))
+		r = must(http.NewRequest(strings.TrimSpace(method), "http://"+c.readers.ExplorerAddress()+what.text, nil))
 		n := requests.Add(1)
 		r.Header.Set("X-Forwarded-For", fmt.Sprintf("10.%d.%d.%d", byte(n>>16), byte(n>>8), byte(n)))
 	}

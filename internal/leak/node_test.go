@@ -15,6 +15,7 @@ import (
 
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -32,8 +33,9 @@ var staffKey, customerKey, rivalKey = apikey.NewSecret(), apikey.NewSecret(), ap
 // chain does not change and pending transactions stay pending.
 type validator struct {
 	*node.Node
-	t      *testing.T
-	blocks chan [][]byte
+	readers blockreaders.Services
+	t       *testing.T
+	blocks  chan [][]byte
 }
 
 // startValidator founds a network, and starts its node with API keys and an address book.
@@ -60,7 +62,7 @@ func startValidator(t *testing.T, founding genesis.Founding, addressBook string)
 		}
 		return txs
 	}
-	v.Node = must(node.New(settings(), string(home), node.Options{Logger: devnettest.Log(), Application: app.Options{Propose: propose}}))
+	v.Node = must(node.New(settings(), string(home), node.Options{BlockReaders: &v.readers, Logger: devnettest.Log(), Application: app.Options{Propose: propose}}))
 	t.Cleanup(func() {
 		close(v.blocks)
 		if err := v.Stop(context.Background()); err != nil {

@@ -13,6 +13,7 @@ import (
 
 const (
 	tally       = "github.com/tallystick/tallystick/cmd/tally"
+	tallyNode   = "github.com/tallystick/tallystick/cmd/tally-node"
 	tallySigner = "github.com/tallystick/tallystick/cmd/tally-signer"
 )
 
@@ -28,6 +29,12 @@ var built struct {
 func Build(t testing.TB) string {
 	t.Helper()
 	return build(t, tally)
+}
+
+// BuildNode is Build for tally-node.
+func BuildNode(t testing.TB) string {
+	t.Helper()
+	return build(t, tallyNode)
 }
 
 // BuildSigner is Build for tally-signer.

@@ -27,7 +27,7 @@ type Options struct {
 	Genesis func(*ledger.Genesis)
 	// Config changes the configuration of validator i.
 	Config func(i int, c *config.Config)
-	// Program replaces the command line of validator i.
+	// Program replaces the command line of validator i. By default, odd validators run tally-node.
 	Program map[int][]string
 	// Power returns the voting power of validator i. If it is nil, all powers are equal. A node with power 0 is a replica.
 	Power func(i int) uint64
@@ -110,12 +110,6 @@ func New(t testing.TB, validators int, o Options) *Network {
 		}
 	}
 	t.Cleanup(n.cleanUp)
-	for i, v := range n.validators {
-		v.program = o.Program[i]
-		if v.program == nil {
-			v.program = []string{Build(t), "start"}
-		}
-	}
 	n.layOut(o)
 	return n
 }
@@ -175,6 +169,9 @@ func (n *Network) layOut(o Options) {
 		if o.Config != nil {
 			o.Config(i, &c)
 		}
+		if v.program = o.Program[i]; v.program == nil {
+			v.program = defaultProgram(n.t, i, c)
+		}
 		if err := config.Write(v.home.ConfigFile(), c); err != nil {
 			n.t.Fatal(err)
 		}
@@ -191,6 +188,16 @@ func (n *Network) layOut(o Options) {
 		n.t.Fatal(err)
 	}
 	n.Ledger = state.Network
+}
+
+// defaultProgram returns the command line of validator i. Every second validator runs tally-node, unless it needs
+// a service that only tally has, so that each test covers a mix of both binaries.
+func defaultProgram(t testing.TB, i int, c config.Config) []string {
+	t.Helper()
+	if i%2 == 1 && c.Explorer.Listen == "" && c.Webhooks.File == "" {
+		return []string{BuildNode(t), "start"}
+	}
+	return []string{Build(t), "start"}
 }
 
 // evidenceAge matches the limits in a genesis document within which pruning keeps headers.

@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/layout"
@@ -93,7 +94,7 @@ func start(ctx context.Context, o Options, files *layout.Files) ([]*node.Node, e
 		for _, server := range []string{"rpc", "explorer"} { // only a devnet's flags decide whether it requires keys
 			_ = os.Remove(files.Home(i).KeysRequiredFile(server)) // the node reports a marker that remains
 		}
-		options := node.Options{Logger: o.Log.With("node", i), Version: o.Version, LocalPages: true, Reload: reloadKeys(ctx, c)}
+		options := node.Options{Logger: o.Log.With("node", i), Version: o.Version, LocalPages: true, Reload: reloadKeys(ctx, c), BlockReaders: new(blockreaders.Services)}
 		n, err := node.New(c, string(files.Home(i)), options)
 		if outdated, is := errors.AsType[*app.OutdatedError](err); is && outdated.Needs.Height > outdated.Committed {
 			return nodes, fmt.Errorf("devnet: %w; for a devnet, the command is: tally devnet --skip-upgrades %d", err, outdated.Needs.Height)

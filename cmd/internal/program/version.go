@@ -1,7 +1,8 @@
-package main
+package program
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -12,11 +13,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// version is set in release builds by -ldflags '-X main.version=v1.2.3'.
-var version string
-
-// versionInfo is the output of `tally version`.
-type versionInfo struct {
+// Build is the output of the version command.
+type Build struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`   // empty if unknown
 	Modified bool   `json:"modified"` // the source differed from that commit
@@ -26,12 +24,13 @@ type versionInfo struct {
 	Recovery string `json:"recovery"` // the library that recovers public keys from signatures
 }
 
-func readBuild() versionInfo {
+// ReadBuild describes this binary. The version is empty unless the binary is a release build.
+func ReadBuild(version string) Build {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
-	v := versionInfo{
+	v := Build{
 		Version: cmp.Or(version, info.Main.Version), Protocol: ledger.Protocol, Go: runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH, Recovery: crypto.RecoveryLibrary,
 	}
@@ -49,17 +48,22 @@ func readBuild() versionInfo {
 	return v
 }
 
-func newVersion() *cobra.Command {
+// Command returns the version command of the named binary.
+func (v Build) Command(binary string) *cobra.Command {
 	return &cobra.Command{
 		Use:     "version",
 		Short:   "Show version and build information",
-		Example: "  tally version --json",
-		RunE:    run(func(c *cobra.Command, _ []string) error { return showVersion(c) }),
+		Example: "  " + binary + " version --json",
+		Args:    cobra.NoArgs,
+		RunE:    func(c *cobra.Command, _ []string) error { return Error(ExitFailed, v.Print(c), "") },
 	}
 }
 
-func showVersion(c *cobra.Command) error {
-	v := readBuild()
+// Print writes v as text, or as JSON if --json is set.
+func (v Build) Print(c *cobra.Command) error {
+	if asJSON, _ := c.Flags().GetBool("json"); asJSON {
+		return json.NewEncoder(c.OutOrStdout()).Encode(v)
+	}
 	commit := v.Commit
 	switch {
 	case commit == "":
@@ -67,6 +71,7 @@ func showVersion(c *cobra.Command) error {
 	case v.Modified:
 		commit += ", modified"
 	}
-	return show(c, v, fmt.Sprintf("tally %s\n  commit     %s\n  protocol   %d\n  built with %s for %s\n  signatures %s\n",
-		v.Version, commit, v.Protocol, v.Go, v.Platform, v.Recovery))
+	_, err := fmt.Fprintf(c.OutOrStdout(), "%s %s\n  commit     %s\n  protocol   %d\n  built with %s for %s\n  signatures %s\n",
+		c.Root().Name(), v.Version, commit, v.Protocol, v.Go, v.Platform, v.Recovery)
+	return err
 }

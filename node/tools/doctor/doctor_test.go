@@ -21,6 +21,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/internal/blockreaders"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
@@ -76,7 +77,7 @@ func (n *network) start(i int, overrides ...func(*config.Config)) {
 	for _, override := range overrides {
 		override(&settings)
 	}
-	started, err := node.New(settings, string(n.Home(i)), node.Options{Logger: devnettest.Log().With("node", i), Version: version})
+	started, err := node.New(settings, string(n.Home(i)), node.Options{Logger: devnettest.Log().With("node", i), Version: version, BlockReaders: new(blockreaders.Services)})
 	if err != nil {
 		n.t.Fatal(err)
 	}
