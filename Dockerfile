@@ -1,4 +1,4 @@
-# Tallystick as one static binary in an otherwise empty image.
+# Tallystick as two static binaries, tally and tally-node, in an otherwise empty image.
 # See docs/DEPLOYMENT.md#docker for how to run it.
 
 # scripts/release uses the same Go version. `scripts/check-kit toolchain` reports a newer patch release.
@@ -12,15 +12,15 @@ RUN go mod download
 
 COPY . .
 ARG VERSION=unknown
-# libsecp256k1 needs cgo. The binary is linked statically.
+# libsecp256k1 needs cgo. The binaries are linked statically.
 RUN CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags netgo,osusergo \
     -ldflags "-s -w -X main.version=${VERSION} -linkmode external -extldflags -static" \
-    -o /out/tally ./cmd/tally
+    -o /out/ ./cmd/tally ./cmd/tally-node
 RUN mkdir /out/data /out/root && mkdir -m 1777 /out/root/tmp
 
 FROM scratch
 COPY LICENSE NOTICE /
-COPY --from=build /out/tally /tally
+COPY --from=build /out/tally /out/tally-node /
 # Any user can write to /tmp. COPY preserves that mode only for a subdirectory of its source.
 COPY --from=build /out/root/ /
 # CA certificates for TLS connections to webhook receivers and databases.

@@ -10,6 +10,9 @@ genesis: ""
 validatorKey: ""
 nodeKey: ""
 
+# The binary that runs the node: tally, or tally-node, which has no explorer or webhooks.
+binary: tally
+
 # The name of an optional Secret in the tallystick namespace. Its files are mounted at /data/secrets,
 # for settings such as tls_cert and keys_file. After changing it, run kubectl rollout restart.
 secrets: ""

@@ -21,7 +21,7 @@ contents:
   - {src: NOTICE, dst: /usr/share/doc/tallystick/NOTICE}
   - {src: licences, dst: /usr/share/doc/tallystick/licences, type: tree}
 scripts: {postinstall: postinstall.sh, preremove: preremove.sh}
-overrides: # tally is static; only tally-signer needs libc
+overrides: # tally and tally-node are static; only tally-signer needs libc
   deb: {depends: [passwd], recommends: ["libc6 (>= 2.34)"]}
   rpm: {depends: [shadow-utils], recommends: ["glibc >= 2.34"]}
 rpm: {buildhost: localhost}

@@ -73,6 +73,12 @@ func TestContainersHaveAWritableTmp(t *testing.T) {
 	find(t, "deploy/helm/templates/node.yaml", `name: `+volume+`, emptyDir:`)
 }
 
+func TestImageHasTheBinaryThatTheChartRuns(t *testing.T) {
+	binary := find(t, "deploy/helm/templates/node.yaml", `command: \[/([\w-]+), start`)[0]
+	find(t, "Dockerfile", `-o /out/ .*\./cmd/`+binary+`\b`)
+	find(t, "Dockerfile", `^COPY --from=build .*/out/`+binary+` .*/$`)
+}
+
 // scripts/release also takes its Go version from the Dockerfile.
 func TestImageUsesAPatchReleaseOfTheMinimumGo(t *testing.T) {
 	minimum := "go" + find(t, "go.mod", `^go (\S+)$`)[0]

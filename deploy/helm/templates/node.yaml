@@ -23,6 +23,10 @@ Never force-delete the pod: Kubernetes would no longer know whether it is runnin
 {{- $config := fromToml .Values.config }}
 {{- with $config.Error }}{{ fail (print "config must be the content of config.toml: " .) }}{{ end }}
 {{- if dig "signer" "listen" "" $config }}{{ fail "signer.listen must be empty, because the chart gives the node its consensus key" }}{{ end }}
+{{- $minimal := eq (.Values.binary | default "tally") "tally-node" }}
+{{- if and $minimal (or (dig "explorer" "listen" "" $config) (dig "webhooks" "file" "" $config)) }}
+{{- fail "tally-node has no explorer or webhooks: clear explorer.listen and webhooks.file, or set binary to tally" }}
+{{- end }}
 {{- /* The Services follow the listeners. A loopback listener serves only kubectl port-forward, which is not enough for peers. */}}
 {{- $ports := dict "metrics" 9464 }}
 {{- range $key, $default := dict "p2p" "0.0.0.0:26656" "rpc" "127.0.0.1:8545" "explorer" "" }}
@@ -102,6 +106,9 @@ spec:
           {{- if .Values.maintenance }}
           args: {{ splitList " " .Values.maintenance | compact | toJson }}
           {{- else }}
+          {{- if $minimal }}
+          command: [/tally-node, start, --home, /data]
+          {{- end }}
           ports:
             {{- range $key, $port := $ports }}
             - {name: {{ $key }}, containerPort: {{ $port }}}
