@@ -52,8 +52,6 @@ type Chain interface {
 	// Places returns up to q.Limit chain positions that involve the query's account, asset or reference, in
 	// chain order or in reverse. The cost depends on the number of results, not on their heights.
 	Places(q PlaceQuery) ([]ledger.Place, error)
-	// HaveHistory reports for each address whether a retained block involves it. A successor's opening events do not count.
-	HaveHistory(addresses []crypto.Address) ([]bool, error)
 }
 
 // State reads the ledger's state after a block.
@@ -95,6 +93,7 @@ type Peers interface {
 // Backend is the interface to the node that the native methods need.
 type Backend interface {
 	Chain
+	History
 	State
 	Pool
 	Peers

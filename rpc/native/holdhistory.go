@@ -3,12 +3,22 @@ package native
 import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/feed"
 )
+
+// History is the part of the chain that HoldHistory reads. Chain documents the first three methods.
+type History interface {
+	Height() ledger.Height
+	Places(q PlaceQuery) ([]ledger.Place, error)
+	ResultsAt(at ledger.Place) (*feed.BlockResults, error)
+	// HaveHistory reports for each address whether a retained block involves it. A successor's opening events do not count.
+	HaveHistory(addresses []crypto.Address) ([]bool, error)
+}
 
 // HoldHistory checks whether an address is the ID of a hold that has ended, by searching the node's retained
 // history. History that is pruned or unreadable counts as empty, so that
 // missing history cannot block payments to new accounts.
-func HoldHistory(chain Chain) ledger.HoldHistory {
+func HoldHistory(chain History) ledger.HoldHistory {
 	return func(addresses []crypto.Address) int {
 		holds, loaded := map[crypto.Address]bool{}, map[ledger.Place]bool{}
 		have, err := chain.HaveHistory(addresses)
@@ -36,7 +46,7 @@ func HoldHistory(chain Chain) ledger.HoldHistory {
 }
 
 // collectHoldIDs reads the events at a chain position, and adds the hold IDs that they name to `holds`.
-func collectHoldIDs(chain Chain, at ledger.Place, holds map[crypto.Address]bool) {
+func collectHoldIDs(chain History, at ledger.Place, holds map[crypto.Address]bool) {
 	results, err := chain.ResultsAt(at)
 	if err != nil || results == nil {
 		return
