@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/internal/operations"
 )
 
 // Operations is the set of operations that a key can submit, with one bit per ledger.Kind. The zero value
@@ -15,10 +16,7 @@ import (
 type Operations uint64
 
 // CustomerOperations let a key pay, hold funds, grant and use allowances, and change its accounts' signing keys.
-var CustomerOperations = []string{
-	"transfer", "settle", "createHold", "captureHold", "releaseHold",
-	"grantAllowance", "revokeAllowance", "revokeAllAllowances", "approve", "transferFrom", "setKeys",
-}
+var CustomerOperations = operations.Names(operations.Customer)
 
 // ParseOperations parses operation names. It requires at least one.
 func ParseOperations(names []string) (o Operations, err error) {

@@ -7,12 +7,14 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/internal/operations"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
 // StateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
 // accounts, holds and allowances, on public data such as assets, and on whether the payees can receive. If that
-// cannot be ensured, or the operation is not listed here, StateFor returns nil. An unbound key gets the real state.
+// cannot be ensured, or the operation is neither listed here nor Simulated, StateFor returns nil. An unbound key gets
+// the real state.
 func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
 	if b == nil {
 		return state, nil
@@ -20,15 +22,14 @@ func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger
 	if !ownsAll(b, body.Authorisers()) {
 		return nil, nil
 	}
+	if operations.Has(body.Op.Kind(), operations.Simulated) {
+		return state, nil
+	}
 	masked := &maskedState{state, map[string][]byte{}}
 	if spender, grants := spenderOf(body.Op); grants {
 		return masked, masked.hideInactive(b, spender)
 	}
 	switch o := body.Op.(type) {
-	case *ledger.Transfer, *ledger.CreateHold, *ledger.SetKeys, *ledger.Issue, *ledger.Redeem,
-		*ledger.CreateAsset, *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.SetMetadata, *ledger.ChangeIssuer,
-		*ledger.RevokeAllowance, *ledger.RevokeAllAllowances, *ledger.CancelRecovery:
-		return state, nil
 	case *ledger.TransferFrom, *ledger.IssueFor, *ledger.AdmitFor:
 		return masked, masked.showOwnersAble(b, body)
 	case *ledger.ReleaseHold:

@@ -1,6 +1,11 @@
 package openrpc
 
-// typeTexts holds the descriptions of the structs.
+import (
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/internal/operations"
+)
+
+// typeTexts holds the descriptions of the structs. init adds those of the operations.
 var typeTexts = map[string]string{
 	"Status":             "The node and its latest height. blockHash, blockTime and appHash (the state root after the block) refer to that height.",
 	"TypedDataResult":    "The data to sign for a transaction: a wallet signs `typedData`, whose hash is `digest` (scheme 0), and a program can sign `bodyHash` instead (scheme 1).",
@@ -37,57 +42,19 @@ var typeTexts = map[string]string{
 	"SentSignature":      "One signature: scheme 0 signs the typed data, scheme 1 the body hash.",
 	"ErrorData":          "The data of every error. `name` is stable, and `code` is the ledger's result code. After a timeout, `hash` identifies the awaited transaction. After a nonce conflict, the `hash` field identifies the transaction that already uses the nonce. `leg` (an index into legs, from 0) and `address` identify the cause of a rejection, if a single leg or address is responsible.",
 	"Leg":                "One movement of a transfer. The `from` account must authorise it, or in transferFrom must have granted an allowance to the sender.",
-	"Transfer":           "Moves assets in one or more legs, atomically.",
-	"CreateAsset":        "Creates an asset whose issuer is the sender.",
-	"Issue":              "Creates an amount of an asset; the sender must be its issuer.",
-	"Redeem":             "Destroys an amount of an asset; the sender must be its issuer, and the `from` account must authorise it.",
-	"PauseAsset":         "Stops every movement of an asset; the sender must be its issuer.",
-	"ResumeAsset":        "Resumes a paused asset; the sender must be its issuer.",
 	"Key":                "One of an account's keys, and its weight.",
-	"SetKeys":            "Replaces the sender's keys. An empty list with a threshold of 0 restores the account's own key.",
-	"AdmitAccount":       "Creates an account sponsored by the sender's member, or takes over an account of a removed member; the sender must be a registrar.",
-	"FreezeAccount":      "Freezes an account, so that it cannot send or receive. The sender's member must be a registrar and must sponsor the account.",
-	"UnfreezeAccount":    "Lifts a registrar's freeze of an account. A freeze imposed by the members' vote stays in effect. The sender must be the registrar.",
-	"CloseAccount":       "Permanently closes an empty account sponsored by the sender's member, which must be a registrar.",
-	"CreateHold":         "Reserves an amount for the `to` account until expiry. The `from` account must authorise it.",
-	"CaptureHold":        "Pays all or part of a hold to its payee; the sender must be the arbiter, or the payee if there is no arbiter.",
-	"ReleaseHold":        "Ends a hold and returns its remaining amount to the payer. The sender must be the payee, the arbiter, or the issuer of an asset with the clawback flag.",
-	"Settle":             "Atomically applies captures, then legs, then new holds. The three lists must have 1 to 4096 items in total, and an empty list can be omitted.",
 	"Capture":            "An amount to capture from a hold. The `by` account must authorise the capture, and must be the arbiter, or the payee if there is no arbiter.",
 	"Hold":               "The terms of a new hold. The `from` account must authorise it. If there is no arbiter, the payee can capture it.",
-	"RetireAsset":        "Permanently retires an asset, after which it can only be redeemed or clawed back. The sender must be the asset's issuer.",
-	"ChangeIssuer":       "Makes another account the issuer of an asset; the sender must be its issuer, and the `to` account must authorise it.",
-	"SetMetadata":        "Sets the URI and hash of an asset's terms; an empty URI and a zero hash clear them. The sender must be the asset's issuer.",
-	"ApproveHolder":      "Lets an account receive a restricted asset. The sender must be the asset's issuer.",
-	"RevokeHolder":       "Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer.",
-	"FreezeHolder":       "Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer.",
-	"UnfreezeHolder":     "Reverses freezeHolder; the sender must be the asset's issuer.",
-	"FreezeBalance":      "Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. The sender must be the asset's issuer.",
-	"Clawback":           "Moves an asset with the clawback flag from one account to another, even if the funds are frozen. The sender must be the asset's issuer.",
 
-	"Allowance":           "A bounded right that an owner has granted to a spender, as of the latest block's time. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null.",
-	"AllowanceID":         "Identifies an allowance. `asset` is omitted if and only if the purpose is `admit`.",
-	"AllowanceFilter":     "Selects allowances by owner, by spender, or by both. At least one is required.",
-	"AllowancePage":       "A page of allowances. `next` is the cursor of the following page, or null on the last page.",
-	"GrantAllowance":      "Lets the spender pay from the sender's balance, issue the sender's asset, or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), every calendar month in UTC if `monthly` is true, or never. Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. Replaces an allowance with the same spender, purpose and asset. Needs protocol 3.",
-	"RevokeAllowance":     "Ends one of the sender's allowances. Needs protocol 3.",
-	"RevokeAllAllowances": "Ends every allowance that the sender has granted. Needs protocol 3.",
-	"Approve":             "ERC-20's approve: sets the remaining amount of a `pay` allowance that permits any payee and expires after 366 days. An amount of 0 revokes the allowance. Needs protocol 3.",
-	"TransferFrom":        "Moves assets in one or more legs, atomically. Each leg uses the `pay` allowance that its `from` account granted to the sender, so only the sender signs. Needs protocol 3.",
-	"IssueFor":            "Issues an asset under the `issue` allowance that its issuer (`owner`) granted to the sender. Needs protocol 3.",
-	"AdmitFor":            "Creates an account under the `admit` allowance that a member's admin account (`owner`) granted to the sender. Needs protocol 3.",
+	"Allowance":       "A bounded right that an owner has granted to a spender, as of the latest block's time. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null.",
+	"AllowanceID":     "Identifies an allowance. `asset` is omitted if and only if the purpose is `admit`.",
+	"AllowanceFilter": "Selects allowances by owner, by spender, or by both. At least one is required.",
+	"AllowancePage":   "A page of allowances. `next` is the cursor of the following page, or null on the last page.",
 
-	"ProposeRecovery":    "Proposes to replace the keys of a member's admin account. If the proposal passes, the keys are replaced after seven days, unless the current keys cancel the recovery. Needs protocol 3.",
-	"CancelRecovery":     "Cancels the pending recovery of the sender's account. Needs protocol 3.",
 	"RecoverAdminAction": "Starts the recovery of a member's admin account. Only proposeRecovery can propose this action; propose rejects it.",
 	"Recovery":           "A pending replacement of the keys of a member's admin account. It takes effect at the block time `effect`, which a halt of the chain postpones.",
 	"Sponsored":          "One part of what depends on a member. `accounts` counts the accounts that it sponsors, except closed accounts and its admin account. `assets` lists the assets, except retired ones, whose issuer it sponsors. `next` is the cursor of the following part, or null on the last part.",
 
-	"Propose":               "Proposes actions that the members vote on and that apply atomically. The sender must be a member's admin account, and its proposal counts as a yes vote.",
-	"CastVote":              "Casts a member's vote: 1 (yes) or 2 (no) on an open proposal, or 3 (veto) on a passed proposal during its delay. A vote cannot be changed.",
-	"WithdrawProposal":      "Withdraws the sender's open proposal.",
-	"RotateValidatorKey":    "Replaces the consensus key of the sender's validator with a key that has never been used.",
-	"SetNodes":              "Replaces the list of the sender's nodes that may connect to the network.",
 	"AdmitMemberAction":     "Makes an organisation a member.",
 	"SuspendMemberAction":   "Suspends a member's vote, voting power and accounts until it is reinstated.",
 	"ReinstateMemberAction": "Ends a suspension.",
@@ -143,4 +110,10 @@ var typeTexts = map[string]string{
 	"NoticeError":      "The reason why a subscription ended.",
 	"BlockEvents":      "The matching block-level events, such as expired holds. At height 0, they describe the genesis state.",
 	"SubscribeOptions": "A filter for receipts and block-level events, and the starting cursor. Every given condition must match.",
+}
+
+func init() {
+	for i, kind := range ledger.Kinds() {
+		typeTexts[operationTypes[i].Name()] = operations.Description(kind)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/internal/operations"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -40,7 +41,7 @@ func Whole(b *apikey.Binding, body *ledger.Body, events []wire.Event) bool {
 }
 
 // operation returns the part of an operation that a party other than the sender sees, given the events that it
-// sees. The fields of an operation that is not listed here, such as a vote, are all blank.
+// sees. The fields of an operation that is neither listed here nor Shown, such as a vote, are all blank.
 func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (seen ledger.Operation, partial bool) {
 	switch o := op.(type) {
 	case *ledger.Transfer:
@@ -56,14 +57,11 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 			Holds:    keep(o.Holds, func(h *ledger.Hold) bool { return Hold(b, h) }),
 		}
 		return own, len(own.Captures) < len(o.Captures) || len(own.Legs) < len(o.Legs) || len(own.Holds) < len(o.Holds)
-	case *ledger.Issue, *ledger.Redeem, *ledger.Clawback, *ledger.ChangeIssuer,
-		*ledger.CreateHold, *ledger.CaptureHold, *ledger.ReleaseHold,
-		*ledger.AdmitAccount, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.CloseAccount,
-		*ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.FreezeHolder, *ledger.UnfreezeHolder, *ledger.FreezeBalance,
-		*ledger.GrantAllowance, *ledger.Approve, *ledger.RevokeAllowance, *ledger.RevokeAllAllowances, *ledger.IssueFor, *ledger.AdmitFor:
-		return op, false // their fields concern every party
 	case *ledger.Propose:
 		return &ledger.Propose{Actions: ledger.ActionList{}}, true
+	}
+	if operations.Has(op.Kind(), operations.Shown) {
+		return op, false
 	}
 	return ledger.NewOperation(op.Kind()), true
 }
