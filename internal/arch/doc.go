@@ -2,6 +2,7 @@
 //
 //   - packages_test.go lists the imports that each top-level package may have, with the reasons.
 //   - layers_test.go does the same within node/ and explorer/.
+//   - linked_test.go limits what the core, tally-node and tally-signer link.
 //   - layout_test.go checks the top-level directory and file names.
 //   - purity_test.go keeps clocks, randomness, goroutines and floats out of the ledger.
 //   - links_test.go checks the links in documents and in the program's messages.
