@@ -26,6 +26,28 @@ func TestDocumentationLinks(t *testing.T) {
 	})
 }
 
+// Installed alert rules and the messages of running nodes link to these sections, so they must not move.
+func TestLinksOfReleasesStillWork(t *testing.T) {
+	for _, target := range newLinkChecker(os.DirFS(root)).broken(t, "internal/arch/testdata/released-links.txt") {
+		t.Errorf("a release links to %s, which does not exist: keep its heading, or add an anchor", target)
+	}
+}
+
+// Readers find a page through the manual's index.
+func TestIndexListsEveryPage(t *testing.T) {
+	index := readText(t, path.Join(root, "docs/README.md"))
+	pages, err := fs.Glob(os.DirFS(root), "docs/*.md")
+	if err != nil || len(pages) == 0 {
+		t.Fatal(pages, err)
+	}
+	for _, page := range pages {
+		// OPERATIONS.md only forwards the links of released alerts.
+		if name := path.Base(page); name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
+			t.Errorf("docs/README.md does not list %s", name)
+		}
+	}
+}
+
 func TestBrokenLinksAreDetected(t *testing.T) {
 	const page = "# A member's `eth_call`\n## Twice\n## Twice\n<a id=\"old\"></a>\n```sh\n# comment\n```\n"
 	for _, c := range []struct{ name, text, broken string }{
