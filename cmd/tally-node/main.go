@@ -17,12 +17,13 @@ var version string
 func main() { program.Run(newRoot(), strictflags.Rules{AllowRepeat: []string{"start --*"}}) }
 
 func newRoot() *cobra.Command {
-	root := &cobra.Command{
-		Use:   "tally-node",
-		Short: "Run a Tallystick validator or replica",
-		Long:  "Run a Tallystick validator or replica, without the explorer and webhooks. Use `tally` to create, inspect, back up and recover the node.",
-	}
 	build := program.ReadBuild(version)
+	root := &cobra.Command{
+		Use:     "tally-node",
+		Short:   "Run a Tallystick validator or replica",
+		Long:    "Run a Tallystick validator or replica, without the explorer and webhooks. Use `tally` to create, inspect, back up and recover the node.",
+		Version: build.Version,
+	}
 	root.AddCommand(nodecmd.Start("tally-node", node.Options{Version: build.Version}), build.Command("tally-node"))
 	return root
 }

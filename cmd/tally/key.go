@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/tallystick/tallystick/client/safetext"
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
@@ -185,13 +186,10 @@ func newKeyImport() *cobra.Command {
 	})
 }
 
-// minMnemonicWords is the length of the shortest mnemonic.
-const minMnemonicWords = 12
-
 // readSecret reads the named file, or standard input if the name is "-".
 func readSecret(c *cobra.Command, name string) (string, error) {
 	data, err := readBytes(c, name, keystore.MaxFileSize)
-	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (keyDigits.MatchString(name) || len(strings.Fields(name)) >= minMnemonicWords) {
+	if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "open" && (program.KeyDigits.MatchString(name) || len(strings.Fields(name)) >= program.MinMnemonicWords) {
 		return "", exitError(exitConfig, errors.New("no such file (the name is not repeated because it may be the secret itself)"),
 			"pass the name of a file that contains the secret, or pass - and type the secret")
 	}

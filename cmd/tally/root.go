@@ -41,7 +41,7 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 		f.hint = suggest(root, arguments)
 	}
 	if f.code == exitUsage || f.code == exitConfig {
-		f.err, f.hint = errors.New(withoutKeys(f.err.Error(), arguments)), withoutKeys(f.hint, arguments)
+		f.err, f.hint = errors.New(program.WithoutKeys(f.err.Error(), arguments)), program.WithoutKeys(f.hint, arguments)
 	}
 	f.print(errs, wantsJSON(arguments))
 	return f.code
@@ -51,27 +51,6 @@ func execute(ctx context.Context, arguments []string, out, errs io.Writer) int {
 func executeRoot(ctx context.Context, root *cobra.Command) (err error) {
 	defer comet.OnDatabaseFailure(func(cause error) { err = nodecmd.DatabaseFailure(cause) })
 	return root.ExecuteContext(awake.Pausable(ctx))
-}
-
-// keyDigits matches text that may be all or most of a private key.
-var keyDigits = regexp.MustCompile(`(0[xX])?[0-9a-fA-F]{60,}`)
-
-// withoutKeys redacts private keys and mnemonics from a message. A user may type one on the
-// command line by mistake, and error messages end up in logs.
-func withoutKeys(message string, arguments []string) string {
-	secrets := keyDigits.FindAllString(strings.Join(arguments, " "), -1)
-	for _, a := range arguments {
-		if _, value, ok := strings.Cut(a, "="); ok {
-			a = value
-		}
-		if len(strings.Fields(a)) >= minMnemonicWords {
-			secrets = append(secrets, a)
-		}
-	}
-	for _, secret := range secrets {
-		message = strings.ReplaceAll(message, secret, "(not repeated: it may be a private key)")
-	}
-	return message
 }
 
 // suggest returns a hint for an invalid command line.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/tallystick/tallystick/cmd/internal/program"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -55,7 +56,7 @@ func TestNoTypedKeyIsRepeated(t *testing.T) {
 			t.Errorf("%q: exit code %d, %s", line, code, &errs)
 		}
 	}
-	if said := withoutKeys("no account has "+crypto.Address{1}.String(), []string{crypto.Address{1}.String()}); strings.Contains(said, "repeated") {
+	if said := program.WithoutKeys("no account has "+crypto.Address{1}.String(), []string{crypto.Address{1}.String()}); strings.Contains(said, "repeated") {
 		t.Error(said)
 	}
 }

@@ -89,6 +89,9 @@ func TestTallyNodeCommandLine(t *testing.T) {
 		{[]string{"start", "--home", ""}, 2, "--home is empty"},
 		{[]string{"start", missing}, 2, missing},
 		{[]string{"transfer"}, 2, "unknown command"},
+		{[]string{"strat"}, 2, "\n  start"},
+		{[]string{"start", strings.Repeat("ab", 32)}, 2, "it may be a private key"},
+		{[]string{"--version"}, 0, "tally-node version "},
 		{[]string{"version"}, 0, "tally-node "},
 	} {
 		cmd := exec.Command(BuildNode(t), c.arguments...)

@@ -1,4 +1,4 @@
-// Package program contains what the binaries share: signal handling, exit codes and version information.
+// Package program contains what the binaries share: signal handling, error reporting and version information.
 package program
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 	"unicode"
@@ -42,6 +43,30 @@ func Error(code int, err error, hint string) error {
 		return nil
 	}
 	return &Failure{code, err, hint}
+}
+
+// MinMnemonicWords is the length of the shortest mnemonic.
+const MinMnemonicWords = 12
+
+// KeyDigits matches text that may be all or most of a private key.
+var KeyDigits = regexp.MustCompile(`(0[xX])?[0-9a-fA-F]{60,}`)
+
+// WithoutKeys redacts private keys and mnemonics from a message. A user may type one on the
+// command line by mistake, and error messages end up in logs.
+func WithoutKeys(message string, arguments []string) string {
+	secrets := KeyDigits.FindAllString(strings.Join(arguments, " "), -1)
+	for _, a := range arguments {
+		if _, value, ok := strings.Cut(a, "="); ok {
+			a = value
+		}
+		if len(strings.Fields(a)) >= MinMnemonicWords {
+			secrets = append(secrets, a)
+		}
+	}
+	for _, secret := range secrets {
+		message = strings.ReplaceAll(message, secret, "(not repeated: it may be a private key)")
+	}
+	return message
 }
 
 // ShellWord quotes text, if necessary, for use as one word of a shell command.
@@ -84,6 +109,9 @@ func Run(root *cobra.Command, rules strictflags.Rules) {
 			message += "; " + f.Hint
 		}
 	}
-	fmt.Fprintln(os.Stderr, root.Name()+":", safetext.Escape(message))
+	if code != ExitFailed {
+		message = WithoutKeys(message, os.Args[1:])
+	}
+	fmt.Fprintln(os.Stderr, root.Name()+":", safetext.Escape(strings.ReplaceAll(message, "\t", "  "))) // cobra indents with tabs
 	os.Exit(code)
 }
