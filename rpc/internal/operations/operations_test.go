@@ -1,0 +1,23 @@
+package operations
+
+import (
+	"strings"
+	"testing"
+)
+
+// A trait widens what customers can submit or learn, so a change must be made deliberately, in two places.
+func TestTraitsAreOnlyThoseIntended(t *testing.T) {
+	for trait, want := range map[Traits]string{
+		Customer: "transfer setKeys createHold captureHold releaseHold settle " +
+			"grantAllowance revokeAllowance revokeAllAllowances approve transferFrom",
+		Shown: "issue redeem admitAccount freezeAccount unfreezeAccount closeAccount changeIssuer " +
+			"approveHolder revokeHolder freezeHolder unfreezeHolder freezeBalance clawback createHold captureHold releaseHold " +
+			"grantAllowance revokeAllowance revokeAllAllowances approve issueFor admitFor",
+		Simulated: "transfer createAsset issue redeem pauseAsset resumeAsset setKeys changeIssuer setMetadata createHold " +
+			"revokeAllowance revokeAllAllowances cancelRecovery",
+	} {
+		if got := strings.Join(Names(trait), " "); got != want {
+			t.Errorf("trait %d:\n got %s\nwant %s", trait, got, want)
+		}
+	}
+}
