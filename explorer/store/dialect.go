@@ -83,17 +83,9 @@ func (d *dialect) bind(query string) string {
 	if d != &postgres {
 		return query
 	}
-	var out strings.Builder
-	out.Grow(len(query) + 16)
-	n := 0
-	for i := range len(query) {
-		if query[i] != '?' {
-			out.WriteByte(query[i])
-			continue
-		}
-		n++
-		out.WriteByte('$')
-		out.WriteString(strconv.Itoa(n))
+	parts := strings.Split(query, "?")
+	for n := 1; n < len(parts); n++ {
+		parts[n] = "$" + strconv.Itoa(n) + parts[n]
 	}
-	return out.String()
+	return strings.Join(parts, "")
 }
