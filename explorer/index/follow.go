@@ -226,7 +226,7 @@ func (x *Index) follow(ctx context.Context) (err error) {
 
 // begin applies Options.From, and returns the indexed state and the next height to index.
 func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Height, error) {
-	height, ok, err := w.Cursor(ctx)
+	height, ok, err := store.Cursor(ctx, w)
 	if err != nil {
 		return nil, 0, err
 	}

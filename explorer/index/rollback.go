@@ -20,7 +20,7 @@ func RollBack(ctx context.Context, db *store.Store, height ledger.Height) error 
 	if err != nil {
 		return err
 	}
-	at, _, err := w.Cursor(ctx)
+	at, _, err := store.Cursor(ctx, w)
 	if err == nil && at > height {
 		err = rollBack(ctx, w, height)
 	}

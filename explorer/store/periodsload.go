@@ -37,7 +37,7 @@ func readCommits(ctx context.Context, r Read, first, last int64) (list []Commit,
 // fillPeriods completes migration 5 by deriving validator_periods from the votes that are already indexed.
 func (d *dialect) fillPeriods(ctx context.Context, tx *sql.Tx) error {
 	r := view{d, tx}
-	top, _, err := cursor(ctx, r)
+	top, _, err := Cursor(ctx, r)
 	if err != nil {
 		return err
 	}

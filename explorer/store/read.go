@@ -100,16 +100,17 @@ func (s *Store) Wait(ctx context.Context, height ledger.Height) error {
 
 // refresh reads the cursor.
 func (s *Store) refresh(ctx context.Context) error {
-	height, ok, err := cursor(ctx, s)
+	height, ok, err := Cursor(ctx, s)
 	if err == nil {
 		s.publish(height, ok)
 	}
 	return err
 }
 
-func cursor(ctx context.Context, r Read) (ledger.Height, bool, error) {
+// Cursor returns the last indexed height. ok is false until genesis is indexed.
+func Cursor(ctx context.Context, r Read) (h ledger.Height, ok bool, err error) {
 	var height int64
-	err := r.QueryRow(ctx, "SELECT height FROM progress WHERE id = 1").Scan(&height)
+	err = r.QueryRow(ctx, "SELECT height FROM progress WHERE id = 1").Scan(&height)
 	if errors.Is(err, sql.ErrNoRows) {
 		return 0, false, nil
 	}

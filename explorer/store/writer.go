@@ -130,11 +130,6 @@ func (w *Writer) prepare(ctx context.Context, query string) (*sql.Stmt, error) {
 	return stmt, nil
 }
 
-// Cursor returns the last indexed height. ok is false until genesis is indexed.
-func (w *Writer) Cursor(ctx context.Context) (h ledger.Height, ok bool, err error) {
-	return cursor(ctx, w)
-}
-
 // Begin starts a transaction.
 func (w *Writer) Begin(ctx context.Context) error {
 	w.open = true
