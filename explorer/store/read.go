@@ -78,14 +78,14 @@ func (s *Store) Words(words []string) string {
 func (s *Store) Height() (h ledger.Height, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.height, !s.empty
+	return s.height, s.indexed
 }
 
 // Wait waits until this process has indexed height, or until ctx ends.
 func (s *Store) Wait(ctx context.Context, height ledger.Height) error {
 	for {
 		s.mu.Lock()
-		reached, advanced := !s.empty && s.height >= height, s.advanced
+		reached, advanced := s.indexed && s.height >= height, s.advanced
 		s.mu.Unlock()
 		if reached {
 			return nil
@@ -96,15 +96,6 @@ func (s *Store) Wait(ctx context.Context, height ledger.Height) error {
 		case <-advanced:
 		}
 	}
-}
-
-// refresh reads the cursor.
-func (s *Store) refresh(ctx context.Context) error {
-	height, ok, err := Cursor(ctx, s)
-	if err == nil {
-		s.publish(height, ok)
-	}
-	return err
 }
 
 // Cursor returns the last indexed height. ok is false until genesis is indexed.
@@ -123,7 +114,7 @@ func Cursor(ctx context.Context, r Read) (h ledger.Height, ok bool, err error) {
 func (s *Store) publish(height ledger.Height, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.height, s.empty = height, !ok
+	s.height, s.indexed = height, ok
 	close(s.advanced)
 	s.advanced = make(chan struct{})
 }

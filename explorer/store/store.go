@@ -49,7 +49,7 @@ type Store struct {
 
 	mu       sync.Mutex
 	height   ledger.Height // the cursor as known to this process; guarded by mu
-	empty    bool          // not even genesis is indexed; guarded by mu
+	indexed  bool          // at least genesis is indexed; guarded by mu
 	advanced chan struct{} // closed when the cursor moves; guarded by mu
 }
 
@@ -73,7 +73,7 @@ func OpenWithLog(ctx context.Context, where string, logger *slog.Logger) (*Store
 		err = s.migrate(ctx, cmp.Or(logger, slog.New(slog.DiscardHandler)))
 	}
 	if err == nil {
-		err = s.refresh(ctx)
+		s.height, s.indexed, err = Cursor(ctx, s)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("explorer database %s: %w", s.name, err), s.Close())
