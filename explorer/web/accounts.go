@@ -88,16 +88,7 @@ func (s *site) account(r *http.Request) (*view, error) {
 	if at != nil {
 		d.AtText = describeMoment(d.At, *at, balances.AsOf.Provisional)
 	}
-	if d.Selected, err = s.statementAsset(r, balances.Items, assetName); err != nil {
-		return nil, err
-	}
-	if d.Selected != nil {
-		page.Limit = statementRows
-		if err := s.accountMoney(r, d, page); err != nil {
-			return nil, err
-		}
-	}
-	if err := s.accountLists(ctx, d); err != nil {
+	if err := cmp.Or(s.accountMoney(r, d, page), s.accountLists(ctx, d)); err != nil {
 		return nil, err
 	}
 	return &view{name: "account", Title: "Account " + address.String()[:10] + "…", Nav: "accounts", Data: d}, nil
@@ -151,26 +142,22 @@ func describeMoment(typed string, at ledger.UnixTime, provisional bool) string {
 	return "at the end of " + typed + " (UTC)"
 }
 
-// statementAsset returns the requested asset, or by default the account's first asset with a
-// non-zero balance.
-func (s *site) statementAsset(r *http.Request, balances []query.Balance, name string) (*query.AssetRef, error) {
-	if name != "" {
-		asset, err := s.findAsset(r, name)
-		if err != nil {
-			return nil, err
-		}
-		return &asset.AssetRef, nil
-	}
-	for i := range balances {
-		if !balances[i].Total.IsZero() {
-			return &balances[i].AssetRef, nil
-		}
-	}
-	return nil, nil
-}
-
-// accountMoney fills in the statement and the chart.
+// accountMoney fills in the statement and the chart of the requested asset, or by default of the account's first
+// asset with a non-zero balance.
 func (s *site) accountMoney(r *http.Request, d *accountData, page query.Page) (err error) {
+	switch leading := d.Leading(); {
+	case d.Asset != "":
+		asset, err := s.findAsset(r, d.Asset)
+		if err != nil {
+			return err
+		}
+		d.Selected = &asset.AssetRef
+	case len(leading) > 0:
+		d.Selected = &leading[0].AssetRef
+	default:
+		return nil
+	}
+	page.Limit = statementRows
 	if d.Statement, err = s.readStatement(r, d.Address, d.Selected.Asset, d.Period, page, cardSummedLines); err != nil {
 		return err
 	}
