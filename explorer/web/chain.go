@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -43,12 +44,9 @@ func (s *site) block(r *http.Request) (*view, error) {
 	}
 	page.Ascending = true
 	height := ledger.Height(b.Height)
-	list, err := s.q.Transactions(r.Context(), query.TransactionFilter{Height: &height}, page)
-	if err != nil {
-		return nil, err
-	}
+	list, listErr := s.q.Transactions(r.Context(), query.TransactionFilter{Height: &height}, page)
 	events, err := s.q.BlockEvents(r.Context(), height, query.Page{Limit: describe.MaxSentences})
-	if err != nil {
+	if err := cmp.Or(listErr, err); err != nil {
 		return nil, err
 	}
 	d := &blockData{Block: b, Txs: list.Items, Pager: pagerOf(r, list.Next, list.AsOf), Events: events}
@@ -191,15 +189,13 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &transactionData{own: apikey.BindingOf(r.Context()), TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
-	if d.Effects, err = s.q.AllEvents(r.Context(), t); err != nil {
-		return nil, err
-	}
+	effects, effectsErr := s.q.AllEvents(r.Context(), t)
 	status, err := s.q.Status(r.Context())
-	if err != nil {
+	if err := cmp.Or(effectsErr, err); err != nil {
 		return nil, err
 	}
-	d.Provable = status.Height > t.Height
+	d := &transactionData{own: apikey.BindingOf(r.Context()), TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
+	d.Effects, d.Provable = effects, status.Height > t.Height
 	d.Encoding = map[string]string{
 		"native": "Native envelope, type 0x54", "legacy": "Ethereum transaction with EIP-155 protection", "dynamicFee": "Ethereum transaction, type 0x02",
 	}[t.Envelope]

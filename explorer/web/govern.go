@@ -110,12 +110,9 @@ type validatorsData struct {
 }
 
 func (s *site) validators(r *http.Request) (*view, error) {
-	v, err := s.q.Validators(r.Context())
-	if err != nil {
-		return nil, err
-	}
+	v, validatorsErr := s.q.Validators(r.Context())
 	outages, err := s.outages(r, nil)
-	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: &validatorsData{v, outages}}, err
+	return &view{name: "validators", Title: "Validators", Nav: "validators", Data: &validatorsData{v, outages}}, cmp.Or(validatorsErr, err)
 }
 
 type validatorData struct {
