@@ -33,10 +33,6 @@ type names struct {
 	refreshed time.Time
 }
 
-func newNames(q nameQueries) *names {
-	return &names{q: q, members: map[crypto.Address]string{}}
-}
-
 // Asset implements describe.Names.
 func (n *names) Asset(a crypto.Address) (describe.AssetName, bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
@@ -87,7 +83,7 @@ func (n *names) due() bool {
 func (n *names) replace(list []query.Member) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	clear(n.members)
+	n.members = map[crypto.Address]string{}
 	for _, m := range list {
 		n.members[m.Member] = m.Name
 	}

@@ -26,7 +26,7 @@ func (s *slowMembers) Members(context.Context) ([]query.Member, error) {
 func TestNamesDoNotHoldUpPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowMembers{asked: make(chan struct{}), answer: make(chan struct{})}
-		n, done := newNames(s), make(chan struct{})
+		n, done := &names{q: s}, make(chan struct{})
 		ask := func() {
 			go func() { n.Account(crypto.Address{1}); done <- struct{}{} }()
 			<-s.asked

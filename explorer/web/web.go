@@ -85,7 +85,7 @@ func New(o Options) http.Handler {
 func newSite(o Options) *site {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	s := &site{
-		q: o.Queries, names: newNames(o.Queries), files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
+		q: o.Queries, names: &names{q: o.Queries}, files: loadFiles(o.BasePath), openAPI: o.OpenAPI, proofs: o.Proofs,
 		root: o.BasePath, operator: o.OperatorName, log: o.Log, book: o.AddressBook, maySeeNames: o.MaySeeNames,
 	}
 	s.pages = parsePages(s.functions())
