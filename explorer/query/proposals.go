@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
@@ -144,12 +145,8 @@ func (p *Proposal) show(r *store.ProposalRecord, members map[crypto.Address]*sto
 	}
 	p.Votes = []Vote{}
 	for _, vote := range r.Votes {
-		p.Votes = append(p.Votes, Vote{vote.Member, name(vote.Member), choiceName(vote.Choice), at[vote.Cast]})
+		p.Votes = append(p.Votes, Vote{vote.Member, name(vote.Member), describe.Choice(vote.Choice), at[vote.Cast]})
 	}
-}
-
-func choiceName(c ledger.Choice) string {
-	return [...]string{"unknown", "yes", "no", "veto"}[c%4]
 }
 
 // Proposal.count tallies the votes of currently active members.
