@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -79,13 +80,9 @@ func scanDerivedEvent(scan store.Scanner) (e Event, err error) {
 
 // event reconstructs an event that is stored only as a movement.
 func (m *Movement) event(kind ledger.EventType) ledger.Event {
-	e := ledger.Event{Type: kind, Asset: m.Asset, Amount: m.Amount, Reference: m.Reference}
-	for at, a := range map[*crypto.Address]*crypto.Address{&e.From: m.From, &e.To: m.To, &e.Other: m.Hold} {
-		if a != nil {
-			*at = *a
-		}
-	}
-	return e
+	var none crypto.Address
+	return ledger.Event{Type: kind, Asset: m.Asset, Amount: m.Amount, Reference: m.Reference,
+		From: *cmp.Or(m.From, &none), To: *cmp.Or(m.To, &none), Other: *cmp.Or(m.Hold, &none)}
 }
 
 // AssetEvents lists an asset's events other than movements: pauses, changes of issuer and metadata,
