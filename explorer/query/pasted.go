@@ -2,6 +2,7 @@ package query
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -26,7 +27,6 @@ func (n partialHex) whole() bool {
 func hexIn(text string) (list []partialHex) {
 	const maxMatches = 20
 	text = strings.TrimFunc(text, func(r rune) bool { return r != '…' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
-	seen := map[partialHex]bool{}
 	for _, at := range hexWord.FindAllStringSubmatchIndex(text, -1) {
 		n := partialHex{begins: strings.ToLower(text[at[4]:at[5]])}
 		if at[6] >= 0 {
@@ -37,8 +37,7 @@ func hexIn(text string) (list []partialHex) {
 		case rest != "" && strings.IndexFunc(rest, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }) == 0: // an ordinary word that starts with hex digits
 		case len(n.begins)+len(n.ends) < minPrefix || len(n.begins) > 2*crypto.HashSize || len(n.ends) > 2*crypto.HashSize:
 		case at[2] < 0 && !alone && !n.whole():
-		case !seen[n] && len(list) < maxMatches:
-			seen[n] = true
+		case !slices.Contains(list, n) && len(list) < maxMatches:
 			list = append(list, n)
 		}
 	}
