@@ -6,7 +6,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -78,7 +77,7 @@ func scanBlock(scan store.Scanner) (b Block, err error) {
 
 // Status returns the status of the index.
 func (r *Reader) Status(ctx context.Context) (*Status, error) {
-	s, err := view(ctx, r, func(q *reading) *Status {
+	return view(ctx, r, func(q *reading) *Status {
 		s, checked := &Status{}, &Reconciliation{}
 		var chain, ms int64
 		q.find("the cursor", "SELECT p.network_id, p.chain_id, p.height, b.time_ms FROM progress p JOIN blocks b ON b.height = p.height WHERE p.id = 1",
@@ -91,16 +90,12 @@ func (r *Reader) Status(ctx context.Context) (*Status, error) {
 		q.row("differences", "SELECT count(*) FROM differences WHERE resolved = 0", nil, &s.Differences)
 		s.Predecessor = q.origin().predecessor
 		s.Successor = s.Predecessor != nil
+		r.lag(s)
+		if q.binding() != nil {
+			return s.ForBoundKey()
+		}
 		return s
 	})
-	if err != nil {
-		return nil, err
-	}
-	r.lag(s)
-	if apikey.BindingOf(ctx) != nil {
-		return s.ForBoundKey(), nil
-	}
-	return s, nil
 }
 
 // The index counts as behind if it lags by at least behindBlocks and its newest block is at least
