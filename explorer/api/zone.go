@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"sort"
@@ -32,11 +33,7 @@ func (z Zone) String() string { return z.location.String() }
 
 // At converts Unix seconds to a time in the zone.
 func (z Zone) At(seconds uint64) time.Time {
-	t := time.Unix(int64(seconds), 0).UTC()
-	if z.location == nil {
-		return t
-	}
-	return t.In(z.location)
+	return time.Unix(int64(seconds), 0).In(cmp.Or(z.location, time.UTC))
 }
 
 // offset returns the zone's offset from UTC, in seconds, at a Unix time.
