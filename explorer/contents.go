@@ -12,20 +12,16 @@ import (
 var flags = map[string]VoteFlag{"signed": VoteSigned, "nil": VoteNil, "missing": VoteMissing}
 
 // votes converts the votes of a commit.
-func votes(list []wire.CommitVote) ([]Vote, error) {
-	if len(list) == 0 {
-		return nil, nil
-	}
-	out := make([]Vote, len(list))
+func votes(list []wire.CommitVote) (out []Vote, err error) {
 	for i, v := range list {
-		if len(v.ConsensusAddress) != len(out[i].Validator) {
+		if len(v.ConsensusAddress) != len(ledger.ConsensusAddress{}) {
 			return nil, fmt.Errorf("vote %d has invalid consensus address %x", i, v.ConsensusAddress)
 		}
 		flag, ok := flags[v.Vote]
 		if !ok {
 			return nil, fmt.Errorf("vote %d has unknown value %q", i, v.Vote)
 		}
-		out[i] = Vote{ledger.ConsensusAddress(v.ConsensusAddress), v.Power, flag}
+		out = append(out, Vote{ledger.ConsensusAddress(v.ConsensusAddress), v.Power, flag})
 	}
 	return out, nil
 }
