@@ -96,11 +96,9 @@ type Index struct {
 	db      *store.Store
 	src     explorer.Source
 	o       Options
-	log     *slog.Logger
 	metrics *metrics
 
 	head atomic.Uint64 // the source's last known height
-	from *ledger.Height
 
 	wrote bool // the index has held the write lock at least once; owned by Run's goroutine
 
@@ -113,7 +111,7 @@ func New(db *store.Store, src explorer.Source, o Options) *Index {
 	o.Reconcile = cmp.Or(o.Reconcile, time.Minute)
 	o.AtOnce = max(o.AtOnce, 1)
 	o.Retry = cmp.Or(o.Retry, time.Second)
-	return &Index{db: db, src: src, o: o, log: o.Logger, metrics: newMetrics(o.Registry), from: o.From}
+	return &Index{db: db, src: src, o: o, metrics: newMetrics(o.Registry)}
 }
 
 // Head is the highest block that the source is known to have.
@@ -146,7 +144,7 @@ func (x *Index) Run(ctx context.Context) error {
 		if x.o.Fatal || fatal(err) && !(x.wrote && errors.Is(err, store.ErrBusy)) {
 			return err
 		}
-		x.log.Error("explorer indexing failed; retrying", "error", err, "in", wait)
+		x.o.Logger.Error("explorer indexing failed; retrying", "error", err, "in", wait)
 		x.metrics.errors.Inc()
 		if after, _ := x.db.Height(); after > before {
 			wait = x.o.Retry
@@ -235,7 +233,7 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 			return nil, 0, err
 		}
 	}
-	if from := x.from; from != nil {
+	if from := x.o.From; from != nil {
 		if ok && *from == 0 {
 			if err := empty(ctx, w); err != nil {
 				return nil, 0, err
@@ -247,7 +245,7 @@ func (x *Index) begin(ctx context.Context, w *store.Writer) (*state, ledger.Heig
 			}
 			height = *from - 1
 		}
-		x.from = nil // apply it only once
+		x.o.From = nil // apply it only once
 	}
 	if err := refreshHead(ctx, x.src, &x.head); err != nil {
 		return nil, 0, err
@@ -335,7 +333,7 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	x.problem.Store(nil)
 	x.metrics.committed(last.Height, x.Head(), blocks, txs, time.Since(started))
 	if full {
-		x.log.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
+		x.o.Logger.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func (x *Index) opening(ctx context.Context, s *state, b *explorer.Block) error 
 			return err
 		}
 		if done += len(events); done%logEvents < len(events) {
-			x.log.Info("indexing the opening state", "events", done)
+			x.o.Logger.Info("indexing the opening state", "events", done)
 		}
 	}
 	h.header(b, h.n, 0)

@@ -63,7 +63,7 @@ func (x *Index) comparePeriodically(ctx context.Context, out chan<- *comparison)
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
-			x.log.Warn("could not compare the explorer's index with the node's state", "error", err)
+			x.o.Logger.Warn("could not compare the explorer's index with the node's state", "error", err)
 		}
 		if c != nil && c.compared > 0 {
 			select {
@@ -277,7 +277,7 @@ func (x *Index) record(ctx context.Context, w *store.Writer, c *comparison) erro
 	}
 	for _, d := range c.found {
 		subject, _ := subjectOf(d.key)
-		x.log.Error("the explorer's index differs from the node's proven state: reindex with --from 0, and report a bug if the difference returns",
+		x.o.Logger.Error("the explorer's index differs from the node's proven state: reindex with --from 0, and report a bug if the difference returns",
 			"subject", subject, "key", fmt.Sprintf("%q", d.key), "height", d.height, "index", d.indexed, "proven", d.proven)
 		if err := recordDifference(ctx, w, c, subject, d); err != nil {
 			return err
