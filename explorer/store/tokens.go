@@ -66,17 +66,12 @@ const (
 // ProposalWords returns a proposal's distinct search words, from the names and text fields of its
 // actions.
 func ProposalWords(actions ledger.ActionList) []string {
-	seen := map[string]bool{}
-	var out []string
+	var words []string
 	for _, a := range actions {
-		for _, word := range tokens(describe.Spaced(a.ActionKind().String())+" "+actionText(a), ledger.MaxResolutionBytes) {
-			if !seen[word] {
-				seen[word] = true
-				out = append(out, word)
-			}
-		}
+		words = append(words, tokens(describe.Spaced(a.ActionKind().String())+" "+actionText(a), ledger.MaxResolutionBytes)...)
 	}
-	return out
+	slices.Sort(words)
+	return slices.Compact(words)
 }
 
 // actionText returns an action's user-supplied text.
