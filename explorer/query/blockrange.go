@@ -25,7 +25,7 @@ func (r *Reader) Parties(ctx context.Context, blocks BlockRange) (map[crypto.Add
 		parties, s := map[crypto.Address]bool{}, blocks.within(everything)
 		var payer, payee *crypto.Address
 		for range q.rows("the parties of movements", "SELECT payer, payee FROM movements WHERE position BETWEEN ? AND ?",
-			[]any{s.low, s.high}, orNil(&payer), orNil(&payee)) {
+			[]any{s.low, s.high}, store.OrNil(&payer), store.OrNil(&payee)) {
 			for _, party := range []*crypto.Address{payer, payee} {
 				if party != nil {
 					parties[*party] = true

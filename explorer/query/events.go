@@ -95,7 +95,7 @@ func (r *Reader) AssetEvents(ctx context.Context, asset crypto.Address, p Page) 
 	return view(ctx, r, func(q *reading) *List[Event] {
 		return page(q, l, p, func(scan store.Scanner) (e Event, err error) {
 			var at, ms int64
-			err = scan(&at, &e.Order, &ms, orNil(&e.Hash), store.Record(&e.Event))
+			err = scan(&at, &e.Order, &ms, store.OrNil(&e.Hash), store.Record(&e.Event))
 			e.Place = placeOf(at, ms)
 			return e, err
 		})

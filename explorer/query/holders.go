@@ -48,7 +48,7 @@ func (r *Reader) Holders(ctx context.Context, asset crypto.Address, p Page) (*Li
 
 func scanHolder(scan store.Scanner) (h Holder, err error) {
 	var record store.HolderRecord
-	err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held), store.Amount(&h.Total), orNil(&h.Member), store.Record(&record))
+	err = scan(store.Bytes(h.Account[:]), store.Amount(&h.Available), store.Amount(&h.Held), store.Amount(&h.Total), store.OrNil(&h.Member), store.Record(&record))
 	h.set(record)
 	return h, err
 }

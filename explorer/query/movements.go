@@ -58,7 +58,7 @@ func scanMovement(scan store.Scanner) (m Movement, err error) {
 	var at, ms int64
 	var tx *crypto.Hash
 	var raw movementRow
-	if err := scan(append([]any{&at, &ms, orNil(&tx), orNil(&raw.spender)}, raw.into()...)...); err != nil {
+	if err := scan(append([]any{&at, &ms, store.OrNil(&tx), store.OrNil(&raw.spender)}, raw.into()...)...); err != nil {
 		return m, err
 	}
 	if movement := raw.movement(placeOf(at, ms), tx); movement != nil {

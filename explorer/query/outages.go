@@ -168,7 +168,7 @@ func (p uptimePeriod) outage(scan store.Scanner) (Outage, error) {
 	var key []byte
 	var keyLeft, startMs, startClock int64
 	var endMs, endClock *int64
-	err := scan(&kind, &key, orNil(&o.Member), &o.Name, &o.StartHeight, &o.EndHeight, &keyLeft, &startMs, &endMs, &startClock, &endClock)
+	err := scan(&kind, &key, store.OrNil(&o.Member), &o.Name, &o.StartHeight, &o.EndHeight, &keyLeft, &startMs, &endMs, &startClock, &endClock)
 	if kind == store.PeriodOutage {
 		o.Kind, o.ConsensusAddress = "validator", new(wire.Bytes(key))
 	}

@@ -122,20 +122,6 @@ func scanNumber(scan store.Scanner) (n any, err error) {
 	return n, err
 }
 
-// nullable scans an address or hash column, and sets its destination to nil if the column is NULL.
-type nullable[T crypto.Address | crypto.Hash] struct{ at **T }
-
-func orNil[T crypto.Address | crypto.Hash](at **T) sql.Scanner { return nullable[T]{at} }
-
-// Scan implements sql.Scanner.
-func (n nullable[T]) Scan(value any) error {
-	*n.at = nil
-	if b, _ := value.([]byte); len(b) == len(*new(T)) {
-		*n.at = new(T(b))
-	}
-	return nil
-}
-
 // placeOf builds a Place from a chain position and the block's time in milliseconds.
 func placeOf(position int64, ms int64) Place {
 	p := store.Position(position)

@@ -79,7 +79,7 @@ type movementRow struct {
 }
 
 func (m *movementRow) into() []any {
-	return []any{&m.n, &m.kind, orNil(&m.asset), orNil(&m.payer), orNil(&m.payee), &m.amount, orNil(&m.hold), &m.reference, &m.holdReference}
+	return []any{&m.n, &m.kind, store.OrNil(&m.asset), store.OrNil(&m.payer), store.OrNil(&m.payee), &m.amount, store.OrNil(&m.hold), &m.reference, &m.holdReference}
 }
 
 // movement converts the row, or returns nil if it is empty. nameAssets adds the asset's symbol.
@@ -100,7 +100,7 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 func scanTransaction(scan store.Scanner) (t Transaction, err error) {
 	var position, ms, nonce, kind, envelope int64
 	var first movementRow
-	into := []any{&position, &ms, store.Bytes(t.Hash[:]), store.Bytes(t.Sender[:]), &nonce, &kind, &envelope, &t.Code, &t.SizeBytes, &t.Events, &t.Movements, &t.Memo, orNil(&first.spender)}
+	into := []any{&position, &ms, store.Bytes(t.Hash[:]), store.Bytes(t.Sender[:]), &nonce, &kind, &envelope, &t.Code, &t.SizeBytes, &t.Events, &t.Movements, &t.Memo, store.OrNil(&first.spender)}
 	if err := scan(append(into, first.into()...)...); err != nil {
 		return t, err
 	}

@@ -160,7 +160,7 @@ func (val *Validator) count(flag explorer.VoteFlag, height uint64) {
 
 // memberOf returns the member that uses or once used a consensus address.
 func (q *reading) memberOf(consensus []byte) (member *crypto.Address, name string) {
-	q.find("validator", "SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?", []any{consensus}, orNil(&member), &name)
+	q.find("validator", "SELECT m.member, m.name FROM validator_keys k JOIN members m ON m.member = k.member WHERE k.address = ?", []any{consensus}, store.OrNil(&member), &name)
 	return member, name
 }
 

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -59,6 +60,17 @@ func Bytes(into []byte) sql.Scanner {
 			return fmt.Errorf("%x has %d bytes, want %d", b, len(b), len(into))
 		}
 		copy(into, b)
+		return nil
+	})
+}
+
+// OrNil reads an address or a hash. Its target becomes nil if the value is NULL.
+func OrNil[T crypto.Address | crypto.Hash](into **T) sql.Scanner {
+	return scan(func(value any) error {
+		*into = nil
+		if b, _ := value.([]byte); len(b) == len(*new(T)) {
+			*into = new(T(b))
+		}
 		return nil
 	})
 }
