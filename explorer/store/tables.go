@@ -1,5 +1,7 @@
 package store
 
+import "slices"
+
 // The tables, with their columns in the order that Writer.Add expects.
 var (
 	Progress         = &Table{"progress", []string{"id", "network_id", "network_hash", "chain_id", "settlement", "height"}, nil}
@@ -30,6 +32,10 @@ var (
 	Members    = &Table{"members", []string{"member", "name", "record"}, []string{"member"}}
 	Proposals  = &Table{"proposals", []string{"proposal", "proposer", "status", "record"}, []string{"proposal"}}
 	Allowances = &Table{"allowances", []string{"allowance", "owner", "spender", "ended", "record"}, []string{"allowance"}}
+
+	// Captures is the movements table with the additional columns of a capture. Other movements omit these columns,
+	// so that they add nothing to the cost of writing a transfer.
+	Captures = &Table{Movements.name, slices.Concat(Movements.columns, []string{"hold_reference", "hold_reference_key"}), nil}
 
 	// NewAccounts and NewHolds accept only rows that do not exist yet.
 	NewAccounts = &Table{Accounts.name, Accounts.columns, nil}
