@@ -70,11 +70,7 @@ func Online(ctx context.Context, node *client.Client) Describer {
 		}),
 		findAllowance: cached(func(id ledger.AllowanceID) (*wire.Allowance, bool) {
 			allowance, err := node.Allowance(ctx, id)
-			if err != nil {
-				return nil, false
-			}
-			record := allowance.Record()
-			return allowance, record.ID() == id
+			return allowance, err == nil && allowance.Record().ID() == id
 		}),
 		issuerBalance: func(asset *wire.Asset) *ledger.Amount {
 			b, err := node.Balance(ctx, asset.Issuer, asset.Asset, nil)
