@@ -29,9 +29,7 @@ type OrderedParams struct {
 }
 
 func (p OrderedParams) page() query.Page {
-	page := p.PageParams.page()
-	page.Ascending = p.Order == "asc"
-	return page
+	return query.Page{Limit: p.Limit, Cursor: p.Cursor, Ascending: p.Order == "asc"}
 }
 
 // PeriodParams select a period of block times.
