@@ -218,7 +218,7 @@ func transcript(t *testing.T, r *Reader, coin crypto.Address) (answers []any) {
 	for _, f := range []TransactionFilter{{}, {Sender: &alice}, {Kind: "transfer"}, {Height: new(ledger.Height(3))}} {
 		follow("", func(p Page) (any, error) { return r.Transactions(ctx, f, p) })
 	}
-	forged := newCursor('h').number(1 << 40).text(nil).pinnedTo(4).String()
+	forged := newCursor('h', int64(1<<40), []byte{}).pinnedTo(4).String()
 	for _, f := range []HoldFilter{{}, {Asset: &coin}, {Status: "open"}} {
 		follow(forged, func(p Page) (any, error) { return r.Holds(ctx, f, p) })
 	}

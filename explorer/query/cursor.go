@@ -18,32 +18,34 @@ const pinnedLetter = '@'
 // maxCursor limits the length of cursors, which are untrusted input.
 const maxCursor = 400
 
-type cursor struct{ bytes []byte }
+type cursor []byte
 
-func newCursor(list byte) *cursor { return &cursor{[]byte{list}} }
-
-func (c *cursor) number(n int64) *cursor {
-	c.bytes = binary.BigEndian.AppendUint64(c.bytes, uint64(n))
+// newCursor returns a list's cursor for the given sort keys, each an int64 or a []byte.
+func newCursor(list byte, keys ...any) cursor {
+	c := cursor{list}
+	for _, key := range keys {
+		switch key := key.(type) {
+		case int64:
+			c = binary.BigEndian.AppendUint64(c, uint64(key))
+		case []byte:
+			c = append(append(c, byte(len(key))), key...)
+		}
+	}
 	return c
 }
 
-func (c *cursor) text(b []byte) *cursor {
-	c.bytes = append(append(c.bytes, byte(len(b))), b...)
-	return c
-}
-
-func (c *cursor) String() string { return base64.RawURLEncoding.EncodeToString(c.bytes) }
+func (c cursor) String() string { return base64.RawURLEncoding.EncodeToString(c) }
 
 // pinnedTo returns a copy of the cursor that is pinned to the block at height.
-func (c *cursor) pinnedTo(height uint64) *cursor {
-	return &cursor{append(newCursor(pinnedLetter).number(int64(height)).bytes, c.bytes...)}
+func (c cursor) pinnedTo(height uint64) cursor {
+	return append(newCursor(pinnedLetter, int64(height)), c...)
 }
 
 // splitPinned is the inverse of pinnedTo; ok is false if text is not a pinned cursor.
 func splitPinned(text string) (height ledger.Height, plain string, ok bool) {
 	c := parseCursor(pinnedLetter, text)
 	height = ledger.Height(c.number())
-	return height, (&cursor{c.rest}).String(), !c.bad && len(c.rest) > 0
+	return height, cursor(c.rest).String(), !c.bad && len(c.rest) > 0
 }
 
 // cursorReader parses a cursor. After the first error, it returns zero values.

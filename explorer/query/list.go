@@ -174,15 +174,7 @@ func (q *reading) after(l *list, p Page) (keys []any) {
 
 // reading.next returns the cursor for the page that starts after a given row.
 func (q *reading) next(l *list, keys []any) *string {
-	c := newCursor(l.letter)
-	for _, key := range keys {
-		switch key := key.(type) {
-		case int64:
-			c.number(key)
-		case []byte:
-			c.text(key)
-		}
-	}
+	c := newCursor(l.letter, keys...)
 	if q.pinNext {
 		c = c.pinnedTo(q.newest().Height)
 	}

@@ -142,7 +142,7 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 		pages(t, 1, true, func(p Page) (*List[Account], error) { return r.Accounts(ctx, f, p) })
 	}
 	for _, f := range []AllowanceFilter{{}, {Owner: &alice}, {Spender: &alice}, {Owner: &member, Spender: &alice}} {
-		for _, cursor := range []string{"", newCursor('l').text(alice[:]).String()} {
+		for _, cursor := range []string{"", newCursor('l', alice[:]).String()} {
 			if _, err := r.Allowances(ctx, f, Page{Cursor: cursor}); err != nil {
 				t.Fatal(err)
 			}
@@ -163,11 +163,11 @@ func askLists(t *testing.T, r *Reader, asset crypto.Address, from ledger.UnixTim
 func askOutdated(t *testing.T, r *Reader, chain *explorertest.Chain) {
 	t.Helper()
 	for _, height := range []uint64{20, uint64(chain.Top()) - 1} {
-		holders := newCursor('H').text([]byte{0xff}).text(nil).pinnedTo(height)
+		holders := newCursor('H', []byte{0xff}, []byte{}).pinnedTo(height)
 		if _, err := r.Holders(t.Context(), chain.Network().Settlement, Page{Cursor: holders.String()}); err != nil {
 			t.Fatal(err)
 		}
-		holds := newCursor('h').number(0).text(nil).pinnedTo(height)
+		holds := newCursor('h', int64(0), []byte{}).pinnedTo(height)
 		if _, err := r.Holds(t.Context(), HoldFilter{Status: "open"}, Page{Cursor: holds.String(), Ascending: true}); err != nil {
 			t.Fatal(err)
 		}
@@ -291,7 +291,7 @@ func TestHoldersSeekPastEqualBalances(t *testing.T) {
 	r, db := indexed(t, explorertest.SQLite(t), chain)
 	spy := asked{db, new(sync.Mutex), map[string][]any{}}
 	r.db = spy
-	cursor := newCursor('H').text([]byte{0xff}).text([]byte{0xff}).pinnedTo(uint64(chain.Top()))
+	cursor := newCursor('H', []byte{0xff}, []byte{0xff}).pinnedTo(uint64(chain.Top()))
 	if _, err := r.Holders(t.Context(), chain.Network().Settlement, Page{Cursor: cursor.String()}); err != nil {
 		t.Fatal(err)
 	}

@@ -92,10 +92,10 @@ func benchmarkOpening(b *testing.B, db *store.Store) {
 
 	r, ctx, coin, account := New(db, nil), b.Context(), chain.Network().Settlement, source.account(b.N/2)
 	middle := int64(source.Len() - b.N/2)
-	deep := newCursor('m').number(0).number(middle).String()
+	deep := newCursor('m', int64(0), middle).String()
 	for name, query := range map[string]func() (any, error){
 		"events": func() (any, error) {
-			return r.BlockEvents(ctx, 0, Page{Cursor: newCursor('e').number(middle).String()})
+			return r.BlockEvents(ctx, 0, Page{Cursor: newCursor('e', middle).String()})
 		},
 		"account": func() (any, error) { return r.Movements(ctx, MovementFilter{Account: &account}, Page{}) },
 		"older":   func() (any, error) { return r.Movements(ctx, MovementFilter{Asset: &coin}, Page{Cursor: deep}) },

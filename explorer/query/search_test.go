@@ -241,8 +241,8 @@ func TestWrongPages(t *testing.T) {
 			if err := read(Page{}); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
-			for _, p := range []Page{{Limit: -1}, {Limit: MaxLimit + 1}, {Cursor: "x"}, {Cursor: "!!"}, {Cursor: newCursor('?').number(1).String()},
-				{Cursor: newCursor('t').number(-5).String()}, {Cursor: strings.Repeat("A", 10_000)}, {Cursor: "'; DROP TABLE blocks"}} {
+			for _, p := range []Page{{Limit: -1}, {Limit: MaxLimit + 1}, {Cursor: "x"}, {Cursor: "!!"}, {Cursor: newCursor('?', int64(1)).String()},
+				{Cursor: newCursor('t', int64(-5)).String()}, {Cursor: strings.Repeat("A", 10_000)}, {Cursor: "'; DROP TABLE blocks"}} {
 				var invalid *InvalidError
 				if err := read(p); !errors.As(err, &invalid) {
 					t.Errorf("%s takes %+v: %v", name, fmt.Sprintf("%.60v", p), err)
@@ -255,13 +255,13 @@ func TestWrongPages(t *testing.T) {
 // Cursors from anywhere are read or refused, and never crash.
 func FuzzCursor(tf *testing.F) {
 	f := fuzztest.New(tf)
-	f.Add(newCursor('t').number(7).text([]byte("abc")).String())
+	f.Add(newCursor('t', int64(7), []byte("abc")).String())
 	f.Add("")
 	f.Add("dA")
 	f.Fuzz(func(t *testing.T, text string) {
 		p := parseCursor('t', text)
 		n, b := p.number(), p.text()
-		if p.end() == nil && text != "" && newCursor('t').number(n).text(b).String() != text {
+		if p.end() == nil && text != "" && newCursor('t', n, b).String() != text {
 			t.Fatalf("%q is read as %d, %x", text, n, b)
 		}
 	})

@@ -139,7 +139,7 @@ func TestCursorsAfterNewBlocks(t *testing.T) {
 		if got, want := len(txs.rest(t, Page{Limit: 5, Ascending: true, Cursor: successor})), len(everyTx(chain))-2; got != want {
 			t.Errorf("a cursor from 0.2.0 leads to %d transactions, want %d", got, want)
 		}
-		ahead := newCursor('t').number(0).pinnedTo(uint64(chain.Top()) + 1).String()
+		ahead := newCursor('t', int64(0)).pinnedTo(uint64(chain.Top()) + 1).String()
 		if _, err := txs(Page{Cursor: ahead}); !errors.As(err, new(*InvalidError)) {
 			t.Errorf("a cursor from an explorer that is ahead: %v", err)
 		}
