@@ -132,15 +132,12 @@ func (s *site) validator(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, invalidParam("validator", err.Error())
 	}
-	heatMap, err := s.q.HeatMap(ctx, address, query.UptimeWindow)
-	if err != nil {
-		return nil, err
-	}
+	heatMap, heatMapErr := s.q.HeatMap(ctx, address, query.UptimeWindow)
 	uptime, uptimeErr := s.q.Uptime(ctx, address)
 	outages, outagesErr := s.outages(r, &address)
 	power, powerErr := s.q.PowerHistory(ctx, address, query.Page{Limit: rows})
 	all, err := s.q.Validators(ctx)
-	if err := cmp.Or(uptimeErr, outagesErr, powerErr, err); err != nil {
+	if err := cmp.Or(heatMapErr, uptimeErr, outagesErr, powerErr, err); err != nil {
 		return nil, err
 	}
 	d := &validatorData{HeatMap: heatMap, Uptime: uptime, Outages: outages, Power: power, Summary: summarizeVotes(heatMap.Votes)}
