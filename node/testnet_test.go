@@ -72,9 +72,7 @@ func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 	if net.files, err = layout.Open(&net.o); err != nil {
 		t.Fatal(err)
 	}
-	if net.keys, err = layout.Keys(); err != nil {
-		t.Fatal(err)
-	}
+	net.keys = layout.Keys()
 	t.Cleanup(func() {
 		net.stop()
 		net.files.Unlock()

@@ -77,19 +77,15 @@ func (d *demo) run(ctx context.Context) {
 }
 
 // deriveKeys derives the keys of the funded accounts, and the admin and firm keys of each validator's member.
-func (d *demo) deriveKeys() (err error) {
-	if d.keys, err = layout.Keys(); err != nil {
-		return err
-	}
+func (d *demo) deriveKeys() error {
 	validators, err := d.node.Backend().Validators()
 	if err != nil {
 		return err
 	}
-	if d.admins, err = layout.DeriveKeys(layout.FirstAdmin, len(validators.Items)); err != nil {
-		return err
-	}
-	d.firms, err = layout.DeriveKeys(demoFirstFirm, len(d.admins))
-	return err
+	d.keys = layout.Keys()
+	d.admins = layout.DeriveKeys(layout.FirstAdmin, len(validators.Items))
+	d.firms = layout.DeriveKeys(demoFirstFirm, len(d.admins))
+	return nil
 }
 
 // demoTexts are the formats of the payments' references and memos.

@@ -42,11 +42,7 @@ func describe(o Options, network *ledger.Network) Description {
 		d.RPC = append(d.RPC, "http://"+o.Address(i, 0))
 		d.Metrics = append(d.Metrics, "http://"+o.Address(i, layout.MetricsPorts)+"/metrics")
 	}
-	keys, err := layout.Keys()
-	if err != nil {
-		panic("devnet: cannot derive keys from the built-in mnemonic: " + err.Error())
-	}
-	for _, key := range keys {
+	for _, key := range layout.Keys() {
 		d.Accounts = append(d.Accounts, Account{key.Address(), "0x" + hex.EncodeToString(key.Bytes())})
 	}
 	for i, a := range layout.Assets {

@@ -238,10 +238,7 @@ func (f *Files) create(l Network) error {
 	var random [4]byte
 	rand.Read(random[:]) // never fails
 	record := recordContent{Format: format, NetworkID: "devnet-" + hex.EncodeToString(random[:]), Validators: l.Validators}
-	founding, err := initialState(record.NetworkID)
-	if err != nil {
-		return err
-	}
+	founding := initialState(record.NetworkID)
 	founding.Protocol = l.Protocol
 	for i := range l.Validators {
 		c, err := f.CreateMember(i, l.Address(i, PeerPorts), record.NetworkID)
@@ -265,10 +262,7 @@ func (f *Files) create(l Network) error {
 // CreateMember creates validator i's home directory and admin key, and returns its card.
 func (f *Files) CreateMember(i int, address, networkID string) (*card.Card, error) {
 	home := f.Home(i)
-	admin, err := mnemonic.Derive(Mnemonic, "", FirstAdmin+uint32(i))
-	if err != nil {
-		return nil, fmt.Errorf("derive the admin key of validator %d: %w", i, err)
-	}
+	admin := DeriveKeys(FirstAdmin+uint32(i), 1)[0]
 	organisation := nodehome.Organisation{Name: "Devnet " + strconv.Itoa(i+1), Admin: admin.Address()}
 	identity, err := nodehome.InitMember(home, config.Default(), organisation, func(dir string) error {
 		return atomicfile.WriteFile(filepath.Join(dir, AdminFile), 0o600, []byte(hex.EncodeToString(admin.Bytes())+"\n"))
@@ -295,13 +289,10 @@ func (f *Files) readIdentities(validators int) error {
 }
 
 // initialState returns a devnet's parameters, assets, accounts and balances.
-func initialState(networkID string) (genesis.Founding, error) {
+func initialState(networkID string) genesis.Founding {
 	f := genesis.Founding{NetworkID: networkID, Settlement: Assets[0].Symbol, Params: ledger.NewGenesisParams(ledger.DefaultParams())}
 	f.Params.AccountPolicy = ledger.PolicyOpen.String()
-	keys, err := Keys()
-	if err != nil {
-		return f, err
-	}
+	keys := Keys()
 	for _, key := range keys {
 		f.Accounts = append(f.Accounts, ledger.GenesisAccount{Address: key.Address()})
 	}
@@ -309,29 +300,27 @@ func initialState(networkID string) (genesis.Founding, error) {
 		f.Assets = append(f.Assets, ledger.GenesisAsset{
 			Symbol: a.Symbol, Name: a.name, Decimals: a.Decimals, Issuer: keys[0].Address(),
 		})
-		amount, err := ledger.ParseAmount(a.balance)
-		if err != nil {
-			return f, fmt.Errorf("balance of %s: %w", a.Symbol, err)
-		}
+		amount, _ := ledger.ParseAmount(a.balance) // a constant, far below 2^128
 		for _, key := range keys {
 			f.Balances = append(f.Balances, ledger.GenesisBalance{Account: key.Address(), Symbol: a.Symbol, Amount: amount})
 		}
 	}
-	return f, nil
+	return f
 }
 
 // Keys returns the private keys of the funded accounts, in derivation order.
-func Keys() ([]*crypto.PrivateKey, error) { return DeriveKeys(0, Accounts) }
+func Keys() []*crypto.PrivateKey { return DeriveKeys(0, Accounts) }
 
-// DeriveKeys returns `count` consecutive keys of Mnemonic, starting at index `first`.
-func DeriveKeys(first uint32, count int) ([]*crypto.PrivateKey, error) {
+// DeriveKeys returns `count` consecutive keys of Mnemonic, starting at index `first`. It panics if an index exceeds
+// mnemonic.MaxIndex.
+func DeriveKeys(first uint32, count int) []*crypto.PrivateKey {
 	keys := make([]*crypto.PrivateKey, count)
 	for i := range keys {
 		key, err := mnemonic.Derive(Mnemonic, "", first+uint32(i))
 		if err != nil {
-			return nil, fmt.Errorf("derive account %d: %w", first+uint32(i), err)
+			panic("devnet: cannot derive keys from the built-in mnemonic: " + err.Error())
 		}
 		keys[i] = key
 	}
-	return keys, nil
+	return keys
 }
