@@ -13,11 +13,11 @@ import (
 	"net/url"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/config/atomicfile"
@@ -125,29 +125,25 @@ func (s *Sender) Needs() map[string]uint64 {
 // Run sends deliveries until ctx ends. It returns an error only if it cannot read the chain or write a
 // cursor.
 func (s *Sender) Run(ctx context.Context) error {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	defer s.client.CloseIdleConnections()
-	var all sync.WaitGroup
-	failures := make([]error, len(s.hooks))
-	for i, w := range s.hooks {
-		all.Go(func() {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, w := range s.hooks {
+		group.Go(func() error {
 			err := w.run(ctx)
 			if errors.Is(err, feed.ErrNotKept) {
 				w.setStuck(StuckPruned)
 				// Stop this webhook, because continuing would skip notices. The other webhooks keep running.
 				w.log.Error("the webhook has stopped because the blocks after its cursor are not retained; "+
 					"fetch the missed notices from another node, then advance the cursor file and restart the node", "err", err, "file", w.file.path)
-				return
+				return nil
 			}
-			if ctx.Err() == nil {
-				failures[i] = fmt.Errorf("webhook %s: %w", w.Name, err)
-				stop()
+			if ctx.Err() != nil {
+				return nil
 			}
+			return fmt.Errorf("webhook %s: %w", w.Name, err)
 		})
 	}
-	all.Wait()
-	return errors.Join(failures...)
+	return group.Wait()
 }
 
 // run sends to one webhook until ctx ends, or something fails.
