@@ -18,8 +18,8 @@ import (
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/config/textfile"
-	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -230,11 +230,11 @@ func fillFlags(c *cobra.Command) error {
 	case rpc.Changed:
 		return checkAddresses(rpc, "--rpc", exitUsage)
 	case fromHome:
-		url, err := rpcURL(home.Value.String())
+		settings, err := nodecmd.LoadConfig(home.Value.String())
 		if err != nil {
 			return err
 		}
-		return rpc.Value.Set(url)
+		return rpc.Value.Set(doctor.RPCURL(settings.RPC))
 	}
 	// Commands that can run without a node ignore $TALLY_RPC.
 	if urls, set := os.LookupEnv(rpcVariable); set && rpc.DefValue != noAddress {
@@ -261,19 +261,6 @@ func checkAddresses(rpc *pflag.Flag, source string, code int) error {
 		}
 	}
 	return nil
-}
-
-// rpcURL returns the local JSON-RPC address of the node in home.
-func rpcURL(home string) (string, error) {
-	settings, err := nodecmd.LoadConfig(home)
-	if err != nil {
-		return "", err
-	}
-	scheme := "http"
-	if settings.RPC.TLSCert != "" {
-		scheme = "https"
-	}
-	return api.LocalURL(scheme, settings.RPC.Listen), nil
 }
 
 const (

@@ -18,6 +18,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/upgrade"
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
@@ -63,21 +64,21 @@ func (e *evidence) query(ctx context.Context, o Options) {
 	if listen := e.settings.Metrics.Listen; listen != "" {
 		metrics.Go(func() error { return e.queryMetrics(ctx, api.LocalURL("http", listen)) })
 	}
-	url := o.RPC
-	if url == "" {
-		scheme := "http"
-		if e.settings.RPC.TLSCert != "" {
-			scheme = "https"
-		}
-		url = api.LocalURL(scheme, e.settings.RPC.Listen)
-	}
-	err := e.queryRPC(ctx, o.Client, url)
+	err := e.queryRPC(ctx, o.Client, cmp.Or(o.RPC, RPCURL(e.settings.RPC)))
 	if err := metrics.Wait(); err != nil {
 		e.serverErrors = append(e.serverErrors, serverError{"metrics", err})
 	}
 	if err != nil {
 		e.serverErrors = append(e.serverErrors, serverError{"JSON-RPC", err})
 	}
+}
+
+// RPCURL returns the URL at which a node's JSON-RPC server is reached from the same machine.
+func RPCURL(c config.RPC) string {
+	if c.TLSCert != "" {
+		return api.LocalURL("https", c.Listen)
+	}
+	return api.LocalURL("http", c.Listen)
 }
 
 // queryMetrics reads /readyz and /metrics.
