@@ -173,14 +173,12 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 }
 
 // inspectData determines whether the node is running, and reads the node's databases if the node is stopped.
-func (e *evidence) inspectData() error {
+func (e *evidence) inspectData() (err error) {
 	if _, err := os.Stat(filepath.Join(e.home.LedgerDir(), "lock")); errors.Is(err, fs.ErrNotExist) {
 		e.empty, e.stored = true, readStoredChain(e.home)
 		return nil
 	}
-	running, err := datadir.InUse(e.home)
-	if err != nil || running {
-		e.running = running
+	if e.running, err = datadir.InUse(e.home); err != nil || e.running {
 		return err
 	}
 	if e.stores, err = inspectStores(e.home); err != nil && !errors.Is(err, store.ErrLocked) {

@@ -261,11 +261,8 @@ func signedBy(ctx context.Context, c *client.Client, height uint64, validator []
 func votersAt(ctx context.Context, c *client.Client, height uint64) map[string]bool {
 	out := map[string]bool{}
 	block, err := c.SignedBlock(ctx, ledger.Height(height))
-	if err != nil {
-		return out
-	}
 	var set cmtproto.ValidatorSet
-	if set.Unmarshal(block.Validators) != nil {
+	if err != nil || set.Unmarshal(block.Validators) != nil {
 		return out
 	}
 	for _, v := range set.Validators {
