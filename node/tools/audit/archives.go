@@ -41,23 +41,20 @@ func (s Archives) Blocks(ctx context.Context, from, to ledger.Height, use func(*
 			last = min(last, p.Last)
 		}
 		hashes := map[ledger.Height]crypto.Hash{}
-		err := parts[0].blocks(ctx, next, last, func(b *archive.Block) error {
-			hashes[ledger.Height(b.Height)] = crypto.Hash(b.Hash())
-			return use(b)
-		})
-		for _, p := range parts[1:] {
-			if err != nil {
-				break
-			}
-			err = p.blocks(ctx, next, last, func(b *archive.Block) error {
+		for i, p := range parts {
+			err := p.blocks(ctx, next, last, func(b *archive.Block) error {
+				if i == 0 { // the other archives are compared with this one
+					hashes[ledger.Height(b.Height)] = crypto.Hash(b.Hash())
+					return use(b)
+				}
 				if hashes[ledger.Height(b.Height)] != crypto.Hash(b.Hash()) {
 					return differs(b.Height, Record, "the block differs between %s and %s", p.of.Dir, parts[0].of.Dir)
 				}
 				return nil
 			})
-		}
-		if err != nil {
-			return err
+			if err != nil {
+				return err
+			}
 		}
 		next = last + 1
 	}
