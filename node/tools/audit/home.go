@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -137,12 +138,9 @@ func (s *Home) compareResults(o *Outcome) error {
 // are unused.
 func (s *Home) compareState(state sm.State) error {
 	height := state.LastBlockHeight
-	since, err := comet.ValidatorsSince(s.StateDB, height+2)
-	if err != nil {
-		return err
-	}
-	paramsSince, err := comet.ParamsSince(s.StateDB, height+1)
-	if err != nil {
+	since, validatorsErr := comet.ValidatorsSince(s.StateDB, height+2)
+	paramsSince, paramsErr := comet.ParamsSince(s.StateDB, height+1)
+	if err := cmp.Or(validatorsErr, paramsErr); err != nil {
 		return err
 	}
 	state.LastHeightValidatorsChanged, state.LastHeightConsensusParamsChanged = since, paramsSince

@@ -93,24 +93,20 @@ func homeSource(home nodehome.Dir, chain comet.Chain) (s *Home, err error) {
 	if s.State, err = chain.States.Load(); err != nil {
 		return nil, fmt.Errorf("read CometBFT's state in %s: %w", home.DataDir(), err)
 	}
-	if s.Ledger, err = store.OpenCopy(home.LedgerDir()); err != nil {
-		return nil, err
-	}
-	return s, nil
+	s.Ledger, err = store.OpenCopy(home.LedgerDir())
+	return s, err
 }
 
 // OfArchives audits the blocks in archives, which must all belong to one network.
-func OfArchives(ctx context.Context, archives []*archive.Archive, o Request) (*Report, error) {
+func OfArchives(ctx context.Context, archives []*archive.Archive, o Request) (_ *Report, err error) {
+	if o.Genesis == nil {
+		if o.Genesis, err = genesis.Read(archives[0].GenesisFile()); err != nil {
+			return nil, err
+		}
+	}
 	first, last := archives[0].First(), ledger.Height(0)
 	var names []string
 	for _, a := range archives {
-		if o.Genesis == nil {
-			g, err := genesis.Read(a.GenesisFile())
-			if err != nil {
-				return nil, err
-			}
-			o.Genesis = g
-		}
 		if err := a.Of(o.Genesis); err != nil {
 			return nil, err
 		}

@@ -106,11 +106,10 @@ func (a *auditor) resume() (bool, error) {
 
 // removeSaved deletes the saved state, starting with the file that marks it as complete.
 func (a *auditor) removeSaved() error {
-	err := os.RemoveAll(a.progressFile())
-	if err == nil {
-		err = errors.Join(os.RemoveAll(a.savedDir()), os.RemoveAll(a.ledgerDir()))
+	if err := os.RemoveAll(a.progressFile()); err != nil {
+		return err
 	}
-	return err
+	return errors.Join(os.RemoveAll(a.savedDir()), os.RemoveAll(a.ledgerDir()))
 }
 
 // removeDir removes the locked work directory of a finished audit, unless the directory contains
