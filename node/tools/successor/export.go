@@ -59,17 +59,13 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 		return nil, err
 	}
 	err = inWorkDir(output+".partial", func(work string) error {
-		if err := old.checkSpace(work); err != nil {
-			return err
-		}
-		staged := filepath.Join(work, stagedName)
 		if report, err = old.export(ctx, o, terms, work); err != nil {
 			return err
 		}
 		if err := report.checkAbandoned(o.AbandonMembers); err != nil {
 			return err
 		}
-		return atomicfile.Rename(staged, output)
+		return atomicfile.Rename(filepath.Join(work, stagedName), output)
 	})
 	return report, disk.Advise(err, filepath.Dir(output))
 }
@@ -100,9 +96,6 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 		return nil, err
 	}
 	defer os.RemoveAll(work)
-	if err := old.checkSpace(work); err != nil {
-		return nil, err
-	}
 	terms := genesis.Succession{NetworkID: g.Network.ID, ChainID: g.Network.ChainID, Time: g.Doc.GenesisTime, Cards: g.Cards}
 	if report, err = old.export(ctx, o, terms, work); err != nil {
 		return nil, disk.Advise(err, work)
@@ -151,6 +144,9 @@ func inWorkDir(dir string, use func(dir string) error) error {
 
 // export re-executes the predecessor's last blocks, and writes all output into a subdirectory of `work`.
 func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succession, work string) (*Report, error) {
+	if err := p.checkSpace(work); err != nil {
+		return nil, err
+	}
 	dir := filepath.Join(work, stagedName)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, err
@@ -183,11 +179,9 @@ func (p *predecessor) export(ctx context.Context, o Options, terms genesis.Succe
 		return nil, err
 	}
 	// The files are read back as a node reads them, which also checks the cards against the state.
-	summary, err := genesis.Describe(filepath.Join(dir, GenesisName))
-	if err != nil {
+	if report.Report, err = genesis.Describe(filepath.Join(dir, GenesisName)); err != nil {
 		return nil, err
 	}
-	report.Report = summary
 	return report, report.write(dir)
 }
 
