@@ -120,16 +120,16 @@ func withPolicyHint(ctx context.Context, node *client.Client, err error) error {
 	if !ok || f.hint != noAccountHint {
 		return err
 	}
-	f.hint = cmp.Or(policyHints[readAccountPolicy(ctx, node)], f.hint)
+	f.hint = cmp.Or(policyHints[ledger.AccountPolicy(readParameter(ctx, node, "accountPolicy"))], f.hint)
 	return err
 }
 
-// readAccountPolicy returns the network's account policy, or 0 if the node does not report it.
-func readAccountPolicy(ctx context.Context, node *client.Client) ledger.AccountPolicy {
+// readParameter returns the value of one of the network's parameters, or 0 if the node does not report it.
+func readParameter(ctx context.Context, node *client.Client, name string) uint64 {
 	if params, err := node.Params(ctx); err == nil {
 		for _, p := range params.Parameters {
-			if p.Name == "accountPolicy" {
-				return ledger.AccountPolicy(p.Value)
+			if p.Name == name {
+				return p.Value
 			}
 		}
 	}

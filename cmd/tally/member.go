@@ -169,17 +169,12 @@ func cooldownHint(ctx context.Context, n *client.Client, member crypto.Address) 
 	if err != nil || m.RotatedAt == 0 {
 		return ""
 	}
-	p, err := n.Params(ctx)
-	if err != nil {
+	cooldown := readParameter(ctx, n, "keyRotationCooldown")
+	if cooldown == 0 {
 		return ""
 	}
-	for _, item := range p.Parameters {
-		if item.Name == "keyRotationCooldown" {
-			return fmt.Sprintf("the key was last rotated at %s, and can be rotated again from %s (keyRotationCooldown is %d seconds)",
-				describe.UTC(m.RotatedAt), describe.UTC(m.RotatedAt+item.Value), item.Value)
-		}
-	}
-	return ""
+	return fmt.Sprintf("the key was last rotated at %s, and can be rotated again from %s (keyRotationCooldown is %d seconds)",
+		describe.UTC(m.RotatedAt), describe.UTC(m.RotatedAt+cooldown), cooldown)
 }
 
 // cardFlags are the flags of `tally member card`.

@@ -164,7 +164,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if p.flags.resume && !p.run.Resumed {
 		return errNothingToResume
 	}
-	p.mayCreateAccounts = review.BoundKey && readAccountPolicy(ctx, p.node) != ledger.PolicyAdmitted
+	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
 	p.printSummary(review)
 	if obstacle := p.obstacle(review); obstacle != nil || p.flags.dryRun {
 		return cmp.Or(p.printResults(review), obstacle)
