@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -121,10 +122,7 @@ func newArchiveVerify() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *document == "" {
-			*document = a.GenesisFile()
-		}
-		g, err := genesis.Read(*document)
+		g, err := genesis.Read(cmp.Or(*document, a.GenesisFile()))
 		if err != nil {
 			return exitError(exitConfig, disk.Advise(err, a.Dir), "specify the network's genesis document with --genesis")
 		}

@@ -115,9 +115,7 @@ func (f *createFlags) founding(cards []*card.Card) (genesis.Founding, error) {
 			return founding, exitError(exitConfig, err, "")
 		}
 	}
-	if f.policy != "" {
-		founding.Params.AccountPolicy = f.policy
-	}
+	founding.Params.AccountPolicy = cmp.Or(f.policy, founding.Params.AccountPolicy)
 	var err error
 	if founding.Time, err = parseGenesisTime(f.time); err != nil {
 		return founding, err

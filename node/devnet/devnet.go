@@ -52,9 +52,7 @@ type Options struct {
 // resumes. The network is for development only: its keys are public, and any address can receive payments.
 func Run(ctx context.Context, o Options) error {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if o.Out == nil {
-		o.Out = io.Discard
-	}
+	o.Out = cmp.Or(o.Out, io.Discard)
 	if err := o.Complete(); err != nil {
 		return err
 	}
