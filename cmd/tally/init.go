@@ -186,7 +186,6 @@ type initDocument struct {
 }
 
 func showIdentity(c *cobra.Command, home nodehome.Dir, identity nodehome.Identity, signer config.Signer) error {
-
 	return show(c, initDocument{home, identity, nil}, identityText(home, identity)+signerText(identity, signer)+fmt.Sprintf(`
 Next, copy the network's genesis.json into that directory, list the node's peers
 under p2p.peers in %s, and run:
@@ -224,7 +223,6 @@ Replace NETWORK with the network's existing or planned ID:
 }
 
 func showOrganisation(c *cobra.Command, home nodehome.Dir, identity nodehome.Identity, o nodehome.Organisation, address string, signer config.Signer) error {
-
 	option := ""
 	if address == "" {
 		option = " --address HOST:PORT"
