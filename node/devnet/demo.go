@@ -34,7 +34,6 @@ const (
 type demo struct {
 	node    *node.Node
 	log     *slog.Logger
-	random  *rand.Rand
 	keys    []*crypto.PrivateKey // of the funded accounts
 	admins  []*crypto.PrivateKey // of the members
 	firms   []*crypto.PrivateKey // of the accounts that the members sponsor
@@ -44,8 +43,7 @@ type demo struct {
 }
 
 func newDemo(n *node.Node, log *slog.Logger, mean time.Duration) *demo {
-	now := uint64(time.Now().UnixNano())
-	return &demo{node: n, log: log, pause: mean, random: rand.New(rand.NewPCG(now, now>>1)), nonces: map[crypto.Address]ledger.Nonce{}}
+	return &demo{node: n, log: log, pause: mean, nonces: map[crypto.Address]ledger.Nonce{}}
 }
 
 // run sends transactions until ctx ends. It does not retry rejected transactions.
@@ -58,7 +56,7 @@ func (d *demo) run(ctx context.Context) {
 		d.log.Error("cannot start the demo load", "err", err)
 		return
 	}
-	for awake.Sleep(ctx, d.pause/2+time.Duration(d.random.Int64N(int64(d.pause)))) {
+	for awake.Sleep(ctx, d.pause/2+rand.N(d.pause)) {
 		err := d.pay(ctx)
 		d.payment++
 		if err == nil && d.payment%multisigEvery == multisigEvery/2 {
@@ -101,8 +99,8 @@ var demoTexts = []struct{ reference, memo string }{
 // pay moves an amount between two accounts.
 func (d *demo) pay(ctx context.Context) error {
 	from, to := d.pair()
-	asset := d.random.IntN(len(layout.Assets))
-	words := demoTexts[d.random.IntN(len(demoTexts))]
+	asset := rand.IntN(len(layout.Assets))
+	words := demoTexts[rand.IntN(len(demoTexts))]
 	number := 1000 + d.payment
 	leg := ledger.Leg{From: from.Address(), To: to.Address(), Asset: d.asset(asset), Amount: d.amount(asset, 1), Reference: fmt.Sprintf(words.reference, number)}
 	memo := words.memo
@@ -114,8 +112,8 @@ func (d *demo) pay(ctx context.Context) error {
 }
 
 func (d *demo) pair() (from, to *crypto.PrivateKey) {
-	i := d.random.IntN(len(d.keys))
-	return d.keys[i], d.keys[(i+1+d.random.IntN(len(d.keys)-1))%len(d.keys)]
+	i := rand.IntN(len(d.keys))
+	return d.keys[i], d.keys[(i+1+rand.IntN(len(d.keys)-1))%len(d.keys)]
 }
 
 func (d *demo) asset(i int) crypto.Address {
@@ -124,7 +122,7 @@ func (d *demo) asset(i int) crypto.Address {
 
 // amount returns a random amount of an asset, from 1.00 to 999.99, multiplied by `times`.
 func (d *demo) amount(asset, times int) ledger.Amount {
-	cents := strconv.Itoa(times * (100 + d.random.IntN(99_900)))
+	cents := strconv.Itoa(times * (100 + rand.IntN(99_900)))
 	amount, _ := ledger.ParseAmount(cents + strings.Repeat("0", int(layout.Assets[asset].Decimals)-2)) // far below 2^128
 	return amount
 }
