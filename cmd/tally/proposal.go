@@ -223,10 +223,8 @@ func paramsText(p *wire.Params) string {
 	}
 	t.WriteString("parameters\n")
 	for _, n := range p.Parameters {
-		meaning := describe.Setting(n.Name, n.Value)
-		if strings.ContainsFunc(meaning, unicode.IsLetter) {
-			meaning = " (" + meaning + ")"
-		} else {
+		meaning := " (" + describe.Setting(n.Name, n.Value) + ")"
+		if !strings.ContainsFunc(meaning, unicode.IsLetter) {
 			meaning = "" // it would only repeat the number
 		}
 		fmt.Fprintf(&t, "  %-22s %d%s, from %d to %d\n", n.Name, n.Value, meaning, n.Least, n.Most)

@@ -285,11 +285,10 @@ func missedLast(v *wire.Validator, all *wire.Validators, blocks uint64) bool {
 
 // memberOf returns the member that lists a node ID, or nil.
 func (a *responses) memberOf(nodeID string) *wire.Member {
-	i := slices.IndexFunc(a.members, func(m wire.Member) bool {
-		return slices.ContainsFunc(m.NodeIDs, func(id ledger.NodeID) bool { return id.String() == nodeID })
-	})
-	if i < 0 {
-		return nil
+	for i, m := range a.members {
+		if slices.ContainsFunc(m.NodeIDs, func(id ledger.NodeID) bool { return id.String() == nodeID }) {
+			return &a.members[i]
+		}
 	}
-	return &a.members[i]
+	return nil
 }
