@@ -2,12 +2,12 @@ package layout
 
 import (
 	"cmp"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -235,9 +235,7 @@ func (f *Files) create(l Network) error {
 	if err := f.clear(); err != nil {
 		return err
 	}
-	var random [4]byte
-	rand.Read(random[:]) // never fails
-	record := recordContent{Format: format, NetworkID: "devnet-" + hex.EncodeToString(random[:]), Validators: l.Validators}
+	record := recordContent{Format: format, NetworkID: fmt.Sprintf("devnet-%08x", rand.Uint32()), Validators: l.Validators}
 	founding := initialState(record.NetworkID)
 	founding.Protocol = l.Protocol
 	for i := range l.Validators {
