@@ -18,6 +18,7 @@ import (
 const (
 	maxCoreLines = 50_000
 	maxNodeLines = 70_000
+	maxAllLines  = 124_000 // all commands together
 )
 
 // notInANode lists what neither the core nor tally-node may link: the explorer, SQL, HTML, webhooks, wallets and
@@ -173,6 +174,12 @@ func TestTallyNodeLinksOnlyANode(t *testing.T) {
 	node := closureOf(t, "cmd/tally-node")
 	node.expectNone(t, append([]string{"node/tools", "node/devnet"}, notInANode...)...)
 	node.expectSize(t, "tally-node", maxNodeLines)
+}
+
+func TestCommandsStayWithinTheirBudget(t *testing.T) {
+	if lines := closureOf(t, "cmd/...").lines; lines > maxAllLines {
+		t.Errorf("the commands link %d lines of our own, and may link %d: delete as much as you add", lines, maxAllLines)
+	}
 }
 
 func TestTallySignerLinksNoNode(t *testing.T) {
