@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -108,7 +109,7 @@ func TestRunStops(t *testing.T) {
 	c, home := net.o.Configuration(0, net.files.Identities), string(net.files.Home(0))
 	for _, after := range []time.Duration{0, time.Millisecond, 30 * time.Millisecond, time.Second} {
 		ctx, cancel := context.WithTimeout(t.Context(), after)
-		if err := Run(ctx, c, home, Options{Logger: net.log}); err != nil {
+		if err := Run(ctx, c, home, Options{BlockReaders: new(blockreaders.Services), Logger: net.log}); err != nil {
 			t.Errorf("stopped after %s: %v", after, err)
 		}
 		cancel()
@@ -119,7 +120,7 @@ func TestRunStops(t *testing.T) {
 func TestRunFails(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	if err := Run(t.Context(), c, filepath.Join(t.TempDir(), "none"), Options{Logger: devnettest.Log()}); err == nil {
+	if err := Run(t.Context(), c, filepath.Join(t.TempDir(), "none"), Options{BlockReaders: new(blockreaders.Services), Logger: devnettest.Log()}); err == nil {
 		t.Error("a node ran without a home")
 	}
 }
@@ -197,5 +198,22 @@ func TestCommandsWaitForANodeThatStartsForTheFirstTime(t *testing.T) {
 	_, _ = client.CallOr(ctx, control.Request{Command: control.Snapshot}, func() error { return store.ErrLocked })
 	if !strings.Contains(status, "Waiting up to 1h") {
 		t.Errorf("the command reports %q", status)
+	}
+}
+
+// Without the explorer and webhooks, a node rejects their settings before it creates any data.
+func TestNewRejectsMissingServices(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	c, home := net.o.Configuration(0, net.files.Identities), net.files.Home(0)
+	c.Explorer.Listen, c.Webhooks.File = "127.0.0.1:0", "webhooks.toml"
+	_, err := New(c, string(home), Options{Logger: net.log})
+	if !errors.Is(err, ErrNoService) {
+		t.Fatalf("New: %v", err)
+	}
+	errorContains(t, err, "explorer.listen")
+	errorContains(t, err, "webhooks.file")
+	if _, err := os.Stat(home.LedgerDir()); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the ledger's directory was created: %v", err)
 	}
 }
