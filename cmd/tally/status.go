@@ -19,6 +19,8 @@ import (
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/doctor"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -128,11 +130,18 @@ func fetchHealth(ctx context.Context, url string, limit time.Duration) (monitor.
 }
 
 func newStatus() *cobra.Command {
-	return readCommand(&cobra.Command{
+	c := &cobra.Command{
 		Use:     "status",
 		Short:   "Show a node's network, height and version",
 		Example: "  tally status\n  tally status --rpc http://node1:8545 --json",
-	}, (*client.Client).Status, statusText)
+	}
+	return readCommand(c, func(node *client.Client, ctx context.Context) (*wire.Status, error) {
+		status, err := node.Status(ctx)
+		if home, _ := c.Flags().GetString("home"); err == nil && home != "" && !c.Flags().Changed("rpc") {
+			err = exitError(exitConfig, doctor.CheckNodeID(nodehome.Dir(home), status), "")
+		}
+		return status, err
+	}, statusText)
 }
 
 func statusText(s *wire.Status) string {

@@ -308,3 +308,18 @@ func TestNoNode(t *testing.T) {
 		t.Error(fmt.Sprint("a node in an empty directory: ", r.Text()))
 	}
 }
+
+// If two nodes on one machine have the same rpc.listen, only one of them gets the port.
+func TestAnotherNodeAtTheSameAddress(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 2)
+	n.start(0)
+	n.start(1)
+	r, err := Examine(t.Context(), n.Home(1), Options{RPC: "http://" + n.nodes[0].RPCAddress(), Version: version, Timeout: devnettest.Patience})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(r.Text(), n.nodes[0].ID()) || !strings.Contains(r.Text(), "rpc.listen") {
+		t.Errorf("the report describes the wrong node:\n%s", r.Text())
+	}
+}

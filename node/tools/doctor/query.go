@@ -23,6 +23,7 @@ import (
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/monitor/clock"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -79,6 +80,14 @@ func RPCURL(c config.RPC) string {
 		return api.LocalURL("https", c.Listen)
 	}
 	return api.LocalURL("http", c.Listen)
+}
+
+// CheckNodeID returns an error if status is known to describe a node other than the one in home.
+func CheckNodeID(home nodehome.Dir, status *wire.Status) error {
+	if key, err := nodehome.ReadNodeKey(home); err == nil && status.NodeID != "" && status.NodeID != string(key.ID()) {
+		return fmt.Errorf("another node, %s, answers at the address of the node in %s: check rpc.listen", status.NodeID, home)
+	}
+	return nil
 }
 
 // queryMetrics reads /readyz and /metrics.
@@ -155,6 +164,9 @@ func (e *evidence) queryRPC(ctx context.Context, o client.Options, url string) e
 	defer c.Close()
 	status, err := c.Status(ctx)
 	if err != nil {
+		return err
+	}
+	if err := CheckNodeID(e.home, status); err != nil {
 		return err
 	}
 	e.status = status
