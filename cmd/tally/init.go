@@ -187,13 +187,13 @@ type initDocument struct {
 
 func showIdentity(c *cobra.Command, home nodehome.Dir, identity nodehome.Identity, signer config.Signer) error {
 	return show(c, initDocument{home, identity, nil}, identityText(home, identity)+signerText(identity, signer)+fmt.Sprintf(`
-Next, copy the network's genesis.json into that directory, list the node's peers
-under p2p.peers in %s, and run:
+Next, have a member list this node's ID with "tally member nodes set", or, on a
+network without members, add it to the other nodes' p2p.peers. Then run:
 
-  tally start --home %s
+  tally join --home %s --genesis genesis.json
 
 To found or join a network as an organisation, use --name.
-`, home.ConfigFile(), program.ShellWord(string(home))))
+`, program.ShellWord(string(home))))
 }
 
 func identityText(home nodehome.Dir, identity nodehome.Identity) string {
