@@ -22,7 +22,7 @@ func TestTopLevel(t *testing.T) {
 		present[name] = true
 		_, further := furtherNames[name]
 		if !further && !slices.Contains(requiredNames, name) && !ignored(t)[name] {
-			t.Errorf("%s stands at the top level; move it into a package, name it in .gitignore if it is made by running, "+
+			t.Errorf("%s is at the top level; move it into a package, name it in .gitignore if it is generated, "+
 				"or add it to furtherNames in packages_test.go with its reason", name)
 		}
 	}
