@@ -19,6 +19,9 @@ func TestFloodOfBlockPartsIsPaced(t *testing.T) {
 	f := newFaultyPeer(t)
 	part, err := types.NewPartSetFromData(bytes.Repeat([]byte{1}, 1<<20), types.BlockPartSizeBytes).GetPart(0).ToProto()
 	f.must(err)
+	if f.proposer(0) == nil {
+		f.prevote() // the first vote of a round renews the allowance, so it must not arrive during the flood
+	}
 	const flood, allowance = 100 << 20, 32 << 20
 	began := time.Now()
 	for sent := 0; sent < flood && time.Since(began) < 5*time.Second; {
