@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/replay"
 	"github.com/tallystick/tallystick/node/tools/archiveproof"
 	"github.com/tallystick/tallystick/node/tools/recovery"
 )
@@ -172,4 +173,33 @@ func TestRebuild(t *testing.T) {
 	net.votes(lost)
 	net.stop(0) // then the others need its vote
 	net.commit(lost, 7)
+}
+
+// An explorer replays a node's archive while the node extends it.
+func TestReplayContinuesIntoAnExtendedArchive(t *testing.T) {
+	t.Parallel()
+	net := newTestnet(t, 1)
+	net.startAll()
+	net.reach(0, 3)
+	early := net.archived(0, t.TempDir())
+	r, err := replay.OpenArchives([]string{early.Dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	replayTo := func(height ledger.Height) {
+		t.Helper()
+		for r.Height() < height {
+			if _, err := r.Next(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	replayTo(early.Last())
+	net.reach(0, early.Last()+3)
+	late := net.archived(0, early.Dir)
+	if err := r.Reload(); err != nil || r.Last() != late.Last() || late.Last() <= early.Last() {
+		t.Fatalf("the archive grew from block %d to %d, and the replay sees %d: %v", early.Last(), late.Last(), r.Last(), err)
+	}
+	replayTo(late.Last())
 }

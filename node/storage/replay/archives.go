@@ -95,6 +95,7 @@ func (r *Archives) Close() {
 
 // Reload rereads the archives' current contents.
 func (r *Archives) Reload() error {
+	r.pause() // a walk in progress would end where the archives ended before
 	r.archives = nil
 	for _, dir := range r.dirs {
 		a, err := archive.Open(dir)
@@ -157,7 +158,6 @@ func (r *Archives) read() (*archive.Block, error) {
 		}
 		err = fmt.Errorf("%s: %w", b.Archive.File(b.Range), err)
 	}
-	r.pause()
 	return nil, errors.Join(err, r.Reload())
 }
 
