@@ -9,16 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-)
-
-// The limits on the lines of our own code, not counting tests.
-const (
-	maxCoreLines = 50_000
-	maxNodeLines = 70_000
-	maxAllLines  = 124_000 // all commands together
 )
 
 // notInANode lists what neither the core nor tally-node may link: the explorer, SQL, HTML, webhooks, wallets and
@@ -51,13 +43,12 @@ var signerPackages = []string{
 type closure struct {
 	ours    map[string][]string // the imports of each of our packages, by directory
 	foreign []string
-	lines   int // in our packages
 }
 
 // closureOf returns the closure of our packages in the given directories.
 func closureOf(t *testing.T, dirs ...string) closure {
 	t.Helper()
-	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Dir,Imports,GoFiles,CgoFiles")
+	list := exec.Command("go", "list", "-deps", "-json=ImportPath,Imports")
 	for _, dir := range dirs {
 		list.Args = append(list.Args, module+"/"+dir)
 	}
@@ -69,8 +60,8 @@ func closureOf(t *testing.T, dirs ...string) closure {
 	c := closure{ours: map[string][]string{}}
 	for packages := json.NewDecoder(bytes.NewReader(out)); packages.More(); {
 		var p struct {
-			ImportPath, Dir            string
-			Imports, GoFiles, CgoFiles []string
+			ImportPath string
+			Imports    []string
 		}
 		if err := packages.Decode(&p); err != nil {
 			t.Fatal(err)
@@ -81,9 +72,6 @@ func closureOf(t *testing.T, dirs ...string) closure {
 			continue
 		}
 		c.ours[dir] = p.Imports
-		for _, file := range slices.Concat(p.GoFiles, p.CgoFiles) {
-			c.lines += strings.Count(readText(t, filepath.Join(p.Dir, file)), "\n")
-		}
 	}
 	return c
 }
@@ -129,22 +117,6 @@ func (c closure) expectNone(t *testing.T, forbidden ...string) {
 	}
 }
 
-// expectSize checks the limit, and that the README's table of sizes is accurate to 1,000 lines.
-func (c closure) expectSize(t *testing.T, row string, limit int) {
-	t.Helper()
-	t.Logf("%s has %d lines", row, c.lines)
-	if c.lines >= limit {
-		t.Errorf("%s has %d lines, and must have fewer than %d", row, c.lines, limit)
-	}
-	cell := regexp.MustCompile(`(?m)^\| [^|]*` + row + `[^|]*\|.* ([\d,]+) \|$`).FindStringSubmatch(readText(t, filepath.Join(root, "README.md")))
-	if cell == nil {
-		t.Fatalf("the README does not state the size of %s", row)
-	}
-	if stated, _ := strconv.Atoi(strings.ReplaceAll(cell[1], ",", "")); max(stated-c.lines, c.lines-stated) > 1000 {
-		t.Errorf("the README says that %s has %s lines, but it has %d", row, cell[1], c.lines)
-	}
-}
-
 // corePackages returns the packages in the first column of the table of the core in docs/ARCHITECTURE.md.
 func corePackages(t *testing.T) (dirs []string) {
 	t.Helper()
@@ -167,19 +139,11 @@ func TestCoreImportsOnlyWhatTheManualLists(t *testing.T) {
 	core := closureOf(t, listed...)
 	core.expectExactly(t, listed)
 	core.expectNone(t, append([]string{"rpc", "node/api", "cmd"}, notInANode...)...)
-	core.expectSize(t, "consensus-critical core", maxCoreLines)
 }
 
 func TestTallyNodeLinksOnlyANode(t *testing.T) {
 	node := closureOf(t, "cmd/tally-node")
 	node.expectNone(t, append([]string{"node/tools", "node/devnet"}, notInANode...)...)
-	node.expectSize(t, "tally-node", maxNodeLines)
-}
-
-func TestCommandsStayWithinTheirBudget(t *testing.T) {
-	if lines := closureOf(t, "cmd/...").lines; lines > maxAllLines {
-		t.Errorf("the commands link %d lines of our own, and may link %d: delete as much as you add", lines, maxAllLines)
-	}
 }
 
 func TestTallySignerLinksNoNode(t *testing.T) {

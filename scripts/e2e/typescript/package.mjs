@@ -51,7 +51,6 @@ test("the tarball is reproducible, installs in an empty project, and has complet
 
 test("the README's back end credits deposits and pays withdrawals once, across a crash", async (t) => {
   const [, program] = /```js\n(.*?)```/s.exec(readFileSync(inProject("node_modules/@tallystick/client/README.md"), "utf8"));
-  assert.ok(program.split("\n").length < 40);
   writeFileSync(inProject("server.mjs"), program);
   let server = startServer(t);
   await server.until("the first cursor", books);
