@@ -1,16 +1,12 @@
 package comet
 
 import (
-	"bytes"
-	"cmp"
 	"time"
 
-	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/p2p"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
@@ -34,16 +30,4 @@ func (e *Engine) installScreen() {
 	e.screen.Attach(e.Consensus)
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
-}
-
-// MemberName returns the name of the member that has a consensus address or lists a node. Either argument may be empty.
-// If no member matches, MemberName returns the node ID or the address.
-func MemberName(a *app.Application, validator types.Address, node p2p.ID) string {
-	members, _ := a.Members() // if the members cannot be read, use the fallback
-	for _, m := range members {
-		if bytes.Equal(ed25519.PubKey(m.Key[:]).Address(), validator) || listsNode(m, node) {
-			return m.Name
-		}
-	}
-	return cmp.Or(string(node), validator.String())
 }
