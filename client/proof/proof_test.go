@@ -385,3 +385,23 @@ func TestReadIsExact(t *testing.T) {
 		}
 	}
 }
+
+func TestNilVotesCannotBePresentedAsSigned(t *testing.T) {
+	for emptied := range 3 {
+		chain := newChain(t, 2)
+		chain.nils = 4
+		p := chain.prove(t, 0)
+		for i := range p.Validators {
+			p.Validators[i].Vote = "signed"
+		}
+		if emptied > 0 {
+			p.Commit.Parts = wire.ProofParts{}
+		}
+		if emptied > 1 { // CometBFT gives such a header an empty hash
+			p.NextHeader.ValidatorsHash = nil
+		}
+		if _, err := proof.Verify(p, chain.trust()); err == nil {
+			t.Errorf("the proof is valid with %d empty fields", emptied)
+		}
+	}
+}

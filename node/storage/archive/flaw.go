@@ -9,6 +9,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
 )
 
@@ -75,7 +76,7 @@ func (b *Block) VerifyCommit(chainID string, set *types.ValidatorSet) (Signed, e
 		return Signed{}, err
 	}
 	canonical := types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()}
-	if err = set.VerifyCommit(chainID, canonical, b.Height, b.Commit); err == nil {
+	if err = screen.VerifyCommit(chainID, set, canonical, b.Height, b.Commit); err == nil {
 		return Signed{ID: canonical, Commit: b.Commit, Parts: parts}, nil
 	}
 	ids := []types.BlockID{canonical}

@@ -19,6 +19,7 @@ import (
 	cosmosdb "github.com/cosmos/cosmos-db"
 
 	"github.com/tallystick/tallystick/ledger/store/pebbledb"
+	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/backup"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
@@ -82,7 +83,7 @@ func Blocks(ctx context.Context, chain sm.BlockStore, state sm.State, progress b
 	if commit == nil {
 		return fmt.Errorf("the commit of block %d is missing", top)
 	}
-	if err := validators.VerifyCommit(state.ChainID, commit.BlockID, top, commit); err != nil {
+	if err := screen.VerifyCommit(state.ChainID, validators, commit.BlockID, top, commit); err != nil {
 		return fmt.Errorf("the commit of block %d is invalid: %w", top, err)
 	}
 	id := commit.BlockID

@@ -1,6 +1,10 @@
 package chainproof
 
-import "github.com/cometbft/cometbft/types"
+import (
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/node/comet/screen"
+)
 
 // maxSearchedRound bounds the search in CommitFor.
 const maxSearchedRound = 1000
@@ -22,7 +26,7 @@ func CommitFor(chainID string, set *types.ValidatorSet, id types.BlockID, height
 // CorrectCommit is like CommitFor, but returns nil unless the whole commit is valid.
 func CorrectCommit(chainID string, set *types.ValidatorSet, id types.BlockID, height int64, c *types.Commit) *types.Commit {
 	out := CommitFor(chainID, set, id, height, c)
-	if out == nil || set.VerifyCommit(chainID, id, height, out) != nil {
+	if out == nil || screen.VerifyCommit(chainID, set, id, height, out) != nil {
 		return nil
 	}
 	return out

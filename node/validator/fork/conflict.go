@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,23 +52,44 @@ func (c Conflict) String() string {
 
 // ReadConflicts returns the evidence stored in dir (nodehome.Dir.ConflictsDir), sorted by
 // peer. A missing directory contains none. If some files are unreadable, it returns the
-// others together with an error.
+// others together with an error. It skips false evidence.
 func ReadConflicts(dir string) ([]Conflict, error) {
 	files, problems := conflictFiles(dir)
 	var conflicts []Conflict
 	for _, file := range files {
-		var c Conflict
-		data, err := textfile.Read(file, textfile.MaxBytes)
-		if err == nil {
-			err = jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &c)
-		}
-		if err != nil {
+		if c, err := readConflict(file); err != nil {
 			problems = errors.Join(problems, fmt.Errorf("read evidence of a conflicting history %s: %w", file, err))
-			continue
+		} else if !c.isFalse() {
+			conflicts = append(conflicts, c)
 		}
-		conflicts = append(conflicts, c)
 	}
 	return conflicts, problems
+}
+
+func readConflict(file string) (c Conflict, err error) {
+	data, err := textfile.Read(file, textfile.MaxBytes)
+	if err != nil {
+		return c, err
+	}
+	err = jsonfile.UnmarshalWith(cometjson.Unmarshal, data, &c)
+	return c, err
+}
+
+// isFalse reports whether the peer's signatures are for no block. Earlier releases stored those as evidence.
+func (c Conflict) isFalse() bool { return c.PeerCommit != nil && c.PeerCommit.BlockID.IsZero() }
+
+// setAsideFalseConflicts renames false evidence, so that it does not take the place of real evidence.
+func setAsideFalseConflicts(dir string, log *slog.Logger) {
+	files, _ := conflictFiles(dir) // ReadConflicts reports what is unreadable
+	for _, file := range files {
+		if c, err := readConflict(file); err != nil || !c.isFalse() {
+			continue
+		} else if err := atomicfile.Rename(file, file+".false"); err != nil {
+			log.Warn("cannot rename false evidence of a conflicting history; delete the file", "file", file, "err", err)
+		} else {
+			log.Warn("a peer's evidence of a conflicting history was false, and is now ignored; "+runbook, "nodeId", c.Peer, "file", file+".false")
+		}
+	}
 }
 
 func conflictFiles(dir string) ([]string, error) {

@@ -6,12 +6,12 @@ import (
 	"sync"
 	"time"
 
-	cmtmath "github.com/cometbft/cometbft/libs/math"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/types"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 const (
@@ -71,6 +71,7 @@ type divergence struct {
 func New(o Options) *Guard {
 	g := &Guard{options: o, diverged: map[p2p.ID]divergence{}}
 	g.BaseReactor = *p2p.NewBaseReactor("History", g)
+	setAsideFalseConflicts(o.ConflictsDir, o.Log)
 	if g.hasEvidence() {
 		o.Log.Error("evidence of a conflicting history is stored; "+runbook, "evidence", o.ConflictsDir)
 	}
@@ -104,11 +105,11 @@ func (g *Guard) DivergedPeers() int {
 	return len(g.diverged)
 }
 
-// hasEvidence reports whether evidence of a conflict is stored. It also returns true if the directory is
-// unreadable, because the directory may contain evidence.
+// hasEvidence reports whether evidence of a conflict is stored. It also returns true if the directory or a file is
+// unreadable, because it may contain evidence.
 func (g *Guard) hasEvidence() bool {
-	files, err := conflictFiles(g.options.ConflictsDir)
-	return len(files) > 0 || err != nil
+	conflicts, err := ReadConflicts(g.options.ConflictsDir)
+	return len(conflicts) > 0 || err != nil
 }
 
 // Refuses reports whether a node may not reconnect yet, because its history was recently found to differ.
@@ -191,7 +192,6 @@ func parentCommit(child types.Header, last *types.Commit) *types.Commit {
 }
 
 // verify reports whether more than two thirds of the local validator set signed a commit.
-// It matches signers by address, because the set may have changed in the other history.
 func (g *Guard) verify(commit *types.Commit) bool {
 	g.stores.RLock()
 	defer g.stores.RUnlock()
@@ -199,7 +199,7 @@ func (g *Guard) verify(commit *types.Commit) bool {
 		return false
 	}
 	validators, err := g.options.Validators(commit.Height)
-	return err == nil && validators.VerifyCommitLightTrusting(g.options.ChainID, commit, cmtmath.Fraction{Numerator: 2, Denominator: 3}) == nil
+	return err == nil && screen.VerifyForeignCommit(g.options.ChainID, validators, commit) == nil
 }
 
 // report counts and logs a diverged peer, and stores the conflict if it is validly signed.

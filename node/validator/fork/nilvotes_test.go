@@ -1,0 +1,65 @@
+package fork
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/p2p"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// nilCommit returns the precommits of a failed round, marked as votes for a block.
+func nilCommit(t *testing.T, height int64) *types.Commit {
+	commit := &types.Commit{Height: height}
+	for i, key := range keys {
+		vote, err := types.MakeVote(key, chainID, int32(i), height, 0, cmtproto.PrecommitType, types.BlockID{}, time.Now())
+		must(t, err)
+		signature := vote.CommitSig()
+		signature.BlockIDFlag = types.BlockIDFlagCommit
+		commit.Signatures = append(commit.Signatures, signature)
+	}
+	return commit
+}
+
+func TestNilPrecommitsAreNoConflict(t *testing.T) {
+	ours := new(chain).extended(t, "common", 3)
+	forged := ours.extended(t, "forged", 4)
+	forged.blocks[3].LastBlockID, forged.blocks[3].LastCommit = types.BlockID{}, nilCommit(t, 3)
+	forged.blocks[3].LastCommit.BlockID = ours.commits[2].BlockID
+	l := connect(t, newGuard(t, ours), forged, true)
+	l.send(l.status())
+	l.respond()
+	if files, err := conflictFiles(l.guard.options.ConflictsDir); len(files) > 0 || err != nil || !l.guard.Refuses(string(peerID)) {
+		t.Errorf("stored %v (%v), or the peer was accepted", files, err)
+	}
+	encoded, err := (&message{kind: kindResponse, height: 3, commit: nilCommit(t, 3)}).Marshal()
+	must(t, err)
+	if new(message).Unmarshal(encoded) == nil {
+		t.Error("the history channel accepts the commit")
+	}
+}
+
+func TestStoredNilPrecommitsRaiseNoAlarm(t *testing.T) {
+	ours, other := new(chain).extended(t, "ours", 3), new(chain).extended(t, "other", 4)
+	options := newGuard(t, ours).options
+	peer := peerID
+	for i := range maxConflicts {
+		must(t, SaveConflict(options.ConflictsDir, Conflict{
+			Peer: peer, Height: 3, LocalHash: ours.blocks[2].Hash(), LocalCommit: ours.commits[2], PeerCommit: nilCommit(t, 3),
+		}))
+		peer = p2p.ID(fmt.Sprintf("%040d", i))
+	}
+	expect := func(when string, want int) {
+		t.Helper()
+		conflicts, err := ReadConflicts(options.ConflictsDir)
+		if alarm := New(options).hasEvidence(); err != nil || len(conflicts) != want || alarm != (want > 0) {
+			t.Errorf("%s: read %d conflicts (%v), and the alarm is %t", when, len(conflicts), err, alarm)
+		}
+	}
+	expect("after the upgrade", 0)
+	l := connect(t, New(options), other, false)
+	l.respond()
+	expect("after a real conflict with the same peer", 1)
+}
