@@ -13,13 +13,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 	"github.com/cometbft/cometbft/version"
 
 	cmtstate "github.com/cometbft/cometbft/proto/tendermint/state"
+
+	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
 // HeadersFor returns the number of headers in a proof, including the header of the block to prove. The headers
@@ -105,7 +106,7 @@ func (c *checker) link(signed *types.LightBlock) error {
 	case !bytes.Equal(signed.ValidatorsHash, c.validators):
 		return fmt.Errorf("block %d is signed by a validator set that does not follow from the genesis document", signed.Height)
 	}
-	if err := signed.ValidatorSet.VerifyCommit(c.chainID, signed.Commit.BlockID, signed.Height, signed.Commit); err != nil {
+	if err := screen.VerifyCommit(c.chainID, signed.ValidatorSet, signed.Commit.BlockID, signed.Height, signed.Commit); err != nil {
 		return fmt.Errorf("block %d: %w", signed.Height, err)
 	}
 	signed.ValidatorSet = types.NewValidatorSet(members(signed.ValidatorSet)) // discard the unverified proposer priorities
@@ -173,7 +174,7 @@ func (c *checker) state(block *types.Block) (sm.State, error) {
 	}
 	c.proof.Block = block
 	rotation := c.terms.begin()
-	if err := c.proof.checkProposers(c.chainID, rotation); err != nil {
+	if err := c.proof.checkRotation(c.chainID, rotation); err != nil {
 		return sm.State{}, err
 	}
 	var sets [3]*types.ValidatorSet // at height, height+1 and height+2
@@ -209,38 +210,11 @@ func checkBlock(block *types.Block, next *types.Header) error {
 	return nil
 }
 
-// checkProposers checks two things that no hash covers. First, each commit's round must match the round in its
-// signed votes. Second, the blocks' proposers must match the computed rotation. Only this second check detects
-// a proof that omits a validator set change and its later reversal. Up to a third of the proposers may differ
-// from the rotation, because a faulty validator can misstate a block's proposer.
-func (p *Proof) checkProposers(chainID string, t *rotation) error {
-	var first, others int
-	for _, h := range slices.Backward(p.Headers) {
-		set, err := t.to(h.Height)
-		if err != nil {
-			return err
-		}
-		if !isVotedOn(chainID, h.Commit, set) {
-			return fmt.Errorf("the commit of header %d has the wrong round or validator set", h.Height)
-		}
-		if h.Commit.Round > 0 {
-			continue // the block may have been proposed in an earlier round
-		}
-		if first++; !bytes.Equal(h.ProposerAddress, set.GetProposer().Address) {
-			others++
-		}
-	}
-	if 3*others > first {
-		return fmt.Errorf("the proof omits validator set changes: of %d blocks, %d have an unexpected proposer", first, others)
-	}
-	return nil
-}
-
 // isVotedOn reports whether one of a commit's votes verifies against the commit's round and block. One vote is
 // enough, because the next header's hash already covers all the signatures. A signature that is also valid for
 // another message proves nothing and is skipped: a key of small order has such a signature.
 func isVotedOn(chainID string, c *types.Commit, set *types.ValidatorSet) bool {
-	if len(c.Signatures) != len(set.Validators) {
+	if !screen.NamesBlock(c) || len(c.Signatures) != len(set.Validators) {
 		return false
 	}
 	for i, vote := range c.Signatures {

@@ -104,6 +104,8 @@ type Fault struct {
 	Round      int32               // in which the block is committed
 	Padded     bool                // the block's encoding has an unknown field
 	LastCommit func(*types.Commit) // if set, changes a copy of the last commit
+	// OtherProposer makes NewFaulty name a validator in the header that is not the proposer of round 0.
+	OtherProposer bool
 }
 
 // Apply damages a block, and returns the parts that its proposer sends.
@@ -167,7 +169,11 @@ func NewFaulty(t testing.TB, r *rand.Rand, height int64, plan map[int64]int64, f
 	c.After[0] = state
 	commit := &types.Commit{}
 	for h := int64(1); h <= height; h++ {
-		block, err := state.MakeBlock(h, []types.Tx{fmt.Appendf(nil, "tx %d", h)}, commit, nil, state.Validators.GetProposer().Address)
+		proposer, _ := state.Validators.GetByAddress(state.Validators.GetProposer().Address)
+		if faults[h].OtherProposer {
+			proposer = (proposer + 1) % int32(state.Validators.Size())
+		}
+		block, err := state.MakeBlock(h, []types.Tx{fmt.Appendf(nil, "tx %d", h)}, commit, nil, state.Validators.Validators[proposer].Address)
 		if err != nil {
 			t.Fatal(err)
 		}
