@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +25,7 @@ const (
 	codeRejected = 1
 	// logAgainAfter and maxLogged limit the log output that unknown nodes can cause.
 	logAgainAfter = time.Minute
-	maxLogged     = 256
+	maxLogged     = 32
 	// reviewInterval is how often connected peers are checked if the members do not change. The periodic check
 	// is needed because, once a node has caught up, it stops admitting configured peers that no member lists.
 	reviewInterval = 5 * time.Second
@@ -172,15 +173,14 @@ func (c filteredClient) Query(ctx context.Context, req *abci.RequestQuery) (*abc
 	return &abci.ResponseQuery{Code: codeRejected, Log: fmt.Sprintf("node %s: %s", id, reason)}, nil
 }
 
-// logRefused logs each rejected node at most once per logAgainAfter.
+// logRefused logs each rejected node at most once per logAgainAfter. Anyone can create node IDs, so after maxLogged
+// nodes in that time it logs only configured peers.
 func (f *Filter) logRefused(id, reason string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if time.Since(f.logged[id]) < logAgainAfter {
+	maps.DeleteFunc(f.logged, func(_ string, at time.Time) bool { return time.Since(at) >= logAgainAfter })
+	if _, recent := f.logged[id]; recent || len(f.logged) >= maxLogged && !slices.Contains(f.configured, id) {
 		return
-	}
-	if len(f.logged) >= maxLogged {
-		clear(f.logged)
 	}
 	f.logged[id] = time.Now()
 	f.o.Log.Warn("rejected a connection", "nodeId", id, "reason", reason)

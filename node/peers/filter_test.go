@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	abcicli "github.com/cometbft/cometbft/abci/client"
 	abci "github.com/cometbft/cometbft/abci/types"
@@ -121,6 +123,24 @@ func TestPeerFilterLogsSeldom(t *testing.T) {
 	if len(filter.logged) > maxLogged {
 		t.Errorf("%d strangers are remembered", len(filter.logged))
 	}
+}
+
+func TestNewNodeIDsCannotFillTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		filter := newFilter(&askedApp{}, []string{lowID + "@127.0.0.1:1"}, ungoverned, caughtUp, slog.New(slog.NewTextHandler(&log, nil)))
+		for range 2 {
+			for i := range 10 * maxLogged {
+				filter.logRefused(fmt.Sprint(i), "a stranger")
+			}
+			filter.logRefused(lowID, "a configured peer")
+			if n := strings.Count(log.String(), "\n"); n != maxLogged+1 {
+				t.Errorf("logged %d lines, want %d", n, maxLogged+1)
+			}
+			log.Reset()
+			<-time.After(logAgainAfter)
+		}
+	})
 }
 
 func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {

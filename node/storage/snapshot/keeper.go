@@ -70,6 +70,7 @@ type Keeper struct {
 	mu      sync.Mutex
 	last    ledger.UnixTime // the previous block's time; mu
 	busy    bool            // a snapshot is in progress; mu
+	warned  time.Time       // when an unreadable chunk was last logged; mu
 	closed  bool            // mu
 	failure error           // the most recent one; mu
 	all     []*Snapshot     // ascending; mu

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"time"
+
 	abci "github.com/cometbft/cometbft/abci/types"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -18,15 +20,28 @@ func (k *Keeper) Offers() (offers []*abci.Snapshot) {
 // another node.
 func (k *Keeper) Chunk(height uint64, chunk uint32) []byte {
 	for _, s := range k.All() {
-		if uint64(s.Height) == height {
+		if uint64(s.Height) == height && int64(chunk) < int64(s.Chunks()) {
 			data, err := s.Chunk(int(chunk))
-			if err != nil {
+			if err != nil && k.mayWarn() {
 				k.Log.Warn("cannot read a snapshot chunk", "height", height, "err", err)
 			}
 			return data
 		}
 	}
 	return nil
+}
+
+// warnInterval is the shortest time between warnings about unreadable chunks, which a peer can request repeatedly.
+const warnInterval = time.Minute
+
+func (k *Keeper) mayWarn() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if time.Since(k.warned) < warnInterval {
+		return false
+	}
+	k.warned = time.Now()
+	return true
 }
 
 // Heights returns the heights of the snapshots in ascending order.

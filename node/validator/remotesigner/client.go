@@ -86,6 +86,7 @@ type Client struct {
 	disconnectedAt time.Time     // when the last signer disconnected
 	refused        error         // why the last connection was rejected
 	logged         []string      // the latest reasons for rejection since `active` changed
+	loggedAt       [16]time.Time // when the latest rejections were logged, oldest first
 	changed        chan struct{} // closed and replaced when any of these fields changes
 }
 
@@ -217,17 +218,19 @@ func (c *Client) standBy(link *connection) bool {
 	return c.running.Err() == nil // if Close ended the active connection, this is not a takeover
 }
 
-// reject records why a signer was rejected, and logs the reason unless it is a repeat.
+// reject records why a signer was rejected, and logs the reason unless it is a repeat. Anyone can create signer IDs,
+// so the number of lines per minute is also limited.
 func (c *Client) reject(link *connection, cause error) {
 	c.mu.Lock()
-	logged := slices.Contains(c.logged, cause.Error())
-	if !logged {
+	quiet := slices.Contains(c.logged, cause.Error()) || time.Since(c.loggedAt[0]) < time.Minute
+	if !quiet {
+		copy(c.loggedAt[:], append(c.loggedAt[1:], time.Now()))
 		c.logged = append(c.logged[max(0, len(c.logged)-maxHandshakes):], cause.Error())
 	}
 	c.refused = cause
 	c.change()
 	c.mu.Unlock()
-	if !logged {
+	if !quiet {
 		c.Log.Error("rejected a remote signer's connection", "signer", link.other, "from", link.RemoteAddr().String(), "err", cause)
 	}
 }
