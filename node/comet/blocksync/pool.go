@@ -18,6 +18,11 @@ const (
 	// A peer is slow if it sends no requested block for basePatience, plus the time for a block at slowBytesPerSecond.
 	basePatience       = 2 * time.Second
 	slowBytesPerSecond = 256 << 10
+	// slowestBytesPerSecond is the least traffic, from all peers together, that counts as a working link.
+	slowestBytesPerSecond = 192 << 10
+	// Until the next block is executed, a peer's traffic earns time for at most creditedBlocks blocks of the largest size.
+	// The next two blocks can be queued behind all its other responses.
+	creditedBlocks = requestsPerPeer + 2
 )
 
 // pool decides which blocks to request from which peers, and holds them until they are verified. It reads no clock.
@@ -41,6 +46,9 @@ type source struct {
 	asked   map[int64]time.Time // when each unanswered request was sent on this connection
 	waiting time.Time           // the latest response, or the first request after all were answered
 	latency time.Duration       // of the latest response
+
+	received int64 // the connection's count of bytes when transferTime last read it
+	credited int64 // the bytes received while requests were outstanding, since a block was last executed
 
 	rejected *rejection // the source is ignored if this is not nil
 }
@@ -75,7 +83,7 @@ func (p *pool) claim(peer p2p.Peer, base, height int64, now time.Time) {
 	}
 	if s.peer != peer {
 		p.disconnect(s.peer)
-		s.peer, s.asked = peer, map[int64]time.Time{}
+		s.peer, s.asked, s.received = peer, map[int64]time.Time{}, 0
 	}
 	s.base, s.height = base, height
 }
@@ -149,6 +157,7 @@ func (p *pool) reject(b *fetched, height int64, reason error) {
 // advance records that the next block has been executed. It returns the sources whose copy of that block was rejected.
 func (p *pool) advance(size int, now time.Time) (suspects []*source) {
 	for _, s := range p.sources {
+		s.credited = 0
 		if s.rejected != nil && s.rejected.height == p.next {
 			suspects = append(suspects, s)
 		}
@@ -169,6 +178,21 @@ func (p *pool) end() {
 
 func (p *pool) patience() time.Duration {
 	return basePatience + time.Duration(p.lastSize)*time.Second/slowBytesPerSecond
+}
+
+// transferTime returns the time that a slow link needs for the bytes that have arrived since a block was last executed. A
+// block's size is unknown until it is complete, so this counts all traffic of the peers that owe a block, up to a limit.
+func (p *pool) transferTime() (total time.Duration) {
+	for _, s := range p.sources {
+		if s.peer != nil {
+			before := s.received
+			if s.received = s.peer.Status().RecvMonitor.Bytes; len(s.asked) > 0 && s.rejected == nil {
+				s.credited = min(s.credited+s.received-before, creditedBlocks*p.maxSize())
+			}
+		}
+		total += time.Duration(s.credited) * time.Second / slowestBytesPerSecond
+	}
+	return total
 }
 
 // schedule requests the missing blocks that no responsive peer has been asked for. The `request` function reports whether

@@ -21,6 +21,7 @@ type simulatedPeer struct {
 	requests []int64
 	free     time.Time // when it started on the first request
 	served   int
+	sent     int64 // bytes on the connection
 }
 
 func (p *simulatedPeer) ID() p2p.ID      { return p.id }

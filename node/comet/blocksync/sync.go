@@ -23,6 +23,8 @@ const (
 	// giveUpAfter is the least time without a block after which the node leaves the missing blocks to consensus, which is
 	// slower. A node that is far behind waits for longer.
 	giveUpAfter = 30 * time.Second
+	// disputedTransferTime limits the extra wait for arriving data while a peer reports that there are no further blocks.
+	disputedTransferTime = time.Minute
 	// raiseLimitAfter is the time without a block after which the node accepts messages of any valid size. The block that
 	// raises maxBlockBytes can be verified only with the next block, which may already be larger.
 	raiseLimitAfter = 10 * time.Second
@@ -175,6 +177,10 @@ func (s *run) review(now time.Time) bool {
 func (s *run) caughtUp(now time.Time) bool {
 	connected, ahead, level := s.pool.survey()
 	idle, age := now.Sub(s.pool.progressed), now.Sub(s.state.LastBlockTime)
+	stalled := idle - s.pool.transferTime()
+	if len(level) > 0 { // the network may be waiting for this node's vote
+		stalled = max(stalled, idle-disputedTransferTime)
+	}
 	switch {
 	case connected == 0:
 		s.pool.progressed = now
@@ -186,7 +192,7 @@ func (s *run) caughtUp(now time.Time) bool {
 	case idle > s.pool.patience() && s.o.HaveThird(level):
 		return true
 	case !s.executed.IsZero():
-		return idle > max(giveUpAfter+s.pool.patience(), age/100)
+		return stalled > max(giveUpAfter+s.pool.patience(), age/100)
 	}
-	return idle > giveUpAfter
+	return stalled > giveUpAfter
 }
