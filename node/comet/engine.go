@@ -108,6 +108,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.Consensus, e.PubKey, e.presence = env.ConsensusState.(*consensus.State), env.PubKey, presence.New()
 	e.Reactor = relay.New(e.node.ConsensusReactor(), e.Consensus, e.PubKey.Address(), e.presence.Meshed, e.screen.Admits)
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
+	e.Consensus.SetLogger(&lateVoteLogger{Logger: e.Consensus.Logger})
 	e.installScreen()
 	e.Consensus.SetLogger(turnLogger{e.Consensus.Logger, e.proposeLegacyMedian})
 	e.installBlockSync(env.Mempool, o.Databases.Failed)

@@ -54,6 +54,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
 	{"comet.Logger.Reported", "consensus/state.go", `failed signing proposal", "height", height, "round", round, "err", err)`},
 	{"comet.Engine.metricsIn", "p2p/metrics.gen.go", `prometheus.NewCounterFrom(`},
+	{"comet.lateVoteLogger", "consensus/state.go", `added, err = cs.tryAddVote( … "failed to process message", … "err", err,
+		… cs.Logger.Info("failed attempting to add vote", "err", err) return added, ErrAddingVote`},
 	{"comet.byteCounter", "p2p/peer.go", `PeerSendBytesTotal.With(labels...).Add( … MessageSendBytesTotal.With( … PeerReceiveBytesTotal.With(labels...).Add( … MessageReceiveBytesTotal.With(`},
 
 	// The WAL and signing.

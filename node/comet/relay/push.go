@@ -103,9 +103,9 @@ func (l *link) push(own []ownMessage) {
 }
 
 // pushVote sends a vote, unless the peer has passed its height. A peer collects precommits for the previous block
-// until it starts a round.
+// until it starts a round, but only those of the round in which it committed that block.
 func (l *link) pushVote(at *cstypes.PeerRoundState, vote *types.Vote) {
-	late := vote.Type == cmtproto.PrecommitType && at.Height == vote.Height+1 && at.Step == cstypes.RoundStepNewHeight
+	late := vote.Type == cmtproto.PrecommitType && at.Height == vote.Height+1 && at.Step == cstypes.RoundStepNewHeight && at.LastCommitRound == vote.Round
 	if (at.Height == vote.Height || late) && l.peer.TrySend(p2p.Envelope{ChannelID: consensus.VoteChannel, Message: &cmtcons.Vote{Vote: vote.ToProto()}}) {
 		l.state.SetHasVote(vote)
 	}

@@ -156,3 +156,12 @@ func TestOnlyAProposerWaitsForTheConsensusLock(t *testing.T) {
 func prevote(height int64) *types.Vote {
 	return &types.Vote{Type: cmtproto.PrevoteType, Height: height, BlockID: types.BlockID{PartSetHeader: types.PartSetHeader{Total: 1}}}
 }
+
+func TestLatePrecommitOfAnotherRoundIsNotPushed(t *testing.T) {
+	f := newFixture(t)
+	f.state.ApplyNewRoundStepMessage(&consensus.NewRoundStepMessage{Height: 8, Step: cstypes.RoundStepNewHeight, LastCommitRound: 1})
+	for round, want := range [][]string{nil, {"Vote"}, nil} {
+		f.vote(cmtproto.PrecommitType, 7, int32(round), 100)
+		f.expect(want...)
+	}
+}
