@@ -75,9 +75,7 @@ func (s schema) count(message []byte) (items int, err error) {
 			return 0, protowire.ParseError(n)
 		}
 		if inner, listed := s[number]; listed && kind == protowire.BytesType {
-			_, _, tag := protowire.ConsumeTag(message)
-			content, _ := protowire.ConsumeBytes(message[tag:])
-			nested, err := inner.count(content)
+			nested, err := inner.count(contentOf(message))
 			if err != nil {
 				return 0, err
 			}
@@ -86,4 +84,11 @@ func (s schema) count(message []byte) (items int, err error) {
 		message = message[n:]
 	}
 	return items, nil
+}
+
+// contentOf returns the content of a message's first field, which must be well-formed and length-delimited.
+func contentOf(message []byte) []byte {
+	_, _, tag := protowire.ConsumeTag(message)
+	content, _ := protowire.ConsumeBytes(message[tag:])
+	return content
 }

@@ -29,7 +29,7 @@ func (s *Screen) Admits(e p2p.Envelope) bool {
 		return s.pace(e.Src, m.Size())
 	case *cmtcons.BlockPart:
 		if total := m.Part.Proof.Total; s.checkPartCount(total) != nil {
-			return slices.ContainsFunc(majorities(s.snapshot().Votes), func(h types.PartSetHeader) bool { return int64(h.Total) == total })
+			return slices.ContainsFunc(majorities(s.snapshot().Votes), func(id types.BlockID) bool { return int64(id.PartSetHeader.Total) == total })
 		}
 		return s.pace(e.Src, m.Size())
 	}

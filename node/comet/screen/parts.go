@@ -51,7 +51,7 @@ func (s *Screen) partAdded() {
 	}
 }
 
-// checkParts returns an error if a block is too expensive to decode, unless the node must accept it.
+// checkParts returns an error if a block is too expensive to decode or has a forged future time, unless the node must accept it.
 func (s *Screen) checkParts(parts *types.PartSet) error {
 	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) || slices.ContainsFunc(s.precommitted, parts.HasHeader) {
 		return nil
@@ -62,20 +62,23 @@ func (s *Screen) checkParts(parts *types.PartSet) error {
 	}
 	s.checked = parts
 	encoded, _ := io.ReadAll(parts.GetReader()) // reading from memory cannot fail
-	return blockSchema.check(encoded)
+	if err := blockSchema.check(encoded); err != nil {
+		return err
+	}
+	return s.checkFutureTime(encoded)
 }
 
 // hasMajority reports whether more than two thirds have voted for the block with the given parts, in any round.
 func hasMajority(votes *cstypes.HeightVoteSet, parts types.PartSetHeader) bool {
-	return slices.ContainsFunc(majorities(votes), parts.Equals)
+	return slices.ContainsFunc(majorities(votes), func(id types.BlockID) bool { return id.PartSetHeader.Equals(parts) })
 }
 
-// majorities returns the parts of each block for which more than two thirds have voted.
-func majorities(votes *cstypes.HeightVoteSet) (blocks []types.PartSetHeader) {
+// majorities returns the ID of each block for which more than two thirds have voted.
+func majorities(votes *cstypes.HeightVoteSet) (blocks []types.BlockID) {
 	for round := range votes.Round() + 1 {
 		for _, set := range []*types.VoteSet{votes.Prevotes(round), votes.Precommits(round)} {
 			if id, _ := set.TwoThirdsMajority(); !id.IsZero() {
-				blocks = append(blocks, id.PartSetHeader)
+				blocks = append(blocks, id)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ type client struct {
 func (c client) ProcessProposal(ctx context.Context, req *abci.RequestProcessProposal) (*abci.ResponseProcessProposal, error) {
 	s := c.screen
 	if block, parts := s.round.ProposalBlock, s.round.ProposalBlockParts.Header(); !hasMajority(s.round.Votes, parts) {
-		if err := errors.Join(checkEncoding(block, parts), s.checkLastCommit(block), s.checkTime(block), s.checkBlockEvidence(block)); err != nil {
+		if err := errors.Join(checkEncoding(block, parts), s.checkLastCommit(block), s.checkTime(block.Time, block.LastCommit), s.checkBlockEvidence(block)); err != nil {
 			s.blameProposer(s.round, err)
 			return &abci.ResponseProcessProposal{Status: abci.ResponseProcessProposal_REJECT}, nil
 		}
@@ -73,18 +73,6 @@ func (s *Screen) checkLastCommit(block *types.Block) error {
 		}
 	}
 	return nil
-}
-
-// checkTime permits only one of the two medians that CometBFT accepts. The first block has the genesis time.
-func (s *Screen) checkTime(block *types.Block) error {
-	if block.Height == s.o.Genesis.InitialHeight {
-		return nil
-	}
-	want, err := s.o.MedianTime(block.LastCommit, s.round.LastValidators)
-	if err == nil && !block.Time.Equal(want) {
-		return fmt.Errorf("the proposed block's time is the wrong median for the active protocol version: %s instead of %s", block.Time, want)
-	}
-	return err
 }
 
 func (s *Screen) checkBlockEvidence(block *types.Block) error {
