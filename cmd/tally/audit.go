@@ -148,6 +148,9 @@ func reportText(r *audit.Report) string {
 	}
 	fmt.Fprintf(&t, "  checked  %d transactions with %d signatures, %d validator votes, %d pieces of evidence, in %s\n",
 		r.Transactions, r.Signatures, r.Votes, r.Evidence, (time.Duration(r.Seconds * float64(time.Second))).Round(time.Second/10))
+	if r.UnverifiedEvidence > 0 {
+		fmt.Fprintf(&t, "  skipped  %d pieces of evidence that refer to blocks before this source's first; audit a complete archive to verify them\n", r.UnverifiedEvidence)
+	}
 	writeAuditFaultyBlocks(&t, r.FaultyBlocks)
 	if len(r.Assets) > 0 {
 		t.WriteString("\nTotal balances and supply of each asset:\n\n")
@@ -163,12 +166,19 @@ func reportText(r *audit.Report) string {
 	return t.String()
 }
 
+var evidenceFlaws = map[archive.Flaw]string{audit.ExpiredEvidence: "had expired", audit.RepeatedEvidence: "had already been committed"}
+
 // writeAuditFaultyBlocks lists the faulty blocks and their proposers, if there are any.
 func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 	if len(blocks) > 0 {
-		t.WriteString("\nFaulty blocks, which do not affect the ledger but can prevent a sync or a restore from an archive:\n\n")
+		t.WriteString("\nFaulty blocks, which do not affect any balance but can prevent a sync or a restore from an archive:\n\n")
 	}
 	for _, b := range blocks {
+		if problem, is := evidenceFlaws[b.Flaw]; is {
+			fmt.Fprintf(t, "  block %d contains evidence of a real offence, but the evidence %s\n", b.Height, problem)
+			t.WriteString("    its proposer may be honest; upgrade every node, because releases up to 0.4.0 cannot pass this block\n")
+			continue
+		}
 		fmt.Fprintf(t, "  %s\n", b.Flaw.Describe(int64(b.Height)))
 		if len(b.Proposers) > 1 {
 			fmt.Fprintf(t, "    one of the proposers of rounds 0 to %d is at fault, and the others may be honest\n", b.Round)

@@ -39,7 +39,7 @@ func TestAuditReportShowsFaultyBlocks(t *testing.T) {
 	text := reportText(&audit.Report{FaultyBlocks: []audit.FaultyBlock{{
 		Height: 7, Flaw: archive.WrongLastCommit, Round: 2,
 		Proposers: []audit.Proposer{{ConsensusAddress: "0xaa", Member: member}, {ConsensusAddress: "0xbb"}},
-	}}})
+	}, {Height: 9, Flaw: audit.ExpiredEvidence}}, UnverifiedEvidence: 2})
 	for _, want := range []string{
 		"The chain is valid.",
 		"block 7 contains a commit for block 6 with a wrong round",
@@ -47,6 +47,8 @@ func TestAuditReportShowsFaultyBlocks(t *testing.T) {
 		"proposer: validator 0xaa (member " + member.String() + ")\n",
 		"proposer: validator 0xbb\n",
 		"snapshot of height 8 or later",
+		"block 9 contains evidence of a real offence, but the evidence had expired\n    its proposer may be honest",
+		"skipped  2 pieces of evidence",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the report lacks %q:\n%s", want, text)

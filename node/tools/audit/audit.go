@@ -101,6 +101,8 @@ type Start struct {
 	State   sm.State                             // of CometBFT
 	Restore func(dir string) error               // creates the ledger store in dir
 	Header  func(height int64) *types.LightBlock // returns a verified earlier header, or nil
+	// FirstBlock is the height of the source's oldest block.
+	FirstBlock ledger.Height
 }
 
 // auditor holds the state of a running audit.

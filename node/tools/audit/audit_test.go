@@ -258,7 +258,7 @@ func (s since) Blocks(ctx context.Context, from, to ledger.Height, use func(*arc
 }
 
 // An audit that begins in the middle checks evidence of the time before by the headers that prove
-// what it begins with. Where it has none, that is no verdict about the chain.
+// what it begins with. If it has none, it reports the evidence as unverified.
 func TestStartWithEvidence(t *testing.T) {
 	t.Parallel()
 	m := newMaker(t)
@@ -290,11 +290,11 @@ func TestStartWithEvidence(t *testing.T) {
 	for proven, start := range starts {
 		o := m.options(a)
 		o.Start, o.Source = start, since{Archives{a}, 7}
+		start.FirstBlock = 7
 		report, err := Run(t.Context(), o)
-		if proven {
-			found(t, report, err, "", 0)
-		} else if _, is := errors.AsType[*Difference](err); is || err == nil || !strings.Contains(err.Error(), "there is no block 5") {
-			t.Errorf("without the header: %v", err)
+		found(t, report, err, "", 0)
+		if (report.Evidence == 1) != proven || report.Evidence+report.UnverifiedEvidence != 1 {
+			t.Errorf("with the header: %t; %d pieces of evidence are verified, and %d are not", proven, report.Evidence, report.UnverifiedEvidence)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 
@@ -12,15 +13,23 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 )
 
-// checkEvidence validates a block's evidence, as a node's evidence pool does.
+// These flaws are evidence that proves a real offence, but that validators should have rejected. Validators on releases
+// up to 0.4.0 can commit it. The ledger executes it like any other evidence.
+const (
+	ExpiredEvidence  archive.Flaw = "expiredEvidence"
+	RepeatedEvidence archive.Flaw = "repeatedEvidence"
+)
+
+// checkEvidence verifies a block's evidence. If a piece has expired or is repeated, it sets the flaw of a block that has
+// no other.
 func (a *auditor) checkEvidence(ctx context.Context, b *readBlock) error {
-	last := a.chain.state.LastBlockHeight
+	now := &a.chain.state
 	var heights []int64
 	for _, e := range b.Evidence.Evidence {
-		if e.Height() < 1 || e.Height() > last {
+		if e.Height() < 1 || e.Height() > now.LastBlockHeight {
 			return differs(b.Height, Evidence, "the evidence refers to block %d, which did not exist yet", e.Height())
 		}
-		common, trusted := evidenceHeights(e, last)
+		common, trusted := evidenceHeights(e, now.LastBlockHeight)
 		heights = append(heights, common, trusted)
 	}
 	earlier, err := a.earlierBlocks(ctx, heights)
@@ -29,11 +38,17 @@ func (a *auditor) checkEvidence(ctx context.Context, b *readBlock) error {
 	}
 	for _, e := range b.Evidence.Evidence {
 		hash := fmt.Sprintf("%x", e.Hash())
-		if before, again := a.punished[hash]; again {
+		switch before, again := a.punished[hash]; {
+		case before == b.Height: // no release accepts this
 			return differs(b.Height, Evidence, "the evidence was already included in block %d", before)
+		case again:
+			b.flaw = cmp.Or(b.flaw, RepeatedEvidence)
+		case evidence.IsEvidenceExpired(now.LastBlockHeight, now.LastBlockTime, e.Height(), e.Time(), now.ConsensusParams.Evidence):
+			b.flaw = cmp.Or(b.flaw, ExpiredEvidence)
 		}
-		common, trusted := evidenceHeights(e, last)
-		if err := a.verifyEvidence(e, earlier[common], earlier[trusted]); err != nil {
+		if common, trusted := evidenceHeights(e, now.LastBlockHeight); earlier[common] == nil || earlier[trusted] == nil {
+			b.unverifiedEvidence++
+		} else if err := a.verifyEvidence(e, earlier[common], earlier[trusted]); err != nil {
 			return differs(b.Height, Evidence, "%v", err)
 		}
 		a.punished[hash] = b.Height
@@ -46,9 +61,6 @@ func (a *auditor) verifyEvidence(e types.Evidence, common, trusted *types.LightB
 	now := &a.chain.state
 	if !e.Time().Equal(common.Time) {
 		return fmt.Errorf("the evidence has time %s, but block %d has time %s", e.Time(), e.Height(), common.Time)
-	}
-	if evidence.IsEvidenceExpired(now.LastBlockHeight, now.LastBlockTime, e.Height(), common.Time, now.ConsensusParams.Evidence) {
-		return fmt.Errorf("the evidence for block %d has expired", e.Height())
 	}
 	switch e := e.(type) {
 	case *types.DuplicateVoteEvidence:
@@ -69,14 +81,17 @@ func evidenceHeights(e types.Evidence, last int64) (common, trusted int64) {
 
 // earlierBlocks returns already audited blocks with their validators, by height. It reads the source at most
 // once. The source could return different blocks this time, so earlierBlocks verifies the hash chain from the
-// lowest block that it reads to the last audited block.
+// lowest block that it reads to the last audited block. A block is nil if it precedes both the source's blocks and
+// the headers of the snapshot.
 func (a *auditor) earlierBlocks(ctx context.Context, heights []int64) (map[int64]*types.LightBlock, error) {
 	found, wanted := map[int64]*types.LightBlock{}, map[int64]bool{}
 	last := &a.chain.state
 	from := last.LastBlockHeight
 	for _, height := range heights {
 		if a.Start != nil {
-			found[height] = a.Start.Header(height)
+			if found[height] = a.Start.Header(height); height < int64(a.Start.FirstBlock) {
+				continue
+			}
 		}
 		if found[height] == nil {
 			wanted[height], from = true, min(from, height)

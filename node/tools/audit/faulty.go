@@ -10,14 +10,15 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archive"
 )
 
-// FaultyBlock is a committed block with a flaw that does not affect the ledger.
+// FaultyBlock is a committed block that validators should have rejected, in a chain that is valid nevertheless.
 type FaultyBlock struct {
 	Height ledger.Height `json:"height"`
 	Flaw   archive.Flaw  `json:"flaw"`
 	Round  int32         `json:"round"` // in which the block was committed
 	// Proposers are the distinct proposers of rounds 0 to Round. One of them is the author, and the others may be
 	// honest: validators repeat and vote for blocks from earlier rounds. The address in the block's header does not
-	// identify the author, who can reuse another validator's header.
+	// identify the author, who can reuse another validator's header. If the flaw is in the evidence, the author may be
+	// honest too.
 	Proposers []Proposer `json:"proposers"`
 }
 

@@ -15,6 +15,8 @@ type readBlock struct {
 	signed   archive.Signed
 	badVotes error        // the error from verifying the commit against the supplied validators
 	flaw     archive.Flaw // set by chain.check; empty if there is none
+
+	unverifiedEvidence uint64 // see Report.UnverifiedEvidence
 }
 
 // readAhead is the number of blocks buffered between pipeline stages.

@@ -33,6 +33,9 @@ type Report struct {
 	Opening *Opening `json:"opening,omitempty"` // set if a successor network is audited from its genesis
 
 	FaultyBlocks []FaultyBlock `json:"faultyBlocks,omitempty"` // in chain order
+	// UnverifiedEvidence counts the committed evidence of offences that are older than the source's blocks and headers.
+	// Evidence does not include it.
+	UnverifiedEvidence uint64 `json:"unverifiedEvidence,omitempty"`
 
 	Assets     []Asset        `json:"assets"`
 	Periods    []*Period      `json:"periods"`    // one per month, in ascending order
@@ -105,7 +108,8 @@ func (r *Report) add(b *readBlock, done *ledger.ExecutedBlock) {
 	p.Blocks++
 	p.Transactions += uint64(len(done.Txs))
 	r.Transactions += uint64(len(done.Txs))
-	r.Evidence += uint64(len(b.Evidence.Evidence))
+	r.Evidence += uint64(len(b.Evidence.Evidence)) - b.unverifiedEvidence
+	r.UnverifiedEvidence += b.unverifiedEvidence
 	for _, s := range b.Commit.Signatures {
 		if s.BlockIDFlag != types.BlockIDFlagAbsent {
 			r.Votes++

@@ -161,7 +161,7 @@ func auditStart(first ledger.Height, o *Request) (*Start, error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshot %s: %w", best.Dir, err)
 	}
-	return &Start{State: proven.CometState, Header: proven.ChainProof.Header, Restore: func(dir string) error {
+	return &Start{State: proven.CometState, Header: proven.ChainProof.Header, FirstBlock: first, Restore: func(dir string) error {
 		return store.Restore(dir, store.Options{}, best.Height, best.Time, best.Root, best.State)
 	}}, nil
 }
