@@ -21,7 +21,10 @@ import (
 )
 
 const (
-	responseTimeout = 10 * time.Second
+	// A peer's timeout is the time that it has used so far, within these limits. A silent peer therefore causes only a short
+	// delay at first, and a slow link gets more time.
+	minResponseTimeout = time.Second
+	maxResponseTimeout = 10 * time.Second
 	// throttleFactor leaves CPU time for consensus: after each response, Fetch sleeps for this multiple of
 	// the time spent processing the response.
 	throttleFactor = 2
@@ -59,7 +62,7 @@ func (r *Reactor) Fetch(ctx context.Context, o Options) {
 			awake.Sleep(ctx, throttleFactor*took)
 		case ctx.Err() == nil:
 			if 2*delay > maxRetryDelay && delay < maxRetryDelay { // true only once
-				o.Log.Warn("cannot fetch older headers yet; until they are fetched, this node will halt if a block includes double-signing evidence for those heights",
+				o.Log.Warn("cannot fetch older headers yet; until they are fetched, this node votes against blocks that include double-signing evidence for those heights",
 					"below", comet.FirstHeader(r.blocks), "err", err)
 			}
 			awake.Sleep(ctx, delay)
@@ -89,7 +92,7 @@ func (r *Reactor) step(ctx context.Context, o Options) (took time.Duration, err 
 	if above <= 1 || meta == nil || expired(&meta.Header) {
 		return 0, errDone
 	}
-	headers, err := r.ask(ctx, &meta.Header, o.Log)
+	headers, sender, err := r.ask(ctx, &meta.Header, o.Log)
 	if err != nil {
 		return 0, err
 	}
@@ -101,33 +104,35 @@ func (r *Reactor) step(ctx context.Context, o Options) (took time.Duration, err 
 	if err == nil && needed < len(headers) {
 		err = errDone
 	}
-	return time.Since(began), err
+	took = time.Since(began)
+	r.used[sender] += (1 + throttleFactor) * took
+	return took, err
 }
 
-// ask requests the ancestors of the given header from each peer in turn, fastest first, and returns the first
-// valid response.
-func (r *Reactor) ask(ctx context.Context, above *types.Header, log *slog.Logger) ([]*types.SignedHeader, error) {
+// ask requests the ancestors of the given header from each peer in turn, and returns the first valid response and its
+// sender. It starts with the peer that has used the least time, so no peer can take more than an equal share, however
+// slowly or sparingly it answers.
+func (r *Reactor) ask(ctx context.Context, above *types.Header, log *slog.Logger) ([]*types.SignedHeader, p2p.ID, error) {
 	peers := r.Switch.Peers().Copy()
-	slices.SortStableFunc(peers, func(a, b p2p.Peer) int { return cmp.Compare(r.latency[a.ID()], r.latency[b.ID()]) })
+	slices.SortStableFunc(peers, func(a, b p2p.Peer) int { return cmp.Compare(r.used[a.ID()], r.used[b.ID()]) })
 	for _, p := range peers {
 		if !comet.HasChannel(p, Channel) || r.banned[p.ID()] {
 			continue
 		}
 		asked := time.Now()
-		message := r.answer(ctx, p, above.Height)
-		r.latency[p.ID()] = time.Since(asked) / time.Duration(max(1, len(message.Headers)))
-		headers, err := read(above, message)
+		headers, err := read(above, r.answer(ctx, p, above.Height))
+		r.used[p.ID()] += time.Since(asked)
 		if err != nil {
 			log.Warn("peer sent invalid headers and will not be asked again", "peer", p.ID(), "err", err)
 			r.banned[p.ID()] = true
 		} else if len(headers) > 0 {
-			return headers, nil
+			return headers, p.ID(), nil
 		}
 		if ctx.Err() != nil {
-			return nil, ctx.Err()
+			return nil, "", ctx.Err()
 		}
 	}
-	return nil, errUnavailable
+	return nil, "", errUnavailable
 }
 
 // answer returns one peer's response. It is empty if the request cannot be sent or times out.
@@ -141,7 +146,7 @@ func (r *Reactor) answer(ctx context.Context, p p2p.Peer, below int64) *Message 
 	select {
 	case m := <-q.answer:
 		return m
-	case <-time.After(responseTimeout):
+	case <-time.After(min(max(r.used[p.ID()], minResponseTimeout), maxResponseTimeout)):
 	case <-ctx.Done():
 	}
 	return &Message{}

@@ -80,6 +80,11 @@ func connect(t *testing.T, reactors ...p2p.Reactor) {
 	}
 }
 
+// allowLongestTimeout keeps a slow machine from causing further requests.
+func (r *Reactor) allowLongestTimeout() {
+	r.Switch.Peers().ForEach(func(p p2p.Peer) { r.used[p.ID()] = maxResponseTimeout })
+}
+
 // observed calls before for each message that its reactor receives.
 type observed struct {
 	*Reactor
@@ -158,31 +163,6 @@ func TestFetchEnds(t *testing.T) {
 	}
 }
 
-// miser has one header for each question.
-type miser struct {
-	chain
-	asked int
-}
-
-func (m *miser) LoadBlockMeta(height int64) *types.BlockMeta {
-	if m.asked++; m.asked%2 == 0 {
-		return nil
-	}
-	return m.chain.LoadBlockMeta(height)
-}
-
-// A peer that says little at a time does not hold up who can ask others.
-func TestFetchFromQuickest(t *testing.T) {
-	const top, known = 350, 10
-	c := chain{chaintest.New(t, rand.New(rand.NewPCG(7, 7)), top+2)}
-	j, m := join(t, c, top, known), &miser{chain: c}
-	r := New(j)
-	connect(t, r, New(m), New(c))
-	if r.Fetch(t.Context(), j.options); m.asked > top/2 {
-		t.Errorf("it was asked %d times", m.asked/2)
-	}
-}
-
 // Answers that nobody asked for do not push out the one that is waited for.
 func TestFetchUnderFlood(t *testing.T) {
 	const top, known = 350, 50
@@ -191,6 +171,7 @@ func TestFetchUnderFlood(t *testing.T) {
 	r := New(j)
 	var asked atomic.Int64
 	connect(t, r, observed{New(c), func() { asked.Add(1) }})
+	r.allowLongestTimeout()
 	ctx, end := context.WithCancel(t.Context())
 	defer end()
 	go func() {
@@ -223,6 +204,7 @@ func TestFetchRemoved(t *testing.T) {
 	p := &pruned{joined: join(t, c, top, known)}
 	r := New(p)
 	connect(t, r, observed{New(p), func() { p.first.Store(max(p.first.Load()+1, top-known+2)) }})
+	r.allowLongestTimeout()
 	r.Fetch(t.Context(), p.options)
 	if asked := p.first.Load() - (top - known + 1); asked != 1 {
 		t.Errorf("it has asked %d times", asked)
@@ -252,6 +234,7 @@ func TestFetchCorrectsCommits(t *testing.T) {
 			j := join(t, c, top, known)
 			r := New(j)
 			connect(t, r, New(peer))
+			r.allowLongestTimeout()
 			if _, err := r.step(t.Context(), j.options); err != nil {
 				t.Fatal(err)
 			}

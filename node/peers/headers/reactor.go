@@ -1,7 +1,7 @@
 // Package headers backfills the old block headers that a node needs to verify evidence of double signing.
 //
 // A node that starts from a snapshot has only the preceding thousand headers, but evidence can be weeks
-// older, and a node that cannot verify a block's evidence halts. The node therefore fetches the remaining
+// older, and a node that cannot verify a block's evidence votes against it. The node therefore fetches the remaining
 // headers from its peers in the background, in descending order. Each header contains the hashes of its
 // parent and of the parent's votes, and a vote's signature shows the commit's round, so no peer is trusted.
 // The backfill ends at the height where evidence expires, and resumes after a restart.
@@ -39,9 +39,9 @@ type Reactor struct {
 	pending atomic.Pointer[request] // the outstanding request, or nil
 
 	// Fetch owns these fields.
-	first   int64                    // the lowest stored header at the previous step; initially 0
-	latency map[p2p.ID]time.Duration // each peer's latest response time, per header
-	banned  map[p2p.ID]bool          // peers that sent invalid headers
+	first  int64                    // the lowest stored header at the previous step; initially 0
+	used   map[p2p.ID]time.Duration // the time spent awaiting and storing each peer's responses
+	banned map[p2p.ID]bool          // peers that sent invalid headers
 }
 
 // request is an outstanding request to a peer.
@@ -53,7 +53,7 @@ type request struct {
 
 // New returns a reactor that serves headers from the given store.
 func New(blocks comet.HeaderStore) *Reactor {
-	r := &Reactor{blocks: blocks, latency: map[p2p.ID]time.Duration{}, banned: map[p2p.ID]bool{}}
+	r := &Reactor{blocks: blocks, used: map[p2p.ID]time.Duration{}, banned: map[p2p.ID]bool{}}
 	r.BaseReactor = *p2p.NewBaseReactor("Headers", r)
 	return r
 }
