@@ -25,3 +25,15 @@ func evidenceOf(in []abci.Misbehavior) ([]ledger.ConsensusAddress, []ledger.Heig
 	}
 	return addresses, heights
 }
+
+// Punished reports whether the latest state ignores evidence of a validator's offence at the given height; see
+// ledger.ReadPunished.
+func (a *Application) Punished(validator []byte, offence ledger.Height) (bool, error) {
+	c := a.latest.Load()
+	if c.net == nil {
+		return false, nil
+	}
+	var key ledger.ConsensusAddress
+	copy(key[:], validator)
+	return ledger.ReadPunished(c.reader, key, offence)
+}

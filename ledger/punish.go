@@ -51,10 +51,24 @@ func decodePunishment(value []byte) (punishment, error) {
 // validator's key can still produce valid evidence.
 const powerDelay = 2
 
-// punishedFor reports whether an offence at the given height precedes the effect of the member's last punishment.
+// covers reports whether an offence at the given height precedes the effect of the punishment.
+func (p *punishment) covers(offence Height) bool { return offence < p.height+powerDelay }
+
+// ReadPunished reports whether the ledger ignores evidence of an offence by a consensus key at the given height, because
+// the offence precedes the effect of the member's last punishment. It is always false before ProtocolGrowthLimit.
+func ReadPunished(r Reader, key ConsensusAddress, offence Height) (bool, error) {
+	member, err := r.Get(KeyKeyOwner(key))
+	if err != nil || member == nil {
+		return false, err
+	}
+	last, ok, err := readRecord(r, append([]byte(prefixPunishment), member...), decodePunishment)
+	return ok && last.covers(offence), err
+}
+
+// punishedFor is like ReadPunished, for a member during the execution of a block.
 func (s *state) punishedFor(member crypto.Address, offence Height) bool {
 	c := s.punishmentTable.get(s, member)
-	return c.present && offence < c.value.height+powerDelay
+	return c.present && c.value.covers(offence)
 }
 
 func (s *state) recordPunishment(member crypto.Address) {

@@ -124,7 +124,13 @@ func (f *faultyPeer) connect() {
 // dial connects to the node as the node of another member.
 func (f *faultyPeer) dial(member int) p2p.Peer {
 	f.t.Helper()
-	node := f.nodes[0]
+	return f.dialNode(0, member)
+}
+
+// dialNode is like dial, for any running node.
+func (f *faultyPeer) dialNode(target, member int) p2p.Peer {
+	f.t.Helper()
+	node := f.nodes[target]
 	key, err := nodehome.ReadNodeKey(f.files.Home(member))
 	f.must(err)
 	info := p2p.DefaultNodeInfo{
@@ -144,7 +150,7 @@ func (f *faultyPeer) dial(member int) p2p.Peer {
 	sw.AddReactor("FAULTY", reactor)
 	f.must(sw.Start())
 	f.t.Cleanup(func() { f.must(sw.Stop()) })
-	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(0).P2P.Listen)
+	address, err := p2p.NewNetAddressString(node.ID() + "@" + f.configuration(target).P2P.Listen)
 	f.must(err)
 	f.until("the peer connects", func() bool { return sw.DialPeerWithAddress(address) == nil })
 	return sw.Peers().Get(address.ID)
@@ -331,8 +337,10 @@ func (f *faultyPeer) commitValidBlock() {
 }
 
 // faults returns the node's count of rejected messages, by member.
-func (f *faultyPeer) faults() map[string]float64 {
-	families, err := f.nodes[0].registry.Gather()
+func (f *faultyPeer) faults() map[string]float64 { return f.faultsAt(0) }
+
+func (f *faultyPeer) faultsAt(node int) map[string]float64 {
+	families, err := f.nodes[node].registry.Gather()
 	f.must(err)
 	counts := map[string]float64{}
 	for _, family := range families {

@@ -4,6 +4,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,14 +35,21 @@ func (n *testnet) forgetful() {
 			c.Storage.Archive = "archive"
 		}
 	}
+	n.setEvidenceAge(30, 2*time.Second)
+}
+
+// setEvidenceAge changes the genesis document of a network that has not started. Evidence expires once it is older than
+// both limits.
+func (n *testnet) setEvidenceAge(blocks int64, duration time.Duration) {
+	n.t.Helper()
 	for i := range n.nodes {
 		file := n.files.Home(i).GenesisFile()
 		document, err := os.ReadFile(file)
 		if err != nil {
 			n.t.Fatal(err)
 		}
-		document = regexp.MustCompile(`"max_age_num_blocks": "\d+"`).ReplaceAll(document, []byte(`"max_age_num_blocks": "30"`))
-		document = regexp.MustCompile(`"max_age_duration": "\d+"`).ReplaceAll(document, []byte(`"max_age_duration": "2000000000"`))
+		document = regexp.MustCompile(`"max_age_num_blocks": "\d+"`).ReplaceAll(document, fmt.Appendf(nil, `"max_age_num_blocks": "%d"`, blocks))
+		document = regexp.MustCompile(`"max_age_duration": "\d+"`).ReplaceAll(document, fmt.Appendf(nil, `"max_age_duration": "%d"`, duration))
 		if err := atomicfile.WriteFile(file, 0o644, document); err != nil {
 			n.t.Fatal(err)
 		}

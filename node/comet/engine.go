@@ -110,6 +110,7 @@ func New(o Options) (_ *Engine, err error) {
 	e.Reactor.SetProposeTimeout(o.Config.Consensus.TimeoutPropose)
 	e.Consensus.SetLogger(&lateVoteLogger{Logger: e.Consensus.Logger})
 	e.installScreen()
+	e.installExecutor(env.Mempool)
 	e.Consensus.SetLogger(turnLogger{e.Consensus.Logger, e.proposeLegacyMedian})
 	e.installBlockSync(env.Mempool, o.Databases.Failed)
 	e.limitSnapshotChannels()
@@ -128,9 +129,9 @@ func (e *Engine) StoredGenesis() *types.GenesisDoc { return e.node.GenesisDoc() 
 // Signer returns Options.Signer, or CometBFT's client for an external signer if one is configured.
 func (e *Engine) Signer() types.PrivValidator { return e.node.PrivValidator() }
 
-// Executor returns a block executor for an engine that is not running.
+// Executor returns a block executor for an engine that is not running. The caller verifies each block's commit.
 func (e *Engine) Executor() *sm.BlockExecutor {
-	return sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), &mempool.NopMempool{}, e.node.EvidencePool(), e.Chain.BlockStore)
+	return sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), &mempool.NopMempool{}, e.screen.SyncPool(), e.Chain.BlockStore)
 }
 
 // Start replays the WAL, listens for peers, and starts block sync or consensus. It panics if a

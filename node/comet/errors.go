@@ -11,10 +11,9 @@ import (
 
 // Fragments of CometBFT's messages, which it does not export as error values.
 const (
-	textAppAhead      = "is higher than core"
-	textAppTooOld     = "too far below block store base"
-	textFutureBlock   = "too far in the future"
-	textMissingHeader = "don't have header"
+	textAppAhead    = "is higher than core"
+	textAppTooOld   = "too far below block store base"
+	textFutureBlock = "too far in the future"
 	// textConsensusPanic is logged after CometBFT recovers from a panic that ended consensus.
 	textConsensusPanic = "CONSENSUS FAILURE!!!"
 )
@@ -36,12 +35,8 @@ func classifyHandshakeError(err error) error {
 
 // panicAdvice returns advice to append to a consensus panic's message, or "" if an operator cannot fix the cause.
 func panicAdvice(reason string, tolerance time.Duration) string {
-	switch {
-	case strings.Contains(reason, textFutureBlock):
+	if strings.Contains(reason, textFutureBlock) {
 		return fmt.Sprintf("; this machine's clock is more than %s behind the network's: correct it, preferably with NTP, and restart the node", tolerance)
-	case strings.Contains(reason, textMissingHeader):
-		return "; a block contains double-sign evidence for an old height whose header this node has not fetched yet: " +
-			"restart the node, which continues once it has fetched the header from its peers"
 	}
 	return ""
 }

@@ -88,7 +88,7 @@ func (e *Engine) buildBlock(height int64, precommits *types.VoteSet, proposer ty
 	if params.Block.MaxBytes == -1 {
 		params.Block.MaxBytes = types.MaxBlockSizeBytes
 	}
-	evidence, evidenceBytes := e.node.EvidencePool().PendingEvidence(params.Evidence.MaxBytes)
+	evidence, evidenceBytes := e.screen.ConsensusPool().PendingEvidence(params.Evidence.MaxBytes)
 	prepared, err := e.node.ProxyApp().Consensus().PrepareProposal(context.Background(), &abci.RequestPrepareProposal{
 		Height: height, Time: at, ProposerAddress: proposer,
 		MaxTxBytes: types.MaxDataBytes(params.Block.MaxBytes, evidenceBytes, state.Validators.Size()),

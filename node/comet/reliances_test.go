@@ -48,7 +48,6 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
 	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
-	{"comet.panicAdvice", "evidence/verify.go", textMissingHeader},
 	{"comet.Engine.recordPanic", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + textConsensusPanic + `", "err", r,`},
 	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
 	{"comet.Logger.With", "node/node.go", `logger.With("module", "p2p")`},
@@ -119,6 +118,13 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"screen.Screen.EvidenceDB", "evidence/pool.go", `baseKeyPending = byte(0x01) … if err := evpool.addPendingEvidence(ev); err != nil { return fmt.Errorf("can't add evidence to pending list: %w", err) }
 		… evpool.logger.Error("Can't add evidence to pending list", "err", err, "ev", ev) } … key := keyPending(ev) err = evpool.evidenceStore.Set(key, evBytes)`},
 	{"screen.Screen.Evidence", "evidence/reactor.go", `case nil: default: // continue to the next piece of evidence … return []types.Evidence{ev} }`},
+	{"screen.committedKey", "evidence/pool.go", `baseKeyCommitted = byte(0x00) … gogotypes.Int64Value{Value: ev.Height()} … "%0.16X" … "%s/%X", bE(evidence.Height()), evidence.Hash()`},
+	{"screen.evidencePool.Update", "evidence/pool.go", `evpool.processConsensusBuffer(state) … evpool.markEvidenceAsCommitted(ev)
+		… if evpool.isPending(ev) { evpool.removePendingEvidence(ev) … evpool.removeEvidenceFromList(blockEvidenceMap)`},
+	{"screen.evidencePool.CheckEvidence", "consensus/state.go", `ValidateBlock(cs.state, cs.ProposalBlock) … ValidateBlock(cs.state, cs.ProposalBlock)
+		… block, blockParts := cs.ProposalBlock, cs.ProposalBlockParts … ValidateBlock(cs.state, block)`},
+	{"comet.Engine.installExecutor", "consensus/state.go", executorField + ` *sm.BlockExecutor`},
+	{"screen.Screen.checkFutureTime", "consensus/state.go", `minVoteTime = cs.ProposalBlock.Time.Add(timeIota) } if now.After(minVoteTime) { return now }`},
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 
@@ -135,7 +141,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… MedianTimeLegacy(block.LastCommit, state.LastValidators) … if !block.Time.Equal(legacyTime) {`},
 
 	// Block sync.
-	{"comet.Engine.installBlockSync", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
+	{"comet.Engine.installBlockSync, comet.Engine.newExecutor", "node/node.go", `enableBlockSync = !onlyValidatorIsUs(state, localAddr) && !stateSync … consensusWaitForSync = stateSync || (enableBlockSync &&
 		… sm.NewBlockExecutor( stateStore, logger.With("module", "state"), proxyApp.Consensus(), mempool, evidencePool, blockStore,
 		sm.BlockExecutorWithMetrics(smMetrics), sm.BlockExecutorWithBlockTimeTolerance(config.Consensus.BlockTimeTolerance), )`},
 	{"blocksync.Reactor.allow", "p2p/switch.go", `for _, chDesc := range reactor.GetChannels() { … sw.chDescs = append(sw.chDescs, chDesc)`},

@@ -7,6 +7,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/screen"
 )
 
@@ -21,6 +22,10 @@ func newScreen(o Options) *screen.Screen {
 		MedianTime: func(commit *types.Commit, signers *types.ValidatorSet) (time.Time, error) {
 			return medianTime(o.App, commit, signers)
 		},
+		Punished: func(validator types.Address, offence int64) bool {
+			punished, _ := o.App.Punished(validator, ledger.Height(offence)) // if the state cannot be read, keep the evidence
+			return punished
+		},
 		Member: func(validator types.Address, node p2p.ID) string { return MemberName(o.App, validator, node) },
 	})
 }
@@ -28,6 +33,7 @@ func newScreen(o Options) *screen.Screen {
 // installScreen connects the checks to consensus, and wraps the reactor for evidence.
 func (e *Engine) installScreen() {
 	e.screen.Attach(e.Consensus)
+	e.screen.AttachEvidence(e.node.EvidencePool(), e.Chain.BlockStore)
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
 }

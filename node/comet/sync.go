@@ -14,11 +14,8 @@ import (
 
 // installBlockSync replaces CometBFT's block sync reactor.
 func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
-	executor := sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), pool, e.node.EvidencePool(), e.Chain.BlockStore,
-		sm.BlockExecutorWithMetrics(e.metrics.state), sm.BlockExecutorWithBlockTimeTolerance(e.Config.Consensus.BlockTimeTolerance))
-	executor.SetEventBus(e.node.EventBus())
 	o := blocksync.Options{
-		Blocks: e.Chain.BlockStore, Executor: executor, State: e.Consensus.GetState(), Essential: e.isEssential, HaveThird: e.haveThird,
+		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), Essential: e.isEssential, HaveThird: e.haveThird,
 		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
 		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log,
 	}

@@ -152,7 +152,7 @@ func (s *run) execute(encoded []byte, parts *types.PartSet, commit *types.Commit
 func (s *run) review(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.invalid = nil // the cause may be this node's clock, or a header that it is still fetching
+	s.invalid = nil // the cause may be this node's clock
 	done := s.o.Essential(s.state) || s.caughtUp(now)
 	for _, source := range s.pool.sources {
 		switch {

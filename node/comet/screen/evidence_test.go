@@ -59,7 +59,7 @@ func TestPoolOfAnEarlierReleaseIsCleaned(t *testing.T) {
 			kept = append(kept, string(it.Key()))
 		}
 		it.Close()
-		if want := []string{"\x00committed", "\x01d1", "\x01d2", "\x01d3", "\x01d4", "\x01e pruned"}; !slices.Equal(kept, want) {
+		if want := []string{"\x00committed", "\x01d2", "\x01d3", "\x01d4", "\x01d5", "\x01e pruned"}; !slices.Equal(kept, want) {
 			t.Fatalf("kept %q, want %q", kept, want)
 		}
 	}

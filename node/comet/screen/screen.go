@@ -1,8 +1,9 @@
-// Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of three kinds:
+// Package screen checks the peer input that CometBFT v0.40 accepts without a check. The checks are of four kinds:
 //
 //   - Input is bounded before it is logged or decoded (items.go, messages.go, pace.go and parts.go).
 //   - Bytes that no signature or hash covers must have their canonical value (proposal.go, blockid.go and evidence.go).
-//   - A proposed block's time must be the median that the active protocol version uses (proposal.go).
+//   - A proposed block's time must be the median that the active protocol version uses (blocktime.go).
+//   - Evidence must not have expired or been committed before (evidencepool.go, evidencedb.go and evidencerecord.go).
 //
 // The checks decide what a node pools, proposes and prevotes. They never refuse a block for which more than two
 // thirds of the voting power have voted, because validators of earlier releases may already have committed that block.
@@ -39,6 +40,8 @@ type Options struct {
 	Validators func(height int64) (*types.ValidatorSet, error)
 	// MedianTime returns the time that the next block must have, given its last commit.
 	MedianTime func(commit *types.Commit, signers *types.ValidatorSet) (time.Time, error)
+	// Punished reports whether the ledger ignores a validator's offence at a height, because of a later punishment.
+	Punished func(validator types.Address, offence int64) bool
 	// Member returns the name of the member that has a consensus address or, if that is nil, a node ID.
 	Member   func(validator types.Address, node p2p.ID) string
 	Log      *slog.Logger
@@ -60,6 +63,7 @@ type Screen struct {
 	precommitted []types.PartSetHeader // the blocks that this node precommitted before it started
 
 	allowances allowances
+	pool       evidencePool
 
 	mu     sync.Mutex
 	logged map[warning]time.Time // when each warning was last logged; guarded by mu
@@ -69,7 +73,7 @@ type Screen struct {
 type warning struct{ text, member string }
 
 // New returns a Screen. The caller passes CometBFT's components through the methods Client, EvidenceDB and
-// WatchParts while it constructs them, and then calls Attach.
+// WatchParts while it constructs them, and then calls Attach and AttachEvidence.
 func New(o Options) *Screen {
 	s := &Screen{o: o, logged: map[warning]time.Time{}, allowances: allowances{byNode: map[p2p.ID]*rate.Limiter{}}}
 	s.faults = promauto.With(o.Registry).NewCounterVec(prometheus.CounterOpts{
