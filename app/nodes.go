@@ -49,10 +49,11 @@ func (a *Application) Nodes() (nodes map[ledger.NodeID]bool, governed bool, err 
 
 // Voter describes a member's validator.
 type Voter struct {
-	Name  string
-	Key   ledger.ConsensusKey // zero for none
-	Power uint64
-	Nodes []ledger.NodeID
+	Name   string
+	Key    ledger.ConsensusKey // zero for none
+	Power  uint64
+	Nodes  []ledger.NodeID
+	Active bool // neither suspended nor removed
 }
 
 // Voters returns the members that have voting power in the committed state. It returns
@@ -78,7 +79,7 @@ func (a *Application) Members() ([]Voter, error) {
 		if err != nil {
 			return nil, err
 		}
-		voters = append(voters, Voter{m.Name, m.Key, m.Power, m.Nodes})
+		voters = append(voters, Voter{m.Name, m.Key, m.Power, m.Nodes, m.Status == ledger.MemberActive})
 	}
 	return voters, nil
 }

@@ -243,7 +243,9 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 	return nil
 }
 
-func (n *Node) memberName(nodeID string) string { return comet.MemberName(n.app, nil, p2p.ID(nodeID)) }
+func (n *Node) memberName(nodeID string) string {
+	return comet.MemberName(n.app, n.engine.ValidatorOf(p2p.ID(nodeID)), p2p.ID(nodeID))
+}
 
 func (n *Node) openMonitors() {
 	configured := peers.Configured(n.data.Config.P2P, n.id)

@@ -222,7 +222,7 @@ func peersText(peers peerList) string {
 		if p.Height != nil {
 			height = fmt.Sprintf("height %d", *p.Height)
 		}
-		if p.Member != nil {
+		if p.MemberName != "" {
 			owner = p.MemberName
 		}
 		fmt.Fprintf(&t, "%s  %s  %s  %s, %s, %s, connected for %s  (%s)\n", p.NodeID, p.Moniker, p.Address, p.Direction, height, upgrade.ReleaseText(p.Release), elapsedText(p.ConnectedMs), owner)

@@ -19,41 +19,45 @@ const CancelRecoveryAdvice = "run `tally member cancel-recovery` with the curren
 type Recovery struct {
 	Admin  crypto.Address
 	Name   string
-	Nodes  []ledger.NodeID
-	Effect ledger.UnixTime // when the keys are replaced, unless the chain halts before then
+	Nodes  map[crypto.Address][]ledger.NodeID // the lists of all members, by admin account
+	Effect ledger.UnixTime                    // when the keys are replaced, unless the chain halts before then
 }
 
-// ReadRecoveries returns the pending recoveries in a state. It costs one read per member.
+// ReadRecoveries returns the pending recoveries in a state. It costs two reads per member.
 func ReadRecoveries(state ledger.Reader) (pending []Recovery, err error) {
 	members, err := ledger.ReadMembers(state)
 	if err != nil {
 		return nil, err
 	}
+	nodes := map[crypto.Address][]ledger.NodeID{}
 	for _, admin := range members {
-		r, ok, err := ledger.ReadRecovery(state, admin)
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			continue
-		}
 		m, _, err := ledger.ReadMember(state, admin)
 		if err != nil {
 			return nil, err
 		}
-		pending = append(pending, Recovery{admin, m.Name, m.Nodes, r.Effect})
+		nodes[admin] = m.Nodes
+		r, ok, err := ledger.ReadRecovery(state, admin)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			pending = append(pending, Recovery{admin, m.Name, nodes, r.Effect})
+		}
 	}
 	return pending, nil
 }
 
 // Own reports whether the node in home belongs to the member: either the home names the member's admin account, or
-// the member lists the node, as it does for a replica.
+// the member lists the node, as it does for a replica. Any member can list the node, so the list of the member that the
+// home names takes precedence.
 func (r *Recovery) Own(home nodehome.Dir) bool {
-	if owner, err := nodehome.ReadOrganisation(home); err == nil && owner.Admin == r.Admin {
+	owner, _ := nodehome.ReadOrganisation(home) // a replica has none
+	if owner.Admin == r.Admin {
 		return true
 	}
 	key, err := nodehome.ReadNodeKey(home)
-	return err == nil && slices.ContainsFunc(r.Nodes, func(id ledger.NodeID) bool { return id.String() == string(key.ID()) })
+	isNode := func(id ledger.NodeID) bool { return id.String() == string(key.ID()) }
+	return err == nil && slices.ContainsFunc(r.Nodes[r.Admin], isNode) && !slices.ContainsFunc(r.Nodes[owner.Admin], isNode)
 }
 
 // EffectTime formats Effect for a message.

@@ -1,14 +1,15 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/nodeowner"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -88,14 +89,20 @@ func (a *API) peers(ctx context.Context, _ *jsonrpc.Request) (any, error) {
 	return &wire.Peers{NodeID: status.NodeID, Items: peers}, err
 }
 
-// nameMembers sets the member that each peer belongs to.
+// nameMembers sets the member that each peer belongs to. If several members may run a peer, it sets only their names.
 func nameMembers(r ledger.Reader, peers []wire.Peer) error {
-	return forEachMember(r, func(address crypto.Address, m *ledger.Member) {
-		for i := range peers {
-			listed := slices.ContainsFunc(m.Nodes, func(id ledger.NodeID) bool { return id.String() == peers[i].NodeID })
-			if listed && (peers[i].Member == nil || m.Status == ledger.MemberActive) {
-				peers[i].Member, peers[i].MemberName = &address, m.Name
-			}
-		}
+	var members []nodeowner.Member
+	err := forEachMember(r, func(address crypto.Address, m *ledger.Member) {
+		members = append(members, nodeowner.Member{Admin: address, Name: m.Name, Active: m.Status == ledger.MemberActive, Key: m.Key, Nodes: m.Nodes})
 	})
+	if err != nil {
+		return err
+	}
+	for i, p := range peers {
+		owners := nodeowner.Of(members, p.NodeID, *cmp.Or(p.ValidatorAddress, &wire.Bytes{}))
+		if peers[i].MemberName = nodeowner.Names(owners); len(owners) == 1 {
+			peers[i].Member = &owners[0].Admin
+		}
+	}
+	return nil
 }

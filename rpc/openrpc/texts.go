@@ -77,7 +77,7 @@ var typeTexts = map[string]string{
 	"PendingPage":   "A page of the node's pending transactions in order of arrival, with totals for the whole mempool. `next` is the cursor of the following page, or null on the last page.",
 	"PendingItem":   "A pending transaction, how long it has been pending on this node, and why it is still pending, if known.",
 	"Peers":         "The connected peers, sorted by node ID. `nodeId` identifies the responding node.",
-	"Peer":          "A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, or null. `release` and `validatorAddress` are its unverified claims, and are omitted if unknown.",
+	"Peer":          "A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, or null. If several active members list the node and it claims none of their validators, `member` is null and `memberName` names them all. `release` and `validatorAddress` are its unverified claims, and are omitted if unknown.",
 	"Release":       "A peer's software, and the protocol versions that it supports. `inferred` means that the peer announces no release, and was recognised by its channels.",
 
 	"BlockContents":    "A block with its transactions and events, possibly paginated. `next` is the start of the following page, or null on the last page.",

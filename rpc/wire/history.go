@@ -126,7 +126,7 @@ type Peer struct {
 	Direction   string          `json:"direction"` // "out" if this node dialled, otherwise "in"
 	ConnectedMs uint64          `json:"connectedMs"`
 	Height      *uint64         `json:"height"` // the latest block it is known to have; null if it has not reported one
-	Member      *crypto.Address `json:"member"` // the member that registered the node; null if none
+	Member      *crypto.Address `json:"member"` // the member that registered the node; null if none, or if MemberName names several
 	MemberName  string          `json:"memberName"`
 
 	Release          *Release `json:"release,omitempty"`          // omitted if unknown

@@ -985,7 +985,7 @@ export type PauseAssetAction = {
   asset: Address;
 };
 
-/** A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, or null. `release` and `validatorAddress` are its unverified claims, and are omitted if unknown. */
+/** A connected peer. `moniker` is its self-reported name. `member` is the member that registered the node, or null. If several active members list the node and it claims none of their validators, `member` is null and `memberName` names them all. `release` and `validatorAddress` are its unverified claims, and are omitted if unknown. */
 export type Peer = {
   nodeId: string;
   moniker: string;

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/monitor"
 )
@@ -14,9 +15,11 @@ func pendingRecoveries(e *evidence) (out []Finding) {
 	if e.running {
 		pending, when = nil, ""
 	}
+	nodes := map[crypto.Address][]ledger.NodeID{}
 	for _, m := range e.members {
+		nodes[m.Member] = m.NodeIDs
 		if m.Recovery != nil {
-			pending = append(pending, monitor.Recovery{Admin: m.Member, Name: m.Name, Nodes: m.NodeIDs, Effect: ledger.UnixTime(m.Recovery.Effect)})
+			pending = append(pending, monitor.Recovery{Admin: m.Member, Name: m.Name, Nodes: nodes, Effect: ledger.UnixTime(m.Recovery.Effect)})
 		}
 	}
 	for _, r := range pending {

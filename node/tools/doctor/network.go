@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/upgrade"
+	"github.com/tallystick/tallystick/ledger/nodeowner"
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/monitor"
 	"github.com/tallystick/tallystick/node/peers/retention"
@@ -171,7 +172,7 @@ func missingValidators(e *evidence) (out []Finding) {
 		if slices.Equal(v.ConsensusAddress, e.status.ValidatorAddress) || v.Member != nil && *v.Member == owner.Admin || !e.missing(v) {
 			continue
 		}
-		if m := e.memberOf(e.status.NodeID); m != nil && e.validator(m) == v && e.rotatedKeyProblem() != "" {
+		if e.mayRun(v, e.status.NodeID) && e.rotatedKeyProblem() != "" {
 			continue // reported by rotatedKey
 		}
 		name := fmt.Sprintf("0x%x", []byte(v.ConsensusAddress))
@@ -199,8 +200,7 @@ func (e *evidence) missing(v *wire.Validator) bool {
 	}
 	lost := e.unreachable(v) && slices.ContainsFunc(e.settings.P2P.Peers, func(address string) bool {
 		id, _, _ := strings.Cut(address, "@")
-		m := e.memberOf(id)
-		return m != nil && m.Member == *v.Member
+		return e.mayRun(v, id)
 	})
 	return lost && missedLast(v, e.validators, shortWindow) || missedLast(v, e.validators, longWindow) && e.voters[string(v.ConsensusAddress)]
 }
@@ -208,17 +208,14 @@ func (e *evidence) missing(v *wire.Validator) bool {
 // unreachable reports whether the member that runs a validator has no connected nodes. It returns false on a
 // network without members, because the owners of nodes are then unknown.
 func (e *evidence) unreachable(v *wire.Validator) bool {
-	return v.Member != nil && !slices.ContainsFunc(e.peers, func(p wire.Peer) bool {
-		m := e.memberOf(p.NodeID)
-		return m != nil && m.Member == *v.Member
-	})
+	return v.Member != nil && !slices.ContainsFunc(e.peers, func(p wire.Peer) bool { return e.mayRun(v, p.NodeID) })
 }
 
 // lastConnected describes when any node of a validator's member was last connected, or returns "" if unknown.
 func (e *evidence) lastConnected(v *wire.Validator) string {
 	var last time.Time
 	for id, at := range e.disconnectedAt {
-		if m := e.memberOf(id); m != nil && m.Member == *v.Member && at.After(last) {
+		if e.mayRun(v, id) && at.After(last) {
 			last = at
 		}
 	}
@@ -265,15 +262,17 @@ func missingPeers(e *evidence) (out []Finding) {
 		}
 		f := Finding{Severity: Warning, Problem: "the peer " + address + " " + missing, Cost: "this node receives blocks from fewer peers",
 			Remedy: checkPeer}
-		switch m := e.memberOf(id); {
-		case len(e.members) > 0 && (m == nil || m.Status != "active"):
+		switch owners := e.ownersOf(id); {
+		case len(e.members) > 0 && (len(owners) == 0 || !owners[0].Active):
 			f.Problem += ", and no active member lists it"
 			f.Cost, f.Remedy = "none, because an unlisted node is not allowed to connect", "remove the peer from p2p.peers, or ask the member that runs it to list its node ID with `tally member nodes set`"
-		case m != nil:
-			if v := e.validator(m); v != nil && e.unreachable(v) && e.missing(v) {
+		case len(owners) > 0:
+			if e.validators != nil && slices.ContainsFunc(e.validators.Items, func(v wire.Validator) bool {
+				return e.mayRun(&v, id) && e.unreachable(&v) && e.missing(&v)
+			}) {
 				continue // reported by missingValidators
 			}
-			f.Problem = fmt.Sprintf("the node of %s (%s) %s", m.Name, address, missing)
+			f.Problem = fmt.Sprintf("the node of %s (%s) %s", nodeowner.Names(owners), address, missing)
 		}
 		out = append(out, f)
 	}
@@ -335,8 +334,8 @@ func clocks(e *evidence) []Finding {
 			continue
 		}
 		name := "the node " + id
-		if m := e.memberOf(id); m != nil {
-			name += " of " + m.Name
+		if owners := e.ownersOf(id); len(owners) > 0 {
+			name += " of " + nodeowner.Names(owners)
 		}
 		out = append(out, Finding{Severity: Warning, Problem: fmt.Sprintf("the clock of %s is %s", name, skew),
 			Cost: cost, Remedy: "ask its operator to correct the clock"})

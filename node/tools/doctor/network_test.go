@@ -4,9 +4,12 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/cometbft/cometbft/p2p"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/upgrade"
@@ -98,6 +101,24 @@ func TestAnswers(t *testing.T) {
 			e.validators.Height = 2 + longWindow
 			*e.validators.Items[1].LastSigned = 2
 			e.voters = map[string]bool{"\x02": true}
+		}},
+		"two members list a validator's node": {"clocks", other + " of Bank B is", func(e *evidence) {
+			key := ledger.ConsensusKey{2}
+			address := key.Address()
+			e.members[1].ConsensusKey, e.peers[0].ValidatorAddress = &key, new(wire.Bytes(address[:]))
+			e.members[0].NodeIDs, e.clockOffsets = ledger.NodeIDs{otherID}, map[string]time.Duration{other: time.Minute}
+		}},
+		"two members list a disconnected node": {"members", "the node of Bank A or Bank B", func(e *evidence) {
+			e.members[0].NodeIDs, e.peers = ledger.NodeIDs{otherID}, nil
+		}},
+		"a member in recovery lists this node": {"recovery", "confirm over a separate channel", func(e *evidence) {
+			_ = os.MkdirAll(e.home.KeysDir(), 0o700) // a failure is reported below
+			key, err := p2p.LoadOrGenNodeKey(e.home.NodeKeyFile())
+			var id ledger.NodeID
+			if err != nil || id.UnmarshalText([]byte(key.ID())) != nil {
+				t.Errorf("the home has no node key: %v", err)
+			}
+			e.members[0].NodeIDs, e.members[1].NodeIDs, e.members[1].Recovery = ledger.NodeIDs{id}, ledger.NodeIDs{id, otherID}, &wire.Recovery{Effect: 60}
 		}},
 		"another's votes come late": {"", "", func(e *evidence) {
 			e.validators.Height = 1 + longWindow

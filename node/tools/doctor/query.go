@@ -294,13 +294,3 @@ const (
 func missedLast(v *wire.Validator, all *wire.Validators, blocks uint64) bool {
 	return v.LastSigned == nil && all.Window >= blocks || v.LastSigned != nil && *v.LastSigned+blocks <= all.Height
 }
-
-// memberOf returns the member that lists a node ID, or nil.
-func (a *responses) memberOf(nodeID string) *wire.Member {
-	for i, m := range a.members {
-		if slices.ContainsFunc(m.NodeIDs, func(id ledger.NodeID) bool { return id.String() == nodeID }) {
-			return &a.members[i]
-		}
-	}
-	return nil
-}
