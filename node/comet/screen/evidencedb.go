@@ -15,6 +15,8 @@ import (
 const (
 	committedPrefix = 0x00
 	pendingPrefix   = 0x01
+	// listPrefix is ours. It is followed by the evidence hash of a block whose evidence has all been recorded.
+	listPrefix = 0x80
 )
 
 // maxPending limits the pending evidence against one validator, which can sign any number of conflicting votes.

@@ -53,6 +53,9 @@ func (r *evidenceRecord) has(e types.Evidence) bool {
 
 // add records the evidence of a committed block.
 func (r *evidenceRecord) add(list types.EvidenceList) error {
+	if len(list) == 0 {
+		return nil
+	}
 	for _, e := range list {
 		value, err := gogotypes.StdInt64Marshal(e.Height())
 		if err == nil {
@@ -62,11 +65,20 @@ func (r *evidenceRecord) add(list types.EvidenceList) error {
 			return fmt.Errorf("record committed evidence: %w", err)
 		}
 	}
-	return nil
+	return r.db.Set(listKey(list.Hash()), []byte{1}) // last, because a crash loses the latest writes
+}
+
+// hasList reports whether the record has all evidence of the block with the given evidence hash.
+func (r *evidenceRecord) hasList(hash []byte) bool {
+	if bytes.Equal(hash, noEvidence) {
+		return true
+	}
+	found, _ := r.db.Has(listKey(hash))
+	return found
 }
 
 // extend reads earlier blocks until the record covers the given evidence or scanBudget is spent. It also stops at a
-// missing header, and at a missing block whose header shows that it has evidence.
+// missing header, and at a missing block whose header shows that it has unrecorded evidence.
 func (r *evidenceRecord) extend(list ...types.Evidence) {
 	r.scanning.Lock()
 	defer r.scanning.Unlock()
@@ -78,7 +90,7 @@ func (r *evidenceRecord) extend(list ...types.Evidence) {
 			if meta == nil {
 				return
 			}
-			if !bytes.Equal(meta.Header.EvidenceHash, noEvidence) {
+			if !r.hasList(meta.Header.EvidenceHash) {
 				if block := r.blocks.LoadBlock(height); block == nil || r.add(block.Evidence.Evidence) != nil {
 					return
 				}
@@ -88,6 +100,8 @@ func (r *evidenceRecord) extend(list ...types.Evidence) {
 		}
 	}
 }
+
+func listKey(hash []byte) []byte { return append([]byte{listPrefix}, hash...) }
 
 func committedKey(e types.Evidence) []byte {
 	return fmt.Appendf([]byte{committedPrefix}, "%0.16X/%X", e.Height(), e.Hash())

@@ -66,5 +66,14 @@ func TestRecordIsCompleteForTheEvidenceThatItCovers(t *testing.T) {
 				t.Fatalf("the record covers height %d: %t, and cannot read the blocks %v", e.Height(), !want, unreadable)
 			}
 		}
+
+		before := r.above.Swap(top) // the node prunes all blocks, and restarts
+		c.firstBlock = top + 1
+		for range top / scanBudget {
+			r.extend(all...)
+		}
+		if after := r.above.Load(); after != before {
+			t.Fatalf("the record was complete above height %d, and after pruning above %d", before, after)
+		}
 	})
 }
