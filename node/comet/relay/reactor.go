@@ -2,12 +2,13 @@
 //
 // CometBFT polls for votes and block parts that a peer lacks, relays every vote to every peer, and announces every
 // vote that it receives. Polling delays each step, and the number of messages grows with the cube of the number
-// of validators. This package changes two things:
+// of validators. This package changes three things:
 //
 //   - A validator pushes its own votes and small proposals to each peer as soon as the peer is ready (push.go).
 //   - CometBFT's gossip runs on a connection only while pushing is not enough (gossip.go).
+//   - A node that knows the decided block but lacks it tells its peers, which gossip omits (decision.go).
 //
-// Gossip always resumes if a block is late, so liveness depends only on CometBFT's own protocol. The messages are
+// Gossip always resumes if a block is late, so liveness never depends on pushing. The messages are
 // CometBFT's, so peers need not use this package.
 package relay
 
@@ -61,9 +62,12 @@ func New(r *consensus.Reactor, state *consensus.State, address types.Address, me
 	return &Reactor{Reactor: r, consensus: state, address: address, meshed: meshed, admits: admits, startGossip: r.AddPeer, links: map[p2p.ID]*link{}}
 }
 
-// Run pushes this validator's messages, and starts and stops gossip, until ctx ends.
+// Run pushes this validator's messages, starts and stops gossip, and announces decisions, until ctx ends.
 func (r *Reactor) Run(ctx context.Context, bus *types.EventBus) {
 	const subscriber = "relay"
+	var announcer sync.WaitGroup
+	defer announcer.Wait()
+	announcer.Go(func() { r.announceDecisions(ctx) })
 	for ctx.Err() == nil {
 		votes, err := bus.Subscribe(ctx, subscriber, types.EventQueryVote, 1024)
 		if err != nil {
