@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	cometcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config"
@@ -60,7 +61,7 @@ func TestVerdictDependsOnlyOnTheChain(t *testing.T) {
 				if step%3 == 1 {
 					v.recoverNodes(step)
 				}
-				v.circulateEvidence()
+				v.circulateEvidence(step)
 				v.compareVerdicts()
 				v.commitSome(step)
 			}
@@ -103,6 +104,9 @@ func newVerdictRun(t *testing.T, protocol, seed uint64) *verdictRun {
 
 func (v *verdictRun) tip() int64 { return v.round().Height - 1 }
 
+// offender returns the validator whose evidence a step commits. Each recovery begins with one that still has its power.
+func (v *verdictRun) offender(step int) cometcrypto.PrivKey { return v.played[(step+2)/3] }
+
 func (v *verdictRun) expired(e types.Evidence) bool { return v.tip()-e.Height() > verdictAge }
 
 // permits is the chain's verdict on evidence in the next block.
@@ -112,14 +116,16 @@ func (v *verdictRun) describe(e types.Evidence) string {
 	return fmt.Sprintf("%T for height %d in block %d (expired: %t, committed: %t)", e, e.Height(), v.tip()+1, v.expired(e), v.committed.Has(e))
 }
 
-// recoverNodes restarts, restores and joins a node each. They miss five blocks, after which they need no pause in voting.
+// recoverNodes restarts, restores and joins a node each. The last two miss five blocks, after which they need no pause
+// in voting.
 func (v *verdictRun) recoverNodes(step int) {
-	v.stop(restartedNode, restoredNode, joinedNode)
+	v.stop(restoredNode, joinedNode)
 	v.commitBlock()
 	v.commitBlock()
-	v.circulateEvidence()
+	v.circulateEvidence(step)
 	v.commitSome(step)
 	v.snapshotNow()
+	v.stop(restartedNode)
 	if v.random.IntN(2) == 0 {
 		v.must(os.RemoveAll(comet.DBPath(v.files.Home(restartedNode).DataDir(), comet.EvidenceDB)))
 	}
@@ -141,20 +147,22 @@ func (v *verdictRun) recoverNodes(step int) {
 	v.resume(restartedNode, restoredNode, joinedNode)
 }
 
-// circulateEvidence gives random nodes new evidence of several ages, and all nodes the committed evidence.
-func (v *verdictRun) circulateEvidence() {
-	ages := []int64{0, 2, verdictAge - 1, verdictAge, verdictAge + 1}
-	fresh := types.EvidenceList{v.lightClientAttack(v.tip() - ages[1+v.random.IntN(len(ages)-1)])}
+// circulateEvidence gives all nodes the committed evidence, and random nodes new evidence of several ages.
+func (v *verdictRun) circulateEvidence(step int) {
+	for _, e := range v.committed {
+		v.tellEvidence(v.running(), e)
+	}
+	ages := []int64{0, 1, 2, verdictAge - 1, verdictAge, verdictAge + 1}
+	fresh := types.EvidenceList{v.lightClientAttack(v.tip() - ages[2+v.random.IntN(len(ages)-2)])}
 	for _, age := range ages {
-		if e := v.doubleVote(v.played[v.random.IntN(verdictOffenders)], v.tip()-age); e != nil {
-			fresh = append(fresh, e)
+		for _, key := range []cometcrypto.PrivKey{v.offender(step), v.played[v.random.IntN(verdictOffenders)]} {
+			if e := v.doubleVote(key, v.tip()-age); e != nil {
+				fresh = append(fresh, e)
+			}
 		}
 	}
 	for _, e := range fresh {
 		v.tellEvidence(slices.DeleteFunc(v.running(), func(int) bool { return v.random.IntN(2) == 0 }), e)
-	}
-	for _, e := range v.committed {
-		v.tellEvidence(v.running(), e)
 	}
 	v.created = append(slices.DeleteFunc(v.created, func(e types.Evidence) bool { return v.tip()-e.Height() > verdictAge+2 }), fresh...)
 }
@@ -197,7 +205,7 @@ func (v *verdictRun) checkPrevotes(accepts map[int]bool, pieces ...types.Evidenc
 // commitSome commits most of the evidence against the step's offender. The last block has all evidence of attacks on
 // light clients too, which costs the played validators their majority two blocks later.
 func (v *verdictRun) commitSome(step int) {
-	offender := string(v.played[step*verdictOffenders/verdictHeights].PubKey().Address())
+	offender := string(v.offender(step).PubKey().Address())
 	pieces := slices.DeleteFunc(slices.Clone(v.created), func(e types.Evidence) bool {
 		if votes, is := e.(*types.DuplicateVoteEvidence); is {
 			return string(votes.VoteA.ValidatorAddress) != offender || v.random.IntN(3) == 0
