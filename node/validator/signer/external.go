@@ -34,6 +34,9 @@ func (e external) SignVote(chainID string, vote *cmtproto.Vote) error {
 	if err := e.checkPause(vote.Height); err != nil {
 		return err
 	}
+	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
+		return err
+	}
 	err := e.PrivValidator.SignVote(chainID, vote) // without the lock, because the client retries for seconds
 	e.s.mu.Lock()
 	defer e.s.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	gogotypes "github.com/cosmos/gogoproto/types"
 )
 
 // ErrUnreachable means that the remote signer is disconnected or not responding. Options.Remote returns it.
@@ -15,6 +16,9 @@ var ErrUnreachable = errors.New("the remote signer is unreachable")
 // signVote signs a vote with the local or remote key and saves the last-sign state. The caller must hold
 // mu.
 func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
+	if err := checkEncodable(VoteHRS(vote), vote.BlockID, vote.Timestamp); err != nil {
+		return err
+	}
 	asked := *vote
 	message := func() []byte { return types.VoteSignBytes(chainID, vote) }
 	err := s.signOnce(VoteHRS(vote), message, &vote.Signature, &vote.Timestamp, func() error { return s.Remote.SignVote(chainID, vote) })
@@ -27,8 +31,23 @@ func (s *Signer) signVote(chainID string, vote *cmtproto.Vote) error {
 
 // signProposal is like signVote. A missed proposal is not retried, because the next proposer replaces it.
 func (s *Signer) signProposal(chainID string, proposal *cmtproto.Proposal) error {
+	if err := checkEncodable(ProposalHRS(proposal), proposal.BlockID, proposal.Timestamp); err != nil {
+		return err
+	}
 	message := func() []byte { return types.ProposalSignBytes(chainID, proposal) }
 	return s.signOnce(ProposalHRS(proposal), message, &proposal.Signature, &proposal.Timestamp, func() error { return s.Remote.SignProposal(chainID, proposal) })
+}
+
+// checkEncodable rejects the values for which CometBFT panics when it computes the sign bytes.
+func checkEncodable(at HRS, block cmtproto.BlockID, when time.Time) error {
+	_, err := types.BlockIDFromProto(&block)
+	if err == nil {
+		_, err = gogotypes.TimestampProto(when)
+	}
+	if err != nil {
+		return fmt.Errorf("the %s cannot be encoded: %w", at, err)
+	}
+	return nil
 }
 
 // signOnce accepts at most one signature per height, round and step, regardless of a remote signer's own
