@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -16,6 +17,10 @@ import (
 // the message belongs to an oversized block.
 func (s *Screen) Admits(e p2p.Envelope) bool {
 	switch m := e.Message.(type) {
+	case *cmtcons.NewRoundStep:
+		// Once gossip knows a peer's round, it repeats a failed send without a pause.
+		info, _ := e.Src.NodeInfo().(p2p.DefaultNodeInfo)
+		return info.HasChannel(consensus.DataChannel)
 	case *cmtcons.Vote:
 		if hasExtension(m.Vote) {
 			s.Blame(e.Src.ID(), errors.New("a vote has an extension"))
