@@ -340,7 +340,7 @@ func (n *Node) source() *replay.Source {
 
 // startConsensus starts CometBFT and the tasks that need it to be running.
 func (n *Node) startConsensus() (err error) {
-	defer func() { // CometBFT panics if a database fails while it replays the WAL
+	defer func() { // CometBFT panics if a database fails while it starts
 		if r := recover(); r != nil {
 			if err = n.failureOr(nil); err == nil {
 				panic(r)
@@ -366,7 +366,7 @@ func (n *Node) startConsensus() (err error) {
 	go peers.Dial(n.tasksCtx, n.engine.Switch(), n.home.PeersFile(), n.id, n.data.Config.P2P.Peers, n.log)
 	go func() {
 		if err := n.engine.Wait(); err != nil {
-			n.fail(fmt.Errorf("consensus stopped at height %d: %w", n.data.Ledger.Height(), err))
+			n.fail(err)
 		}
 	}()
 	return nil

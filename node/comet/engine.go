@@ -67,7 +67,8 @@ type Engine struct {
 	timeouts timeouts
 	counters byteCounters
 	metrics  sharedMetrics
-	panicked atomic.Pointer[string] // the panic that ended consensus
+	panicked atomic.Pointer[consensusPanic] // nil unless a panic has ended consensus
+	started  atomic.Bool                    // the node's Start has returned without a panic
 }
 
 // New opens CometBFT's stores and replays the blocks that the application has not committed.
@@ -134,19 +135,23 @@ func (e *Engine) Executor() *sm.BlockExecutor {
 	return sm.NewBlockExecutor(e.Chain.States, e.Log, e.node.ProxyApp().Consensus(), &mempool.NopMempool{}, e.screen.SyncPool(), e.Chain.BlockStore)
 }
 
-// Start replays the WAL, listens for peers, and starts block sync or consensus. It panics if a
-// database fails during the replay.
+// Start listens for peers, and starts block sync or consensus, which first replays the WAL. It may panic if a
+// database fails.
 func (e *Engine) Start() error {
 	if err := wal.EnsureEndHeight(e.Config.Consensus.WalFile(), e.Chain.Height()); err != nil {
 		return err
 	}
-	precommitted, err := wal.Precommitted(e.Config.Consensus.WalFile(), e.Chain.Height())
+	precommits, err := wal.Precommits(e.Config.Consensus.WalFile(), e.Chain.Height())
 	if err != nil {
 		return fmt.Errorf("read the consensus WAL: %w", err)
 	}
-	e.screen.KeepPrecommitted(precommitted)
+	e.screen.KeepLocks(precommits)
+	if e.guardReplay(func() { err = e.node.Start() }) {
+		return cmp.Or(e.app.Outdated(), e.Wait())
+	}
+	e.started.Store(true)
 	listen := strings.TrimPrefix(e.Config.P2P.ListenAddress, "tcp://")
-	switch err := e.node.Start(); {
+	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("p2p.listen = %s: %w: stop the process that uses this address, or choose another", listen, err)
 	case err != nil:
@@ -162,41 +167,13 @@ func (e *Engine) Running() bool { return e.node.IsRunning() }
 // true again, so Syncing does not show whether the node is behind.
 func (e *Engine) Syncing() bool { return e.Reactor.WaitSync() }
 
-// Wait blocks until consensus ends, and returns the cause. CometBFT recovers from a panic in
-// consensus and keeps everything else running, so the caller must stop the node. The result is nil
-// if consensus halted for an upgrade. Wait never returns if the engine stops during block sync.
-func (e *Engine) Wait() error {
-	e.Consensus.Wait()
-	if e.app.Outdated() != nil {
-		return nil
-	}
-	if err := e.app.Err(); err != nil {
-		return fmt.Errorf("the application failed: %w", err)
-	}
-	reason := cmp.Or(e.Panic(), "CometBFT gave no reason")
-	return errors.New(reason + panicAdvice(reason, e.Config.Consensus.BlockTimeTolerance))
-}
-
-// Panic returns the text of the panic that ended consensus, or "".
-func (e *Engine) Panic() string {
-	if text := e.panicked.Load(); text != nil {
-		return *text
-	}
-	return ""
-}
-
-// recordPanic stores the first consensus panic. It returns true if the panic is a halt for an
-// upgrade, which the application has already reported.
-func (e *Engine) recordPanic(reason any) (reported bool) {
-	text := fmt.Sprint(reason)
-	e.panicked.CompareAndSwap(nil, &text)
-	return e.app.Outdated() != nil
-}
-
 // Stop stops the engine if it is running. The caller closes the databases.
 func (e *Engine) Stop() error {
 	if !e.Running() {
 		return nil
+	}
+	if !e.started.Load() { // CometBFT has closed its transport, and would panic if it did so again
+		return errors.Join(e.Switch().Stop(), e.node.EventBus().Stop())
 	}
 	return e.node.Stop()
 }

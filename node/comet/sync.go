@@ -22,7 +22,9 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 	if e.Syncing() { // a sole validator starts in consensus
 		o.Done = func(state sm.State, skipWAL bool) {
 			outermost, _ := e.Switch().Reactor(ConsensusReactor)
-			outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)
+			e.guardReplay(func() { // Wait reports a panic
+				outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)
+			})
 		}
 	}
 	reactor := blocksync.New(o)

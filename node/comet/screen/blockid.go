@@ -34,8 +34,10 @@ type voteLogger struct {
 func (l voteLogger) Debug(message string, keyvals ...any) {
 	switch message {
 	case TextPrevoteAdded:
+		l.screen.keepProgress(keyvals[1].(*types.Vote).Round)
 		l.screen.prevoteAdded(keyvals[1].(*types.Vote).Round)
 	case TextPrecommitAdded:
+		l.screen.keepProgress(keyvals[3].(int32))
 		l.screen.precommitAdded(keyvals[3].(int32))
 	}
 	l.Logger.Debug(message, keyvals...)

@@ -61,6 +61,7 @@ type Screen struct {
 	checked      *types.PartSet        // the latest complete block that checkParts has seen, so that repeated parts cost nothing
 	emptied      *types.PartSet        // the set with which partAdded last replaced a block's parts
 	precommitted []types.PartSetHeader // the blocks that this node precommitted before it started
+	locks        []*types.Vote         // its precommits for those blocks
 
 	allowances allowances
 	pool       evidencePool

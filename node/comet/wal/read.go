@@ -92,25 +92,33 @@ func ReadFile(path string) ([]byte, error) {
 	return data, err
 }
 
-// Precommitted returns the blocks for which this node logged its own precommit after the marker of a committed height.
-// The result may include earlier blocks.
-func Precommitted(head string, committed int64) (blocks []types.PartSetHeader, err error) {
+// Precommits returns the precommits for blocks that this node logged as its own above a committed height.
+func Precommits(head string, committed int64) (votes []*types.Vote, err error) {
 	files, err := Files(head)
 	for i, ended := 0, false; err == nil && !ended && i < len(files); i++ {
 		var data []byte
 		data, err = ReadFile(files[i])
-		EachIntact(data, func(m *cmtcons.WALMessage) {
-			end, info := m.GetEndHeight().GetHeight(), m.GetMsgInfo()
-			ended = ended || 0 < end && end <= committed // each new head may begin with height 0
-			if info == nil || info.PeerID != "" {
+		Each(data, func(m *cmtcons.WALMessage, nested bool) {
+			if nested {
 				return
 			}
-			if vote := info.Msg.GetVote().GetVote(); vote.GetType() == cmtproto.PrecommitType {
-				blocks = append(blocks, types.PartSetHeader{Total: vote.BlockID.PartSetHeader.Total, Hash: vote.BlockID.PartSetHeader.Hash})
+			end := m.GetEndHeight().GetHeight()
+			ended = ended || 0 < end && end <= committed // each new head may begin with height 0
+			vote, err := types.VoteFromProto(ownVote(m))
+			if err == nil && vote.Type == cmtproto.PrecommitType && vote.Height > committed && !vote.BlockID.IsZero() {
+				votes = append(votes, vote)
 			}
-		})
+		}, func() {})
 	}
-	return blocks, err
+	return votes, err
+}
+
+// ownVote returns a record's vote if no peer sent it, or nil.
+func ownVote(m *cmtcons.WALMessage) *cmtproto.Vote {
+	if info := m.GetMsgInfo(); info != nil && info.PeerID == "" {
+		return info.Msg.GetVote().GetVote()
+	}
+	return nil
 }
 
 // HasBlockPart reports whether the WAL has a part of a block at the given height.
