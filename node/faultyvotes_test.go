@@ -56,6 +56,8 @@ func TestDecisionSurvivesVotesOfLaterRounds(t *testing.T) {
 		for _, ahead := range []int32{1, 3} {
 			f.takeTurn()
 			rs, b := f.round(), f.encode(f.validBlock())
+			f.send(consensus.DataChannel, &cmtcons.Proposal{Proposal: *f.proposal(b, -1).ToProto()})
+			f.drain()
 			f.vote(cmtproto.PrecommitType, b.id)
 			f.awaitPrecommit(rs.Round)
 			later := map[cmtproto.SignedMsgType]types.BlockID{cmtproto.PrevoteType: b.id}[kind]
@@ -63,6 +65,9 @@ func TestDecisionSurvivesVotesOfLaterRounds(t *testing.T) {
 			f.await("the node counts the later votes", func(now *cstypes.RoundState) bool { return now.Round > rs.Round })
 			if step := f.round().Step; step != cstypes.RoundStepCommit {
 				t.Fatalf("after votes of type %s, the node left the commit for step %s", kind, step)
+			}
+			if f.round().Proposal != nil {
+				t.Fatal("the node keeps the proposal of an earlier round")
 			}
 			f.sendParts(b)
 			f.await("the node commits", func(now *cstypes.RoundState) bool {

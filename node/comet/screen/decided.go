@@ -1,6 +1,8 @@
 package screen
 
 import (
+	"slices"
+
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
@@ -11,13 +13,12 @@ import (
 
 // KeepLocks makes a replay of the WAL restore the locks of this node's earlier precommits for blocks. Consensus must
 // not have started.
-func (s *Screen) KeepLocks(precommits []*types.Vote) {
-	var blocks []types.PartSetHeader
-	for _, vote := range precommits {
-		blocks = append(blocks, vote.BlockID.PartSetHeader)
-	}
-	s.KeepPrecommitted(blocks)
-	s.locks = precommits
+func (s *Screen) KeepLocks(precommits []*types.Vote) { s.locks = precommits }
+
+// precommitted reports whether this node precommitted a block before it started, possibly as an earlier release. The
+// WAL has the block's parts before its majority, and discarding the parts would lose the node's lock.
+func (s *Screen) precommitted(parts *types.PartSet) bool {
+	return slices.ContainsFunc(s.locks, func(own *types.Vote) bool { return parts.HasHeader(own.BlockID.PartSetHeader) })
 }
 
 // restoreLock locks on the block that this node precommitted in the current round before it started. Consensus would
@@ -53,7 +54,7 @@ func (s *Screen) keepDecision(round int32) {
 	}
 	if rs.Votes.Prevotes(round).HasTwoThirdsAny() || rs.Votes.Precommits(round).HasTwoThirdsAny() {
 		rs.Validators = rs.Validators.CopyIncrementProposerPriority(round - rs.Round)
-		rs.Round = round
+		rs.Round, rs.Proposal = round, nil // gossip would repeat a proposal of another round without a pause
 		rs.Votes.SetRound(round + 1)
 	}
 }

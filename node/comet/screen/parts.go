@@ -16,11 +16,6 @@ func (s *Screen) WatchParts(m *consensus.Metrics) {
 	m.BlockGossipPartsReceived = partCounter{m.BlockGossipPartsReceived, s}
 }
 
-// KeepPrecommitted exempts the blocks that this node precommitted before it started, possibly as an earlier release. The
-// WAL has their parts before their majority, and discarding the parts would lose the node's lock. Consensus must not have
-// started.
-func (s *Screen) KeepPrecommitted(blocks []types.PartSetHeader) { s.precommitted = blocks }
-
 type partCounter struct {
 	metrics.Counter
 	screen *Screen
@@ -53,7 +48,7 @@ func (s *Screen) partAdded() {
 
 // checkParts returns an error if a block is too expensive to decode or has a forged future time, unless the node must accept it.
 func (s *Screen) checkParts(parts *types.PartSet) error {
-	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) || slices.ContainsFunc(s.precommitted, parts.HasHeader) {
+	if parts == s.checked || hasMajority(s.round.Votes, parts.Header()) || s.precommitted(parts) {
 		return nil
 	}
 	// An earlier release may have written a block with too many parts to the WAL.

@@ -58,10 +58,9 @@ type Screen struct {
 	snapshot func() *cstypes.RoundState // returns a copy of that state, after waiting for the consensus lock
 
 	// The consensus goroutine owns these fields.
-	checked      *types.PartSet        // the latest complete block that checkParts has seen, so that repeated parts cost nothing
-	emptied      *types.PartSet        // the set with which partAdded last replaced a block's parts
-	precommitted []types.PartSetHeader // the blocks that this node precommitted before it started
-	locks        []*types.Vote         // its precommits for those blocks
+	checked *types.PartSet // the latest complete block that checkParts has seen, so that repeated parts cost nothing
+	emptied *types.PartSet // the set with which partAdded last replaced a block's parts
+	locks   []*types.Vote  // this node's precommits for blocks from before it started
 
 	allowances allowances
 	pool       evidencePool
