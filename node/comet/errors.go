@@ -14,6 +14,7 @@ const (
 	textAppAhead    = "is higher than core"
 	textAppTooOld   = "too far below block store base"
 	textFutureBlock = "too far in the future"
+	textWALFailed   = "check your file system"
 	// textConsensusPanic is logged after CometBFT recovers from a panic that ended consensus.
 	textConsensusPanic = "CONSENSUS FAILURE!!!"
 )

@@ -3,6 +3,7 @@ package comet
 import (
 	"reflect"
 
+	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/mempool"
 	sm "github.com/cometbft/cometbft/state"
 )
@@ -19,10 +20,13 @@ func (e *Engine) newExecutor(txs mempool.Mempool, evidence sm.EvidencePool) *sm.
 }
 
 // installExecutor makes consensus use the screen's evidence pool. CometBFT declares an interface for the pool, but
-// NewNode has no parameter for it; see docs/decisions/0053-peer-message-checks.md. If an upgrade changes the field's name
-// or type, reflect panics, and no node opens.
+// NewNode has no parameter for it; see docs/decisions/0053-peer-message-checks.md.
 func (e *Engine) installExecutor(txs mempool.Mempool) {
-	field := reflect.ValueOf(e.Consensus).Elem().FieldByName(executorField)
-	writable := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
-	writable.Set(reflect.ValueOf(e.newExecutor(txs, e.screen.ConsensusPool())))
+	*privateField[*sm.BlockExecutor](e.Consensus, executorField) = e.newExecutor(txs, e.screen.ConsensusPool())
+}
+
+// privateField returns the address of an unexported field. It panics if an upgrade has changed the field's name or type.
+func privateField[T any](state *consensus.State, name string) *T {
+	field := reflect.ValueOf(state).Elem().FieldByName(name)
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
 }

@@ -3,7 +3,6 @@ package comet
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"runtime/debug"
 	"strings"
 
@@ -75,7 +74,7 @@ func (e *Engine) recordPanic(reason any) (reported bool) {
 // hasLocalCause reports whether a panic is known to come from this node's storage, clock or release.
 func (e *Engine) hasLocalCause(reason any) bool {
 	_, storage := errors.AsType[*pebbledb.FailedError](asError(reason))
-	return storage || e.app.Err() != nil || e.app.Outdated() != nil || panicAdvice(fmt.Sprint(reason), 0) != ""
+	return storage || strings.Contains(fmt.Sprint(reason), textWALFailed) || e.app.Err() != nil || e.app.Outdated() != nil || panicAdvice(fmt.Sprint(reason), 0) != ""
 }
 
 // guardReplay calls a function that may start consensus, and reports whether the replay of the WAL panicked. CometBFT
@@ -92,7 +91,7 @@ func (e *Engine) guardReplay(start func()) (panicked bool) {
 			panic(reason)
 		}
 		e.Log.Error(textConsensusPanic, "err", reason, "stack", stack) // calls recordPanic
-		log := privateField[consensus.WAL](e.Consensus, "wal")
+		log := *privateField[consensus.WAL](e.Consensus, "wal")
 		_ = log.Stop() // fails only if it has already stopped
 		log.Wait()
 		if !e.hasLocalCause(reason) {
@@ -100,15 +99,10 @@ func (e *Engine) guardReplay(start func()) (panicked bool) {
 			p.advice = "; the replay of the consensus WAL failed, " + e.discardUnneeded() + panicRunbook
 			e.panicked.Store(&p)
 		}
-		close(privateField[chan struct{}](e.Consensus, "done")) // Wait and Stop wait for it
+		close(*privateField[chan struct{}](e.Consensus, "done")) // Wait and Stop wait for it
 	}()
 	start()
 	return false
-}
-
-func privateField[T any](state *consensus.State, name string) T {
-	field := reflect.ValueOf(state).Elem().FieldByName(name)
-	return *reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
 }
 
 // discardUnneeded reduces the WAL to what this validator's votes depend on, and describes the outcome.

@@ -48,6 +48,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"comet.classifyHandshakeError", "node/setup.go", `"error during handshake: %v", err`},
 	{"comet.classifyHandshakeError", "state/errors.go", textAppAhead + ` … ` + textAppTooOld},
 	{"comet.panicAdvice", "state/validation.go", textFutureBlock},
+	{"comet.Engine.hasLocalCause", "consensus/state.go", textWALFailed},
 	{"comet.Engine.recordPanic", "consensus/state.go", `if r := recover(); r != nil { cs.Logger.Error("` + textConsensusPanic + `", "err", r,`},
 	{"comet.Engine.Wait", "consensus/state.go", `close(cs.done) } defer func() { if r := recover(); … onExit(cs) } }()`},
 	{"comet.Engine.guardReplay", "consensus/state.go", `wal WAL … done chan struct{} … err := cs.` + replayFunction + `(cs.Height) … go cs.receiveRoutine(0)`},
@@ -128,6 +129,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… block, blockParts := cs.ProposalBlock, cs.ProposalBlockParts … ValidateBlock(cs.state, block)`},
 	{"comet.Engine.installExecutor", "consensus/state.go", executorField + ` *sm.BlockExecutor`},
 	{"screen.Screen.checkFutureTime", "consensus/state.go", `minVoteTime = cs.ProposalBlock.Time.Add(timeIota) } if now.After(minVoteTime) { return now }`},
+	{"screen.Screen.releaseLock", "consensus/state.go", `case cs.Round < vote.Round && prevotes.HasTwoThirdsAny(): … cs.enterNewRound(height, vote.Round)`},
 	{"screen.Screen.charge", "types/part_set.go", `if len(part.Bytes) > int(BlockPartSizeBytes) { return ErrPartTooBig }`},
 	{"comet.newScreen", "node/node.go", `blockStore, stateDB, err := initDBs(config, dbProvider) … createEvidenceReactor(config, dbProvider,`},
 

@@ -43,17 +43,13 @@ func (l voteLogger) Debug(message string, keyvals ...any) {
 	l.Logger.Debug(message, keyvals...)
 }
 
-// prevoteAdded treats a variant as a different block. A majority in any round after the lock's shows that the locked
-// block was not committed in the lock's round.
+// prevoteAdded treats a variant as a different block. releaseLock does the same for a locked variant.
 func (s *Screen) prevoteAdded(round int32) {
 	rs := s.round
 	s.allowances.renew(rs.Height, rs.Round)
 	chosen, _ := rs.Votes.Prevotes(round).TwoThirdsMajority()
 	if round == rs.Round && isVariant(rs.ProposalBlock, rs.ProposalBlockParts, chosen) {
 		rs.ProposalBlock = nil
-	}
-	if rs.LockedRound < round && isVariant(rs.LockedBlock, rs.LockedBlockParts, chosen) {
-		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
 	}
 }
 

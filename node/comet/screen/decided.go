@@ -8,8 +8,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 )
 
-// This file keeps consensus from forgetting a lock or a decision. The checks run after each added vote, before
-// consensus acts on that vote.
+// This file keeps consensus from forgetting a lock or a decision, and from keeping a lock that a majority has
+// overtaken. The checks run after each added vote, before consensus acts on that vote.
 
 // KeepLocks makes a replay of the WAL restore the locks of this node's earlier precommits for blocks. Consensus must
 // not have started.
@@ -41,6 +41,26 @@ func (s *Screen) restoreLock() {
 	}
 }
 
+// releaseLock unlocks if the prevotes of a round after the lock's have a majority for another block or for none. That
+// shows that the locked block was not committed in the lock's round. Consensus does this too, except for a round that it
+// has not yet reached. It starts that round next, and so casts no further vote in an earlier one.
+func (s *Screen) releaseLock(round int32) {
+	rs := s.round
+	chosen, ok := rs.Votes.Prevotes(round).TwoThirdsMajority()
+	if ok && rs.LockedRound < round && !hasID(rs.LockedBlock, rs.LockedBlockParts, chosen) {
+		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = -1, nil, nil
+	}
+}
+
+// proposeLock makes this node's proposals cite the majority behind its latest lock, which releases other validators'
+// earlier locks. Consensus cites an older majority if the node renewed its lock without receiving the round's proposal.
+func (s *Screen) proposeLock() {
+	rs := s.round
+	if rs.LockedRound > rs.ValidRound && rs.Votes.Prevotes(rs.LockedRound).HasTwoThirdsMajority() { // restoreLock may precede the votes
+		rs.ValidRound, rs.ValidBlock, rs.ValidBlockParts = rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts
+	}
+}
+
 func hasID(block *types.Block, parts *types.PartSet, id types.BlockID) bool {
 	return block.HashesTo(id.Hash) && parts.HasHeader(id.PartSetHeader)
 }
@@ -61,5 +81,7 @@ func (s *Screen) keepDecision(round int32) {
 
 func (s *Screen) keepProgress(round int32) {
 	s.restoreLock()
+	s.releaseLock(round)
+	s.proposeLock()
 	s.keepDecision(round)
 }

@@ -1,0 +1,62 @@
+//go:build long
+
+package node
+
+import (
+	"testing"
+
+	"github.com/cometbft/cometbft/consensus"
+	cstypes "github.com/cometbft/cometbft/consensus/types"
+	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+)
+
+// lockBeforeTwoTurns locks the node on a block. The peer's validators propose in the next two rounds.
+func (f *faultyPeer) lockBeforeTwoTurns() encodedBlock {
+	for f.proposer(0) == nil || f.proposer(1) == nil || f.proposer(2) == nil {
+		f.failRound()
+	}
+	b := f.encode(f.validBlock())
+	f.propose(b)
+	f.prevote()
+	f.vote(cmtproto.PrevoteType, b.id)
+	f.await("the node locks", func(rs *cstypes.RoundState) bool { return rs.LockedBlock != nil })
+	return b
+}
+
+// The other honest validators may be locked on the later block, and need the node's vote.
+func TestMajorityInASkippedRoundReleasesOnlyAnotherBlocksLock(t *testing.T) {
+	f := newFaultyPeer(t)
+	for _, same := range []bool{true, false} {
+		b := f.lockBeforeTwoTurns()
+		round, chosen := f.round().Round+1, b.id
+		if !same {
+			chosen = f.encode(f.blockOf(types.Txs{make([]byte, 100)})).id
+		}
+		f.voteIn(round, cmtproto.PrevoteType, chosen)
+		f.await("the node skips to that round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+		if locked := f.round().LockedBlock != nil; locked != same {
+			t.Fatalf("the majority is for the locked block: %t; the node is still locked: %t", same, locked)
+		}
+		f.sent.Clear()
+		f.decide(b)
+	}
+}
+
+// A validator that locked on another block in between is released only by the later majority.
+func TestProposalCitesTheRoundOfTheLatestLock(t *testing.T) {
+	f := newFaultyPeer(t)
+	b := f.lockBeforeTwoTurns()
+	f.failRound()
+	rs := f.round()
+	f.vote(cmtproto.PrevoteType, b.id) // the node gets no proposal in this round
+	for i, id := range []types.BlockID{{}, {}, b.id} {
+		f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(f.validators()[i], cmtproto.PrecommitType, rs.Height, rs.Round, id).ToProto()})
+	}
+	f.await("the node locks again", func(now *cstypes.RoundState) bool { return now.Round > rs.Round && now.LockedRound == rs.Round })
+	f.ownBlock()
+	if p := f.round().Proposal; p.POLRound != rs.Round || !p.BlockID.Equals(b.id) {
+		t.Errorf("the node proposes %s, want the block %s with the majority of round %d", p, b.id, rs.Round)
+	}
+}
