@@ -178,8 +178,14 @@ func TestAllValidatorsRestartAfterAPanic(t *testing.T) {
 		}
 		return o
 	}
+	n.start(faulty) // without the flaw, which could stop it before it has sent its block
 	n.installFlaw().panicAt("state machine rejected a proposed block")
-	n.startAll()
+	for i := range faulty {
+		n.start(i)
+	}
+	for i := range n.nodes {
+		n.reach(i, 4) // by then, no validator considers another absent
+	}
 	attacking.Store(true)
 	for i := range faulty {
 		n.wantExit(i, `proposer "Devnet 4": simulated flaw`)
