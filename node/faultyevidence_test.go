@@ -101,10 +101,13 @@ func TestEvidenceThatExpiresWhilePending(t *testing.T) {
 	for _, key := range n.played {
 		n.tell(n.running(), consensus.VoteChannel, &cmtcons.Vote{Vote: n.signedVote(key, cmtproto.PrevoteType, rs.Height, rs.Round, b.id).ToProto()})
 	}
-	n.until("the node precommits", func() bool { return !rs.Votes.Precommits(rs.Round).BitArray().IsEmpty() })
+	n.awaitPrecommit(rs.Round)
 	n.stop(0)
 	n.resume(0)
-	n.until("the node is locked", func() bool { return n.round().LockedBlock.HashesTo(b.id.Hash) })
+	n.awaitPrecommit(rs.Round)
+	if !n.round().LockedBlock.HashesTo(b.id.Hash) {
+		t.Error("the node has lost its lock")
+	}
 	n.commitBlock(old)
 }
 

@@ -60,3 +60,43 @@ func TestProposalCitesTheRoundOfTheLatestLock(t *testing.T) {
 		t.Errorf("the node proposes %s, want the block %s with the majority of round %d", p, b.id, rs.Round)
 	}
 }
+
+// The WAL lacks the claim of a majority, so its replay takes other steps, in which consensus never expects the block.
+func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
+	f := newFaultyPeer(t)
+	for f.proposer(0) == nil || f.proposer(1) == nil {
+		f.failRound()
+	}
+	height, round, b, keys := f.round().Height, f.round().Round+1, f.encode(f.validBlock()), f.validators()
+	vote := func(kind cmtproto.SignedMsgType, validator int, id types.BlockID) {
+		f.send(consensus.VoteChannel, &cmtcons.Vote{Vote: f.signedVote(keys[validator], kind, height, round, id).ToProto()})
+	}
+	vote(cmtproto.PrevoteType, 0, types.BlockID{})
+	for i := range keys {
+		vote(cmtproto.PrevoteType, i, b.id)
+	}
+	f.await("the node skips to that round", func(rs *cstypes.RoundState) bool { return rs.Round == round })
+	f.send(consensus.StateChannel, &cmtcons.VoteSetMaj23{Height: height, Round: round, Type: cmtproto.PrevoteType, BlockID: b.id.ToProto()})
+	f.drain()
+	vote(cmtproto.PrevoteType, 0, b.id)
+	f.await("the node expects the block", func(rs *cstypes.RoundState) bool { return rs.ProposalBlockParts != nil })
+	f.sendParts(b)
+	f.drain()
+	for i, id := range []types.BlockID{{}, {}, b.id} {
+		vote(cmtproto.PrecommitType, i, id)
+	}
+	for _, released := range []bool{false, true} {
+		if released {
+			round++
+			f.voteIn(round, cmtproto.PrevoteType, types.BlockID{})
+			f.failRound()
+		}
+		f.awaitPrecommit(round)
+		f.stop(0)
+		f.connect()
+		f.awaitPrecommit(round)
+		if locked := f.round().LockedBlock.HashesTo(b.id.Hash); locked == released {
+			t.Fatalf("a later majority has released the lock: %t; the node is locked after a restart: %t", released, locked)
+		}
+	}
+}

@@ -141,11 +141,10 @@ func (e *Engine) Start() error {
 	if err := wal.EnsureEndHeight(e.Config.Consensus.WalFile(), e.Chain.Height()); err != nil {
 		return err
 	}
-	precommits, err := wal.Precommits(e.Config.Consensus.WalFile(), e.Chain.Height())
+	err := e.keepLocks()
 	if err != nil {
 		return fmt.Errorf("read the consensus WAL: %w", err)
 	}
-	e.screen.KeepLocks(precommits)
 	if e.guardReplay(func() { err = e.node.Start() }) {
 		return cmp.Or(e.app.Outdated(), e.Wait())
 	}

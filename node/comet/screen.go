@@ -1,6 +1,8 @@
 package comet
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/screen"
+	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
 // newScreen returns the checks of peers' messages. They first read the state database when CometBFT opens its
@@ -36,4 +39,19 @@ func (e *Engine) installScreen() {
 	e.screen.AttachEvidence(e.node.EvidencePool(), e.Chain.BlockStore)
 	evidence, _ := e.Switch().Reactor(EvidenceReactor)
 	e.SetReactor(EvidenceReactor, e.screen.Evidence(evidence))
+}
+
+// keepLocks gives the screen this node's precommits in the WAL, and the block of the latest.
+func (e *Engine) keepLocks() error {
+	head := e.Config.Consensus.WalFile()
+	precommits, err := wal.Precommits(head, e.Chain.Height())
+	if err != nil || len(precommits) == 0 {
+		return err
+	}
+	latest := screen.Lock{Precommit: slices.MaxFunc(precommits, func(a, b *types.Vote) int {
+		return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Round, b.Round))
+	})}
+	latest.Block, latest.Parts, err = wal.Block(head, latest.Precommit)
+	e.screen.KeepLocks(precommits, latest)
+	return err
 }

@@ -11,9 +11,18 @@ import (
 // This file keeps consensus from forgetting a lock or a decision, and from keeping a lock that a majority has
 // overtaken. The checks run after each added vote, before consensus acts on that vote.
 
-// KeepLocks makes a replay of the WAL restore the locks of this node's earlier precommits for blocks. Consensus must
+// Lock is one of this node's precommits with its block.
+type Lock struct {
+	Precommit *types.Vote
+	Block     *types.Block // nil if the WAL is damaged, which pauses voting
+	Parts     *types.PartSet
+}
+
+// KeepLocks makes a replay of the WAL restore the lock of the latest of this node's precommits for blocks. Consensus must
 // not have started.
-func (s *Screen) KeepLocks(precommits []*types.Vote) { s.locks = precommits }
+func (s *Screen) KeepLocks(precommits []*types.Vote, latest Lock) {
+	s.locks, s.latest = precommits, latest
+}
 
 // precommitted reports whether this node precommitted a block before it started, possibly as an earlier release. The
 // WAL has the block's parts before its majority, and discarding the parts would lose the node's lock.
@@ -21,23 +30,26 @@ func (s *Screen) precommitted(parts *types.PartSet) bool {
 	return slices.ContainsFunc(s.locks, func(own *types.Vote) bool { return parts.HasHeader(own.BlockID.PartSetHeader) })
 }
 
-// restoreLock locks on the block that this node precommitted in the current round before it started. Consensus would
-// derive the lock from the prevotes, but the WAL omits peers' claims of a majority, which decide whether a conflicting
-// prevote counts. The node's precommit stands in for that claim.
-func (s *Screen) restoreLock() {
-	rs := s.round
+// restoreLock keeps the node locked on the block that it last precommitted before it started, until the prevotes of a later
+// round have another majority. The lock cannot be left to the replay, which may take other steps than consensus did: the
+// WAL omits peers' claims of a majority, which decide whether a conflicting prevote counts. Locking early in the replay is
+// harmless, because the signer refuses the votes before that precommit.
+func (s *Screen) restoreLock(round int32) {
+	rs, latest := s.round, s.latest
 	for _, own := range s.locks {
-		if own.Height != rs.Height {
-			continue
+		if own.Height == rs.Height { // the precommit stands in for the claim, so that the node can cite that majority
+			_ = rs.Votes.SetPeerMaj23(own.Round, cmtproto.PrevoteType, "", own.BlockID) // fails only for a second block in one round
 		}
-		_ = rs.Votes.SetPeerMaj23(own.Round, cmtproto.PrevoteType, "", own.BlockID) // fails only for a second block in one round
-		switch {
-		case own.Round != rs.Round:
-		case hasID(rs.LockedBlock, rs.LockedBlockParts, own.BlockID):
-			rs.LockedRound = own.Round
-		case hasID(rs.ProposalBlock, rs.ProposalBlockParts, own.BlockID):
-			rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = own.Round, rs.ProposalBlock, rs.ProposalBlockParts
-		}
+	}
+	if latest.Block == nil || latest.Precommit.Height > rs.Height {
+		return
+	}
+	chosen, ok := rs.Votes.Prevotes(round).TwoThirdsMajority()
+	switch own := latest.Precommit; {
+	case own.Height < rs.Height, ok && own.Round < round && !chosen.Equals(own.BlockID):
+		s.latest = Lock{}
+	case rs.LockedRound < own.Round:
+		rs.LockedRound, rs.LockedBlock, rs.LockedBlockParts = own.Round, latest.Block, latest.Parts
 	}
 }
 
@@ -80,7 +92,7 @@ func (s *Screen) keepDecision(round int32) {
 }
 
 func (s *Screen) keepProgress(round int32) {
-	s.restoreLock()
+	s.restoreLock(round)
 	s.releaseLock(round)
 	s.proposeLock()
 	s.keepDecision(round)

@@ -61,6 +61,7 @@ type Screen struct {
 	checked *types.PartSet // the latest complete block that checkParts has seen, so that repeated parts cost nothing
 	emptied *types.PartSet // the set with which partAdded last replaced a block's parts
 	locks   []*types.Vote  // this node's precommits for blocks from before it started
+	latest  Lock           // the latest of those; zero once it is released
 
 	allowances allowances
 	pool       evidencePool

@@ -23,7 +23,6 @@ import (
 
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"github.com/cometbft/cometbft/types"
 
 	"github.com/tallystick/tallystick/config/textfile"
 )
@@ -90,27 +89,6 @@ const maxFileBytes = 2 << 30
 func ReadFile(path string) ([]byte, error) {
 	data, _, err := textfile.ReadRegular(path, maxFileBytes)
 	return data, err
-}
-
-// Precommits returns the precommits for blocks that this node logged as its own above a committed height.
-func Precommits(head string, committed int64) (votes []*types.Vote, err error) {
-	files, err := Files(head)
-	for i, ended := 0, false; err == nil && !ended && i < len(files); i++ {
-		var data []byte
-		data, err = ReadFile(files[i])
-		Each(data, func(m *cmtcons.WALMessage, nested bool) {
-			if nested {
-				return
-			}
-			end := m.GetEndHeight().GetHeight()
-			ended = ended || 0 < end && end <= committed // each new head may begin with height 0
-			vote, err := types.VoteFromProto(ownVote(m))
-			if err == nil && vote.Type == cmtproto.PrecommitType && vote.Height > committed && !vote.BlockID.IsZero() {
-				votes = append(votes, vote)
-			}
-		}, func() {})
-	}
-	return votes, err
 }
 
 // ownVote returns a record's vote if no peer sent it, or nil.
