@@ -22,57 +22,60 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// TestMixed runs 0.1.0, 0.2.0 and two current validators in one network, and the newest release and a current
-// validator in another. A campaign also gives each release half of a network of four, so that no block can be
-// committed without that release's vote.
+// TestMixed runs released and current validators in the same networks. Building a release is slow, so only a campaign
+// includes 0.2.0. A campaign also gives each release half of a network of four, so that no block can be committed
+// without that release's vote.
 func TestMixed(t *testing.T) {
-	first, second, latest := released.All[0], released.All[1], released.Latest()
-	releases := []released.Release{first, second, latest}
-	pairs := [][]released.Release{{first, second}}
+	first, second, third, latest := released.All[0], released.All[1], released.All[2], released.Latest()
+	binary := releaseBuilder(t.TempDir())
+	downgrades, pairs := []released.Release{third, latest}, [][]released.Release{{first, third}}
 	if network.InCampaign() {
-		releases = released.All
-		for _, r := range releases {
+		downgrades, pairs = sinceSecond, append(pairs, []released.Release{first, second})
+		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}
+		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binary(t, second)) })
+		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binary(t, second)) })
+		t.Run(third.Name+"+current", func(t *testing.T) { testNewestProtocol(t, third, binary(t, third)) })
 	}
-	binaries := buildReleases(t, releases...)
-	for _, r := range releases[1:] {
-		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, binaries[r]) })
+	for _, r := range downgrades {
+		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, binary(t, r)) })
 	}
-	t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binaries[second]) })
-	t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binaries[second]) })
-	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, binaries[second], binaries[released.All[2]]) })
+	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, binary(t, downgrades[0]), binary(t, third)) })
 	for _, old := range pairs {
-		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binaries) })
+		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binary) })
 	}
-	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, binaries[latest]) })
-	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binaries[latest]) })
+	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, binary(t, third)) })
+	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binary(t, latest)) })
 }
 
-// buildReleases returns the path of each release's binary. It needs the Git history.
-func buildReleases(t *testing.T, releases ...released.Release) map[released.Release]string {
-	t.Helper()
+// builder returns the path of a release's binary. It is not safe for concurrent use.
+type builder func(*testing.T, released.Release) string
+
+// releaseBuilder builds each release into dir on first use. It needs the Git history.
+func releaseBuilder(dir string) builder {
 	binaries := map[released.Release]string{}
-	for _, r := range releases {
-		source, err := r.CachedSource()
-		if err == nil {
-			binaries[r], err = r.Build(source, t.TempDir())
+	return func(t *testing.T, r released.Release) string {
+		t.Helper()
+		if binaries[r] == "" {
+			source, err := r.CachedSource()
+			check(t, err)
+			program, err := r.Build(source, dir)
+			check(t, err)
+			binaries[r] = program
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		return binaries[r]
 	}
-	return binaries
 }
 
 // testMixed runs validators 0 and 1 on the old releases, and 2 and 3 on the current code.
 // They must agree on blocks, exchange pending transactions, allow a rolling upgrade,
 // activate the newest protocol version they share, and halt before an unknown one.
-func testMixed(t *testing.T, old []released.Release, binaries map[released.Release]string) {
+func testMixed(t *testing.T, old []released.Release, binary builder) {
 	today := network.Build(t)
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{People: []string{payer}})}
 	for i, r := range old {
-		m.useRelease(i, binaries[r])
+		m.useRelease(i, binary(t, r))
 	}
 	m.StartAll()
 	for i, r := range old {

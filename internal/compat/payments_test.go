@@ -10,7 +10,6 @@ import (
 	"github.com/tallystick/tallystick/internal/compat/homes"
 	"github.com/tallystick/tallystick/internal/compat/released"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
 // exitDuplicates is the exit code of `tally pay` if rows match earlier payments.
@@ -22,10 +21,10 @@ func TestPaymentJournalResumes(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
-		before := n.payerBalance()
+		before := n.balance(homes.Payer)
 		n.payFile(homes.UnfinishedFile, 0, withStatus(n.was.Unfinished, "paid"), "--resume")
 		n.payFile(homes.UnfinishedFile, exitDuplicates, withStatus(n.was.Unfinished, "duplicate"))
-		if paid, _ := before.Sub(n.payerBalance()); paid != ledger.NewAmount(300) {
+		if paid, _ := before.Sub(n.balance(homes.Payer)); paid != ledger.NewAmount(300) {
 			t.Errorf("the runs paid %s cents, want only the last row's 300", paid)
 		}
 	})
@@ -38,9 +37,9 @@ func TestPaymentJournalFindsDuplicates(t *testing.T) {
 		n := unpack(t, r, homes.SuccessorNode)
 		finished := n.predecessor.Finished
 		n.start()
-		before := n.payerBalance()
+		before := n.balance(homes.Payer)
 		n.payFile(homes.FinishedFile, exitDuplicates, withStatus(finished, "duplicate"))
-		if after := n.payerBalance(); after != before {
+		if after := n.balance(homes.Payer); after != before {
 			t.Errorf("the balance changed from %s to %s", before, after)
 		}
 
@@ -58,12 +57,12 @@ func TestPaymentRecordResumes(t *testing.T) {
 	forEach(t, sinceThird, func(t *testing.T, r released.Release) {
 		n := unpack(t, r, homes.Stopped)
 		n.start()
-		before := n.payerBalance()
+		before := n.balance(homes.Payer)
 		receipt := n.tally("tx", "send", homes.PaymentRecord, "--json")
 		if difference := covers(decode(t, []byte(receipt)), decode(t, n.was.Receipt), "receipt"); difference != "" {
 			t.Error(difference)
 		}
-		if after := n.payerBalance(); after != before {
+		if after := n.balance(homes.Payer); after != before {
 			t.Errorf("the balance changed from %s to %s", before, after)
 		}
 	})
@@ -88,12 +87,4 @@ func withStatus(rows []homes.Row, status string) []homes.Row {
 		rows[i].Status = status
 	}
 	return rows
-}
-
-// payerBalance returns the available cents of homes.Payer.
-func (n *opened) payerBalance() ledger.Amount {
-	n.t.Helper()
-	balance, err := n.client.Balance(n.t.Context(), ledgertest.Address(homes.Payer), n.client.Network().Settlement, nil)
-	check(n.t, err)
-	return balance.Available
 }

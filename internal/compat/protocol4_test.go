@@ -34,14 +34,14 @@ import (
 	"github.com/tallystick/tallystick/node/tools/successor"
 )
 
-// testMedianSwitch runs 0.2.0, 0.3.0, a current validator, and a faulty one that always proposes the wrong median. The
-// last two have three quarters of the power, so the old releases would exit if the current validator accepted such a block.
-// The network then upgrades to protocol 4, and a new node syncs and audits it.
-func testMedianSwitch(t *testing.T, second, third string) {
+// testMedianSwitch runs two releases without protocol 4, a current validator, and a faulty one that always proposes the
+// wrong median. The last two have three quarters of the power, so the old releases would exit if the current validator
+// accepted such a block. The network then upgrades to protocol 4, and a new node syncs and audits it.
+func testMedianSwitch(t *testing.T, oldest, third string) {
 	const faulty, current, newcomer = 2, 3, 4
 	m := newDated(t, current, 1, 1, 2, 4, 0)
 	relay := m.Corrupt(faulty, 1, byzantine.Member{OnlyAlters: m.swapMedian}, 1)
-	m.useRelease(0, second)
+	m.useRelease(0, oldest)
 	m.useRelease(1, third)
 	honest := []int{0, 1, current}
 	for _, i := range honest {

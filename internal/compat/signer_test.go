@@ -1,9 +1,11 @@
 package compat
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -63,6 +65,26 @@ func (n *opened) serveSigner(signer *remotesigner.Opened, chainID string) {
 		stop()
 		if err := errors.Join(<-done, signer.Close()); err != nil {
 			n.t.Errorf("stop the signer: %v", err)
+		}
+	})
+}
+
+// The checksum that a release wrote into a node's last-sign state verifies, and reveals a changed height. The test reads the
+// files directly, because a node rebuilds a rejected state from its WAL.
+func TestLastSignChecksumVerifies(t *testing.T) {
+	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		for _, home := range []string{homes.Stopped, homes.Killed} {
+			file := filepath.Join(n.dir, home, "data", "priv_validator_state.json")
+			_, lost, err := nodehome.ReadLastSignState(file)
+			check(t, errors.Join(lost, err))
+
+			text, err := os.ReadFile(file)
+			check(t, err)
+			check(t, os.WriteFile(file, bytes.Replace(text, []byte(`"height":"`), []byte(`"height":"1`), 1), 0o600))
+			if _, lost, err := nodehome.ReadLastSignState(file); lost == nil {
+				t.Errorf("%s: a changed height is not detected: %v", home, err)
+			}
 		}
 	})
 }

@@ -26,6 +26,10 @@ var sinceSecond = released.All[1:]
 // journals, payment records or bound API keys.
 var sinceThird = released.All[2:]
 
+// sinceFourth omits the releases that had no protocol 4, Pebble format 13, last-sign checksum, idempotency keys,
+// approvals service or TypeScript package.
+var sinceFourth = released.All[3:]
+
 // A release's backup verifies, restores to a node that gives the recorded responses, and
 // can be updated incrementally.
 func TestBackupRestores(t *testing.T) {

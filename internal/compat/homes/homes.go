@@ -45,6 +45,14 @@ const (
 	PaymentRecord  = "payer/record.json"    // of a payment that was applied
 )
 
+// The additional contents of fixtures since 0.4.0.
+const (
+	GoStore         = "idempotency/go"         // written by tally, through the Go client
+	TypeScriptStore = "idempotency/typescript" // written by the TypeScript package
+	Approvals       = "approvals"              // the directory of a service that used the API keys of Stopped
+	AddressBook     = "book.csv"               // that service's payees
+)
+
 // Payer is the ledgertest name of the account that pays with `tally pay` and `tally transfer --record`.
 const Payer = "hana"
 
@@ -79,6 +87,17 @@ type Recording struct {
 	Receipt json.RawMessage `json:",omitempty"`
 	// Successor has the responses of SuccessorNode.
 	Successor *Recording `json:",omitempty"`
+
+	// The remaining fields are empty before 0.4.0.
+
+	// Keyed lists the payments in both stores. An unknown payment precedes the failed one, whose retry could take its nonce.
+	Keyed []KeyedPayment `json:",omitempty"`
+	// Capture captured a whole hold, with a key in GoStore.
+	Capture *Command `json:",omitempty"`
+	// Deposits lists the batches that the TypeScript package reported for ledgertest's "bob".
+	Deposits json.RawMessage `json:",omitempty"`
+	// Drafts are in Approvals.
+	Drafts *Drafts `json:",omitempty"`
 }
 
 // BoundKeyExpiry is the expiry of Recording.BoundKey, in RFC 3339 format.

@@ -4,7 +4,7 @@
 #
 #	interfaces.sh COMMIT SOURCE OUTPUT
 #
-# SOURCE is a scratch copy of COMMIT's files. Both directories are absolute paths.
+# SOURCE has COMMIT's files. Both directories are absolute paths.
 set -eu
 commit=$1 source=$2 output=$3
 
@@ -16,8 +16,13 @@ git archive --format=zip -9 --output="$output/source.zip" "$commit" -- \
 	':(exclude,glob)**/*_test.go' \
 	'config/testdata/*.toml' 'rpc/*openrpc.json' 'node/*card/testdata/card.json' 'ledger/testdata/*.*'
 
+# The TypeScript package's exported types. The record command also runs this build.
+scripts/build-typescript
+"$source/scripts/build-typescript"
+node client/typescript/scripts/exported-types.mjs "$source/client/typescript" >"$output/typescript.txt"
+
 # The other baselines come from running the release's own test functions.
-writer() { # PACKAGE IMPORT STATEMENTS
+writer() { # PACKAGE IMPORTS STATEMENTS
 	cat <<GO
 package $1
 
@@ -26,7 +31,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/tallystick/tallystick/$2"
+$(printf '\t"github.com/tallystick/tallystick/%s"\n' $2)
 )
 
 func TestWrite(t *testing.T) {
@@ -43,10 +48,15 @@ func TestWrite(t *testing.T) {
 }
 GO
 }
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 cd "$source"
-variables=$(grep -oE '[[:alnum:]]+Variable' cmd/tally/surface_test.go | paste -sd, -)
+variables=$(grep -oE '[[:alnum:].]+Variable' cmd/tally/surface_test.go | paste -sd, -)
 writer surface explorer/api 'write("samples.json", samples(t))
-	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >internal/compat/surface/write_test.go
-writer main internal/compat/surface 'write("transaction.json", json.RawMessage(sampleTxJSON(t)))
-	write("commands.json", surface.DescribeCommands(t, newRoot, exitNames, '"$variables))" >cmd/tally/write_test.go
-go test -vet=off -count=1 -run '^TestWrite$' ./internal/compat/surface ./cmd/tally
+	write("openapi.json", json.RawMessage(api.New(api.Options{Version: "dev"}).Document()))' >"$work/surface.go"
+writer main 'cmd/internal/nodecmd internal/compat/surface' 'write("transaction.json", json.RawMessage(sampleTxJSON(t)))
+	write("commands.json", surface.DescribeCommands(t, newRoot, exitNames, '"$variables))" >"$work/tally.go"
+cat >"$work/overlay.json" <<JSON
+{"Replace": {"internal/compat/surface/write_test.go": "$work/surface.go", "cmd/tally/write_test.go": "$work/tally.go"}}
+JSON
+go test -overlay "$work/overlay.json" -vet=off -count=1 -run '^TestWrite$' ./internal/compat/surface ./cmd/tally

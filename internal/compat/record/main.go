@@ -6,8 +6,8 @@
 // It builds the release from Git history and records its interfaces. It then runs a
 // network with that binary, using only commands and JSON-RPC, performs every kind of
 // operation, and saves the responses and the stored data. Finally, it does the same for a
-// successor of that network. The network runs for about two minutes, because a proposal
-// has to expire.
+// successor of that network. The network runs for about three minutes, because a proposal
+// and some payments have to expire. The TypeScript package needs Node.js 20 and npm.
 package main
 
 import (
@@ -39,11 +39,11 @@ func run(r released.Release) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	source := filepath.Join(work, "source")
-	if err := errors.Join(r.Extract(source), os.MkdirAll(r.Testdata(""), 0o755)); err != nil {
+	source, err := r.CachedSource()
+	if err := errors.Join(err, os.MkdirAll(r.Testdata(""), 0o755)); err != nil {
 		return err
 	}
-	program, err := r.Build(source, source)
+	program, err := r.Build(source, work)
 	if err != nil {
 		return err
 	}
@@ -70,6 +70,9 @@ func (m *maker) recordData() (err error) {
 	m.start()
 	m.exercise()
 	m.recordPayments()
+	m.recordKeys()
+	m.recordApprovals()
+	m.recordDeposits()
 	m.waitIdle()
 	m.backUp()
 	m.exportSnapshot()

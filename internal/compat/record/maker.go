@@ -20,7 +20,7 @@ import (
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 )
 
-var basePort = flag.Int("base-port", 11101, "the first of six consecutive `port`s to listen on")
+var basePort = flag.Int("base-port", 11101, "the first of seven consecutive `port`s to listen on")
 
 // Offsets from basePort.
 const (
@@ -30,6 +30,7 @@ const (
 	explorerPort
 	webhookPort
 	signerPort
+	approvalsPort
 )
 
 func local(offset int) string { return fmt.Sprintf("127.0.0.1:%d", *basePort+offset) }

@@ -21,7 +21,7 @@ import (
 )
 
 // people lists the names of the customer accounts, which have well-known test keys.
-var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina", homes.Payer}
+var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina", homes.Payer, goPayer, typeScriptPayer}
 
 type object = map[string]any
 
@@ -371,6 +371,7 @@ func (m *maker) governance(resolution func(string) object) {
 		object{"removeMember": object{"member": gina}},
 		object{"setPower": object{"member": m.address("Bank A"), "power": 2000000}},
 		object{"setParameter": object{"name": "accountPolicy", "value": 2}},
+		object{"setParameter": object{"name": "maxNewRecords", "value": 500000}},
 		object{"setThreshold": object{"action": "resolution", "numerator": 2, "denominator": 3}},
 		object{"freezeAccount": object{"account": alone, "reference": "case 18"}}, object{"unfreezeAccount": object{"account": alone}},
 		object{"pauseAsset": object{"asset": m.assets["GOLD"]}}, object{"resumeAsset": object{"asset": m.assets["GOLD"]}},

@@ -1,0 +1,84 @@
+package compat
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/approvals"
+	"github.com/tallystick/tallystick/internal/compat/homes"
+	"github.com/tallystick/tallystick/internal/compat/released"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// A release's approvals directory keeps its drafts, signatures, withdrawals, form tokens and reserved nonces, and still
+// requires API keys.
+func TestApprovalsResume(t *testing.T) {
+	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		n.start()
+		before, drafts := n.balance(homes.Treasury), n.was.Drafts
+		if _, err := n.serveApprovals(""); err == nil || !strings.Contains(err.Error(), "--keys-file") {
+			t.Fatalf("got %v, want a refusal to start without API keys", err)
+		}
+		browser, err := n.serveApprovals(filepath.Join(n.home, "apikeys.toml"))
+		check(t, err)
+
+		if nonce := n.number("nonce", "approvals", "nonce", ledgertest.Address(homes.Treasury).String(), "--service", browser.Site); nonce <= drafts.Reserved {
+			t.Errorf("got nonce %d, but those up to %d are taken", nonce, drafts.Reserved)
+		}
+		if location, _, err := browser.Visit("/new", drafts.PaidForm); err != nil || location.Path != drafts.Paid {
+			t.Errorf("a repeated form leads to %v, want %s: %v", location, drafts.Paid, err)
+		}
+		waitStatus(t, browser, drafts.Sent, "paid")
+		waitStatus(t, browser, drafts.HalfSigned, "awaiting signatures")
+		check(t, browser.Sign(drafts.HalfSigned, "erin"))
+		waitStatus(t, browser, drafts.HalfSigned, "paid")
+		waitStatus(t, browser, drafts.Paid, "paid")
+		waitStatus(t, browser, drafts.Cancelled, "failed")
+		waitStatus(t, browser, drafts.Cancellation, "applied")
+		waitStatus(t, browser, drafts.Withdrawn, "withdrawn, not cancelled")
+		if paid, _ := before.Sub(n.balance(homes.Treasury)); paid != ledger.NewAmount(400+800) {
+			t.Errorf("the service paid %s cents, want only the half-signed draft's 400 and the sent draft's 800", paid)
+		}
+	})
+}
+
+// serveApprovals runs the current service on the recorded directory until the test ends.
+func (n *opened) serveApprovals(keysFile string) (homes.Browser, error) {
+	listener, err := net.Listen("tcp", anyPort)
+	check(n.t, err)
+	n.t.Cleanup(func() { listener.Close() })
+	service := &approvals.Service{
+		Dir: filepath.Join(n.dir, homes.Approvals), AddressBook: filepath.Join(n.dir, homes.AddressBook), KeysFile: keysFile,
+		Node: n.client, Accounts: []crypto.Address{ledgertest.Address(homes.Treasury)}, ValidFor: time.Hour,
+		Log: slog.New(slog.DiscardHandler), Warnings: func(context.Context, *ledger.Body) string { return "" },
+	}
+	ready, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- service.Run(n.t.Context(), listener, func() { close(ready) }) }()
+	select {
+	case <-ready:
+		n.t.Cleanup(func() { check(n.t, <-done) })
+	case err = <-done:
+	}
+	return homes.Browser{Site: "http://" + listener.Addr().String(), APIKey: n.was.APIKey}, err
+}
+
+func waitStatus(t *testing.T, browser homes.Browser, draft, status string) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		_, page, err := browser.Visit(draft, nil)
+		if strings.Contains(page, `data-state="`+status+`"`) {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("%s does not have the status %q: %v\n%s", draft, status, err, page)
+		}
+	}
+}
