@@ -46,6 +46,7 @@ func TestMixed(t *testing.T) {
 		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binary) })
 	}
 	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, binary(t, third)) })
+	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, binary(t, sinceFourth[0])) })
 	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binary(t, latest)) })
 }
 
@@ -136,6 +137,9 @@ func (m *mixed) useRelease(i int, program string) {
 	known := m.settings(filepath.Join(home, "config.toml"))
 	file := m.Home(i).ConfigFile()
 	settings := m.settings(file)
+	if overrides, _ := settings["comet"].(map[string]any); len(overrides) > 0 { // a new file lists none
+		known["comet"] = overrides
+	}
 	retain(settings, known)
 	text, err := toml.Marshal(settings)
 	if err != nil {
