@@ -4,12 +4,23 @@ package node
 
 import (
 	"testing"
+	"time"
 
 	"github.com/cometbft/cometbft/consensus"
 	cstypes "github.com/cometbft/cometbft/consensus/types"
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	cometlog "github.com/cometbft/cometbft/libs/log"
+	"github.com/cometbft/cometbft/privval"
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/node/comet/blocksync"
+	"github.com/tallystick/tallystick/node/comet/wal"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
 // lockBeforeTwoTurns locks the node on a block. The peer's validators propose in the next two rounds.
@@ -98,5 +109,58 @@ func TestLockSurvivesAReplayThatDoesNotAssembleItsBlock(t *testing.T) {
 		if locked := f.round().LockedBlock.HashesTo(b.id.Hash); locked == released {
 			t.Fatalf("a later majority has released the lock: %t; the node is locked after a restart: %t", released, locked)
 		}
+	}
+}
+
+// After a rollback, a corrected release can find the block invalid. Consensus never validates a locked block again.
+func TestLockOnAnInvalidBlockStopsTheNode(t *testing.T) {
+	f := newFaultyPeer(t)
+	f.commitValidBlock()
+	f.takeTurn()
+	own, err := nodehome.ReadValidatorKey(f.files.Home(0))
+	f.must(err)
+	rs, block := f.round(), f.validBlock()
+	block.AppHash = make([]byte, 32)
+	b := f.encode(block)
+	var votes []*types.Vote
+	for _, key := range f.validators() {
+		votes = append(votes, f.signedVote(key, cmtproto.PrevoteType, rs.Height, rs.Round, b.id))
+	}
+	f.restartWithProposal(b, append(votes, f.signedVote(own.PrivKey, cmtproto.PrecommitType, rs.Height, rs.Round, b.id))...)
+	f.until("the node stops or locks", func() bool { return f.nodes[0].engine.Panic() != "" || f.round().LockedBlock != nil })
+	if f.round().LockedBlock != nil {
+		t.Fatal("the node is locked on an invalid block")
+	}
+	f.wantExit(0, "invalid block")
+}
+
+// Without the marker of the last synced block, a restart would not replay the votes and the lock of the next height.
+func TestBlockSyncMarksTheWALWithAnExternalSigner(t *testing.T) {
+	f := newFaultyPeer(t)
+	for range 4 {
+		f.commitValidBlock()
+	}
+	chainID, address, configure := f.nodes[0].Network().ID, devnettest.FreeAddress(t), f.o.Configure
+	blocks := f.takeChain()
+	f.serve = func(_ int, height int64) proto.Message { return &blocksync.Block{Encoded: blocks[height]} }
+	f.o.Configure = func(i int, c *config.Config) {
+		configure(i, c)
+		c.Comet["priv_validator_laddr"] = "tcp://" + address
+	}
+	dialer := privval.NewSignerDialerEndpoint(cometlog.NewNopLogger(), privval.DialTCPFn(address, time.Minute, ed25519.GenPrivKey()),
+		privval.SignerDialerEndpointConnRetries(600))
+	external := privval.NewSignerServer(dialer, chainID, types.NewMockPV())
+	f.must(external.Start())
+	t.Cleanup(func() { _ = external.Stop() })
+
+	node := f.start(0)
+	f.claim(1, int64(len(blocks)))
+	f.until("block sync ends", func() bool { return !node.engine.Syncing() })
+	synced, marked := node.engine.Chain.Height(), int64(0)
+	data, err := wal.ReadFile(f.files.Home(0).ConsensusLogFile())
+	f.must(err)
+	wal.EachIntact(data, func(m *cmtcons.WALMessage) { marked = max(marked, m.GetEndHeight().GetHeight()) })
+	if synced == 0 || marked != synced {
+		t.Errorf("the node synced %d blocks, and its WAL marks the end of height %d", synced, marked)
 	}
 }

@@ -70,7 +70,7 @@ var reliances = []struct{ dependent, file, snippet string }{
 	{"signer.ownRecords, wal.ownVote", "consensus/state.go", `cs.sendInternalMessage(msgInfo{&VoteMessage{vote}, ""})`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case mi = <-cs.internalMsgQueue: … cs.writeInternalMsgToWAL(mi) … cs.handleMsg(mi) case ti :=`},
 	{"signer.Signer.ReadWAL", "consensus/state.go", `case *VoteMessage, *ProposalMessage: // Signed messages must hit disk before processing. if err := cs.wal.WriteSync(mi)`},
-	{"signer.Reactor.SwitchToConsensus", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
+	{"comet.Engine.installBlockSync", "consensus/reactor.go", `if skipWAL { conR.conS.doWALCatchup = false } // start the consensus protocol err := conR.conS.Start()`},
 	{"screen.Screen.restoreLock", "types/vote_set.go", `if conflicting != nil && !votesByBlock.peerMaj23 {`},
 	{"screen.Screen.keepDecision", "consensus/state.go", `if cs.Height != height || round < cs.Round || (cs.Round == round && cs.Step != cstypes.RoundStepNewHeight) {`},
 	{"signer.StepProposal and the other steps", "privval/file.go", `stepPropose int8 = 1 stepPrevote int8 = 2 stepPrecommit int8 = 3`},

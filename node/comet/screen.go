@@ -52,6 +52,10 @@ func (e *Engine) keepLocks() error {
 		return cmp.Or(cmp.Compare(a.Height, b.Height), cmp.Compare(a.Round, b.Round))
 	})}
 	latest.Block, latest.Parts, err = wal.Block(head, latest.Precommit)
+	// After a rollback, the block may be invalid. Consensus then stops in the replay, unless it is already locked.
+	if b := latest.Block; b != nil && b.Height == e.Chain.Height()+1 && e.Executor().ValidateBlockSkipLastCommit(e.Consensus.GetState(), b) != nil {
+		latest.Block = nil
+	}
 	e.screen.KeepLocks(precommits, latest)
 	return err
 }

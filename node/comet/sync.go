@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/app"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/blocksync"
+	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
 // installBlockSync replaces CometBFT's block sync reactor.
@@ -21,6 +22,11 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 	}
 	if e.Syncing() { // a sole validator starts in consensus
 		o.Done = func(state sm.State, skipWAL bool) {
+			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
+				if err := wal.AppendEndHeight(e.Config.Consensus.WalFile(), state.LastBlockHeight); err != nil {
+					e.Log.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
+				}
+			}
 			outermost, _ := e.Switch().Reactor(ConsensusReactor)
 			e.guardReplay(func() { // Wait reports a panic
 				outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)

@@ -14,7 +14,7 @@ import (
 // Lock is one of this node's precommits with its block.
 type Lock struct {
 	Precommit *types.Vote
-	Block     *types.Block // nil if the WAL is damaged, which pauses voting
+	Block     *types.Block // nil if the WAL is damaged or the block is invalid
 	Parts     *types.PartSet
 }
 
@@ -32,8 +32,8 @@ func (s *Screen) precommitted(parts *types.PartSet) bool {
 
 // restoreLock keeps the node locked on the block that it last precommitted before it started, until the prevotes of a later
 // round have another majority. The lock cannot be left to the replay, which may take other steps than consensus did: the
-// WAL omits peers' claims of a majority, which decide whether a conflicting prevote counts. Locking early in the replay is
-// harmless, because the signer refuses the votes before that precommit.
+// WAL omits peers' claims of a majority, which decide whether a conflicting prevote counts. The node locks early in the replay, and
+// relies on its signer to refuse the votes before that precommit.
 func (s *Screen) restoreLock(round int32) {
 	rs, latest := s.round, s.latest
 	for _, own := range s.locks {

@@ -8,8 +8,6 @@ import (
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	"github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
-
-	"github.com/tallystick/tallystick/node/comet/wal"
 )
 
 // ConsensusReactor is CometBFT's consensus reactor, or a wrapper of it.
@@ -43,11 +41,6 @@ func (r *Reactor) SwitchToConsensus(s state.State, skipWAL bool) {
 	r.signer.SeeChain()
 	if connected, _ := r.peers.state(); connected > 0 && s.LastBlockHeight > 0 {
 		r.signer.Listen(r.quit)
-	}
-	if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
-		if err := wal.AppendEndHeight(r.signer.walHead, s.LastBlockHeight); err != nil {
-			r.signer.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
-		}
 	}
 	r.ConsensusReactor.SwitchToConsensus(s, skipWAL)
 }
