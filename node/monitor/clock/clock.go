@@ -54,10 +54,10 @@ func (m Monitor) Run(ctx context.Context, r prometheus.Registerer) {
 	}, []string{"node"})
 	r.MustRegister(ahead, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "tallystick_node_clock_offset_seconds", Help: "Seconds by which this machine's clock is ahead of the median of the nodes' clocks.",
-	}, func() float64 { return skews(m.peerOffsets())[ownClock].Seconds() }))
+	}, func() float64 { return m.skews(m.peerOffsets())[ownClock].Seconds() }))
 	suspects, exported := suspects{}, map[string]float64{}
 	for awake.Sleep(ctx, time.Second) {
-		for id, skew := range suspects.observe(skews(m.peerOffsets()), time.Now()) {
+		for id, skew := range suspects.observe(m.skews(m.peerOffsets()), time.Now()) {
 			m.warn(id, skew.Round(time.Millisecond))
 		}
 		wrong := suspects.confirmed(m.Self)
@@ -93,20 +93,35 @@ func (m Monitor) peerOffsets() map[string]time.Duration {
 	return offsets
 }
 
-// skews returns how far each node's clock is ahead of the median. With a single peer, there is no
-// way to tell which clock is wrong, so each node suspects its own.
-func skews(peerOffsets map[string]time.Duration) map[string]time.Duration {
-	all := slices.Collect(maps.Values(peerOffsets))
+// skews returns how far each node's clock is ahead of the median. Another member's nodes count as one clock, so that a
+// member cannot outvote the rest. With a single other clock, there is no way to tell which is wrong, so each node suspects
+// its own.
+func (m Monitor) skews(peerOffsets map[string]time.Duration) map[string]time.Duration {
+	byMember, own := map[string][]time.Duration{}, m.Owner(m.Self)
+	for id, offset := range peerOffsets {
+		member := m.Owner(id)
+		byMember[member] = append(byMember[member], offset)
+	}
+	all := byMember[own]
+	for member, offsets := range byMember {
+		if member != own {
+			all = append(all, medianOf(offsets))
+		}
+	}
 	if len(all) != 1 {
 		all = append(all, 0)
 	}
-	slices.Sort(all)
-	median := all[(len(all)-1)/2]
+	median := medianOf(all)
 	out := map[string]time.Duration{ownClock: -median}
 	for id, offset := range peerOffsets {
 		out[id] = offset - median
 	}
 	return out
+}
+
+func medianOf(offsets []time.Duration) time.Duration {
+	slices.Sort(offsets)
+	return offsets[(len(offsets)-1)/2]
 }
 
 // suspects tracks the clocks that appear wrong, by node ID.

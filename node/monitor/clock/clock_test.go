@@ -8,6 +8,7 @@ import (
 
 func TestClockDifferences(t *testing.T) {
 	type clocks map[string]time.Duration
+	m := Monitor{Self: "s", Owner: func(id string) string { return id[:1] }}
 	for name, c := range map[string]struct{ ahead, want clocks }{
 		"nobody is connected":         {clocks{}, clocks{ownClock: 0}},
 		"of two, each doubts its own": {clocks{"a": time.Hour}, clocks{ownClock: -time.Hour, "a": 0}},
@@ -15,8 +16,13 @@ func TestClockDifferences(t *testing.T) {
 		"one slow clock of three":     {clocks{"a": 0, "b": -time.Hour}, clocks{ownClock: 0, "a": 0, "b": -time.Hour}},
 		"this machine's is slow":      {clocks{"a": time.Hour, "b": time.Hour, "c": time.Hour}, clocks{ownClock: -time.Hour, "a": 0, "b": 0, "c": 0}},
 		"all but one are as this one": {clocks{"a": time.Second, "b": -time.Second}, clocks{ownClock: 0, "a": time.Second, "b": -time.Second}},
+		"one member's nodes count once": {
+			clocks{"a": 0, "b1": -time.Hour, "b2": -time.Hour, "b3": -time.Hour},
+			clocks{ownClock: 0, "a": 0, "b1": -time.Hour, "b2": -time.Hour, "b3": -time.Hour},
+		},
+		"this member's nodes count singly": {clocks{"s1": 0, "s2": -time.Hour}, clocks{ownClock: 0, "s1": 0, "s2": -time.Hour}},
 	} {
-		if got := skews(c.ahead); !maps.Equal(got, c.want) {
+		if got := m.skews(c.ahead); !maps.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
 	}
