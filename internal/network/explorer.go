@@ -17,6 +17,9 @@ import (
 
 // Explorer is a standalone `tally explorer` process.
 type Explorer struct {
+	// Program is the binary to run. It defaults to the result of Build.
+	Program string
+
 	n       *Network
 	db      string // its database
 	address string // its listen address
@@ -61,7 +64,10 @@ func (n *Network) NewExplorer(db string) *Explorer {
 // Start starts the explorer with the given node URLs and extra flags.
 func (e *Explorer) Start(nodes []string, flags ...string) {
 	e.n.t.Helper()
-	command := append([]string{Build(e.n.t), "explorer", "--rpc", strings.Join(nodes, ","), "--db", e.db, "--listen", e.address, "--reconcile", "500ms"}, flags...)
+	if e.Program == "" {
+		e.Program = Build(e.n.t)
+	}
+	command := append([]string{e.Program, "explorer", "--rpc", strings.Join(nodes, ","), "--db", e.db, "--listen", e.address, "--reconcile", "500ms"}, flags...)
 	p, err := launch(starts, e.log, command, e.env)
 	if err != nil {
 		e.n.t.Fatal(err)

@@ -1,0 +1,95 @@
+//go:build long
+
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tallystick/tallystick/client/awake"
+	"github.com/tallystick/tallystick/node/tools/doctor"
+	"github.com/tallystick/tallystick/node/validator/fork"
+)
+
+var (
+	fatalLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |.*(the node must stop|CONSENSUS FAILURE)).{0,400}`)
+	// accusation matches the log messages that attribute a fault to a peer or member. lostConnection matches the reasons
+	// that a slow machine or a stopped node can cause.
+	accusation     = regexp.MustCompile(`(?i)faulty|invalid|different history|stopping peer for error|too many`)
+	lostConnection = regexp.MustCompile(`no data from peer|EOF|connection reset|broken pipe|closed network connection`)
+	// ownClockWrong matches an offset of at least 10 s. The alarm itself would follow only after ten checks.
+	ownClockWrong = regexp.MustCompile(`(?m)^tallystick_node_clock_offset_seconds -?(\d\d|\S+e\+).*`)
+)
+
+// checkValidators returns an error if a validator has raised a false alarm or blamed an honest member. The doctor is
+// slower than the other checks, so it examines the validators in turn.
+func (n *testnet) checkValidators(ctx context.Context) (err error) {
+	for _, i := range honest {
+		err = errors.Join(err, n.checkRecords(i))
+	}
+	if n.checks++; err != nil {
+		return err
+	}
+	// A slow machine causes true findings, which pass.
+	for tries := 0; ; tries++ {
+		if err = errors.Join(n.checkClock(0), n.examine(ctx, honest[n.checks%len(honest)])); err == nil || tries == 60 || !awake.Sleep(ctx, timeoutPropose) {
+			return err
+		}
+	}
+}
+
+func (n *testnet) checkRunning(i int) error {
+	if n.Running(i) {
+		return nil
+	}
+	return fmt.Errorf("%s has exited: %s", memberName(i), fatalLine.FindString(n.Log(i)))
+}
+
+// checkRecords checks what a node has logged and stored about its peers.
+func (n *testnet) checkRecords(i int) error {
+	if conflicts, err := fork.ReadConflicts(n.Home(i).ConflictsDir()); err != nil || len(conflicts) > 0 {
+		return errors.Join(fmt.Errorf("%s reports a fork: %v", memberName(i), conflicts), err)
+	}
+	log := n.FullLog(i)
+	unread := log[n.logRead[i] : strings.LastIndex(log, "\n")+1]
+	n.logRead[i] += len(unread)
+	for line := range strings.Lines(unread) {
+		if fatalLine.MatchString(line) || n.namesHonest(line) && accusation.MatchString(line) && !lostConnection.MatchString(line) {
+			return fmt.Errorf("%s logs: %.1000s", memberName(i), line)
+		}
+	}
+	return nil
+}
+
+func (n *testnet) namesHonest(text string) bool {
+	return slices.ContainsFunc(honest, func(i int) bool {
+		return strings.Contains(text, memberName(i)) || strings.Contains(text, n.Identity(i).NodeID)
+	})
+}
+
+func (n *testnet) checkClock(i int) error {
+	metrics, err := n.Monitor(i, "/metrics")
+	if line := ownClockWrong.Find(metrics); line != nil {
+		return fmt.Errorf("%s distrusts its correct clock: %s", memberName(i), line)
+	}
+	return err
+}
+
+// examine accepts only warnings about the faulty member, and findings about the machine.
+func (n *testnet) examine(ctx context.Context, i int) error {
+	report, err := doctor.Examine(ctx, n.Home(i), doctor.Options{})
+	if err != nil {
+		return err
+	}
+	for _, f := range report.Findings {
+		deserved := f.Severity == doctor.Warning && strings.Contains(f.Problem, memberName(faulty)) && !n.namesHonest(f.Problem)
+		if !deserved && f.Check != "disk" {
+			return fmt.Errorf("the doctor finds at %s: %s", memberName(i), f.Problem)
+		}
+	}
+	return nil
+}
