@@ -28,6 +28,7 @@ var reviewedReads = map[string]string{
 	"config/atomicfile.SyncDir":            "it opens a directory",
 	"explorer/store.parsePostgresURL":      "it checks the sizes first",
 	"node/comet/screen.checkParts":         "it reads from memory",
+	"node/comet/wal.Block":                 "it reads the parts, in memory, of a block that this node has precommitted",
 	"node/control.withAddress":             "it opens a directory",
 	"node/setup/genesis.copyState":         "it streams a regular file",
 	"node/storage/archive.read":            "it streams messages of at most maxMessageBytes",
