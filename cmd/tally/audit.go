@@ -171,7 +171,7 @@ var evidenceFlaws = map[archive.Flaw]string{audit.ExpiredEvidence: "had expired"
 // writeAuditFaultyBlocks lists the faulty blocks and their proposers, if there are any.
 func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 	if len(blocks) > 0 {
-		t.WriteString("\nFaulty blocks, which do not affect any balance but can prevent a sync or a restore from an archive:\n\n")
+		t.WriteString("\nFaulty blocks, which do not affect any balance:\n\n")
 	}
 	for _, b := range blocks {
 		if problem, is := evidenceFlaws[b.Flaw]; is {
@@ -186,7 +186,7 @@ func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 		for _, p := range b.Proposers {
 			fmt.Fprintf(t, "    proposer: %s\n", p)
 		}
-		fmt.Fprintf(t, "    %s\n", archive.FlawAdvice(int64(b.Height)))
+		fmt.Fprintf(t, "    the block can prevent a sync or a restore from an archive: %s\n", archive.FlawAdvice(int64(b.Height)))
 	}
 }
 
