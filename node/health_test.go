@@ -197,9 +197,8 @@ func TestNotReadyAlone(t *testing.T) {
 
 func TestReasonsAgainst(t *testing.T) {
 	t.Parallel()
-	net := newTestnet(t, 1)
-	net.startAll()
-	n := net.nodes[0]
+	// Without its peers the node never starts consensus, so the panic handler can read the round state on this goroutine.
+	n := newTestnet(t, 4).start(0)
 	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "first")
 	n.engine.Log.Error("CONSENSUS FAILURE!!!", "err", "second")
 	if got := fmt.Sprint(n.monitor.Unhealthy()); !strings.Contains(got, "first") || strings.Contains(got, "second") {

@@ -55,8 +55,8 @@ func (e *Engine) Panic() string {
 	return ""
 }
 
-// recordPanic stores a consensus panic. It returns true if the panic is a halt for an upgrade, which the application
-// has already reported. It must run on the goroutine that panicked, which owns the round state.
+// recordPanic stores the first consensus panic. It returns true if the panic is a halt for an upgrade, which the
+// application has already reported. It must run on the goroutine that panicked, which owns the round state.
 func (e *Engine) recordPanic(reason any) (reported bool) {
 	rs := &e.Consensus.RoundState
 	p := &consensusPanic{
@@ -67,7 +67,7 @@ func (e *Engine) recordPanic(reason any) (reported bool) {
 	if !e.hasLocalCause(reason) {
 		p.advice = "; restart the node" + panicRunbook
 	}
-	e.panicked.Store(p)
+	e.panicked.CompareAndSwap(nil, p)
 	return e.app.Outdated() != nil
 }
 
