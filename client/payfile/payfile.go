@@ -55,6 +55,8 @@ type Options struct {
 	DecimalMark string
 	// Columns is --column. It applies only to CSV.
 	Columns csvfile.Mapping
+	// Strict is --strict. It rejects a CSV column that is neither known nor explicitly ignored.
+	Strict bool
 	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
 	Today time.Time
 }
