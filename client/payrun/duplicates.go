@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
@@ -33,8 +34,10 @@ type search struct {
 	status  *wire.Status
 	review  *Review
 
-	wanted     map[ledger.Leg]bool // the rows' legs without references, and without amounts
-	identical  map[ledger.Leg]bool // the rows' normal legs
+	rows int // the number of rows
+	// These are sets of the rows' legs. Each is built on first use, and most runs need only the first.
+	withoutReference, withoutAmount, identical func() map[ledger.Leg]bool
+
 	runs       []*otherRun
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
@@ -42,12 +45,20 @@ type search struct {
 }
 
 func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review *Review) *search {
-	s := &search{Run: r, options: o, status: status, review: review,
-		wanted: map[ledger.Leg]bool{}, identical: map[ledger.Leg]bool{}, own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
-	for _, row := range rows {
-		p := r.payment(row)
-		s.wanted[p.withReference("")], s.wanted[p.withoutAmount()], s.identical[normal(p.Leg)] = true, true, true
+	setOf := func(form func(payment) ledger.Leg) func() map[ledger.Leg]bool {
+		return sync.OnceValue(func() map[ledger.Leg]bool {
+			set := make(map[ledger.Leg]bool, len(rows))
+			for _, row := range rows {
+				set[form(r.payment(row))] = true
+			}
+			return set
+		})
 	}
+	s := &search{Run: r, options: o, status: status, review: review, rows: len(rows),
+		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
+		withoutAmount:    setOf(payment.withoutAmount),
+		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
+		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
 			s.own[*result.Hash] = true
@@ -65,7 +76,7 @@ func (s *search) run(ctx context.Context) error {
 	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
-	if err := s.readEarlierJournals(ctx); err != nil || len(s.wanted) == 0 {
+	if err := s.readEarlierJournals(ctx); err != nil || s.rows == 0 {
 		return err
 	}
 	return s.readNode(ctx)
@@ -93,11 +104,11 @@ func (s *search) readNode(ctx context.Context) error {
 func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
 	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
 	for _, p := range payments {
-		resembles := s.wanted[p.withReference("")] || o.unfinished() && s.wanted[p.withoutAmount()]
+		resembles := s.withoutReference()[p.withReference("")] || o.unfinished() && s.withoutAmount()[p.withoutAmount()]
 		if !resembles || o.hash != nil && s.own[*o.hash] {
 			continue
 		}
-		if o.run != nil && s.identical[normal(p.Leg)] {
+		if o.run != nil && o.run.state != ended && s.identical()[normal(p.Leg)] {
 			o.run.overlaps = true
 		}
 		if !inPeriod {
@@ -214,7 +225,7 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
 	case run.old && !run.countsAtAnyAge() && (pruned(err) || err == nil && (o.Reason == wire.ReasonNotRetained || o.Reason == wire.ReasonPredecessor)):
-		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical[normal(p.Leg)] })
+		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical()[normal(p.Leg)] })
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		s.add(pending, map[txLeg]int{}, payments)
 		s.review.Unresolved++

@@ -68,10 +68,8 @@ func (o *office) export(message string, rows ...string) Plan {
 func TestJournalsRecogniseAnInvoiceUnderAnotherReference(t *testing.T) {
 	o := newOffice(t)
 	o.pay(o.export("m", "0:a"), Stop, map[Status]int{Paid: 1})
-	again := o.pay(o.export("m", "0:b", "1:a"), Skip, map[Status]int{Paid: 1, Skipped: 1})
-	if again.Results[1].Status != Skipped {
-		t.Errorf("%+v", again.Results)
-	}
+	o.pay(o.export("m", "0:b", "1:a"), Skip, map[Status]int{Duplicate: 2})
+	o.pay(o.export("m", "2:b"), Skip, map[Status]int{Paid: 1})
 	o.pay(o.export("n", "0:c"), Skip, map[Status]int{Duplicate: 1})
 	draft := must(Open(o, o.dir, o.export("d", "7:d")))
 	err := draft.RecordDraft(ledger.Body{Sender: draft.Payer, Nonce: 70, Op: draft.Transfer([]int{0})})

@@ -2,13 +2,10 @@ package payrun
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/client/safetext"
-	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -74,16 +71,19 @@ type candidate struct {
 	origin
 }
 
-// evidence is the reason why a row is paired with an earlier payment.
+// evidence is the reason why a row is matched with an earlier payment. The table in docs/BULK-PAYMENTS.md defines it.
 type evidence int
 
 const (
-	sameReference evidence = iota // apart from its spelling, and no invoice texts contradict it
-	sameInvoice                   // and the same message ID
-	otherInvoice                  // but the same reference, so only the user can decide
-	sameAmount                    // and nothing else, so the row is only a suspect
-	otherAmount                   // but the same payee and reference in an unfinished run, which is a suspect too
+	sameReference evidence = iota // a duplicate: no invoice texts contradict the reference
+	otherInvoice                  // a conflict: the reference is the same
+	sameInvoice                   // a conflict: the message ID is the same too, but the reference is not
+	sameAmount                    // a suspect
+	otherAmount                   // a suspect: an unfinished run has the same payee and reference
 )
+
+// isConflict reports whether only the user can tell if the row is the earlier payment. Such a row is never skipped.
+func (e evidence) isConflict() bool { return e == otherInvoice || e == sameInvoice }
 
 // match is an earlier payment that a row may repeat.
 type match struct {
@@ -100,9 +100,9 @@ func (m match) describe(row payment) string {
 	}
 	switch {
 	case m.evidence == sameInvoice:
-		return "a payment with the same message ID and invoice text, and " + reference + ", " + m.origin.String()
+		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:
-		return "a payment with " + reference + " but another invoice text " + m.origin.String()
+		return "conflict: a payment with " + reference + " but another invoice text " + m.origin.String()
 	case m.evidence == otherAmount:
 		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and " + reference + ", but another amount, " + m.origin.String()
 	case m.evidence == sameAmount && m.unfinished():
@@ -115,56 +115,33 @@ func (m match) describe(row payment) string {
 	return "an identical payment " + m.origin.String()
 }
 
-var (
-	zeroFraction = regexp.MustCompile(`^(\d+)[.,]0+$`)
-	word         = regexp.MustCompile(`\d+|[\pL\pM]+`)
-)
-
-// words returns the letters and numbers of a reference, without case, accents, and the zeros that spreadsheets and people
-// add to numbers or remove from them.
-func words(reference string) string {
-	list := word.FindAllString(zeroFraction.ReplaceAllString(reference, "$1"), -1)
-	for i := range list {
-		list[i] = strings.TrimLeft(csvfile.Fold(list[i]), "0")
-	}
-	return strings.Join(list, " ")
-}
-
-func compact(reference string) string { return strings.TrimLeft(csvfile.Fold(reference), "0") }
-
-// isGrouped reports whether the separators between a reference's digits may have a meaning, as in 1-12 and 11-2. Those in a
-// long number do not.
-func isGrouped(reference string) bool {
-	const longNumber = 10
-	groups := strings.FieldsFunc(reference, func(r rune) bool { return r < '0' || r > '9' })
-	return len(groups) > 1 && len(strings.Join(groups, "")) < longNumber
-}
-
-// pairing pairs rows with earlier payments, one to one.
+// pairing matches rows with earlier payments.
 type pairing struct {
 	plan       Plan
 	rows       []int        // those that have no match yet
-	candidates []*candidate // those that have no row yet
+	candidates []*candidate // those that have no duplicate yet
 	matches    map[int]match
 }
 
-// pair returns the match of each row that has one. Stronger evidence is used first, then earlier rows and later payments.
-func pair(plan Plan, rows []int, candidates []*candidate) map[int]match {
+// pair returns the match of each row that has one. Duplicates are paired first, one to one, preferring equal invoice texts,
+// then earlier rows and later payments. A remaining payment then conflicts with every remaining row that could be that
+// payment, so that the user checks all of them.
+func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[int]match {
+	if len(candidates) == 0 {
+		return nil
+	}
 	candidates = slices.Clone(candidates)
 	slices.SortStableFunc(candidates, func(a, b *candidate) int { return cmp.Compare(b.time, a.time) }) // pending ones last
 	p := &pairing{plan, slices.Clone(rows), candidates, map[int]match{}}
-	hasInvoice := func(p payment) bool { return p.invoice != "" }
 	p.keepRowsWithCandidates()
-	always := func(*candidate, payment) bool { return true }
-	p.pass(sameReference, func(p payment) payment { return payment{Leg: normal(p.Leg), invoice: p.invoice} }, always)
+	p.passSpellings(sameReference, true, func(*candidate, payment) bool { return true })
+	p.passSpellings(sameReference, false, func(c *candidate, row payment) bool { return c.invoice == "" || row.invoice == "" })
+	// Different texts without references are different invoices, unless the file is expected to contain paid rows.
+	p.passSpellings(otherInvoice, false, func(c *candidate, _ payment) bool {
+		return c.Reference != "" || on == Skip || on == Continue || c.unfinished()
+	})
 	p.pass(sameInvoice, func(p payment) payment { return payment{p.withReference(""), p.message, p.invoice} },
-		func(c *candidate, _ payment) bool { return c.message != "" && hasInvoice(c.payment) })
-	textUnknown := func(c *candidate, row payment) bool { return !hasInvoice(c.payment) || !hasInvoice(row) }
-	p.pass(sameReference, func(p payment) payment { return payment{Leg: normal(p.Leg)} }, textUnknown)
-	p.passSpellings(sameReference, true, always)
-	p.passSpellings(sameReference, false, textUnknown)
-	// Different texts without references are different invoices, unless the user has edited an interrupted run's file.
-	p.passSpellings(otherInvoice, false, func(c *candidate, _ payment) bool { return c.Reference != "" || c.unfinished() })
+		func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })
 	p.suspect(rows)
 	return p.matches
 }
@@ -214,7 +191,7 @@ func (p *pairing) passSpellings(e evidence, byInvoice bool, fits func(*candidate
 	})
 }
 
-// pass pairs each row with the first payment that has the same key and fits it.
+// pass matches each row with the first payment that has the same key and fits it. Only a duplicate uses up its payment.
 func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candidate, payment) bool) {
 	if len(p.candidates) == 0 || len(p.rows) == 0 {
 		return
@@ -236,30 +213,11 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
 			if c := list[next[s]]; !paired[c] && fits(c, row) {
-				paired[c], p.matches[index] = true, match{candidate: c, evidence: e}
+				paired[c], p.matches[index] = e == sameReference, match{candidate: c, evidence: e}
 				return true
 			}
 		}
 		return false
 	})
 	p.candidates = slices.DeleteFunc(p.candidates, func(c *candidate) bool { return paired[c] })
-}
-
-// normal returns a leg with the Unicode form in which references are compared.
-func normal(leg ledger.Leg) ledger.Leg {
-	leg.Reference = wire.NormalReference(leg.Reference)
-	return leg
-}
-
-// RepeatedRows returns the indexes of the rows that are identical to an earlier row.
-func (p Plan) RepeatedRows() (rows []int) {
-	seen := make(map[payment]bool, len(p.Rows))
-	for row := range p.Rows {
-		key := payment{Leg: normal(p.leg(row)), invoice: p.Rows[row].Invoice}
-		if seen[key] {
-			rows = append(rows, row)
-		}
-		seen[key] = true
-	}
-	return rows
 }

@@ -24,9 +24,10 @@ func TestEvidenceOfADuplicate(t *testing.T) {
 		{"|INV-10", "|INV-1|INV-100|", []evidence{sameAmount, sameAmount, sameAmount}},
 		{"|RENT 2026-01-12|APT 1-12", "|RENT 2026-11-02|APT 11-2", []evidence{sameAmount, sameAmount}},
 		{"|INV-2026-001|RF18 5390 0754 7034", "|inv2026001|RF 185 390 075 470 34", []evidence{sameReference, sameReference}},
+		{"|INV-١|Ａ-１", "|INV-٢|Ａ-２|A1", []evidence{sameAmount, sameAmount, sameReference}},
 		{"|1:a", "|1", []evidence{sameReference}},
 		{"|1", "|1:a", []evidence{sameReference}},
-		{"m|0:a", "m|0:b|1:a", []evidence{none, sameInvoice}},
+		{"m|0:a", "m|0:b|1:a", []evidence{otherInvoice, sameInvoice}},
 		{"m|0", "m|1", []evidence{sameAmount}},
 		{"m|0:wages", "n|1:wages", []evidence{sameAmount}},
 		{"|0:wages", "|1:wages", []evidence{sameAmount}},
@@ -36,11 +37,7 @@ func TestEvidenceOfADuplicate(t *testing.T) {
 	} {
 		planOf := func(text string) Plan { parts := strings.Split(text, "|"); return o.export(parts[0], parts[1:]...) }
 		earlier, plan := planOf(c.earlier), planOf(c.rows)
-		var candidates []*candidate
-		for row := range earlier.Rows {
-			candidates = append(candidates, &candidate{payment: earlier.payment(row), origin: origin{time: 1}})
-		}
-		matches := pair(plan, plan.AllRows(), candidates)
+		matches := pair(plan, plan.AllRows(), paidCandidates(earlier), Stop)
 		for row, want := range c.want {
 			m, found := matches[row]
 			if found != (want != none) || found && m.evidence != want {
@@ -49,9 +46,6 @@ func TestEvidenceOfADuplicate(t *testing.T) {
 				t.Errorf("after %s, row %d of %s is called identical", c.earlier, row, c.rows)
 			}
 		}
-	}
-	if rows := o.export("", ":a", ":b", ":a").RepeatedRows(); fmt.Sprint(rows) != "[2]" {
-		t.Errorf("the repeated rows are %v", rows)
 	}
 }
 
@@ -72,7 +66,7 @@ func BenchmarkPair(b *testing.B) {
 		for row := range earlier.Rows {
 			candidates = append(candidates, &candidate{payment: earlier.payment(row)})
 		}
-		if matches := pair(plan, plan.AllRows(), candidates); len(matches) != len(plan.Rows) {
+		if matches := pair(plan, plan.AllRows(), candidates, Skip); len(matches) != len(plan.Rows) {
 			b.Fatal(len(matches))
 		}
 	}

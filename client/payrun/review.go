@@ -55,6 +55,15 @@ type Suspect struct {
 	Reason string
 }
 
+// Conflict is a row whose reference and invoice text disagree about whether it is an earlier payment.
+type Conflict struct {
+	Row int
+	// SameInvoice reports that the invoice texts and message IDs are equal. Otherwise the references are equal.
+	SameInvoice bool
+	// Pending reports that the earlier payment can still fail.
+	Pending bool
+}
+
 // Review is what the user must know before a run pays.
 type Review struct {
 	Check
@@ -72,8 +81,8 @@ type Review struct {
 	Predecessor string
 	// Matches is the number of rows that match an earlier payment.
 	Matches int
-	// Conflicts is the number of those rows that cannot be skipped, because the payment had another invoice text.
-	Conflicts int
+	// Conflicts are among those rows. They stop the run, and cannot be skipped.
+	Conflicts []Conflict
 	// Suspects are among the other rows. They are paid.
 	Suspects []Suspect
 	// Unresolved is the number of transactions and drafts of the payer's other runs whose outcome is unknown.
@@ -211,7 +220,7 @@ var ErrNothingToContinue = errors.New("no unfinished run has paid or signed any 
 
 // match pairs rows with payments. It marks the matches that a decision to repeat payments does not cover.
 func (s *search) match(rows []int) (map[int]match, error) {
-	matches := pair(s.Plan, rows, s.candidates)
+	matches := pair(s.Plan, rows, s.candidates, s.options.OnDuplicate)
 	for _, m := range matches {
 		if m.run != nil && m.evidence < sameAmount {
 			m.run.overlaps = true
@@ -226,7 +235,7 @@ func (s *search) match(rows []int) (map[int]match, error) {
 	}
 	if s.repeats = cmp.Or(since, s.status.BlockTime); since != 0 {
 		covered := func(c *candidate) bool { return !c.unfinished() && !c.pending() && c.time <= since }
-		for row, m := range pair(s.Plan, rows, slices.DeleteFunc(s.candidates, covered)) {
+		for row, m := range pair(s.Plan, rows, slices.DeleteFunc(s.candidates, covered), on) {
 			if m.later = m.evidence < sameAmount; m.later {
 				matches[row] = m
 			}
@@ -240,7 +249,7 @@ func (on OnDuplicate) action(m match) OnDuplicate {
 	switch repeats := on == Repeat || on == Continue; {
 	case repeats && !m.later:
 		return Repeat
-	case on == Repeat || m.evidence == otherInvoice:
+	case on == Repeat || m.evidence.isConflict():
 		return Stop
 	case on == Continue:
 		return Skip
@@ -278,13 +287,13 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		if review.Matches++; m.later {
 			review.Later++
 		}
-		if m.evidence == otherInvoice && action == Stop {
-			review.Conflicts++
-		}
 		switch signed := i >= len(unsigned); {
 		case action == Repeat:
 		case action == Stop && !signed:
 			r.Results[row] = Result{Duplicate, m.hash, reason}
+			if m.evidence.isConflict() {
+				review.Conflicts = append(review.Conflicts, Conflict{row, m.evidence == sameInvoice, m.pending()})
+			}
 		case action == Skip && !signed && !m.pending():
 			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
 		case action == Skip && r.Atomic:

@@ -39,6 +39,8 @@ type payFlags struct {
 	book                         *bookFlag
 	owner                        *ownerFlag
 
+	totals          totalsFlag
+	strict          bool
 	atomic, dryRun  bool
 	skip, repeat    bool
 	resume, restart bool
@@ -57,6 +59,7 @@ func newPay() *cobra.Command {
 			"Do not pay the same file from two machines at the same time.",
 		Example: "  tally pay suppliers.csv --asset USD --dry-run\n" +
 			"  tally pay suppliers.csv --asset USD > results.csv\n" +
+			"  tally pay suppliers.csv --asset USD --strict --expect-total USD=1287.50 --yes\n" +
 			"  tally pay suppliers.csv --asset USD --owner 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266\n" +
 			"  tally pay salaries.xml --address-book staff.csv --atomic --build draft.json",
 	}
@@ -66,6 +69,8 @@ func newPay() *cobra.Command {
 	f.book = addBookFlag(c)
 	addColumnFlag(c, &f.columns, "column", "the CSV file")
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
+	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `[ASSET=]AMOUNT`; repeat the flag for each asset")
+	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, and columns that are neither known nor ignored with --column")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
 	flags.Var(&f.period, "duplicate-period", "how far back to look for matching payments")
@@ -124,9 +129,10 @@ type payCommand struct {
 	name     string // of the file
 	progress *progress
 
-	from keyFile
-	file *payfile.File
-	run  *payrun.Run
+	from     keyFile
+	file     *payfile.File
+	repeated []payrun.RepeatedRow
+	run      *payrun.Run
 
 	mayCreateAccounts bool // a payment may create its payee's account, and the review could not check that
 }
@@ -140,6 +146,10 @@ func (p *payCommand) execute(ctx context.Context) error {
 		return err
 	}
 	plan.Rows, plan.Message, plan.Memo, plan.Atomic = p.file.Rows, p.file.Message, p.flags.memo, p.flags.atomic
+	p.repeated = plan.RepeatedRows()
+	if err := p.checkControls(ctx, plan); err != nil {
+		return err
+	}
 	if len(p.file.Problems) > 0 {
 		return p.rejectFile(ctx, plan)
 	}
@@ -161,7 +171,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if review.Earlier != nil {
 		return cmp.Or(p.printResults(review), p.earlierRunFailure(review.Earlier))
 	}
-	if p.flags.resume && !p.run.Resumed {
+	if p.flags.resume && !p.run.Resumed && !p.flags.dryRun {
 		return errNothingToResume
 	}
 	p.mayCreateAccounts = review.BoundKey && ledger.AccountPolicy(readParameter(ctx, p.node, "accountPolicy")) != ledger.PolicyAdmitted
@@ -214,19 +224,28 @@ func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error)
 		return set
 	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
-		Book: f.book.book, Columns: f.columns, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Today: time.Now(),
+		Book: f.book.book, Columns: f.columns, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
 		IsSymbol: func(text string) bool { return symbols()[text] },
 		Asset: func(name string) (payfile.Asset, error) {
-			asset, err := p.node.Asset(ctx, name)
-			if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
-				return payfile.Asset{}, fmt.Errorf("%w: %s", payfile.ErrUnknownAsset, e.Message)
-			} else if unanswered = err; err != nil {
-				return payfile.Asset{}, err
+			asset, err := p.findAsset(ctx, name)
+			if !errors.Is(err, payfile.ErrUnknownAsset) {
+				unanswered = err
 			}
-			return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
+			return asset, err
 		},
 	})
 	return cmp.Or(unanswered, unlisted, exitError(exitConfig, err, ""))
+}
+
+// findAsset resolves a symbol or an address. The error wraps payfile.ErrUnknownAsset if the network has no such asset.
+func (p *payCommand) findAsset(ctx context.Context, name string) (payfile.Asset, error) {
+	asset, err := p.node.Asset(ctx, name)
+	if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
+		return payfile.Asset{}, fmt.Errorf("%w: %s", payfile.ErrUnknownAsset, e.Message)
+	} else if err != nil {
+		return payfile.Asset{}, err
+	}
+	return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
 }
 
 // open opens the run, and decides whether to resume an unfinished one.

@@ -48,6 +48,32 @@ func (f *payFlags) toSkip(review *payrun.Review) string {
 	return "add " + flags
 }
 
+// conflictHint says how to pay exactly those rows with a conflict that are new payments.
+func (f *payFlags) conflictHint(review *payrun.Review) string {
+	var sameReference, sameInvoice, pending bool
+	for _, c := range review.Conflicts {
+		sameReference, sameInvoice, pending = sameReference || !c.SameInvoice, sameInvoice || c.SameInvoice, pending || c.Pending
+	}
+	hint := "check each row that has a conflict, and delete it if it has been paid"
+	if pending {
+		hint = "wait until the pending payments have been made or have expired, and repeat the command; then " + hint
+	}
+	if sameReference {
+		hint += "; give the remaining ones new references"
+	}
+	if sameInvoice {
+		hint += "; if any remain, give the file a new message ID"
+	}
+	if !f.skip {
+		hint += "; then " + f.toSkip(review)
+	}
+	flags := "--repeat-duplicates"
+	if !review.Unfinished.IsZero() {
+		flags += " --restart"
+	}
+	return hint + "; or, if no row of the file has been paid, use " + flags + " without --skip-duplicates"
+}
+
 // obstacle returns the finding of a review that prevents the run from paying, or nil.
 func (p *payCommand) obstacle(review *payrun.Review) error {
 	f, unfinished := p.flags, !review.Unfinished.IsZero()
@@ -65,10 +91,9 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			err: fmt.Errorf("a run that an earlier release began on %s has paid or signed some of these rows, and may be unfinished"+sentNothing,
 				describe.UTC(uint64(review.Undecided.Unix()))),
 			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
-	case review.Conflicts > 0 && (f.skip || !f.repeat):
-		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, an earlier payment has the same reference but another invoice text"+sentNothing,
-			review.Conflicts, countOf(len(p.run.Rows), "row")),
-			"delete each such row that repeats that payment, and give the others new references; if no row repeats a payment, use --repeat-duplicates")
+	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
+		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
+			len(review.Conflicts), countOf(len(p.run.Rows), "row")), f.conflictHint(review))
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
 		if unfinished {
@@ -140,7 +165,8 @@ func runFailure(err error) error {
 		return &failure{code: exitPending, name: "runInProgress", err: payrun.ErrLocked, hint: "wait until it ends"}
 	case errors.Is(err, payrun.ErrNothingToContinue):
 		return &failure{code: exitDuplicates, name: "nothingToResume", err: fmt.Errorf("%w"+sentNothing, err),
-			hint: "--skip-duplicates with --repeat-duplicates only finishes an interrupted run; if that run has finished, nothing remains to do"}
+			hint: "--skip-duplicates with --repeat-duplicates only finishes an interrupted run; if that run has finished, nothing remains to do; " +
+				"if it has not, and you have deleted all its paid rows from the file, omit --skip-duplicates"}
 	case errors.Is(err, payrun.ErrUndecided):
 		return exitError(exitPending, err, "try again when that payment has been committed or has expired")
 	case errors.Is(err, payrun.ErrOtherNetwork):

@@ -68,9 +68,10 @@ type clerk struct {
 	interrupt atomic.Pointer[context.CancelFunc]
 
 	invoices []invoice
-	issued   int    // the number of invoices so far
-	message  string // the message ID of a pain.001 file; empty for CSV
-	results  string // if not empty, the clerk pays these results instead of the invoices
+	settled  []invoice // those that the clerk has deleted because they were paid
+	issued   int       // the number of invoices so far
+	message  string    // the message ID of a pain.001 file; empty for CSV
+	results  string    // if not empty, the clerk pays these results instead of the invoices
 	flags    []string
 	period   string
 	repeated int  // the number of invoices that are due twice
@@ -252,7 +253,9 @@ func (c *clerk) pay(interrupted bool) string {
 		if code == exitOK || ctx.Err() != nil && strings.Contains(last, "run the same command again") {
 			return out.String()
 		}
-		c.follow(errs.String(), last)
+		if c.follow(errs.String(), last); len(c.invoices) == 0 {
+			c.addInvoice()
+		}
 	}
 	c.t.Fatal("the hints do not lead to the end of the run")
 	return ""
@@ -269,6 +272,13 @@ func (c *clerk) follow(output, hint string) {
 	if strings.Contains(output, "finish that run with its original command and file") {
 		c.results, followed = "", true
 	}
+	if strings.Contains(hint, "delete it if it has been paid") {
+		c.resolveConflicts(output)
+		followed = true
+	}
+	if strings.Contains(hint, "omit --skip-duplicates") {
+		c.flags, followed = slices.DeleteFunc(c.flags, func(flag string) bool { return flag == "--skip-duplicates" }), true
+	}
 	if m := changeFlags.FindStringSubmatch(hint); m != nil {
 		c.flags, followed = append(slices.DeleteFunc(c.flags, func(flag string) bool { return flag == m[2] }), m[1]+m[3]), true
 	}
@@ -277,17 +287,38 @@ func (c *clerk) follow(output, hint string) {
 	}
 }
 
-func (c *clerk) checkBalances() {
+// resolveConflicts deletes the rows with a conflict that have been paid. The lines of the pain.001 file are positions.
+func (c *clerk) resolveConflicts(output string) {
+	var kept []invoice
+	for at, i := range c.invoices {
+		if strings.Contains(output, fmt.Sprintf(" line %d: conflict", at+1)) && c.received(i) == ledger.NewAmount(c.due(i)) {
+			c.settled = append(c.settled, i)
+		} else {
+			kept = append(kept, i)
+		}
+	}
+	c.invoices = kept
+}
+
+func (c *clerk) received(i invoice) ledger.Amount {
 	usd, err := c.node.Asset(c.t.Context(), "USD")
 	c.must(err)
-	for _, i := range c.invoices {
-		balance, err := c.node.Balance(c.t.Context(), c.payee(i.number), usd.Asset, nil)
-		c.must(err)
-		due := uint64(100)
-		if i.number <= c.repeated {
-			due *= 2
-		}
-		if got := balance.Available; got != ledger.NewAmount(due) && !(c.disguise && c.warned && got == ledger.NewAmount(due+100)) {
+	balance, err := c.node.Balance(c.t.Context(), c.payee(i.number), usd.Asset, nil)
+	c.must(err)
+	return balance.Available
+}
+
+// due returns an invoice's total in cents.
+func (c *clerk) due(i invoice) uint64 {
+	if i.number <= c.repeated {
+		return 200
+	}
+	return 100
+}
+
+func (c *clerk) checkBalances() {
+	for _, i := range slices.Concat(c.invoices, c.settled) {
+		if got, due := c.received(i), c.due(i); got != ledger.NewAmount(due) && !(c.disguise && c.warned && got == ledger.NewAmount(due+100)) {
 			c.t.Errorf("invoice %d of %d cents was paid with %s", i.number, due, got)
 		}
 	}

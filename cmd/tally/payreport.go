@@ -59,10 +59,13 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	for _, suspect := range review.Suspects[:min(len(review.Suspects), maxRowsShown)] {
 		line("SUSPECT", "line %d: %s", run.Rows[suspect.Row].Line, suspect.Reason)
 	}
+	for _, r := range p.repeated[:min(len(p.repeated), maxRowsShown)] {
+		line("REPEATED", "line %d: %s", run.Rows[r.Row].Line, p.describeRepetition(r))
+	}
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
 	}
-	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.rowsWith(payrun.Duplicate, maxRowsShown)+p.rowsWith(payrun.Invalid, len(run.Rows))))
+	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.duplicateRows(review)+p.rowsWith(payrun.Invalid, len(run.Rows))))
 }
 
 func (p *payCommand) describeRow(row int) string {
@@ -74,15 +77,33 @@ func (p *payCommand) describeRow(row int) string {
 	return text
 }
 
+func (p *payCommand) describeRepetition(r payrun.RepeatedRow) string {
+	return fmt.Sprintf("the row repeats the payee, asset, amount and reference of line %d", p.file.Rows[r.Earlier].Line)
+}
+
+// duplicateRows lists all the conflicts, because the user must check each. If there are none, it lists the first duplicates.
+func (p *payCommand) duplicateRows(review *payrun.Review) string {
+	if len(review.Conflicts) == 0 {
+		return p.rowsWith(payrun.Duplicate, maxRowsShown)
+	}
+	var t strings.Builder
+	for _, c := range review.Conflicts {
+		fmt.Fprintf(&t, "%-12sline %d: %s\n", payrun.Duplicate, p.run.Rows[c.Row].Line, p.run.Results[c.Row].Reason)
+	}
+	return t.String()
+}
+
 func (p *payCommand) duplicatesText(review *payrun.Review) string {
 	switch rows := countOf(review.Matches, "row"); {
 	case review.Matches == 0 && len(review.Suspects) > 0:
 		return "POSSIBLY " + countOf(len(review.Suspects), "row")
+	case review.Matches == 0 && len(p.repeated) > 0:
+		return countOf(len(p.repeated), "row") + " REPEATED WITHIN THE FILE, and no matching payment"
 	case review.Matches == 0:
 		return "none"
 	case p.flags.skip && p.flags.repeat:
 		return fmt.Sprintf("skipping %d, and PAYING AGAIN %s with a matching payment", review.Later, countOf(review.Matches-review.Later, "row"))
-	case p.flags.skip && review.Conflicts == 0:
+	case p.flags.skip && len(review.Conflicts) == 0:
 		return "skipping " + rows + " with a matching payment"
 	case p.flags.repeat:
 		return "PAYING AGAIN " + rows + " with a matching payment"
@@ -139,9 +160,13 @@ func (p *payCommand) notes(review *payrun.Review) []string {
 		notes = append(notes, fmt.Sprintf("Earlier runs of this account left %s with an unknown outcome. Do not pay those rows by other means.",
 			countOf(review.Unresolved, "transaction")))
 	}
-	if repeated := p.run.RepeatedRows(); len(repeated) > 0 {
-		notes = append(notes, fmt.Sprintf("The file repeats %s exactly, first on line %d. Each is a separate payment.",
-			countOf(len(repeated), "earlier row"), p.run.Rows[repeated[0]].Line))
+	if len(p.repeated) > 0 {
+		notes = append(notes, fmt.Sprintf("REPEATED ROWS: the file repeats the payee, asset, amount and reference of an earlier row in %s, starting with line %d. "+
+			"Each is a separate payment. If the file lists a bill once for each line item, keep only one of those rows.",
+			countOf(len(p.repeated), "row"), p.run.Rows[p.repeated[0].Row].Line))
+	}
+	if p.flags.resume && !p.run.Resumed {
+		notes = append(notes, "There is no unfinished run of these rows, so --resume would send nothing.")
 	}
 	if p.mayCreateAccounts {
 		notes = append(notes, "A bound API key cannot check that the payees have accounts. Funds sent to a mistyped address are lost.")
@@ -176,13 +201,19 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		suspects := mapItems(review.Suspects, func(s payrun.Suspect) map[string]any {
 			return map[string]any{"line": rows[s.Row].Line, "hash": s.Hash, "reason": s.Reason}
 		})
+		repeated := mapItems(p.repeated, func(r payrun.RepeatedRow) map[string]any {
+			return map[string]any{"line": rows[r.Row].Line, "earlierLine": rows[r.Earlier].Line}
+		})
 		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": p.notes(review),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
-				"suspects": suspects,
+				"suspects": suspects, "repeated": repeated,
 			}}, "")
 	}
 	w, suspected := csv.NewWriter(p.c.OutOrStdout()), map[int]string{}
+	for _, r := range p.repeated {
+		suspected[r.Row] = "possible duplicate: " + p.describeRepetition(r)
+	}
 	for _, s := range review.Suspects {
 		suspected[s.Row] = s.Reason
 	}

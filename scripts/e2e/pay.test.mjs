@@ -63,6 +63,9 @@ for (const version of ["pain.001.001.03", "pain.001.001.09"]) {
     creditTransfers(version, [3, 1200, 0.07]);
     assert.equal(pay().status, 11);
     const again = tally("pay", file, "--address-book", book, "--yes", "--json", "--skip-duplicates");
-    assert.deepEqual(JSON.parse(again.stdout).rows.map((row) => [row.line, row.status]), [[1, "paid"], [2, "skipped"], [3, "skipped"]]);
+    assert.equal(again.status, 11);
+    assert.deepEqual(JSON.parse(again.stdout).rows.map((row) => row.status), ["unsent", "duplicate", "duplicate"]);
+    creditTransfers(version, [3]);
+    assert.equal(pay().status, 0);
   });
 }
