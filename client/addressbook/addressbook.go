@@ -22,9 +22,10 @@ import (
 
 // Book is an address book. It is immutable and safe for concurrent use. A nil *Book is empty.
 type Book struct {
-	names  map[crypto.Address]string
-	byName map[string][]crypto.Address // keyed by foldName
-	byIBAN map[string]crypto.Address   // keyed by compactIBAN
+	names   map[crypto.Address]string
+	byName  map[string][]crypto.Address // keyed by foldName
+	byIBAN  map[string]crypto.Address   // keyed by compactIBAN
+	hasIBAN map[crypto.Address]bool
 }
 
 var columns = []csvfile.Column{
@@ -55,7 +56,7 @@ func LoadPayees(path string, mapping csvfile.Mapping) (*Book, error) {
 }
 
 func newBook(path string, table *csvfile.Table) (*Book, error) {
-	b := &Book{map[crypto.Address]string{}, map[string][]crypto.Address{}, map[string]crypto.Address{}}
+	b := &Book{map[crypto.Address]string{}, map[string][]crypto.Address{}, map[string]crypto.Address{}, map[crypto.Address]bool{}}
 	problems := table.Problems
 	for _, row := range table.Rows {
 		if err := b.add(row.Cells[0], row.Cells[1], row.Cells[2]); err != nil {
@@ -98,7 +99,7 @@ func (b *Book) add(addressText, name, iban string) error {
 	if earlier, known := b.byIBAN[compactIBAN(iban)]; known && earlier != address {
 		return fmt.Errorf("an earlier row gives IBAN %s to %s: an IBAN can have only one address", compactIBAN(iban), earlier)
 	}
-	b.byIBAN[compactIBAN(iban)] = address
+	b.byIBAN[compactIBAN(iban)], b.hasIBAN[address] = address, true
 	return nil
 }
 
@@ -133,6 +134,9 @@ const (
 	KindAddress
 )
 
+// bareDigits is the fewest hexadecimal digits that addressLike accepts without 0x.
+const bareDigits = 38
+
 var (
 	addressLike = regexp.MustCompile(`^(0x[0-9a-fA-F]{4}|0x\S{20}|[0-9a-fA-F]{38,}$)`)
 	scientific  = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
@@ -140,8 +144,11 @@ var (
 
 // KindOf classifies text by its shape. A mistyped address or IBAN keeps its kind, so it is never used as a name.
 func KindOf(text string) Kind {
-	switch bare, _ := pasted.Find(text); {
-	case addressLike.MatchString(bare), scientific.MatchString(text):
+	if len(text) < bareDigits && !strings.ContainsAny(text, "0123456789") { // most names need no pattern
+		return KindName
+	}
+	switch bare, complete := pasted.Find(text); {
+	case complete, addressLike.MatchString(bare), strings.Contains(text, "+") && scientific.MatchString(text):
 		return KindAddress
 	case looksLikeIBAN(text):
 		return KindIBAN
@@ -173,6 +180,9 @@ func (b *Book) Name(address crypto.Address) (string, bool) {
 	name, ok := b.names[address]
 	return name, ok
 }
+
+// HasIBAN reports whether the book has an IBAN for an account.
+func (b *Book) HasIBAN(address crypto.Address) bool { return b != nil && b.hasIBAN[address] }
 
 // Lookup returns the accounts that have the given IBAN or name, in the order of the file.
 func (b *Book) Lookup(text string) []crypto.Address {

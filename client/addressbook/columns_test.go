@@ -27,3 +27,14 @@ func TestABookOfPayeesHasOneAddressInEachRow(t *testing.T) {
 		t.Errorf("with the advised flags: %v", err)
 	}
 }
+
+func TestOtherPeoplesAddressesDoNotInvalidateABook(t *testing.T) {
+	own, other := "0x"+strings.Repeat("1", 40), "0x"+strings.Repeat("2", 40)
+	path := filepath.Join(t.TempDir(), "book.csv")
+	if err := os.WriteFile(path, []byte("Name,Address,Approved by,Old wallet\nAnn,"+own+","+other+","+other+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if book, err := LoadPayees(path, csvfile.Mapping{}); err != nil || book.Lookup("Ann")[0].String() != own {
+		t.Error(err)
+	}
+}

@@ -54,3 +54,22 @@ func CheckIBAN(text string) error {
 	}
 	return nil
 }
+
+// ibanCountries lists the countries that issue IBANs, by the length of their IBANs.
+var ibanCountries = map[int]string{
+	15: "NO", 16: "BE", 18: "DK FI FK FO GL NL SD", 19: "MK SI", 20: "AT BA EE KZ LT LU MN XK", 21: "CH HR LI LV",
+	22: "BG BH CR DE GB GE IE ME RS VA", 23: "AE GI IL IQ OM SO TL", 24: "AD CZ ES MD PK RO SA SE SK TN VG", 25: "LY PT ST",
+	26: "IS TR", 27: "BI DJ FR GR IT MC MR SM", 28: "AL AZ BY CY DO GT HN HU LB NI PL SV", 29: "BR EG PS QA UA",
+	30: "JO KW MU YE", 31: "MT SC", 32: "LC", 33: "RU",
+}
+
+// IsIssuedIBAN reports whether text has the country, length and check digits of an IBAN. Check digits alone also match
+// every ISO 11649 creditor reference, and one in 97 order numbers.
+func IsIssuedIBAN(text string) bool {
+	if len(text) < 4 || text[0] < 'A' || text[3] < '0' || text[3] > '9' {
+		return false
+	}
+	iban := compactIBAN(text)
+	countries := ibanCountries[len(iban)]
+	return countries != "" && strings.Contains(countries, iban[:2]) && CheckIBAN(iban) == nil
+}

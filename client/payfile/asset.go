@@ -33,6 +33,9 @@ type assets struct {
 
 // lookup returns the asset with the given symbol or address.
 func (a *assets) lookup(name string) (asset Asset, ok bool) {
+	if asset, cached := a.cache[name]; cached || name == "" {
+		return asset, asset != Asset{}
+	}
 	if address, err := crypto.ParseAddress(name); err == nil {
 		name = address.String()
 	} else if name = strings.ToUpper(name); !ledger.ValidSymbol(name) {
@@ -54,6 +57,17 @@ func (a *assets) lookup(name string) (asset Asset, ok bool) {
 		a.cache[name] = asset
 	}
 	return asset, asset != Asset{}
+}
+
+// isAddress reports whether text is the address of an asset. Other text is not sent to the node.
+func (a *assets) isAddress(text string) bool {
+	if _, err := crypto.ParseAddress(text); err != nil {
+		return false
+	}
+	unknown := a.unknown
+	_, exists := a.lookup(text)
+	a.unknown = unknown // the file does not claim that this is an asset
+	return exists
 }
 
 // resolve returns a row's asset. name is the asset or currency in the row, and can be empty. A currency that is not the

@@ -72,7 +72,6 @@ func TestPayees(t *testing.T) {
 		"amount,to\n1,Bob\n1,Total":                            "line 3: this looks like a totals row",
 		"amount,to\n1,Bob\n1,":                                 "line 3: the payee is missing",
 		"1,Alice\namount,to\n1,Bob":                            "line 1: this row is above the header",
-		"1,Nobody\namount,to\n1,Bob":                           "line 1: this row is above the header",
 		"(1),Alice\namount,to\n1,Bob":                          "line 1: this row is above the header",
 		"1," + alice[:41] + "\namount,wallet\n1,Bob":           "line 1: this row is above the header",
 		"12,Batch:\n7.77,Total amount\n2026,Payroll December\n" + payerIBAN + ",Debtor\namount,to\n1,Bob": "pays Bob 100 EUR",

@@ -18,8 +18,11 @@ var (
 		"2/1/2006", "1/2/2006", "2/1/06", "1/2/06", "2-1-2006", "1-2-2006", "2 Jan 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006"})
 )
 
-// dateOf tries every layout. It reports whether one gives a date that has come, and returns a date in the future, or zero.
-func (r *reader) dateOf(text string, layouts []string) (past bool, future time.Time) {
+// A dateReading says whether a text can be read as a date that has come, as today, and as a date in the future.
+type dateReading struct{ past, today, future bool }
+
+// dateOf tries every layout.
+func (r *reader) dateOf(text string, layouts []string) (d dateReading) {
 	for _, layout := range layouts {
 		at, err := time.ParseInLocation(layout, text, r.Today.Location())
 		if err != nil {
@@ -28,23 +31,20 @@ func (r *reader) dateOf(text string, layouts []string) (past bool, future time.T
 		if !strings.Contains(layout, "15") {
 			at = time.Date(at.Year(), at.Month(), at.Day(), 0, 0, 0, 0, r.Today.Location())
 		}
-		if past = past || !at.After(r.Today); at.After(r.Today) {
-			future = at
-		}
+		d.past, d.future = d.past || !at.After(r.Today), d.future || at.After(r.Today)
+		d.today = d.today || at.Year() == r.Today.Year() && at.YearDay() == r.Today.YearDay()
 	}
-	return past, future
+	return d
 }
 
 // checkDate returns an error if text is not a date, or if any layout that matches it gives a date in the future.
 func (r *reader) checkDate(text string, layouts []string) error {
-	past, at := r.dateOf(text, layouts)
-	future := !at.IsZero()
-	switch {
-	case past && future:
+	switch d := r.dateOf(text, layouts); {
+	case d.past && d.future:
 		return fmt.Errorf("execution date %q is ambiguous, and may be in the future: write it as year-month-day", text)
-	case future:
+	case d.future:
 		return fmt.Errorf("execution date %s is in the future, but payments are made immediately: run the command on that date", text)
-	case !past:
+	case !d.past:
 		return fmt.Errorf("execution date %s is not a date: write it like %s", crypto.Quote(text), r.Today.Format(time.DateOnly))
 	}
 	return nil
@@ -59,14 +59,13 @@ var (
 	serialEpoch = time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
 )
 
-// A dateReading says whether a text can be read as a date that has come, and as one in the next years.
-type dateReading struct{ past, future bool }
-
-// readDate reads text as leniently as possible, to find dates in columns that are not read. A number of five digits is a
-// date only if one is expected.
-func (r *reader) readDate(text string, expected bool) dateReading {
-	if days, err := strconv.Atoi(text); err == nil && expected && len(text) == 5 {
+// readDate reads a cell of a checked column of dates. It accepts more layouts than checkDate, and ignores the time of day.
+func (r *reader) readDate(text string) dateReading {
+	if days, err := strconv.Atoi(text); err == nil && len(text) == 5 {
 		text = serialEpoch.AddDate(0, 0, days).Format(time.DateOnly)
+	}
+	if reading, cached := r.dates[text]; cached {
+		return reading
 	}
 	if m := dayMonthYear.FindStringSubmatch(text); m != nil && m[1] > r.Today.Format("2006") { // in any language
 		return dateReading{future: true}
@@ -81,10 +80,28 @@ func (r *reader) readDate(text string, expected bool) dateReading {
 	}
 	reading, cached := r.dates[parts[0]]
 	if !cached {
-		past, future := r.dateOf(strings.Join(strings.Fields(strings.Join(parts[1:], " ")), " "), layouts)
-		const years = 5 // a number such as 30001012 is not a date
-		reading = dateReading{past, !future.IsZero() && future.Before(r.Today.AddDate(years, 0, 0))}
+		reading = r.dateOf(strings.Join(strings.Fields(strings.Join(parts[1:], " ")), " "), layouts)
 		r.dates[parts[0]] = reading
 	}
 	return reading
+}
+
+// date checks a known column for the execution date.
+func (r *rowCheck) date(at cell) {
+	switch d := r.readDate(at.text); {
+	case d.future && !d.past:
+		r.stop(at, "which is in the future, but payments are made immediately", "run the command on that date")
+	case d.future && !d.today, !d.past:
+		at.warn("which may be in the future, but the payment is made immediately")
+	}
+}
+
+// paidOn stops at the date of an earlier payment. A payroll can have today's or a later date in such a column.
+func (r *rowCheck) paidOn(at cell) {
+	switch d := r.readDate(at.text); {
+	case d.past && !d.today && !r.openStated:
+		r.stopSettled(at)
+	case d.past, d.future:
+		at.warn("so the bill may be settled")
+	}
 }

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -40,25 +42,66 @@ func (d decimal) in(asset Asset) (ledger.Amount, error) {
 	return amount, nil
 }
 
+// rounded converts d to the smallest unit of an asset, for comparisons only.
+func (d decimal) rounded(asset Asset) *big.Int {
+	fraction := d.fraction + strings.Repeat("0", int(asset.Decimals)+1)
+	digits, units := d.whole+fraction[:asset.Decimals], new(big.Int)
+	if small, err := strconv.ParseUint(digits, 10, 64); err == nil {
+		units.SetUint64(small)
+	} else {
+		units.SetString(digits, 10)
+	}
+	if fraction[asset.Decimals] >= '5' {
+		units.Add(units, big.NewInt(1))
+	}
+	return units
+}
+
 // A decimalMark is a number format. Its thousands separator is the other mark, a space or an apostrophe.
 type decimalMark struct {
-	name, example string
-	pattern       *regexp.Regexp // captures the digits before and after the mark
+	name, example, mark string
+	pattern             *regexp.Regexp // captures the digits before and after the mark
 }
 
 var (
-	point        = newDecimalMark("point", "1,234.56", `\.`, `,`)
-	comma        = newDecimalMark("comma", "1.234,56", `,`, `\.`)
+	point        = newDecimalMark("point", "1,234.56", ".", `,`)
+	comma        = newDecimalMark("comma", "1.234,56", ",", `\.`)
 	decimalMarks = map[string]*decimalMark{"point": point, "comma": comma}
 )
 
 func newDecimalMark(name, example, mark, separator string) *decimalMark {
 	grouped := `[1-9]\d{0,2}(?:(?:` + separator + `\d{3})+|(?:[\p{Zs}'’]\d{3})+)`
 	indian := `[1-9]\d?(?:` + separator + `\d\d)+` + separator + `\d{3}`
-	return &decimalMark{name, example, regexp.MustCompile(`^(0|[1-9]\d*|` + grouped + `|` + indian + `)?(?:` + mark + `(\d+))?$`)}
+	return &decimalMark{name, example, mark, regexp.MustCompile(`^(0|[1-9]\d*|` + grouped + `|` + indian + `)?(?:` + regexp.QuoteMeta(mark) + `(\d+))?$`)}
 }
 
 func (m *decimalMark) parse(number string) (d decimal, ok bool) {
+	// Most numbers have one mark and no thousands separator, and need no pattern.
+	if whole, rest := cutDigits(number); whole != "" && whole[0] != '0' {
+		if rest == "" {
+			return decimal{whole: whole}, true
+		}
+		if fraction, end := cutDigits(rest[1:]); end == "" && len(fraction) != 3 {
+			return decimal{whole, fraction}, fraction != "" && rest[:1] == m.mark
+		}
+	}
+	return m.parsePattern(number)
+}
+
+func cutDigits(text string) (digits, rest string) {
+	end := 0
+	for end < len(text) && text[end] >= '0' && text[end] <= '9' {
+		end++
+	}
+	return text[:end], text[end:]
+}
+
+func (m *decimalMark) matches(number string) bool {
+	_, ok := m.parse(number)
+	return ok
+}
+
+func (m *decimalMark) parsePattern(number string) (d decimal, ok bool) {
 	parts := m.pattern.FindStringSubmatch(number)
 	if parts == nil || number == "" {
 		return decimal{}, false
@@ -81,7 +124,7 @@ type amountCell struct {
 // splitAmount splits text. The number is empty if the two parts cannot be told apart.
 func splitAmount(line int, text string, asset Asset) amountCell {
 	c := amountCell{line: line, text: text}
-	inUnit := func(r rune) bool { return unicode.In(r, unicode.Letter, unicode.Sc) }
+	inUnit := func(r rune) bool { return r == '$' || r > '9' && unicode.In(r, unicode.Letter, unicode.Sc) }
 	// If the symbol is USD1, then "USD1 200" could be 200 or 1,200.
 	unclear := strings.ContainsFunc(asset.Symbol, unicode.IsDigit) && strings.ContainsFunc(text, inUnit) &&
 		strings.Contains(strings.ToUpper(text), asset.Symbol)
@@ -109,7 +152,7 @@ type numberFormat struct {
 func inferFormat(cells []amountCell) numberFormat {
 	var points, commas []*amountCell
 	for i, c := range cells {
-		switch isPoint, isComma := point.pattern.MatchString(c.number), comma.pattern.MatchString(c.number); {
+		switch isPoint, isComma := point.matches(c.number), comma.matches(c.number); {
 		case isPoint && !isComma:
 			points = append(points, &cells[i])
 		case isComma && !isPoint:
@@ -137,12 +180,27 @@ func (f numberFormat) reason() string {
 func (f numberFormat) describe(cells []amountCell) string {
 	note := fmt.Sprintf("Amounts are read like %s, because %s.", f.mark.example, f.reason())
 	for _, c := range cells {
-		if strings.ContainsAny(c.number, ".,") && comma.pattern.MatchString(c.number) && point.pattern.MatchString(c.number) {
+		if strings.ContainsAny(c.number, ".,") && comma.matches(c.number) && point.matches(c.number) {
 			d, _ := f.mark.parse(c.number)
 			return fmt.Sprintf("%s For example, %q on line %d is %s.", note, c.text, c.line, d)
 		}
 	}
 	return note
+}
+
+// readings returns the value of a number in this format, or else its values in both formats.
+func (f numberFormat) readings(number string) (values []decimal) {
+	if f.mark != nil {
+		if d, ok := f.mark.parse(number); ok {
+			return []decimal{d}
+		}
+	}
+	for _, mark := range []*decimalMark{point, comma} {
+		if d, ok := mark.parse(number); ok {
+			values = append(values, d)
+		}
+	}
+	return values
 }
 
 func (f numberFormat) parse(c amountCell) (decimal, error) {
@@ -178,7 +236,7 @@ func explainAmount(text string) error {
 	case text == "":
 		return errors.New("the amount is empty")
 	case negative.MatchString(text):
-		return fmt.Errorf("amount %s is negative: only positive amounts can be paid", quoted)
+		return fmt.Errorf("amount %s is negative: only positive amounts can be paid; if it is a credit, %s", quoted, deductCredit)
 	case exponent.MatchString(text):
 		return fmt.Errorf("amount %s has an exponent, so digits may be lost: write all its digits", quoted)
 	case strings.HasPrefix(text, "#"), strings.HasPrefix(text, "="):

@@ -3,6 +3,9 @@
 // The format is detected from the content. Every payment in the file becomes a row or a problem. Amounts are never
 // rounded, and payees are never guessed. A row has no names or IBANs, and only a digest of its
 // invoice text. The package does not check accounts, balances or earlier payments.
+//
+// A CSV header has a meaning only if it is in the table in headers.go, or the user maps it. Some columns are read into
+// payments. The others are checked by the rules in check*.go, which can only stop a run or warn.
 // docs/PAYMENT-FILES.md describes both formats.
 package payfile
 

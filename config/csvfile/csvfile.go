@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/tallystick/tallystick/config/textfile"
 )
@@ -72,6 +73,7 @@ type Table struct {
 	Title    []Row     // the rows above the header
 	Labels   []Row     // the same rows, with all their cells that are not empty
 	Ignored  []string  // the headers that match no requested column
+	Unread   []Unread  // those columns, except the ones that the user has chosen to ignore
 	Units    []string  // for each requested column, the unit or bracketed remark in its header
 	Notes    []string  // sentences for the user about the encoding and the ignored lines and columns
 
@@ -103,11 +105,6 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{Units: h.units, header: h}
-	for at, name := range h.names {
-		if name != "" && !slices.Contains(h.index, at) {
-			t.Ignored = append(t.Ignored, name)
-		}
-	}
 	if legacy {
 		t.Notes = append(t.Notes, "The file is not UTF-8, so it was read as Windows-1252.")
 	}
@@ -115,9 +112,7 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 	if err := t.readRows(h); err != nil {
 		return nil, err
 	}
-	if len(t.Ignored) > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("These columns are ignored: %s.", quoteAll(t.Ignored)))
-	}
+	t.Notes = append(t.Notes, ignoredNote(t.Ignored)...)
 	SortProblems(t.Problems)
 	return t, nil
 }
@@ -125,11 +120,12 @@ func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
 // AboveHeader is the cause of a problem with a row of data that precedes the header.
 const AboveHeader = "this row is above the header: if it is a row of the table, move it below the header, and otherwise delete it"
 
-// readTitle records the rows above the header. A row is data if the first requested column recognises its value.
+// readTitle records the rows above the header. A row is data if the first requested column recognises its value,
+// unless that value has a label, as in "Account: 0x…".
 func (t *Table) readTitle(h *header) {
 	for _, r := range h.above {
 		row := h.row(r)
-		if holds := h.columns[0].Holds; holds != nil && holds(row.Cells[0]) {
+		if holds := h.columns[0].Holds; holds != nil && holds(row.Cells[0]) && !strings.Contains(row.Cells[0], " ") {
 			t.Problems = append(t.Problems, Problem{r.line, AboveHeader})
 		} else {
 			labels := Row{Line: r.line}
@@ -147,24 +143,24 @@ func (t *Table) readTitle(h *header) {
 }
 
 func (t *Table) readRows(h *header) error {
-	ragged, err := h.hasRaggedRows()
-	if err != nil {
-		return err
-	}
-	unnamed := map[int]bool{}
+	rows, hasText := 0, make([]bool, len(h.names))
+	ragged := sync.OnceValue(h.hasRaggedRows)
 	for r := range h.body.records() {
+		if rows++; rows > MaxRows {
+			return fmt.Errorf("the file has more than %d rows: split it", MaxRows)
+		}
 		if cause := h.check(r, ragged); cause != "" {
 			t.Problems = append(t.Problems, Problem{r.line, cause})
 			continue
 		}
 		t.Rows = append(t.Rows, h.row(r))
 		for i, c := range r.cells {
-			if c.text != "" && h.names[i] == "" && !unnamed[i] {
-				unnamed[i] = true
-				t.Ignored = append(t.Ignored, position(i))
+			if c.text != "" {
+				hasText[i] = true
 			}
 		}
 	}
+	t.findUnread(hasText)
 	return nil
 }
 

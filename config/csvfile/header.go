@@ -49,6 +49,7 @@ func findHeader(text string, columns []Column, mapping Mapping) (*header, error)
 		start, candidates = scanner{rest: text[len(m[0]):], line: 1}, m[1]
 	}
 	var best *header
+	keys := foldHeaders(columns)
 	for _, start.separator = range []byte(candidates) {
 		var above []record
 		for s := start; s.rest != "" && len(above) <= maxTitleRows; {
@@ -56,7 +57,7 @@ func findHeader(text string, columns []Column, mapping Mapping) (*header, error)
 			if r.blank() {
 				continue
 			}
-			h := newHeader(r, s, columns, mapping)
+			h := newHeader(r, s, columns, keys, mapping)
 			h.above = above
 			if best == nil || h.betterThan(best) {
 				best = h
@@ -77,6 +78,17 @@ func findHeader(text string, columns []Column, mapping Mapping) (*header, error)
 			best.line, best.missing().Name, quoteAll(best.names), best.orMap(best.missing().Name))
 	}
 	return best, cmp.Or(best.checkMapping(), best.clash)
+}
+
+// foldHeaders returns the folded name and synonyms of each column.
+func foldHeaders(columns []Column) [][]string {
+	keys := make([][]string, len(columns))
+	for i, c := range columns {
+		for _, header := range append([]string{c.Name}, c.Synonyms...) {
+			keys[i] = append(keys[i], Fold(header))
+		}
+	}
+	return keys
 }
 
 // orMap returns the advice to choose a column with the caller's flag, if it has one.
@@ -126,7 +138,7 @@ func example(columns []Column) string {
 	return strings.Join(names, ",")
 }
 
-func newHeader(r record, body scanner, columns []Column, mapping Mapping) *header {
+func newHeader(r record, body scanner, columns []Column, keys [][]string, mapping Mapping) *header {
 	h := &header{columns: columns, mapping: mapping, line: r.line, body: body,
 		units: make([]string, len(columns)), numeric: map[int]bool{}, unsplit: map[int]bool{}}
 	if r.fault == "" && !hasTextFrom(r, maxColumns) {
@@ -135,15 +147,15 @@ func newHeader(r record, body scanner, columns []Column, mapping Mapping) *heade
 		}
 	}
 	for i := range columns {
-		h.locate(i)
+		h.locate(i, keys[i])
 	}
 	return h
 }
 
 // locate appends the position of the requested column i to h.index.
-func (h *header) locate(i int) {
+func (h *header) locate(i int, keys []string) {
 	column := h.columns[i]
-	matches := h.candidates(column)
+	matches := h.candidates(column, keys)
 	if len(matches) == 0 {
 		h.index = append(h.index, -1)
 		return
@@ -158,11 +170,8 @@ func (h *header) locate(i int) {
 }
 
 // candidates returns the positions of the headers that match a column best.
-func (h *header) candidates(column Column) []int {
-	name, keys := Fold(column.Name), []string{Fold(column.Name)}
-	for _, synonym := range column.Synonyms {
-		keys = append(keys, Fold(synonym))
-	}
+func (h *header) candidates(column Column, keys []string) []int {
+	name := keys[0]
 	var chosen, matches, named []int
 	for at, text := range h.names {
 		if mapped := h.mapped(at); mapped == name {
@@ -210,6 +219,9 @@ var (
 	trailingUnit    = regexp.MustCompile(`^(.+?)[\s_]+(?:(?i:in|en)[\s_]+)?(\p{Sc}|[A-Za-z]{3})$`)
 )
 
+// SplitUnit removes a bracketed remark or a currency from the end of a header.
+func SplitUnit(header string) (base, unit string) { return splitUnit(header, true) }
+
 // splitUnit removes a bracketed remark from the end of a header or, if number is set, a currency.
 func splitUnit(name string, number bool) (base, unit string) {
 	if parts := bracketedRemark.FindStringSubmatch(name); parts != nil {
@@ -226,7 +238,7 @@ func splitUnit(name string, number bool) (base, unit string) {
 // Fold returns the letters, digits and currency signs of a text, in lower case and without accents.
 func Fold(name string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.In(r, unicode.Letter, unicode.Digit, unicode.Sc) {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) || r == '$' || r > unicode.MaxASCII && unicode.Is(unicode.Sc, r) {
 			return unicode.ToLower(r)
 		}
 		return -1

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 	"unicode"
@@ -17,8 +16,10 @@ const ignore = "ignore"
 // the form HEADER=NAME. A header can also be given by its position, as column-3.
 type Mapping struct {
 	// Flag is the flag's name, for messages. It is empty if the caller has no such flag.
-	Flag  string
-	names map[string]string // by key
+	Flag string
+	// Checked lists more names that the user can choose. Their columns are in Table.Unread.
+	Checked []string
+	names   map[string]string // by key
 }
 
 // Set implements flag.Value.
@@ -65,12 +66,13 @@ func (h *header) mapped(at int) string {
 	return cmp.Or(h.mapping.names[key(position(at))], h.mapping.names[key(h.names[at])])
 }
 
-// ChosenHeader returns the header of a requested column if the user has mapped it, and "" otherwise.
-func (t *Table) ChosenHeader(column int) string {
-	if at := t.header.index[column]; at >= 0 && t.header.mapped(at) != "" {
-		return t.header.names[at]
+// Header returns the header of a requested column, or "" if the file lacks it, and reports whether the user has mapped it.
+func (t *Table) Header(column int) (header string, mapped bool) {
+	at := t.header.index[column]
+	if at < 0 {
+		return "", false
 	}
-	return ""
+	return t.header.names[at], t.header.mapped(at) != ""
 }
 
 // checkMapping returns an error if the user has named a column that the caller or the file does not have.
@@ -78,6 +80,9 @@ func (h *header) checkMapping() error {
 	var names []string
 	for _, c := range h.columns {
 		names = append(names, slug(c.Name))
+	}
+	for _, name := range h.mapping.Checked {
+		names = append(names, slug(name))
 	}
 	exists := map[string]bool{}
 	for at, name := range h.names {
@@ -93,48 +98,4 @@ func (h *header) checkMapping() error {
 		}
 	}
 	return nil
-}
-
-// Cell is text in a column that is not read.
-type Cell struct {
-	Row      int // the index in Table.Rows
-	Position int // of the column in the file, counted from 0
-	Header   string
-	Text     string
-}
-
-// Unread yields the text of the rows in the columns that are not read, except the columns that the user has chosen to
-// ignore. The caller decides whether it is safe to ignore them.
-func (t *Table) Unread() iter.Seq[Cell] {
-	h := t.header
-	unread := make([]bool, len(h.names))
-	for at := range unread {
-		unread[at] = !slices.Contains(h.index, at) && h.mapped(at) != ignore
-	}
-	return func(yield func(Cell) bool) {
-		row := 0
-		for r := range h.body.records() {
-			if row == len(t.Rows) || r.line != t.Rows[row].Line {
-				continue
-			}
-			for at, c := range r.cells {
-				if c.text != "" && unread[at] && !yield(Cell{row, at, h.names[at], c.text}) {
-					return
-				}
-			}
-			row++
-		}
-	}
-}
-
-// Unsafe returns the problem with a column that must not be ignored silently, because the cell has the given content.
-// name is the requested column that it may be.
-func (t *Table) Unsafe(c Cell, content, name string) Problem {
-	header := c.Header
-	same := func(other string) bool { return key(other) == key(header) }
-	if key(header) == "" || len(header) > maxNameBytes || slices.ContainsFunc(slices.Delete(slices.Clone(t.header.names), c.Position, c.Position+1), same) {
-		header = position(c.Position)
-	}
-	return Problem{t.Rows[c.Row].Line, fmt.Sprintf("the column %.50q is not read, but has %s, %.50q: pass %s %s=%s to read it, or %[4]s %[5]s=%[7]s",
-		header, content, c.Text, t.header.mapping.Flag, slug(header), slug(name), ignore)}
 }

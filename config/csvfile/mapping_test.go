@@ -19,8 +19,12 @@ func mapped(text string, arguments ...string) string {
 		return err.Error()
 	}
 	result := strings.Join(table.Rows[0].Cells, "|")
-	for c := range table.Unread() {
-		result += fmt.Sprintf("; %s", table.Unsafe(c, "text", "reference"))
+	for row, texts := range table.UnreadCells() {
+		for i, text := range texts {
+			if text != "" {
+				result += fmt.Sprintf("; line %d: %s in %s", table.Rows[row].Line, text, table.Flag(table.Unread[i]))
+			}
+		}
 	}
 	return result
 }
@@ -31,12 +35,9 @@ func TestMappingChoosesColumns(t *testing.T) {
 		{"to,amount,ref,x\nAl,1,a,b\n", "x=reference,ref=ignore,absent=ignore", "Al|1|b|"},
 		{"to,amount,\nAl,1,a\n", "column-3=reference", "Al|1|a|"},
 		{"to,payee,amount\n1 High St,0x12,1\n", "to=ignore", "0x12|1||"},
-		{"to,payee,amount\n1 High St,0x12,1\n", "x=ignore", `0x12|1||; line 2: the column "to" is not read, but has text, "1 High St": ` +
-			"pass --column to=reference to read it, or --column to=ignore"},
-		{"to,amount,$(rm x)\nAl,1,\nAl,1,2,3\nAl,1,a\n", "x=ignore", `Al|1||; line 4: the column "$(rm x)" is not read, but has text, "a": ` +
-			"pass --column rm-x=reference to read it, or --column rm-x=ignore"},
-		{"to,amount,x,X\nAl,1,,a\n", "y=ignore", `Al|1||; line 2: the column "column 4" is not read, but has text, "a": ` +
-			"pass --column column-4=reference to read it, or --column column-4=ignore"},
+		{"to,payee,amount\n1 High St,0x12,1\n", "x=ignore", "0x12|1||; line 2: 1 High St in --column to"},
+		{"to,amount,$(rm x)\nAl,1,\nAl,1,2,3\nAl,1,a\n", "x=ignore", "Al|1||; line 4: a in --column rm-x"},
+		{"to,amount,x,X\nAl,1,,a\n", "y=ignore", "Al|1||; line 2: a in --column column-4"},
 		{"Who,Net\nAl,1\n", "x=ignore", `the header on line 1 has no column "to" (found "Who", "Net"): add the column or rename one, or pass --column HEADER=to`},
 		{"to,amount\nAl,1\n", "x=reference", `--column: line 1 has no header "x" (found "to", "amount")`},
 		{"to,amount,x\nAl,1,a\n", "x=memo", `--column: "memo" must be ignore or one of to, amount, reference, iban`},

@@ -18,17 +18,16 @@ func (h *header) row(r record) Row {
 	return row
 }
 
-// hasRaggedRows reports whether any row has a different number of cells than the header. It fails if there are
-// more than MaxRows rows.
-func (h *header) hasRaggedRows() (ragged bool, err error) {
+// hasRaggedRows reports whether any row has a different number of cells than the header.
+// A file with more than MaxRows rows counts as ragged, so that the rest is not scanned.
+func (h *header) hasRaggedRows() bool {
 	rows := 0
 	for r := range h.body.records() {
-		if rows++; rows > MaxRows {
-			return false, fmt.Errorf("the file has more than %d rows: split it", MaxRows)
+		if rows++; rows > MaxRows || r.fault == "" && len(r.cells) != len(h.names) && !h.overflows(r) {
+			return true
 		}
-		ragged = ragged || r.fault == "" && len(r.cells) != len(h.names) && !h.overflows(r)
 	}
-	return ragged, nil
+	return false
 }
 
 // overflows reports whether r has text beyond the header's last cell.
@@ -39,7 +38,7 @@ func hasTextFrom(r record, position int) bool {
 }
 
 // check returns the reason why the cells of r cannot be trusted to be in their columns, or "".
-func (h *header) check(r record, ragged bool) string {
+func (h *header) check(r record, ragged func() bool) string {
 	switch {
 	case r.fault != "":
 		return r.fault
@@ -98,7 +97,7 @@ var (
 // splitsNumber reports whether the cell at the given position and its successor may be one number with an unquoted
 // comma. Usually such a row has too many cells. However, the number of cells is correct if the row also omits an empty
 // last cell.
-func (h *header) splitsNumber(r record, at int, ragged bool) bool {
+func (h *header) splitsNumber(r record, at int, ragged func() bool) bool {
 	if h.body.separator != ',' || at+1 >= len(r.cells) {
 		return false
 	}
@@ -110,7 +109,7 @@ func (h *header) splitsNumber(r record, at int, ragged bool) bool {
 	for h.names[named-1] == "" {
 		named--
 	}
-	return ragged || hasTextFrom(r, named) || h.alwaysSplit(at) ||
+	return ragged() || hasTextFrom(r, named) || h.alwaysSplit(at) ||
 		thousands.MatchString(first.text+","+second.text) && (slices.Contains(h.index, at+1) || !h.holdsNumbers(at+1))
 }
 

@@ -90,7 +90,9 @@ func (s *scanner) cell(text string) (c cell, rest, fault string) {
 		return cell{}, text, "" // Spreadsheets can pad every row with thousands of empty cells.
 	}
 	padding := func(r rune) bool { return r != rune(s.separator) && r != '\n' && invisible(r) }
-	text = strings.TrimLeftFunc(text, padding)
+	if !visibleASCII(text[0]) {
+		text = strings.TrimLeftFunc(text, padding)
+	}
 	// Some exports write ="00123" to stop a spreadsheet from converting the cell to a number.
 	inside, quoted := strings.CutPrefix(strings.TrimPrefix(text, "="), `"`)
 	if !quoted {
@@ -125,7 +127,14 @@ func closingQuote(text string) int {
 }
 
 // Trim removes the whitespace and zero-width characters around text.
-func Trim(text string) string { return strings.TrimFunc(text, invisible) }
+func Trim(text string) string {
+	if text != "" && visibleASCII(text[0]) && visibleASCII(text[len(text)-1]) {
+		return text
+	}
+	return strings.TrimFunc(text, invisible)
+}
+
+func visibleASCII(b byte) bool { return b > ' ' && b <= '~' }
 
 func invisible(r rune) bool {
 	return unicode.IsSpace(r) || r > unicode.MaxASCII && unicode.Is(unicode.Cf, r)

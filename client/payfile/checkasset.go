@@ -1,0 +1,131 @@
+package payfile
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+
+	"golang.org/x/text/currency"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+var ticker = regexp.MustCompile(`^[A-Z]{3,5}$`)
+
+// currency checks a known column for the asset or currency.
+func (r *rowCheck) currency(at cell) {
+	switch {
+	case r.row.Asset == Asset{}:
+	case r.fits(at.text, r.row.Asset):
+		r.assetStated = true
+	case isCurrency(at.text), ticker.MatchString(at.text), strings.HasPrefix(at.text, "0x"), r.isAssetName(at.text):
+		r.assetStated = true
+		r.stopAsset(at, r.row.Asset)
+	default:
+		at.warn("but the row is paid in " + r.row.Asset.Symbol)
+	}
+}
+
+// amountCurrency checks a currency, or records which of the row's two currencies applies, as in Wise's batch files.
+func (r *rowCheck) amountCurrency(at cell) {
+	if side := strings.ToLower(at.text); side == "source" || side == "target" {
+		r.side = side
+	} else if _, isNumber := r.number(at); !isNumber { // Odoo has an amount under this header
+		r.currency(at)
+	}
+}
+
+func (r *rowCheck) targetCurrency(at cell) {
+	if r.side != "source" {
+		r.currency(at)
+	} else if !r.assets.agrees(strings.ToUpper(at.text), r.row.Asset) {
+		at.warn("but the row is paid in " + r.row.Asset.Symbol)
+	}
+}
+
+func (r *rowCheck) sourceCurrency(at cell) {
+	if r.side != "target" && (r.side == "source" || r.cells[columnAsset]+r.cells[columnCurrency] == "") {
+		r.currency(at)
+	}
+}
+
+// fits reports whether text is the address or symbol of asset, or a currency that can be paid in it.
+func (r *reader) fits(text string, asset Asset) bool {
+	if strings.HasPrefix(text, "0x") {
+		address, err := crypto.ParseAddress(text)
+		return err == nil && address == asset.Address
+	}
+	return r.assets.checkUnit(text, asset) == nil
+}
+
+func (c *checker) stopAsset(at cell, asset Asset) {
+	advice := "amounts are never converted, so correct the file or --asset"
+	if !at.column.label {
+		advice += "; if the column gives the asset of each amount, pass " + c.flag(at.column) + "=asset"
+	}
+	c.stop(at, "but the row would be paid in "+asset.Symbol, advice)
+}
+
+// wordCodes are the currency codes that are also common words, names or abbreviations.
+var wordCodes = newWords("ALL, AMD, BAM, BOB, COP, CUP, GEL, MAD, MOP, PEN, PHP, RON, RUB, SOS, STD, TOP, TRY")
+
+// tender contains the codes of current currencies, except wordCodes.
+var tender = sync.OnceValue(func() map[string]bool {
+	codes := map[string]bool{}
+	for q := currency.Query(); q.Next(); {
+		code := q.Unit().String()
+		codes[code] = !wordCodes.has(strings.ToLower(code))
+	}
+	return codes
+})
+
+// isAssetName reports whether text is an asset's symbol or a currency. Words such as Ron and all are not currencies.
+func (r *reader) isAssetName(text string) bool {
+	code := strings.ToUpper(text)
+	return (text == code || text == strings.ToLower(text) && !wordCodes.has(text)) && isCurrency(code) ||
+		currencySigns[code] != nil || ledger.ValidSymbol(code) && r.IsSymbol(code)
+}
+
+// codeEvidence is what an unknown column says about the assets.
+type codeEvidence struct {
+	mixed   bool // a cell names no asset or currency
+	certain bool // a cell cannot be anything else than a currency or an asset
+	seen    map[string]bool
+	first   []cell // the first cell with each text, in the rows that are paid in --asset
+}
+
+// unknown collects evidence from a column whose header is not in the table.
+func (r *rowCheck) unknown(at cell) {
+	r.freeText(at)
+	e := &at.column.codes
+	if e.mixed || r.assetStated || e.seen[at.text] {
+		return
+	}
+	isAddress := r.assets.isAddress(at.text)
+	if e.mixed = !isAddress && !r.isAssetName(at.text); e.mixed {
+		return
+	}
+	if e.seen == nil {
+		e.seen = map[string]bool{}
+	}
+	e.seen[at.text], e.first = true, append(e.first, at)
+	e.certain = e.certain || isAddress || tender()[strings.ToUpper(at.text)]
+}
+
+// concludeCodes checks a column of nothing but currencies and assets against --asset, and reports whether it stops the run.
+func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
+	e, asset := column.codes, c.assets.fallback
+	if e.mixed || asset == (Asset{}) {
+		return false
+	}
+	for _, at := range e.first {
+		if e.certain && !c.fits(at.text, asset) {
+			c.stopAsset(at, asset)
+			stopped = true
+		} else if !e.certain && !c.assets.agrees(strings.ToUpper(at.text), asset) {
+			at.warn("but the row is paid in " + asset.Symbol)
+		}
+	}
+	return stopped
+}
