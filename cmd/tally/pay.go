@@ -69,7 +69,7 @@ func newPay() *cobra.Command {
 	f.book = addBookFlag(c)
 	addColumnFlag(c, &f.columns, "column", "the CSV file")
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
-	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `[ASSET=]AMOUNT`; repeat the flag for each asset")
+	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `TOTAL`, such as USD=1287.50; repeat the flag for each asset")
 	flags.BoolVar(&f.strict, "strict", false, "reject rows that repeat within the file, and columns that are neither known nor ignored with --column")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "check every row but sign nothing")
 	flags.BoolVar(&f.atomic, "atomic", false, fmt.Sprintf("pay up to %d rows in one transaction, all or nothing", ledger.MaxLegs))
