@@ -18,6 +18,7 @@ type checker struct {
 	unit    string           // in the header of the amounts
 	isOpen  bool             // the header of the amounts says that they remain to be paid
 	columns []*checkedColumn // sorted by meaning
+	current rowCheck         // reused for every row
 }
 
 // A checkedColumn is a column that is not read, and what its cells have shown so far.
@@ -33,11 +34,12 @@ type checkedColumn struct {
 	warning  string // about the first doubtful cell
 	warnings int
 
-	payer     string // the latest text that agrees with the paying account
-	debits    []cell
-	hasCredit bool
-	accounts  accountEvidence
-	codes     codeEvidence
+	payer      string // the latest text that agrees with the paying account
+	text, word string // the latest argument and result of cell.word
+	debits     []cell
+	hasCredit  bool
+	accounts   accountEvidence
+	codes      codeEvidence
 }
 
 // A cell is text in a checked column.
@@ -116,11 +118,11 @@ func (c *checker) checkRow(row Row, cells []string, amount amountCell, unread []
 	if len(c.columns) == 0 {
 		return
 	}
-	r := &rowCheck{checker: c, row: row, cells: cells, amount: amount,
+	c.current = rowCheck{checker: c, row: row, cells: cells, amount: amount,
 		assetStated: cmp.Or(cells[columnAsset], cells[columnCurrency], amount.unit, c.unit) != ""}
 	for _, column := range c.columns {
 		if text := unread[column.index]; text != "" {
-			meanings[column.meaning].check(r, cell{column, row.Line, text})
+			meanings[column.meaning].check(&c.current, cell{column, row.Line, text})
 		}
 	}
 }

@@ -100,6 +100,12 @@ func TestAnIBANCannotContradictABookWithoutIBANs(t *testing.T) {
 	expect(t, withColumn("IBAN number|Bank details", bobIBAN+"|"+bobIBAN), o, paysBob)
 }
 
+func TestTheSpendersAddressIsHarmless(t *testing.T) {
+	o := inEuros(t)
+	o.Spender, _ = o.Book.Resolve(alice)
+	expect(t, withColumn("Operator", alice), o, paysBob)
+}
+
 func TestAMappedColumnIsChecked(t *testing.T) {
 	for _, c := range []struct{ header, value, flag, want string }{
 		{"Stage", "Paid", "stage=status", "already paid"},

@@ -24,7 +24,7 @@ func (r *rowCheck) account(at cell) {
 	}
 	switch {
 	case slices.Contains(accounts, r.row.To):
-		r.accountStated = !r.byName() || addressbook.KindOf(at.text) != addressbook.KindName
+		r.accountStated = r.accountStated || isAddress || !r.byName() || addressbook.KindOf(at.text) == addressbook.KindIBAN
 	case slices.Contains(accounts, r.Payer):
 	case isAddress, len(accounts) > 0, r.byName() && addressbook.IsIssuedIBAN(at.text) && r.Book.HasIBAN(r.row.To):
 		r.stopAccount(at)
@@ -92,7 +92,7 @@ func (r *rowCheck) freeText(at cell) {
 }
 
 func (r *rowCheck) isParty(account crypto.Address) bool {
-	return account == r.row.To || account == r.Payer || account == r.row.Asset.Address
+	return account == r.row.To || account == r.Payer || account == r.Spender || account == r.row.Asset.Address
 }
 
 // concludeAccounts reports the conflicts of a column. One account beside every payee is the payer's or an approver's.

@@ -26,9 +26,12 @@ func (r *rowCheck) number(at cell) (s span, ok bool) {
 	if len(readings) == 0 {
 		return span{}, false
 	}
-	s = span{readings[0].rounded(r.row.Asset), readings[len(readings)-1].rounded(r.row.Asset)}
+	s.low = readings[0].rounded(r.row.Asset)
+	if s.high = s.low; len(readings) > 1 {
+		s.high = readings[1].rounded(r.row.Asset)
+	}
 	if signed {
-		s = span{s.low.Neg(s.low), s.high.Neg(s.high)}
+		s = span{new(big.Int).Neg(s.low), new(big.Int).Neg(s.high)}
 	}
 	if s.low.Cmp(s.high) > 0 {
 		s = span{s.high, s.low}
@@ -91,7 +94,7 @@ func (r *rowCheck) paid(at cell) {
 		r.amountPaid(at, paid.high)
 	case r.readDate(at.text).past:
 		r.paidOn(at)
-	case !noWords.has(word(at.text)):
+	case !noWords.has(at.word()):
 		r.paymentStatus(at)
 	}
 }

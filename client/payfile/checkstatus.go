@@ -60,12 +60,20 @@ func word(text string) string {
 	return csvfile.Fold(text)
 }
 
+// word is like the function word, but folds a repeated value only once.
+func (at cell) word() string {
+	if at.text != at.column.text {
+		at.column.text, at.column.word = at.text, word(at.text)
+	}
+	return at.column.word
+}
+
 func isYes(text string) bool {
-	return text == "1" || strings.ContainsAny(text, "✓✔✅☑") || text[0] > '9' && yesWords.has(word(text))
+	return text == "1" || text[0] > '9' && (yesWords.has(word(text)) || strings.ContainsAny(text, "✓✔✅☑"))
 }
 
 func (r *rowCheck) status(at cell) {
-	switch value := word(at.text); {
+	switch value := at.word(); {
 	case payableWords.has(value):
 	case settledWords.has(value):
 		r.stopSettled(at)
@@ -84,7 +92,7 @@ func (r *rowCheck) status(at cell) {
 
 // paymentStatus knows more values than status: completed work is owed, but a completed payment is not.
 func (r *rowCheck) paymentStatus(at cell) {
-	if sentWords.has(word(at.text)) {
+	if sentWords.has(at.word()) {
 		r.stopSettled(at)
 	} else {
 		r.status(at)
@@ -92,7 +100,7 @@ func (r *rowCheck) paymentStatus(at cell) {
 }
 
 func (r *rowCheck) documentType(at cell) {
-	if creditWords.has(word(at.text)) {
+	if creditWords.has(at.word()) {
 		r.stopCredit(at)
 	}
 }
@@ -105,13 +113,13 @@ func (r *rowCheck) creditNote(at cell) {
 
 // hold stops at any value except a no, because such columns often contain a reason or its code.
 func (r *rowCheck) hold(at cell) {
-	if value := csvfile.Fold(at.text); strings.Trim(at.text, "-–—☐") != "" && !noWords.has(value) && !emptyWords.has(value) {
+	if value := csvfile.Fold(at.text); !noWords.has(value) && !emptyWords.has(value) && strings.Trim(at.text, "-–—☐") != "" {
 		r.stopWithheld(at)
 	}
 }
 
 func (r *rowCheck) approved(at cell) {
-	if value := word(at.text); noWords.has(value) || withheldWords.has(value) {
+	if value := at.word(); noWords.has(value) || withheldWords.has(value) {
 		r.stopWithheld(at)
 	}
 }

@@ -140,7 +140,7 @@ var (
 
 func (r *reader) rowPayee(cells []string) (crypto.Address, error) {
 	identifiers := cells[columnTo : columnName+1]
-	if onlyNames(identifiers) && slices.ContainsFunc(identifiers, totalsLabel.MatchString) {
+	if slices.ContainsFunc(identifiers, isTotalsLabel) && onlyNames(identifiers) {
 		return crypto.Address{}, errTotals
 	}
 	if err := checkIBANField(cells[columnIBAN]); err != nil {
@@ -151,6 +151,10 @@ func (r *reader) rowPayee(cells []string) (crypto.Address, error) {
 		err = fmt.Errorf("%w; if the column has postal addresses, pass %s HEADER=ignore", err, r.Columns.Flag)
 	}
 	return to, err
+}
+
+func isTotalsLabel(text string) bool {
+	return text != "" && text[0] > '9' && totalsLabel.MatchString(text)
 }
 
 func onlyNames(identifiers []string) bool {

@@ -47,6 +47,7 @@ type Asset struct {
 type Options struct {
 	Book         *addressbook.Book // --address-book; may be nil
 	Payer        crypto.Address    // the paying account
+	Spender      crypto.Address    // the sender of payments under an allowance, or zero
 	DefaultAsset string            // --asset; may be empty
 	// Asset resolves a symbol or an address, and is called once for each. An error that wraps ErrUnknownAsset is a
 	// problem of the row. Any other error aborts the read.

@@ -140,7 +140,7 @@ type payCommand struct {
 func (p *payCommand) execute(ctx context.Context) error {
 	plan, err := p.accounts(ctx)
 	if err == nil {
-		err = p.read(ctx, plan.Payer)
+		err = p.read(ctx, plan.Payer, plan.Spender)
 	}
 	if err != nil {
 		return err
@@ -208,7 +208,7 @@ func senderRole(plan payrun.Plan) string {
 }
 
 // read reads the address book and the file.
-func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error) {
+func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (err error) {
 	f := p.flags
 	if err := f.book.load(); err != nil {
 		return err
@@ -224,7 +224,8 @@ func (p *payCommand) read(ctx context.Context, payer crypto.Address) (err error)
 		return set
 	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
-		Book: f.book.book, Columns: f.columns, Payer: payer, DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
+		Book: f.book.book, Columns: f.columns, Payer: payer, Spender: spender,
+		DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
 		IsSymbol: func(text string) bool { return symbols()[text] },
 		Asset: func(name string) (payfile.Asset, error) {
 			asset, err := p.findAsset(ctx, name)
