@@ -20,29 +20,34 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// This file maps a statement to ISO 20022 camt.053, and camtxml.go has the XML. docs/RECONCILIATION.md specifies the mapping.
+// This file maps a statement to ISO 20022 camt.053. camtamounts.go has the rounding, and camtxml.go has the XML.
+// docs/RECONCILIATION.md specifies the mapping.
 
-// Limits of ISO 20022.
+// Limits of text in ISO 20022.
 const (
-	isoDecimals  = 5
-	isoDigits    = 18
-	isoTextChars = 140 // in one line of remittance information
+	isoTextChars        = 140 // in one line of remittance information
+	isoInformationChars = 500 // in additional information
 )
 
 // camt is a statement in camt.053.
 type camt struct {
 	statementFile
-	version     string // 02 or 08
-	currency    string
-	maxDecimals int    // of an amount
-	iban        string // replaces the account ID; empty by default
-	network     *query.Status
+	version  string // 02 or 08
+	currency string
+	iban     string // replaces the account ID; empty by default
+	network  *query.Status
+
+	mayRound         bool // the request names the currency
+	currencyDecimals int  // the limit on an amount's decimals, unless mayRound is set
+	// rounded is set by head if a balance or a payment does not fit. Otherwise the statement adds up without
+	// adjustments, and omits any that the balances between its entries would cause.
+	rounded bool
 }
 
 func (s *server) statementCamt(ctx context.Context, in *struct {
 	StatementParams
 	Version  string `query:"version" enum:"02,08" default:"08" doc:"The version of camt.053.001"`
-	Currency string `query:"currency" pattern:"^[A-Z]{3}$" example:"EUR" doc:"The currency code to write. Defaults to the asset's symbol. Required if the symbol is not an ISO 4217 code, or if an amount has more decimals than that currency"`
+	Currency string `query:"currency" pattern:"^[A-Z]{3}$" example:"EUR" doc:"The currency code to write. Defaults to the asset's symbol if that is an ISO 4217 code, and otherwise to XXX, which has no decimals. Required if an amount has more decimals than the default or more than 18 digits, or if the symbol has three letters but is not an ISO 4217 code"`
 	IBAN     string `query:"iban" pattern:"^[A-Z0-9]{15,34}$" example:"DE89370400440532013000" doc:"An IBAN to write instead of the account ID, for importers that recognise an account only by its IBAN"`
 }) (*huma.StreamResponse, error) {
 	if err := addressbook.CheckIBAN(in.IBAN); in.IBAN != "" && err != nil {
@@ -52,12 +57,11 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	c := &camt{statementFile: f, version: in.Version, currency: in.Currency, maxDecimals: isoDecimals, iban: in.IBAN}
+	c := &camt{statementFile: f, version: in.Version, currency: in.Currency, mayRound: in.Currency != "", iban: in.IBAN}
 	if in.Currency == "" {
-		// Symbols are unique, so two assets never have the same default. Importers round to the currency's decimals.
-		if c.currency, c.maxDecimals = f.Symbol, CurrencyDecimals(f.Symbol); c.maxDecimals < 0 {
-			return nil, invalidParam("currency", "", "is required, because "+f.Symbol+" is not an ISO 4217 code; "+
-				"pass the currency in which you book this asset, such as currency=EUR")
+		c.currency = defaultCurrency(f.Symbol)
+		if c.currencyDecimals = CurrencyDecimals(c.currency); c.currencyDecimals < 0 {
+			return nil, c.needsCurrency(f.Symbol + " is not an ISO 4217 code, and some importers would reject it")
 		}
 	}
 	if c.network, err = s.q.Status(ctx); err != nil {
@@ -73,8 +77,8 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	}), nil
 }
 
-// head returns everything that precedes the entries. It reads all lines, so that a statement that ISO 20022 cannot
-// express is rejected before any of it is sent.
+// head returns everything that precedes the entries. It reads all lines, so that a statement that needs the currency
+// parameter is rejected before any of it is sent.
 func (c *camt) head(ctx context.Context, lines statementLines, now time.Time) (h camtHead, err error) {
 	if c.filter.To != nil && c.To == c.From {
 		return h, invalidParam("to", c.To, "must be later than the start of the period")
@@ -98,8 +102,14 @@ func (c *camt) head(ctx context.Context, lines statementLines, now time.Time) (h
 	if h.Balances, err = c.balances(first, last); err != nil {
 		return h, err
 	}
-	h.Summary, err = c.summary(lines)
-	return h, err
+	if h.Summary, err = c.summary(lines); err != nil {
+		return h, err
+	}
+	if c.rounded {
+		h.Information = fmt.Sprintf("Amounts are limited to %d decimals and %d digits. Exact balances: opening %s, closing %s, available %s.",
+			isoDecimals, isoDigits, c.exact(c.Opening.Total), c.exact(c.Closing.Total), c.exact(c.Closing.Available))
+	}
+	return h, nil
 }
 
 // isoAccount identifies an account by its address in base32, which has 32 characters. ISO 20022 allows 34, and the
@@ -148,10 +158,10 @@ func (c *camt) balances(first, last uint64) (list []camtBalance, err error) {
 	}
 	list = []camtBalance{{Type: "OPBD", Day: c.day(first)}, {Type: booked, Day: c.day(last)}, {Type: available, Day: c.day(last)}}
 	for i, amount := range []ledger.Amount{c.Opening.Total, c.Closing.Total, c.Closing.Available} {
-		list[i].Side = "CRDT"
-		if list[i].Amount, err = c.amount(amount, "the balance"); err != nil {
+		if err := c.check(amount, "the balance"); err != nil {
 			return nil, err
 		}
+		list[i].Side, list[i].Amount = "CRDT", c.amount(isoFloor(bigAmount(amount), c.Decimals))
 	}
 	return list, nil
 }
@@ -159,78 +169,112 @@ func (c *camt) balances(first, last uint64) (list []camtBalance, err error) {
 // camt.day returns the date of a balance or an entry. The schemas also allow a time there, but not all importers do.
 func (c *camt) day(at uint64) string { return c.zone.At(at).Format(time.DateOnly) }
 
-// summary counts and adds up the entries, and checks that every amount can be written.
-func (c *camt) summary(lines statementLines) (s camtSummary, err error) {
-	var credits, debits big.Int
-	for line, err := range lines {
+// entryTotal is the number and the sum of some entries.
+type entryTotal struct {
+	count int
+	sum   big.Int
+}
+
+type entryTotals struct{ all, credits, debits entryTotal }
+
+func (t *entryTotals) add(b booking) {
+	side := &t.debits
+	if b.credit {
+		side = &t.credits
+	}
+	for _, total := range []*entryTotal{&t.all, side} {
+		total.count++
+		total.sum.Add(&total.sum, b.amount)
+	}
+}
+
+// summary counts and adds up the entries, and checks every payment's amount.
+func (c *camt) summary(lines statementLines) (camtSummary, error) {
+	var payments, withAdjustments entryTotals
+	for b, err := range c.bookings(lines) {
 		if err != nil {
-			return s, err
+			return camtSummary{}, err
 		}
-		total, sum := &s.Credits, &credits
-		if line.Debit() {
-			total, sum = &s.Debits, &debits
-		} else if !line.Credit() {
-			continue
+		if err := c.check(b.line.Amount, "payment "+b.line.ID+" of"); err != nil {
+			return camtSummary{}, err
 		}
-		if _, err := c.amount(line.Amount, "payment "+line.ID+" of"); err != nil {
-			return s, err
-		}
-		total.Count++
-		sum.Add(sum, line.Amount.Uint256().ToBig())
-	}
-	s.All.Count = s.Credits.Count + s.Debits.Count
-	for total, sum := range map[*camtTotal]*big.Int{&s.Credits: &credits, &s.Debits: &debits, &s.All: new(big.Int).Add(&credits, &debits)} {
-		if text, ok := isoDecimal(sum, c.Decimals); ok { // sums are optional, so one that is too long is omitted
-			total.Sum = text
+		withAdjustments.add(b)
+		if b.adjustment == 0 {
+			payments.add(b)
 		}
 	}
-	return s, nil
+	t := &payments
+	if c.rounded {
+		t = &withAdjustments
+	}
+	return camtSummary{c.total(&t.all), c.total(&t.credits), c.total(&t.debits)}, nil
 }
 
-// camt.amount converts an amount, or returns a 422 problem that starts with `what`.
-func (c *camt) amount(a ledger.Amount, what string) (camtAmount, error) {
-	text, ok := isoDecimal(a.Uint256().ToBig(), c.Decimals)
-	if !ok {
-		return camtAmount{}, huma.Error422UnprocessableEntity(fmt.Sprintf("%s %s %s does not fit camt.053, which allows %d decimals "+
-			"and %d digits. Amounts are never rounded; export this statement as CSV", what, text, c.Symbol, isoDecimals, isoDigits))
+// camt.total omits a sum that is too long, because sums are optional.
+func (c *camt) total(t *entryTotal) camtTotal {
+	if sum, ok := isoDecimal(&t.sum, c.Decimals); ok {
+		return camtTotal{t.count, sum}
 	}
-	if _, fraction, _ := strings.Cut(text, "."); len(strings.TrimRight(fraction, "0")) > c.maxDecimals {
-		return camtAmount{}, invalidParam("currency", "", fmt.Sprintf("is required, because %s %s %s has more than the %d decimals of "+
-			"that currency, and some importers would round it; pass currency=%[3]s to write it anyway", what, text, c.Symbol, c.maxDecimals))
-	}
-	return camtAmount{Currency: c.currency, Value: text}, nil
+	return camtTotal{Count: t.count}
 }
 
-// isoDecimal formats a number of smallest units exactly, and reports whether ISO 20022 allows the result.
-func isoDecimal(units *big.Int, decimals uint8) (text string, ok bool) {
-	digits := fmt.Sprintf("%0*d", int(decimals)+1, units)
-	point := len(digits) - int(decimals)
-	whole, fraction := digits[:point], strings.TrimRight(digits[point:], "0")
-	for len(fraction) < min(2, int(decimals)) && len(whole+fraction) < isoDigits {
-		fraction += "0"
+// camt.check records whether an amount must be rounded. If the request names no currency, it rejects an amount that
+// the statement or an importer would round. `what` precedes the amount in the message.
+func (c *camt) check(a ledger.Amount, what string) error {
+	text, fits := isoDecimal(bigAmount(a), c.Decimals)
+	_, fraction, _ := strings.Cut(text, ".")
+	switch {
+	case c.mayRound:
+		c.rounded = c.rounded || !fits
+	case len(strings.TrimRight(fraction, "0")) > c.currencyDecimals:
+		return c.needsCurrency(fmt.Sprintf("%s %s has more than the %d decimals of the default currency %s, and some importers would round it",
+			what, c.exact(a), c.currencyDecimals, c.currency))
+	case !fits:
+		return c.needsCurrency(fmt.Sprintf("%s %s has more than the %d digits that camt.053 allows, and must be rounded down", what, c.exact(a), isoDigits))
 	}
-	return strings.TrimSuffix(whole+"."+fraction, "."), len(fraction) <= isoDecimals && len(whole+fraction) <= isoDigits
+	return nil
 }
 
-// camt.entry converts a credit or a debit.
-func (c *camt) entry(ctx context.Context, l *query.StatementLine) (e camtEntry, err error) {
-	e = camtEntry{Reference: l.EntryID, ServicerReference: l.EntryID, Side: "DBIT", Status: camtStatus{Code: "BOOK"},
-		Booked: c.day(l.Time), Value: c.day(l.Time), Code: transactionCode(l), Information: c.description(ctx, l)}
-	payer, payee := &c.Account, l.Counterparty
-	if l.Credit() {
-		e.Side, payer, payee = "CRDT", payee, payer
+// needsCurrency returns a 422 problem that asks for the currency parameter.
+func (c *camt) needsCurrency(reason string) error {
+	advice := "currency=" + c.currency + " to write it anyway"
+	if CurrencyDecimals(c.Symbol) < 0 {
+		advice = "the currency in which you book this asset, such as currency=EUR, or " + advice
 	}
-	if e.Amount, err = c.amount(l.Amount, "payment "+l.ID+" of"); err != nil {
-		return e, err
+	return invalidParam("currency", "", "is required, because "+reason+"; pass "+advice)
+}
+
+// camt.amount converts a number of smallest units that is within ISO 20022's limits.
+func (c *camt) amount(units *big.Int) camtAmount {
+	text, _ := isoDecimal(units, c.Decimals)
+	return camtAmount{Currency: c.currency, Value: text}
+}
+
+// camt.exact formats an amount with all its digits and the asset's symbol.
+func (c *camt) exact(a ledger.Amount) string {
+	text, _ := isoDecimal(bigAmount(a), c.Decimals)
+	return text + " " + c.Symbol
+}
+
+// camt.entry converts a payment or an adjustment.
+func (c *camt) entry(ctx context.Context, b booking) camtEntry {
+	l, id := b.line, b.line.EntryID
+	if b.adjustment > 0 {
+		id += "-r" + strconv.Itoa(b.adjustment)
+	}
+	e := camtEntry{Reference: id, ServicerReference: id, Amount: c.amount(b.amount), Side: "DBIT", Status: camtStatus{Code: "BOOK"},
+		Booked: c.day(l.Time), Value: c.day(l.Time), Code: transactionCode(b)}
+	if b.credit {
+		e.Side = "CRDT"
 	}
 	d := &e.Details
-	*d = camtDetails{ServicerReference: l.EntryID, EndToEndID: "NOTPROVIDED", PaymentID: l.ID, UniqueType: "FI-UMSATZ-ID", UniqueID: l.EntryID,
-		Instructed: e.Amount, Transferred: e.Amount, Remittance: remittance(l), Time: c.zone.rfc3339(l.Time)}
-	if reference := l.ShownReference(); reference != "" && xmlText(reference) == reference { // escaped text could be too long
-		d.EndToEndID = reference
+	*d = camtDetails{ServicerReference: id, EndToEndID: "NOTPROVIDED", PaymentID: l.ID, UniqueType: "FI-UMSATZ-ID", UniqueID: id,
+		Instructed: e.Amount, Transferred: e.Amount, Time: c.zone.rfc3339(l.Time)}
+	if b.adjustment > 0 {
+		e.Information = fmt.Sprintf("Adjustment after %s, not a payment: camt.053 limits amounts and balances to %d digits", l.EntryID, isoDigits)
+	} else {
+		c.describePayment(ctx, &e, b)
 	}
-	d.Payer, d.PayerAccount = c.party(ctx, payer)
-	d.Payee, d.PayeeAccount = c.party(ctx, payee)
 	if d.Remittance == nil { // Odoo labels a line with this text in preference to the remittance information
 		d.Information = e.Information
 	}
@@ -239,7 +283,28 @@ func (c *camt) entry(ctx context.Context, l *query.StatementLine) (e camtEntry, 
 	} else {
 		d.Amount, d.Side = &e.Amount, e.Side
 	}
-	return e, nil
+	return e
+}
+
+// describePayment adds a payment's parties and texts to its entry.
+func (c *camt) describePayment(ctx context.Context, e *camtEntry, b booking) {
+	l, d := b.line, &e.Details
+	payer, payee := &c.Account, l.Counterparty
+	if l.Credit() {
+		payer, payee = payee, payer
+	}
+	d.Parties = &camtParties{}
+	d.Parties.Payer, d.Parties.PayerAccount = c.party(ctx, payer)
+	d.Parties.Payee, d.Parties.PayeeAccount = c.party(ctx, payee)
+	if reference := l.ShownReference(); reference != "" && xmlText(reference) == reference { // escaped text could be too long
+		d.EndToEndID = reference
+	}
+	d.Remittance, e.Information = remittance(l), c.description(ctx, l)
+	if b.amount.Cmp(bigAmount(l.Amount)) != 0 {
+		// The amount is first, so that a payer's text can neither imitate it nor push it beyond the limit.
+		text := []rune("Exact amount " + c.exact(l.Amount) + ". " + e.Information)
+		e.Information = string(text[:min(len(text), isoInformationChars)])
+	}
 }
 
 // description returns an entry's counterparty, references and memo on one line, because AqBanking reads no other
@@ -263,17 +328,20 @@ func paymentTexts(l *query.StatementLine) []string {
 	return slices.Compact([]string{l.Reference, l.HoldReference, l.Memo})
 }
 
-// transactionCode returns the ISO 20022 bank transaction code of a credit or a debit.
-func transactionCode(l *query.StatementLine) camtCode {
+// transactionCode returns the ISO 20022 bank transaction code of an entry.
+func transactionCode(b booking) camtCode {
+	l, kind := b.line, b.line.Type
 	debit, credit, subFamily := "ICDT", "RCDT", "BOOK" // issued and received credit transfers
 	switch {
+	case b.adjustment > 0:
+		debit, credit, subFamily, kind = "MDOP", "MCOP", "ADJT", "adjustment"
 	case l.Counterparty == nil || l.Type == ledger.EventClawback.Name():
 		debit, credit, subFamily = "MDOP", "MCOP", "OTHR"
 	case l.DirectDebit:
 		debit, credit, subFamily = "RDDT", "IDDT", "PMDD" // the payee issues a direct debit, and the payer receives it
 	}
-	code := camtCode{Domain: "PMNT", Family: debit, SubFamily: subFamily, Type: l.Type, Issuer: "TALLYSTICK"}
-	if l.Credit() {
+	code := camtCode{Domain: "PMNT", Family: debit, SubFamily: subFamily, Type: kind, Issuer: "TALLYSTICK"}
+	if b.credit {
 		code.Family = credit
 	}
 	return code

@@ -32,12 +32,13 @@ func backOffice(t *testing.T) *harness {
 type camtDocument struct {
 	XMLName   xml.Name
 	Statement struct {
-		ID       string        `xml:"Id"`
-		Period   camtPeriod    `xml:"FrToDt"`
-		Account  camtAccount   `xml:"Acct"`
-		Balances []camtBalance `xml:"Bal"`
-		Summary  camtSummary   `xml:"TxsSummry"`
-		Entries  []camtEntry   `xml:"Ntry"`
+		ID          string        `xml:"Id"`
+		Period      camtPeriod    `xml:"FrToDt"`
+		Account     camtAccount   `xml:"Acct"`
+		Balances    []camtBalance `xml:"Bal"`
+		Summary     camtSummary   `xml:"TxsSummry"`
+		Entries     []camtEntry   `xml:"Ntry"`
+		Information string        `xml:"AddtlStmtInf"`
 	} `xml:"BkToCstmrStmt>Stmt"`
 }
 
@@ -106,10 +107,8 @@ func TestCamtMapsOrRejects(t *testing.T) {
 		}
 	}
 	for parameters, want := range map[string]string{
-		"USDT18":                            "is required, because USDT18 is not an ISO 4217 code",
-		"007":                               "is required",
+		"USDT18":                            "the balance 1.23456 USDT18 has more than the 0 decimals of the default currency XXX",
 		"EUR&iban=DE00370400440532013000":   "check digits",
-		"COIN&currency=EUR":                 "the balance 0.0000000000001 COIN does not fit",
 		"EUR&firstDay=2999-01-01":           "the period has not begun",
 		"EUR&from=2025-10-01&to=2025-10-01": "must be later",
 		"EUR&currency=EURO":                 "currency",
@@ -137,14 +136,14 @@ func TestCamtMapsOrRejects(t *testing.T) {
 func TestDefaultCurrencyNeverChangesAnAmount(t *testing.T) {
 	alice := ledgertest.Address("alice")
 	chain := explorertest.NewOf(t, 1, func(g *ledger.Genesis) {
-		for symbol, cents := range map[string]uint64{"GLD": 1200, "EURC": 1254, "JPY": 1254, "KRW": 1200, "KWD": 1254} {
+		for symbol, cents := range map[string]uint64{"GLD": 1200, "USDC": 1200, "EURC": 1254, "JPY": 1254, "KRW": 1200, "KWD": 1254} {
 			g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: symbol, Name: symbol, Decimals: 2, Issuer: ledgertest.Address("issuer")})
 			g.Balances = append(g.Balances, ledger.GenesisBalance{Account: alice, Symbol: symbol, Amount: ledger.NewAmount(cents)})
 		}
 	})
 	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), chain)})}
 	for parameters, want := range map[string]string{
-		"GLD": "not an ISO 4217 code", "EURC": "not an ISO 4217 code", "JPY": "pass currency=JPY",
+		"GLD": "not an ISO 4217 code", "EURC": "such as currency=EUR", "USDC": `Ccy="XXX">12.00<`, "JPY": "pass currency=JPY",
 		"KRW": `Ccy="KRW">12.00<`, "KWD": `Ccy="KWD">12.54<`, "EURC&currency=EUR": `Ccy="EUR">12.54<`,
 		"GLD&currency=GLD": `Ccy="GLD">12.00<`, "JPY&currency=JPY": `Ccy="JPY">12.54<`,
 	} {
@@ -176,16 +175,18 @@ func TestCamtHasTheElementsThatImportersRead(t *testing.T) {
 	}
 }
 
-// The balances fit, and the only amounts that do not fit are on the statement's second page.
+// The balances are whole, and the only amounts that are not whole are on the statement's second page.
 func TestCamtIsRejectedBeforeItsFirstByte(t *testing.T) {
 	books, alice := backofficetest.New(t), ledgertest.Address("alice")
 	leg := ledger.Leg{From: alice, To: alice, Asset: books.Assets["USDT18"], Amount: ledger.NewAmount(1e18)}
+	fraction := ledger.Leg{From: alice, To: ledgertest.Address("bob"), Asset: leg.Asset, Amount: ledger.NewAmount(23456e13)}
+	books.Add("2025-11-30T20:00:00Z", ledger.Applied, books.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{fraction}}, ""))
 	legs := slices.Repeat([]ledger.Leg{leg}, query.MaxLimit/2+1)
 	legs[len(legs)-1].Amount = ledger.NewAmount(1e12)
 	books.Add("2025-12-01T00:00:00Z", ledger.Applied, books.Sign("alice", &ledger.Transfer{Legs: legs}, ""))
 	h := &harness{API: New(Options{Queries: indextest.Indexed(t, explorertest.SQLite(t), books.Chain)})}
-	w := h.get(aliceCamt + "USDT18&currency=USD")
-	if w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "payment P15-1-500 of 0.000001 USDT18 does not fit") {
+	w := h.get(aliceCamt + "USDT18&firstDay=2025-12-01")
+	if w.Code != http.StatusUnprocessableEntity || !strings.Contains(w.Body.String(), "payment P16-1-500 of 0.000001 USDT18 has more") {
 		t.Errorf("%d %.300s", w.Code, w.Body)
 	}
 }

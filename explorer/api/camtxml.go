@@ -15,6 +15,7 @@ type (
 		Account     *camtAccount
 		Balances    []camtBalance
 		Summary     camtSummary
+		Information string // follows the entries; empty unless amounts are rounded
 	}
 	camtPeriod struct {
 		First string `xml:"FrDtTm"`
@@ -92,13 +93,16 @@ type (
 		Side              string          `xml:"CdtDbtInd,omitempty"` // version 08
 		Instructed        camtAmount      `xml:"AmtDtls>InstdAmt>Amt"`
 		Transferred       camtAmount      `xml:"AmtDtls>TxAmt>Amt"`
-		Payer             camtParty       `xml:"RltdPties>Dbtr"`
-		PayerAccount      *camtAccount    `xml:"RltdPties>DbtrAcct"`
-		Payee             camtParty       `xml:"RltdPties>Cdtr"`
-		PayeeAccount      *camtAccount    `xml:"RltdPties>CdtrAcct"`
+		Parties           *camtParties    `xml:"RltdPties"` // nil for an adjustment
 		Remittance        *camtRemittance `xml:"RmtInf"`
 		Time              string          `xml:"RltdDts>AccptncDtTm"`
 		Information       string          `xml:"AddtlTxInf,omitempty"`
+	}
+	camtParties struct {
+		Payer        camtParty    `xml:"Dbtr"`
+		PayerAccount *camtAccount `xml:"DbtrAcct"`
+		Payee        camtParty    `xml:"Cdtr"`
+		PayeeAccount *camtAccount `xml:"CdtrAcct"`
 	}
 	camtRemittance struct {
 		Lines []string `xml:"Ustrd"`
@@ -122,18 +126,19 @@ func (c *camt) write(ctx context.Context, w io.Writer, h camtHead, lines stateme
 	if err != nil {
 		return err
 	}
-	for line, err := range lines {
+	for b, err := range c.bookings(lines) {
 		if err != nil {
 			return err
 		}
-		if !line.Credit() && !line.Debit() {
+		if b.adjustment > 0 && !c.rounded {
 			continue
 		}
-		entry, err := c.entry(ctx, line)
-		if err != nil {
+		if err := put("Ntry", c.entry(ctx, b)); err != nil {
 			return err
 		}
-		if err := put("Ntry", entry); err != nil {
+	}
+	if h.Information != "" {
+		if err := put("AddtlStmtInf", h.Information); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -22,4 +23,14 @@ var currencies = [...]string{
 // CurrencyDecimals returns the number of decimals of an ISO 4217 currency, or -1 if code is not such a currency.
 func CurrencyDecimals(code string) int {
 	return slices.IndexFunc(currencies[:], func(codes string) bool { return slices.Contains(strings.Fields(codes), code) })
+}
+
+var threeLetters = regexp.MustCompile(`^[A-Z]{3}$`)
+
+// defaultCurrency returns the symbol if it has the form of a currency code, and otherwise ISO 4217's code for no currency.
+func defaultCurrency(symbol string) string {
+	if threeLetters.MatchString(symbol) {
+		return symbol
+	}
+	return "XXX"
 }

@@ -98,7 +98,8 @@ func (s *server) routes() []routeGroup {
 			// This operation checks every page before it responds, so it must not hold one database connection throughout.
 			{"/accounts/{account}/statement.xml", checked, forward(s.statementCamt), huma.Operation{OperationID: "exportCamt053", Summary: "Export an account statement as ISO 20022 camt.053",
 				Description: "The `to` parameter is exclusive. A period that has not ended has interim balances instead of closing balances. " +
-					"If an amount needs more than five decimals or 18 digits, the response is 422.",
+					"With `currency`, amounts are rounded to five decimals and 18 digits so that the statement adds up, and the exact amounts are stated as text. " +
+					"Without it, amounts are exact, or the response is 422.",
 				Responses: fileResponse("The statement", "application/xml")}},
 			{"/accounts/{account}/series", checked, read(s.balanceSeries), huma.Operation{OperationID: "getBalanceSeries", Summary: "Get a balance over time"}},
 		}},

@@ -67,7 +67,8 @@ func (v *statementView) Export(extension string, options ...string) string {
 // IsCurrency reports whether the asset's symbol is an ISO 4217 code.
 func (v *statementView) IsCurrency() bool { return api.CurrencyDecimals(v.Symbol) >= 0 }
 
-// NeedsCurrency reports whether camt.053 can require the currency parameter for this asset.
+// NeedsCurrency reports whether the user must choose the currency of camt.053, because the symbol is not a currency with
+// at least the asset's decimals.
 func (v *statementView) NeedsCurrency() bool { return api.CurrencyDecimals(v.Symbol) < int(v.Decimals) }
 
 // statementSheet is a printable statement. It reads its lines while it is sent, so its memory use is constant.

@@ -148,12 +148,13 @@ const octoberEntries = () => [
   ["2025-10-31", -77_70, "OCTOBER-LAST", "Müller & Söhne"],
 ];
 
-async function octoberCamt(parameters) {
-  const response = await fetch(`${chain.url}/api/v1/accounts/${chain.accounts.alice}/statement.xml?asset=EUR` +
-    `&firstDay=2025-10-01&lastDay=2025-10-31&timeZone=Europe/Berlin&${parameters}`);
+async function aliceCamt(parameters) {
+  const response = await fetch(`${chain.url}/api/v1/accounts/${chain.accounts.alice}/statement.xml?${parameters}`);
   assert.equal(response.status, 200);
   return response.text();
 }
+
+const octoberCamt = (parameters) => aliceCamt(`asset=EUR&firstDay=2025-10-01&lastDay=2025-10-31&timeZone=Europe/Berlin&${parameters}`);
 
 test("iso20022.js reads each entry's date, amount, reference and counterparty", async () => {
   const addresses = { "Alice GmbH": chain.accounts.alice, "Müller & Söhne": chain.accounts.bob, "Dave Logistik AG": chain.accounts.dave };
@@ -196,6 +197,36 @@ test("AqBanking imports the account, and each entry's date, amount, reference an
     assert.ok(entries.every((e) => e.purpose.includes(e.transactionText) && e.localName === "Alice GmbH"));
     assert.equal(new Set(entries.map((e) => e.fiId)).size, entries.length);
   }
+});
+
+// units converts one of AqBanking's fractions, such as "125/100:USD", to units of 0.00001.
+function units({ value }) {
+  const [numerator, denominator = 1] = value.split(":")[0].split("/");
+  return BigInt(numerator) * 100000n / BigInt(denominator);
+}
+
+test("importers read daily statements that add up after tiny and huge payments", async () => {
+  for (const version of ["02", "08"]) {
+    let balance = 123456n;
+    for (const [day, exact] of [["2025-12-02", "0.000001"], ["2025-12-03"], ["2025-12-04", "10000000000000000000"]]) {
+      const xml = await aliceCamt(`asset=USDT18&currency=USD&firstDay=${day}&lastDay=${day}&version=${version}&iban=DE89370400440532013000`);
+      const groups = aqbanking(xml);
+      const entries = groups("transaction");
+      for (const entry of entries) balance += units(entry);
+      assert.equal(units(groups("balance").find((b) => b.type === "booked")), balance);
+      assert.ok(entries.some((e) => units(e) === -125000n), "an ordinary payment keeps its amount");
+      assert.equal(entries[0].transactionText.match(/^Exact amount (\S+) USDT18/)?.[1], exact);
+      const [statement] = CashManagementEndOfDayReport.fromXML(xml).statements;
+      assert.deepEqual(statement.entries.map((e) => e.referenceId), entries.map((e) => e.fiId));
+    }
+  }
+});
+
+test("importers read whole amounts in the default currency XXX", async () => {
+  const xml = await aliceCamt("asset=BOND&firstDay=2025-11-01&lastDay=2025-11-30&iban=DE89370400440532013000");
+  assert.deepEqual(aqbanking(xml)("transaction").map((e) => e.value), ["-7:XXX"]);
+  const [{ entries }] = CashManagementEndOfDayReport.fromXML(xml).statements;
+  assert.deepEqual(entries.map((e) => [e.amount, e.currency]), [[7_00, "XXX"]]); // the library counts XXX in hundredths
 });
 
 test("a statement of 500 lines is compact on a phone, and both of its ends are one tap away", async (t) => {

@@ -128,6 +128,20 @@ func (b *Books) AddBusyDay() {
 	b.Add("2025-12-01T10:00:00+01:00", ledger.Applied, b.Sign("carol", batch, ""))
 }
 
+// AddExtremeAmounts pays alice amounts of USDT18 that have too many decimals for ISO 20022 on 2 December 2025, too many
+// digits on the 3rd, and too many whole digits on the 4th. She pays 1.25 at the end of each day.
+func (b *Books) AddExtremeAmounts() {
+	pay := func(from, to, amount string) *ledger.Tx {
+		leg := ledger.Leg{From: ledgertest.Address(from), To: ledgertest.Address(to), Asset: b.Assets["USDT18"], Amount: ledgertest.Amount(amount)}
+		return b.Sign(from, &ledger.Transfer{Legs: []ledger.Leg{leg}}, "")
+	}
+	zeros := func(n int) string { return strings.Repeat("0", n) }
+	b.Add("2025-12-02T09:00:00Z", ledger.Applied, b.issue("USDT18", "carol", "1"+zeros(38)), pay("carol", "alice", "1"+zeros(12)))
+	for i, amount := range []string{"2000009" + zeros(12), "1" + zeros(33), "1" + zeros(37)} {
+		b.Add(fmt.Sprintf("2025-12-%02dT10:00:00Z", 2+i), ledger.Applied, pay("carol", "alice", amount), pay("alice", "bob", "125"+zeros(16)))
+	}
+}
+
 // AddInvoices pays the supplier about 1,200 in the week before `monday` and at `monday` itself, among payments
 // that differ in amount, payee or date.
 func (b *Books) AddInvoices(monday time.Time) {

@@ -50,6 +50,7 @@ func main() {
 	check(err)
 	now, books := time.Now().In(berlin), backofficetest.New(standalone{})
 	books.AddBusyDay()
+	books.AddExtremeAmounts()
 	books.AddInvoices(time.Date(now.Year(), now.Month(), now.Day()-(int(now.Weekday())+6)%7, 0, 0, 0, 0, berlin))
 
 	ctx, stop := context.WithCancel(context.Background())
