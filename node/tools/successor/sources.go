@@ -185,10 +185,10 @@ func (p *predecessor) checkEnd(stated ledger.Height) error {
 		}
 		why := "its node was restored, was catching up or has lost its consensus WAL"
 		if s.Archive {
-			why = "it was archived without --final, from a restored node or by release 0.3.0"
+			why = "it was archived without --final, from a restored node or by release 0.3.0, which did not record --final"
 		}
 		return fmt.Errorf("%s may lack the last committed blocks and their payments, because %s: use a node that ran until the chain halted, "+
-			"or its `tally archive create --final`; or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
+			"or run this release's `tally archive create --final` on that node; or pass --last-block with the highest height that any member's node, explorer or receipts show", s.Path, why)
 	}
 	return nil
 }
