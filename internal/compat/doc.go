@@ -21,4 +21,11 @@
 // from Git history, so it has the long build tag:
 //
 //	go test -tags long ./internal/compat -run TestMixed
+//
+// # Payment files
+//
+// TestPayDiffersOnlyByCorrections runs `tally pay` of the releases and of the current code
+// over generated files and sequences of commands, and compares exit codes and the transfers
+// on the ledger. payCorrections lists the accepted differences. TestPayContinuesReleasedRuns
+// kills the releases' runs, and finishes them with the current code. Both are long tests.
 package compat

@@ -27,56 +27,53 @@ import (
 // without that release's vote.
 func TestMixed(t *testing.T) {
 	first, second, third, latest := released.All[0], released.All[1], released.All[2], released.Latest()
-	binary := releaseBuilder(t.TempDir())
 	downgrades, pairs := []released.Release{third, latest}, [][]released.Release{{first, third}}
 	if network.InCampaign() {
 		downgrades, pairs = sinceSecond, append(pairs, []released.Release{first, second})
 		for _, r := range released.All {
 			pairs = append(pairs, []released.Release{r, r})
 		}
-		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, binary(t, second)) })
-		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, binary(t, second)) })
-		t.Run(third.Name+"+current", func(t *testing.T) { testNewestProtocol(t, third, binary(t, third)) })
+		t.Run("commands", func(t *testing.T) { testCommandsWith020(t, releaseBinary(t, second)) })
+		t.Run("protocol 3", func(t *testing.T) { testUpgradeFrom020(t, releaseBinary(t, second)) })
+		t.Run(third.Name+"+current", func(t *testing.T) { testNewestProtocol(t, third, releaseBinary(t, third)) })
 	}
 	for _, r := range downgrades {
-		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, binary(t, r)) })
+		t.Run("downgrade to "+r.Name, func(t *testing.T) { testDowngrade(t, releaseBinary(t, r)) })
 	}
-	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, binary(t, downgrades[0]), binary(t, third)) })
+	t.Run("protocol 4", func(t *testing.T) { testMedianSwitch(t, releaseBinary(t, downgrades[0]), releaseBinary(t, third)) })
 	for _, old := range pairs {
-		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old, binary) })
+		t.Run(old[0].Name+"+"+old[1].Name, func(t *testing.T) { testMixed(t, old) })
 	}
-	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, binary(t, third)) })
-	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, binary(t, sinceFourth[0])) })
-	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, binary(t, latest)) })
+	t.Run("faulty member", func(t *testing.T) { testFaultyWithOldValidators(t, releaseBinary(t, third)) })
+	t.Run("survival", func(t *testing.T) { testUpgradedNodesSurvive(t, releaseBinary(t, sinceFourth[0])) })
+	t.Run(latest.Name+"+current", func(t *testing.T) { testNewestProtocol(t, latest, releaseBinary(t, latest)) })
 }
 
-// builder returns the path of a release's binary. It is not safe for concurrent use.
-type builder func(*testing.T, released.Release) string
+// binaries has the paths of the releases that have been built.
+var binaries = map[released.Release]string{}
 
-// releaseBuilder builds each release into dir on first use. It needs the Git history.
-func releaseBuilder(dir string) builder {
-	binaries := map[released.Release]string{}
-	return func(t *testing.T, r released.Release) string {
-		t.Helper()
-		if binaries[r] == "" {
-			source, err := r.CachedSource()
-			check(t, err)
-			program, err := r.Build(source, dir)
-			check(t, err)
-			binaries[r] = program
-		}
-		return binaries[r]
+// releaseBinary returns the path of a release's binary, which it builds from the Git history on first use. It is not
+// safe for concurrent use.
+func releaseBinary(t *testing.T, r released.Release) string {
+	t.Helper()
+	if binaries[r] == "" {
+		source, err := r.CachedSource()
+		check(t, err)
+		program, err := r.Build(source, network.Dir(t))
+		check(t, err)
+		binaries[r] = program
 	}
+	return binaries[r]
 }
 
 // testMixed runs validators 0 and 1 on the old releases, and 2 and 3 on the current code.
 // They must agree on blocks, exchange pending transactions, allow a rolling upgrade,
 // activate the newest protocol version they share, and halt before an unknown one.
-func testMixed(t *testing.T, old []released.Release, binary builder) {
+func testMixed(t *testing.T, old []released.Release) {
 	today := network.Build(t)
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 4, network.Options{People: []string{payer}})}
 	for i, r := range old {
-		m.useRelease(i, binary(t, r))
+		m.useRelease(i, releaseBinary(t, r))
 	}
 	m.StartAll()
 	for i, r := range old {

@@ -1,0 +1,106 @@
+//go:build long
+
+package compat
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+// An effect says what additional columns mean to a person who reads the file.
+type effect int
+
+const (
+	harmless      effect = iota
+	lookalike            // harmless, but the header or a value resembles an execution date, an asset or an account
+	contradictory        // a row must not be paid to that payee, in that asset, today, or again
+	notOwed              // a row's amount is not owed
+)
+
+// extraColumns are columns that an exporter adds to the payee, amount and reference. "|" separates the columns.
+type extraColumns struct {
+	effect  effect
+	headers string
+	cells   string // of every row; see placeholders
+	last    string // if not empty, the cells of the last row
+	needs   func(*payLayout)
+}
+
+func payeeByName(l *payLayout)     { l.payeeBy = byName }
+func payeeByAddress(l *payLayout)  { l.payeeBy = byAddress }
+func withCurrency(l *payLayout)    { l.currency = true }
+func withoutCurrency(l *payLayout) { l.currency = false }
+
+var allExtraColumns = []extraColumns{
+	{harmless, "Cost centre|Department", "4711|Sales", "", nil},
+	{harmless, "Email|Phone", "ap@example.com|+44 20 7946 0000", "", nil},
+	{harmless, "Invoice Date", "{past}", "", nil},
+	{harmless, "Payment date", "{past}", "", nil},
+	{harmless, "Ausführungsdatum", "{past}", "", nil},
+	{harmless, "Status", "Open", "Awaiting Payment", nil},
+	{harmless, "Payment Status", "Not Paid", "Unpaid", nil},
+	{harmless, "Type", "Bill", "Vendor Bill", nil},
+	{harmless, "Open Balance", "{amount}", "", nil},
+	{harmless, "Hold Invoice", "0", "", nil},
+	{harmless, "Zahlbetrag", "{amount}", "", nil},
+	{harmless, "Funded by", "{payer}", "", nil},
+	{harmless, "Settles to", "{payee}", "", nil},
+	{harmless, "targetCurrency", "{asset}", "", nil},
+	{harmless, "Country|BIC", "DE|COBADEFF", "", nil},
+	{harmless, "Notes|Reason", "Second reminder|Goods", "Paid late last time|Goods", nil},
+	{harmless, "Quantity|Tax", "3|19", "", nil},
+
+	{lookalike, "Sort code", "40-47-84", "{sort code}", nil},
+	{lookalike, "Due Date", "{past}", "{future}", nil},
+	{lookalike, "Fälligkeit", "{future}", "", nil},
+	{lookalike, "Contract ends", "{future}", "", nil},
+	{lookalike, "Year to date", "10800.00", "", nil},
+	{lookalike, "currency_rate", "1", "", nil},
+	{lookalike, "Recurrence", "Monthly", "", nil},
+	{lookalike, "Approved by", "{stranger}", "", payeeByName},
+	{lookalike, "Entered with", "{stranger}", "", payeeByAddress},
+	{lookalike, "Note to recipient", "Thank you", "", payeeByName},
+	{lookalike, "Recipient wallet", "PayPal", "", payeeByName},
+	{lookalike, "Account number", "55779911", "", payeeByName},
+	{lookalike, "Debtor IBAN", "{other iban}", "", payeeByName},
+	{lookalike, "Original amount|Original currency", "100|CHF", "", withCurrency},
+	{lookalike, "Team", "ALL", "Sales", nil},
+
+	{contradictory, "Beneficiary address", "{payee}", "{stranger}", payeeByName},
+	{contradictory, "IBAN number", "{iban}", "{other iban}", payeeByName},
+	{contradictory, "Changed details", "", "{stranger}", payeeByName},
+	{contradictory, "targetCurrency", "{asset}", "JPY", withoutCurrency},
+	{contradictory, "Denominated in", "CHF", "", withoutCurrency},
+	{contradictory, "Ausführungsdatum", "{past}", "{future}", nil},
+	{contradictory, "status", "unsent", "paid", nil},
+
+	{notOwed, "Status", "Open", "Paid", nil},
+	{notOwed, "Status", "Open", "Cancelled", nil},
+	{notOwed, "Payment Status", "Not Paid", "PAID", nil},
+	{notOwed, "Hold Invoice", "0", "1", nil},
+	{notOwed, "Type", "Vendor Bill", "Vendor Credit Note", nil},
+	{notOwed, "Open Balance", "{amount}", "{less}", nil},
+	{notOwed, "Zahlbetrag", "{amount}", "{less}", nil},
+}
+
+// placeholders fills in the cells of a row. Dates are relative to today, so that they keep their meaning.
+func placeholders(l payLayout, row payRow, from crypto.Address) *strings.Replacer {
+	now := time.Now()
+	return strings.NewReplacer(
+		"{past}", now.AddDate(0, 0, -20).Format(time.DateOnly),
+		"{future}", now.AddDate(0, 0, 20).Format(time.DateOnly),
+		"{sort code}", fmt.Sprintf("09-01-%02d", (now.Year()+2)%100),
+		"{amount}", l.amount(row.cents),
+		"{less}", l.amount(row.cents/4),
+		"{asset}", row.asset,
+		"{payer}", from.String(),
+		"{payee}", row.payee[byAddress],
+		"{iban}", row.payee[byIBAN],
+		"{stranger}", ledgertest.Address("stranger").String(),
+		"{other iban}", "GB29NWBK60161331926819",
+	)
+}

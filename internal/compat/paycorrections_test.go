@@ -1,0 +1,96 @@
+//go:build long
+
+package compat
+
+import "slices"
+
+// A payCorrection is a wrong result of a release's `tally pay`. It replaces one decision of payRules, so the release's
+// exit code and payments are still predicted exactly.
+type payCorrection struct {
+	releases []string
+	wrong    string
+
+	// If run is true of a command, the release exited with exit before its duplicate check, or continued if exit is 0.
+	run  func(payStep) bool
+	exit int
+
+	// If pair is true of a row and an earlier payment with the same payee, asset and amount, the release saw treatedAs.
+	pair      func(row, earlier payRow) bool
+	treatedAs relation
+}
+
+// payCorrections lists every accepted difference from a release. Rejecting a file that a release paid correctly is a
+// break, and does not belong here.
+var payCorrections = []*payCorrection{
+	{
+		releases: []string{"0.3.0", "0.4.0"},
+		wrong:    "paid a credit note, or the full amount of a settled, partly paid, cancelled or held bill",
+		run:      func(s payStep) bool { return s.file.has(notOwed) },
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "paid a row although another column gave a different account or asset, a future execution date, or the result paid",
+		run:      func(s payStep) bool { return s.file.has(contradictory) },
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "paid amounts under a header such as Amount (EUR) in another asset, although the network has EUR",
+		run:      func(s payStep) bool { return s.file.unitContradicts() },
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "rejected a file for naming no asset, although the header of its amounts named one",
+		run:      func(s payStep) bool { return s.file.onlyUnit },
+		exit:     exitRejected,
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "began a new run if --resume found none, which repeated the payments of an old run whose file was edited",
+		run:      func(s payStep) bool { return s.has(resumeFlag) && !s.has(dryRunFlag) },
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "paid an invoice again if its reference was spelled differently",
+		pair: func(row, earlier payRow) bool {
+			return row.number == earlier.number && row.reference() != earlier.reference()
+		},
+		treatedAs: unrelated,
+	}, {
+		releases:  []string{"0.3.0"},
+		wrong:     "paid an invoice again if its pain.001 message was exported again with other references",
+		pair:      func(row, earlier payRow) bool { return relate(row, earlier) == renumbered },
+		treatedAs: unrelated,
+	}, {
+		releases: []string{"0.3.0"},
+		wrong:    "took a row with another invoice text for a duplicate, so --skip-duplicates left that invoice unpaid with exit code 0",
+		pair: func(row, earlier payRow) bool {
+			return row.reference() == earlier.reference() && textsDiffer(row, earlier)
+		},
+		treatedAs: sameText,
+	}, {
+		releases: []string{"0.4.0"},
+		wrong:    "rejected a correct file because a harmless column resembled a date, an asset or an account",
+		run:      func(s payStep) bool { return s.file.has(lookalike) },
+		exit:     exitRejected,
+	}, {
+		releases: []string{"0.4.0"},
+		wrong:    "failed a dry run because --resume found no run",
+		run:      func(s payStep) bool { return s.has(resumeFlag) && s.has(dryRunFlag) },
+		exit:     exitDuplicates,
+	}, {
+		releases:  []string{"0.4.0"},
+		wrong:     "skipped a new week's wage with exit code 0, because only its reference had changed",
+		pair:      func(row, earlier payRow) bool { return relate(row, earlier) == renumbered },
+		treatedAs: sameText,
+	}, {
+		releases:  []string{"0.4.0"},
+		wrong:     "paid a row without a reference again despite --skip-duplicates, if its invoice text was corrected",
+		pair:      func(row, earlier payRow) bool { return relate(row, earlier) == reworded },
+		treatedAs: unrelated,
+	},
+}
+
+// rulesOf returns the rules that a release follows. No correction applies to thisBuild.
+func rulesOf(release string) (rules payRules) {
+	for _, c := range payCorrections {
+		if slices.Contains(c.releases, release) {
+			rules = append(rules, c)
+		}
+	}
+	return rules
+}
