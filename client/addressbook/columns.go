@@ -20,7 +20,9 @@ func ResemblesAddress(text string) bool {
 }
 
 // addressHeaders are the headers that say that a column has the account's own address, unlike "Approved by" or "Old wallet".
-var addressHeaders = append([]string{AddressColumn.Name, "new", "new address", "new account", "new wallet", "new wallet address"}, AddressColumn.Synonyms...)
+var addressHeaders = append([]string{AddressColumn.Name, "new", "new address", "new account", "new wallet", "new wallet address",
+	"payout address", "payee address", "payee wallet", "recipient address", "recipient wallet", "beneficiary address", "beneficiary wallet",
+	"destination address", "destination wallet"}, AddressColumn.Synonyms...)
 
 func isAddressHeader(header string) bool {
 	base, _ := csvfile.SplitUnit(header)

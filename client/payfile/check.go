@@ -36,6 +36,7 @@ type checkedColumn struct {
 
 	payer      string // the latest text that agrees with the paying account
 	text, word string // the latest argument and result of cell.word
+	bills      map[billKey]lineItems
 	debits     []cell
 	hasCredit  bool
 	accounts   accountEvidence
@@ -69,7 +70,7 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 	header, _ := table.Header(columnAmount)
 	base, _ := csvfile.SplitUnit(header)
 	c.isOpen = meaningByHeader[csvfile.Fold(base)] == columnOpenBalance || paymentAmounts.has(csvfile.Fold(base))
-	var checked []string
+	var checked, texts []string
 	for i, unread := range table.Unread {
 		column := &checkedColumn{Unread: unread, index: i, results: csvfile.Fold(unread.Header) == "status"}
 		column.meaning, column.unit = r.meaningOf(cmp.Or(unread.Mapped, unread.Header))
@@ -77,8 +78,11 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 			continue
 		}
 		c.columns = append(c.columns, column)
-		if column.meaning < columnInformation {
+		if column.meaning != columnUnknown {
 			checked = append(checked, column.Header)
+		}
+		if column.meaning == columnInvoiceText {
+			texts = append(texts, fmt.Sprintf("%.50q", column.Header))
 		}
 		if column.meaning == columnUnknown && r.Strict {
 			r.reject(0, fmt.Errorf("the column %.50q is unknown, which --strict does not allow: if it affects what is paid, "+
@@ -87,6 +91,9 @@ func (r *reader) newChecker(table *csvfile.Table) *checker {
 	}
 	slices.SortStableFunc(c.columns, func(a, b *checkedColumn) int { return a.meaning - b.meaning })
 	r.file.Notes = append(r.file.Notes, table.NotesExcept(checked)...)
+	if len(texts) > 0 {
+		r.note("These columns are not sent, but the duplicate check compares them: %s.", strings.Join(texts, ", "))
+	}
 	return c
 }
 

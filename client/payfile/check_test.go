@@ -71,6 +71,17 @@ func TestCheckedColumns(t *testing.T) {
 		{"Open balance", "0.9999999999", paysBob},
 		{"Is Return (Debit Note)", "1", deductCredit},
 		{"Soll/Haben-Kennzeichen", "H;S", deductCredit},
+		{"Status", "Approved - On Hold", "must not be paid"},
+		{"Status", "Open (disputed)", "must not be paid"},
+		{"Status", "Paid 75%", "partly paid"},
+		{"Approved", "Not approved", "must not be paid"},
+		{"Status|State|Disputed", "Unknown|unknown|Resolved", paysBob},
+		{"Status", "Posted, Paid", "already paid"},
+		{"Status", "Paid (partially)", "partly paid"},
+		{"Status|Payment status", "PAYE|Active (PAYE)", paysBob},
+		{"Hold|On hold|Payment block", "No hold|$0.00|Free for payment", paysBob},
+		{"Amount payable|Total|Amount paid", "1|1|1.00", "already paid"},
+		{"Invoice currency", "USD;-", "never converted"},
 		{"Dr/Cr", "D", paysBob},
 		{"Dr/Cr", "D;C", "other rows are credits"},
 	} {
@@ -86,6 +97,8 @@ func TestWeakEvidenceOnlyWarns(t *testing.T) {
 		withColumn("Notes", "new wallet "+alice), withColumn("x", alice[:41]), withColumn("Method", "CASH"), withColumn("Status", "Draft"),
 		withColumn("Pay on", "01/04/2026"), withColumn("Pay on", "next Friday"), withColumn("Balance", "0.50"), withColumn("Debit account", alice),
 		withColumn("Open balance (USD)", "0.50"), withColumn("Open balance", "n/a"), withColumn("Date paid", "2026-03-10"),
+		withColumn("Amount payable|Amount paid", "1|1.00"), withColumn("Type", "Bill Payment (Check)"), withColumn("Approved", "Pending"),
+		withColumn("Status", "Approved (paid 1 May)"),
 		"name,amount,Released by\nBob,1," + alice + "\nUs,1," + alice, "Acme Ltd,2026\nname,amount\nBob,1",
 	} {
 		if f, err := readText(text, o); err != nil || f.Problems != nil || !strings.Contains(strings.Join(f.Notes, " "), "Check line ") {

@@ -99,7 +99,7 @@ type codeEvidence struct {
 func (r *rowCheck) unknown(at cell) {
 	r.freeText(at)
 	e := &at.column.codes
-	if e.mixed || r.assetStated || e.seen[at.text] {
+	if e.mixed || r.assetStated || e.seen[at.text] || at.text == "-" || strings.EqualFold(at.text, "n/a") {
 		return
 	}
 	isAddress := r.assets.isAddress(at.text)

@@ -3,6 +3,8 @@ package payfile
 import (
 	"math/big"
 	"strings"
+
+	"github.com/tallystick/tallystick/crypto"
 )
 
 const notComparable = "which cannot be compared with the amount"
@@ -48,11 +50,15 @@ func (r *rowCheck) inRowAsset(unit string) bool {
 func (r *rowCheck) exceeds(limit *big.Int) bool { return r.row.Amount.Uint256().ToBig().Cmp(limit) > 0 }
 
 func (r *rowCheck) openBalance(at cell) {
-	if at.text == r.amount.text || r.row.Amount.IsZero() {
+	if r.row.Amount.IsZero() {
 		r.openStated = true
 		return
 	}
-	open, ok := r.number(at)
+	amount := r.row.Amount.Uint256().ToBig()
+	open, ok := span{amount, amount}, true
+	if at.text != r.amount.text {
+		open, ok = r.number(at)
+	}
 	switch {
 	case !ok:
 		at.warn(notComparable)
@@ -62,11 +68,42 @@ func (r *rowCheck) openBalance(at cell) {
 	case open.high.Sign() == 0:
 		r.stop(at, "so nothing is owed", deleteRow)
 	case r.exceeds(open.high):
-		r.stop(at, "which is less than the amount", "change the amount to this value")
+		r.stop(at, "which is less than the amount", payBalance)
+	case r.lineItemsExceed(at, amount, open.high):
+		r.stop(at, "which is less than the sum of the rows with this reference", payBalance)
 	case r.exceeds(open.low):
 		at.warn("which may be less than the amount")
 	}
 	r.openStated = true
+}
+
+// A billKey identifies the rows of one bill, which all state its open balance.
+type billKey struct {
+	to, asset          crypto.Address
+	reference, balance string
+}
+
+type lineItems struct {
+	sum      *big.Int
+	itemised bool // a row pays only a part of the balance
+}
+
+// lineItemsExceed adds the row to its bill, and reports whether the bill's rows pay more than its open balance. Rows that
+// all pay the whole balance are repeated rows, which may be separate bills.
+func (r *rowCheck) lineItemsExceed(at cell, amount, open *big.Int) bool {
+	if r.row.Reference == "" {
+		return false
+	}
+	if at.column.bills == nil {
+		at.column.bills = map[billKey]lineItems{}
+	}
+	key := billKey{r.row.To, r.row.Asset.Address, r.row.Reference, at.text}
+	items := lineItems{amount, amount.Cmp(open) < 0}
+	if earlier, found := at.column.bills[key]; found {
+		items = lineItems{new(big.Int).Add(earlier.sum, amount), earlier.itemised || items.itemised}
+	}
+	at.column.bills[key] = items
+	return items.itemised && items.sum.Cmp(open) > 0
 }
 
 // balance only warns, because the column may be a running balance, or what remains after this payment.
@@ -101,7 +138,7 @@ func (r *rowCheck) paid(at cell) {
 
 // amountPaid stops unless the row shows that the earlier payment has been deducted from its amount.
 func (r *rowCheck) amountPaid(at cell, paid *big.Int) {
-	if r.openStated || paid.Sign() == 0 {
+	if paid.Sign() == 0 {
 		return
 	}
 	total, hasTotal := r.number(r.total)
@@ -110,7 +147,8 @@ func (r *rowCheck) amountPaid(at cell, paid *big.Int) {
 		bill = total.high
 	}
 	switch open := new(big.Int).Sub(bill, paid); {
-	case !hasTotal && (r.isOpen || open.Sign() < 0):
+	case r.openStated && open.Sign() != 0: // otherwise the "open" amount may be one that a payment does not change
+	case !hasTotal && (r.isOpen || r.openStated || open.Sign() < 0):
 		at.warn("so the bill may be settled")
 		return
 	case open.Sign() <= 0:

@@ -1,6 +1,7 @@
 package payfile
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/config/csvfile"
@@ -27,10 +28,11 @@ var (
 		"beglichen, ausgeglichen, in zahlung, payé, payée, réglé, réglée, soldé, soldée, pagado, pagada, pagato, pagata, saldato, saldata, betaald, voldaan")
 	sentWords   = newWords("complete, completed, processed, executed, sent, success, successful, succeeded, cleared, reconciled, ausgeführt")
 	resultWords = newWords("skipped, duplicate, unknown")
-	partlyWords = newWords("partial, partially paid, partly paid, part paid, debit note issued, teilweise bezahlt, teilbezahlt, partiellement payé, " +
+	partlyWords = newWords("partial, partially, partly, in part, partially paid, partly paid, part paid, debit note issued, teilweise bezahlt, teilbezahlt, partiellement payé, " +
 		"partiellement payée, partiellement réglé, pagado parcialmente, parcialmente pagado, parzialmente pagato, gedeeltelijk betaald, deels betaald")
 	withheldWords = newWords("cancel, cancelled, canceled, void, voided, deleted, reversed, rejected, denied, written off, hold, on hold, held, " +
-		"payment hold, blocked, disputed, in dispute, do not pay, storniert, abgebrochen, abgelehnt, gesperrt, annulé, annulée, bloqué, bloquée, " +
+		"payment hold, blocked, disputed, in dispute, do not pay, not approved, unapproved, " +
+		"storniert, abgebrochen, abgelehnt, gesperrt, annulé, annulée, bloqué, bloquée, " +
 		"en litige, anulado, anulada, cancelado, cancelada, bloqueado, bloqueada, annullato, annullata, stornato, bloccato, bloccata, geannuleerd, geblokkeerd")
 	creditWords = newWords("credit note, credit memo, vendor credit, vendor credit note, supplier credit, supplier credit note, bill credit, " +
 		"bill credit note, purchase credit, purchase credit note, in_refund, accpaycredit, gutschrift, lieferantengutschrift, storno, avoir, " +
@@ -41,23 +43,59 @@ var (
 	yesWords = newWords("yes, y, true, t, 1, x, ja, j, wahr, oui, vrai, sí, verdadero, vero, waar")
 	noWords  = newWords("no, n, false, f, 0, nein, falsch, non, faux, falso, nee, onwaar")
 	// emptyWords say that a column for holds has nothing to report.
-	emptyWords = newWords("0.0, 0.00, none, null, n/a, released, not on hold")
+	emptyWords = newWords("none, null, n/a, released, resolved, lifted, no hold, not held, not on hold, no block, not blocked, free for payment")
+
+	// doubtfulTypes reduce a debt in a supplier's account, but can be payments in other files.
+	doubtfulTypes = newWords("credit, refund, debit note, debit memo, bill payment, prepayment, overpayment")
 
 	paymentAmounts = newWords("payment amount, transfer amount")
 )
 
 const (
 	deleteRow    = "delete the row"
-	deductCredit = "subtract the credit from a bill of the same payee, and then delete the credit's row"
+	deductCredit = "apply any unused credit to an unpaid bill of the same payee, in your books too, and then delete the credit's row"
+	payBalance   = "change the amount to this value, and keep only one row for each bill"
 )
 
-// word folds a value, without a date or remark that follows it, as in "Paid 1 May" and "On hold (disputed)".
+// word folds a value, without a date or remark that follows it, as in "Paid 1 May" and "On hold (see mail)".
 func word(text string) string {
-	if end := strings.IndexAny(text, "0123456789(,;:–"); end > 0 {
+	if end := strings.IndexAny(text, "0123456789"+remarkMarks); end > 0 {
 		text = text[:end]
 	}
 	text, _, _ = strings.Cut(text, " - ")
+	return foldStatus(text)
+}
+
+// remarkMarks are the characters that start a remark.
+const remarkMarks = "(,;:–"
+
+// foldStatus keeps PAYE, a British payroll scheme, distinct from the French "payé".
+func foldStatus(text string) string {
+	if strings.Trim(text, " )") == "PAYE" {
+		return text
+	}
 	return csvfile.Fold(text)
+}
+
+// statusWord is like word, but prefers a remark that is a reason not to pay, as in "Open (disputed)" and "Paid (partly)".
+func (at cell) statusWord() string {
+	if strings.Contains(at.text, "%") && !strings.Contains(at.text, "100") && settledWords.has(at.word()) {
+		return "partly"
+	}
+	text := strings.ReplaceAll(at.text, " - ", ",")
+	if !strings.ContainsAny(text, remarkMarks) || creditWords.has(at.word()) {
+		return at.word()
+	}
+	parts := []string{at.word()}
+	for part := range strings.FieldsFuncSeq(text, func(c rune) bool { return strings.ContainsRune(remarkMarks, c) }) {
+		parts = append(parts, foldStatus(part))
+	}
+	for _, reasons := range []words{withheldWords, partlyWords, settledWords} {
+		if i := slices.IndexFunc(parts, reasons.has); i >= 0 {
+			return parts[i]
+		}
+	}
+	return at.word()
 }
 
 // word is like the function word, but folds a repeated value only once.
@@ -73,11 +111,13 @@ func isYes(text string) bool {
 }
 
 func (r *rowCheck) status(at cell) {
-	switch value := at.word(); {
+	switch value := at.statusWord(); {
+	case payableWords.has(value) && strings.ContainsAny(at.text, remarkMarks):
+		at.warn("whose remark does not stop the payment")
 	case payableWords.has(value):
 	case settledWords.has(value):
 		r.stopSettled(at)
-	case resultWords.has(value):
+	case resultWords.has(at.text) && at.column.results:
 		r.stop(at, "so an earlier run may have paid the row", "delete the row, or finish that run with its original command and file")
 	case withheldWords.has(value):
 		r.stopWithheld(at)
@@ -102,6 +142,8 @@ func (r *rowCheck) paymentStatus(at cell) {
 func (r *rowCheck) documentType(at cell) {
 	if creditWords.has(at.word()) {
 		r.stopCredit(at)
+	} else if doubtfulTypes.has(at.word()) {
+		at.warn("so the row may reduce what is owed, but it is paid")
 	}
 }
 
@@ -111,9 +153,12 @@ func (r *rowCheck) creditNote(at cell) {
 	}
 }
 
-// hold stops at any value except a no, because such columns often contain a reason or its code.
+// hold stops at any value except a no or zero, because such columns often contain a reason or its code.
 func (r *rowCheck) hold(at cell) {
-	if value := csvfile.Fold(at.text); !noWords.has(value) && !emptyWords.has(value) && strings.Trim(at.text, "-–—☐") != "" {
+	if value := csvfile.Fold(at.text); noWords.has(value) || emptyWords.has(value) || strings.Trim(at.text, "-–—☐") == "" {
+		return
+	}
+	if held, isNumber := r.number(at); !isNumber || held.high.Sign() != 0 {
 		r.stopWithheld(at)
 	}
 }
@@ -121,6 +166,8 @@ func (r *rowCheck) hold(at cell) {
 func (r *rowCheck) approved(at cell) {
 	if value := at.word(); noWords.has(value) || withheldWords.has(value) {
 		r.stopWithheld(at)
+	} else if !isYes(at.text) && value != "approved" {
+		at.warn("which is neither yes nor no, and does not stop the payment")
 	}
 }
 

@@ -153,7 +153,7 @@ func TestEveryBadRowIsReported(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 	if want := []string{
-		`These columns are ignored: "memo".`,
+		`These columns are not sent, but the duplicate check compares them: "memo".`,
 		`Amounts are read like 1,234.56, because "2.50" on line 5 shows a decimal point. For example, "1,200" on line 3 is 1200.`,
 		"The payee on line 3 is the paying account.",
 	}; !slices.Equal(f.Notes, want) {

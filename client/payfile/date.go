@@ -100,7 +100,7 @@ func (r *rowCheck) date(at cell) {
 func (r *rowCheck) paidOn(at cell) {
 	switch d := r.readDate(at.text); {
 	case d.past && !d.today && !r.openStated:
-		r.stopSettled(at)
+		r.stop(at, "so the row is already paid", deleteRow+", or clear this cell if the amount is the unpaid rest of the bill")
 	case d.past, d.future:
 		at.warn("so the bill may be settled")
 	}

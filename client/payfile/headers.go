@@ -61,7 +61,7 @@ var meanings = [...]meaning{
 		read: "account, to address, to account, payee address, payee account, recipient address, recipient account, " +
 			"beneficiary account, destination address, ledger address, wallet, wallet address, adresse, konto",
 		checked: "beneficiary address, receiver address, payout address, payee wallet, recipient wallet, beneficiary wallet, " +
-			"destination wallet, destination account, creditor account, wallet-adresse, empfängerkonto"},
+			"destination wallet, destination account, creditor account, new wallet, new wallet address, wallet-adresse, empfängerkonto"},
 	columnIBAN: {name: "iban", check: (*rowCheck).account, read: "payee iban, recipient iban, beneficiary iban, creditor iban",
 		checked: "iban number, iban no, supplier iban, vendor iban, destination iban, account number, bank account number, " +
 			"recipient account number, beneficiary account number, empfänger iban, iban empfänger, kontonummer, " +
@@ -79,7 +79,7 @@ var meanings = [...]meaning{
 		checked: "token address, token symbol, token contract, asset address, asset symbol, coin, cryptocurrency"},
 	columnCurrency: {name: "currency", check: (*rowCheck).currency, read: "currency code, ccy, währung, devise, moneda, valuta",
 		checked: "cur, curr, payment currency, payout currency, transfer currency, wkz, wkz umsatz, waehrung, währungscode, " +
-			"code devise, monnaie, divisa, munt, muntsoort"},
+			"currency of payment, code devise, monnaie, divisa, munt, muntsoort"},
 	columnReference: {name: "reference",
 		read: "ref, ref no, reference number, payment reference, payment ref, end to end id, invoice, invoice no, invoice number, " +
 			"referenz, referencia, riferimento, kenmerk, rechnung, rechnungsnummer, rechnungs-nr, facture, factura"},
@@ -87,10 +87,11 @@ var meanings = [...]meaning{
 		checked: "from iban, from wallet, pay from, paid from, payer account, payer address, payer iban, payer wallet, paying account, " +
 			"debtor account, debtor iban, debit account, debit account number, debit a/c number, debit iban, sender, sender account, " +
 			"sender address, sender iban, source account, source address, source iban, source wallet, funding account, " +
+			"company account, company bank account, company iban, company wallet, " +
 			"ordering account, our account, our iban, own account, own iban, auftraggeber, auftraggeberkonto, auftraggeber iban, " +
 			"iban auftraggeber, auftragskonto, compte à débiter, cuenta ordenante, iban ordenante, iban ordinante, iban opdrachtgever"},
 	columnDate: {name: "execution date", check: (*rowCheck).date, read: "requested execution date, payment date, pay date, value date",
-		checked: "scheduled date, scheduled for, scheduled payment date, planned date, transfer date, payout date, pay on, execute on, " +
+		checked: "scheduled, scheduled date, scheduled for, scheduled payment date, planned date, transfer date, payout date, pay on, execute on, " +
 			"send on, ausführungsdatum, ausfuehrungsdatum, ausführungstermin, zahlungsdatum, date d'exécution, date de paiement, " +
 			"fecha de ejecución, fecha de pago, data esecuzione, data di esecuzione, data pagamento, uitvoerdatum, uitvoeringsdatum, betaaldatum"},
 
@@ -125,13 +126,14 @@ var meanings = [...]meaning{
 			"statut de paiement, état du paiement, estado de pago, estado del pago, stato pagamento, stato del pagamento, betaalstatus, betalingsstatus"},
 	columnHold: {name: "hold", check: (*rowCheck).hold,
 		checked: "on hold, hold invoice, hold payment, payment hold, payment block, blocked, do not pay, disputed, cancelled, canceled, " +
-			"void, voided, zahlsperre, zahlungssperre, postensperre, gesperrt, storniert, bloqué, bloqueado, bloccato, geblokkeerd"},
+			"hold (y/n), on hold (y/n), void, voided, zahlsperre, zahlungssperre, postensperre, gesperrt, storniert, bloqué, bloqueado, bloccato, geblokkeerd"},
 	columnApproved: {name: "approved", check: (*rowCheck).approved,
-		checked: "approved for payment, ok to pay, should be paid, freigegeben, bon à payer, aprobado, approvato, goedgekeurd"},
+		checked: "approved (y/n), approved for payment, ok to pay, should be paid, freigegeben, bon à payer, aprobado, approvato, goedgekeurd"},
 	columnInformation: {name: "information",
 		checked: "due date, invoice date, bill date, value date, original amount, original currency, base currency, home currency, " +
 			"local currency, company currency, reporting currency, fee currency, wkz basisumsatz, approved by, approver, approver 1, " +
-			"approver 2, approver address, approver wallet, authorised by, authorized by, checked by, created by, prepared by, requested by, " +
+			"approver 2, first approver, second approver, final approver, " +
+			"approver address, approver wallet, authorised by, authorized by, checked by, created by, prepared by, requested by, " +
 			"reviewed by, submitted by, signed by, signer, freigegeben von, genehmigt von, approuvé par, aprobado por, approvato da, " +
 			"goedgekeurd door, line, hash, reason"},
 	// Journals store digests of these columns, so this list must never change either.

@@ -23,8 +23,9 @@ func TestTheDocumentedTablesAreTheOnesInUse(t *testing.T) {
 	values := "| Meaning | Values |\n| --- | --- |\n"
 	for _, row := range [][2]string{
 		{"Payable", payableWords.list}, {"Paid", settledWords.list}, {"Paid, in `payment status` or `paid`", sentWords.list},
-		{"Result of an earlier run", resultWords.list}, {"Partly paid", partlyWords.list}, {"Cancelled or held", withheldWords.list},
-		{"Credit note", creditWords.list}, {"Yes", yesWords.list}, {"No", noWords.list}, {"No, in `hold`", emptyWords.list},
+		{"Result of an earlier run, in lower case under `status`", resultWords.list}, {"Partly paid", partlyWords.list}, {"Cancelled or held", withheldWords.list},
+		{"Credit note", creditWords.list}, {"Warning, in `type`", doubtfulTypes.list},
+		{"Yes", yesWords.list}, {"No", noWords.list}, {"No, in `hold`", emptyWords.list},
 		{"Currency code that is also a word", wordCodes.list},
 	} {
 		values += fmt.Sprintf("| %s | %s |\n", row[0], row[1])
