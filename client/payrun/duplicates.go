@@ -26,7 +26,7 @@ type txLeg struct {
 	leg  ledger.Leg
 }
 
-// search finds the earlier payments that have the payee, asset and amount of some rows. It has three sources: the
+// search finds the earlier payments that resemble some rows. It has three sources: the
 // payer's other journals, the node's pending transactions, and the payer's history. It retains no other payments.
 type search struct {
 	*Run
@@ -35,7 +35,7 @@ type search struct {
 	review  *Review
 
 	rows int // the number of rows
-	// These are sets of the rows' legs. Each is built on first use, and most runs need only the first.
+	// These are sets of the rows' legs. Each is built on first use.
 	withoutReference, withoutAmount, identical func() map[ledger.Leg]bool
 
 	runs       []*otherRun
@@ -104,7 +104,7 @@ func (s *search) readNode(ctx context.Context) error {
 func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
 	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
 	for _, p := range payments {
-		resembles := s.withoutReference()[p.withReference("")] || o.unfinished() && s.withoutAmount()[p.withoutAmount()]
+		resembles := s.withoutReference()[p.withReference("")] || p.Reference != "" && s.withoutAmount()[p.withoutAmount()]
 		if !resembles || o.hash != nil && s.own[*o.hash] {
 			continue
 		}

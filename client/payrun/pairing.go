@@ -79,7 +79,7 @@ const (
 	otherInvoice                  // a conflict: the reference is the same
 	sameInvoice                   // a conflict: the message ID is the same too, but the reference is not
 	sameAmount                    // a suspect
-	otherAmount                   // a suspect: an unfinished run has the same payee and reference
+	otherAmount                   // a suspect: the payee and the reference are the same
 )
 
 // isConflict reports whether only the user can tell if the row is the earlier payment. Such a row is never skipped.
@@ -98,17 +98,19 @@ func (m match) describe(row payment) string {
 	if m.Reference != "" {
 		reference = "the reference " + safetext.Quote(m.Reference)
 	}
+	suspect := "possible duplicate: a payment"
+	if m.unfinished() {
+		suspect += " OF AN UNFINISHED RUN"
+	}
 	switch {
 	case m.evidence == sameInvoice:
 		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + m.origin.String()
 	case m.evidence == otherInvoice:
 		return "conflict: a payment with " + reference + " but another invoice text " + m.origin.String()
 	case m.evidence == otherAmount:
-		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and " + reference + ", but another amount, " + m.origin.String()
-	case m.evidence == sameAmount && m.unfinished():
-		return "possible duplicate: a payment OF AN UNFINISHED RUN with the same payee and amount, and " + reference + ", " + m.origin.String()
+		return suspect + " with the same payee and " + reference + ", but another amount, " + m.origin.String()
 	case m.evidence == sameAmount:
-		return "possible duplicate: a payment with the same payee and amount, and " + reference + ", " + m.origin.String()
+		return suspect + " with the same payee and amount, and " + reference + ", " + m.origin.String()
 	case !wire.SameReference(m.Reference, row.Reference):
 		return "a payment with the similar reference " + safetext.Quote(m.Reference) + " " + m.origin.String()
 	}
@@ -151,7 +153,7 @@ func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[in
 func (p *pairing) suspect(rows []int) {
 	latest := map[ledger.Leg]*candidate{}
 	for _, c := range slices.Backward(p.candidates) {
-		if latest[c.withReference("")] = c; c.unfinished() && c.Reference != "" {
+		if latest[c.withReference("")] = c; c.Reference != "" {
 			latest[c.withoutAmount()] = c
 		}
 	}

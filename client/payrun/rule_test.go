@@ -92,6 +92,9 @@ func TestFilesFollowTheTable(t *testing.T) {
 		on := rapid.SampledFrom([]OnDuplicate{Stop, Skip}).Draw(t, "flag")
 		matches := pair(plan, plan.AllRows(), free, on)
 		for row, m := range matches {
+			if m.evidence == otherAmount && m.Amount != plan.Rows[row].Amount && m.Reference == plan.Rows[row].Reference {
+				continue
+			}
 			if m.Amount != plan.Rows[row].Amount || m.evidence != tableEvidence(plan.payment(row), m.payment, on) {
 				t.Fatalf("row %d has the evidence %d for %+v", row, m.evidence, m.payment)
 			}
@@ -104,7 +107,7 @@ func TestFilesFollowTheTable(t *testing.T) {
 		for row := range plan.Rows {
 			for _, c := range free {
 				m, found := matches[row]
-				if c.Amount == plan.Rows[row].Amount && (!found || tableEvidence(plan.payment(row), c.payment, on) < m.evidence) {
+				if c.Amount == plan.Rows[row].Amount && (!found || tableEvidence(plan.payment(row), c.payment, on) < min(m.evidence, sameAmount)) {
 					t.Fatalf("row %d overlooks %+v", row, c.payment)
 				}
 			}
@@ -175,4 +178,14 @@ func TestARewordedRowOfAnUnfinishedRunStopsWithoutAFlag(t *testing.T) {
 	o := newOffice(t)
 	o.paidJournal(o.export("", ":a"))
 	o.pay(o.export("", ":b", "2:c"), Stop, map[Status]int{Duplicate: 1, Unsent: 1})
+}
+
+func TestAPaidReferenceWithAnotherAmountIsASuspect(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 2, "B-7")
+	transfer(o.signer, supplier, 2, "")
+	run, review := o.review(o.plan("B-7", ""), Skip)
+	if run.Close(); len(review.Suspects) != 1 || review.Suspects[0].Row != 0 || review.Matches != 0 {
+		t.Errorf("%+v", review)
+	}
 }

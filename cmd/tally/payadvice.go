@@ -28,7 +28,7 @@ func unfinishedRunFailure(run *payrun.Run) error {
 		rows = "the same payments with other invoice texts"
 	}
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
-		err: fmt.Errorf("a run of %s began on %s and is unfinished, with %d of %s recorded as paid",
+		err: fmt.Errorf("a run of %s began on %s and is unfinished, with at least %d of %s paid",
 			rows, run.Started.Format(time.DateOnly), run.Count()[payrun.Paid], countOf(len(run.Rows), "row")),
 		hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
 }
@@ -59,7 +59,7 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 		hint = "wait until the pending payments have been made or have expired, and repeat the command; then " + hint
 	}
 	if sameReference {
-		hint += "; give the remaining ones new references"
+		hint += "; give the remaining ones new references, and keep those in later exports"
 	}
 	if sameInvoice {
 		hint += "; if any remain, give the file a new message ID"
@@ -67,11 +67,22 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 	if !f.skip {
 		hint += "; then " + f.toSkip(review)
 	}
+	if review.Matches > len(review.Conflicts) {
+		return hint
+	}
 	flags := "--repeat-duplicates"
 	if !review.Unfinished.IsZero() {
 		flags += " --restart"
 	}
 	return hint + "; or, if no row of the file has been paid, use " + flags + " without --skip-duplicates"
+}
+
+// repeatsFirst extends a hint for a file with repeated rows, because one payment accounts for only one of them.
+func (p *payCommand) repeatsFirst(hint string) string {
+	if len(p.repeated) == 0 {
+		return hint
+	}
+	return "first delete each REPEATED row that is not a separate payment; " + hint
 }
 
 // obstacle returns the finding of a review that prevents the run from paying, or nil.
@@ -93,7 +104,7 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
 	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
 		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
-			len(review.Conflicts), countOf(len(p.run.Rows), "row")), f.conflictHint(review))
+			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))
 	case review.Matches > 0 && !f.skip && !f.repeat:
 		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
 		if unfinished {
@@ -103,7 +114,8 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		if unfinished && !f.recent(review.Unfinished) {
 			hint += ", or add --restart if the file is a new set of payments"
 		}
-		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")), hint)
+		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")),
+			p.repeatsFirst(hint))
 	case f.repeat && !f.skip && unfinished: // the user probably edited that run's file
 		return &failure{code: exitDuplicates, name: "unfinishedRun",
 			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
