@@ -70,7 +70,7 @@ func (r *rowCheck) openBalance(at cell) {
 	case r.exceeds(open.high):
 		r.stop(at, "which is less than the amount", payBalance)
 	case r.lineItemsExceed(at, amount, open.high):
-		r.stop(at, "which is less than the sum of the rows with this reference", payBalance)
+		r.stop(at, "which is less than the sum of the rows with this reference", payLineItems)
 	case r.exceeds(open.low):
 		at.warn("which may be less than the amount")
 	}

@@ -54,6 +54,7 @@ var (
 const (
 	deleteRow    = "delete the row"
 	deductCredit = "apply any unused credit to an unpaid bill of the same payee, in your books too, and then delete the credit's row"
+	payLineItems = "if these rows are one bill, reduce their sum to this value, and otherwise clear this cell"
 	payBalance   = "change the amount to this value, and keep only one row for each bill"
 )
 
@@ -79,16 +80,15 @@ func foldStatus(text string) string {
 
 // statusWord is like word, but prefers a remark that is a reason not to pay, as in "Open (disputed)" and "Paid (partly)".
 func (at cell) statusWord() string {
-	if strings.Contains(at.text, "%") && !strings.Contains(at.text, "100") && settledWords.has(at.word()) {
-		return "partly"
-	}
 	text := strings.ReplaceAll(at.text, " - ", ",")
 	if !strings.ContainsAny(text, remarkMarks) || creditWords.has(at.word()) {
 		return at.word()
 	}
 	parts := []string{at.word()}
 	for part := range strings.FieldsFuncSeq(text, func(c rune) bool { return strings.ContainsRune(remarkMarks, c) }) {
-		parts = append(parts, foldStatus(part))
+		if !strings.Contains(text, part+":") { // a label, as in "Unpaid (paid: 0.00)"
+			parts = append(parts, foldStatus(part))
+		}
 	}
 	for _, reasons := range []words{withheldWords, partlyWords, settledWords} {
 		if i := slices.IndexFunc(parts, reasons.has); i >= 0 {
@@ -115,6 +115,8 @@ func (r *rowCheck) status(at cell) {
 	case payableWords.has(value) && strings.ContainsAny(at.text, remarkMarks):
 		at.warn("whose remark does not stop the payment")
 	case payableWords.has(value):
+	case settledWords.has(value) && strings.Contains(at.text, "%"):
+		r.stop(at, "so some or all of the bill is paid", deleteRow+", or change the amount to what is still owed and clear this cell")
 	case settledWords.has(value):
 		r.stopSettled(at)
 	case resultWords.has(at.text) && at.column.results:

@@ -128,8 +128,10 @@ func TestLineItemsPayNoMoreThanTheirBillsOpenBalance(t *testing.T) {
 	forSeeds(t, func(g generator, o Options) {
 		a, b, open := 1+g.IntN(4), 1+g.IntN(4), 1+g.IntN(8)
 		want := fmt.Sprintf("pays Bob %d00 EUR B-1, Bob %d00 EUR B-1", a, b)
-		if repeated := a == open && b == open; a+b > open && !repeated {
+		if max(a, b) > open {
 			want = payBalance
+		} else if repeated := a == open && b == open; a+b > open && !repeated {
+			want = payLineItems
 		}
 		expect(t, fmt.Sprintf("name,amount,invoice,open balance\nBob,%d,B-1,%d\nBob,%d,B-1,%[2]d\n", a, open, b), o, want)
 	})

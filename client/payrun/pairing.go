@@ -158,12 +158,13 @@ func (p *pairing) suspect(rows []int) {
 		}
 	}
 	for _, index := range rows {
-		switch row := p.plan.payment(index); {
+		row := p.plan.payment(index)
+		switch same, other := latest[row.withReference("")], latest[row.withoutAmount()]; {
 		case p.matches[index].candidate != nil:
-		case latest[row.withoutAmount()] != nil:
-			p.matches[index] = match{candidate: latest[row.withoutAmount()], evidence: otherAmount}
-		case latest[row.withReference("")] != nil:
-			p.matches[index] = match{candidate: latest[row.withReference("")], evidence: sameAmount}
+		case other != nil && (same == nil || other.unfinished()):
+			p.matches[index] = match{candidate: other, evidence: otherAmount}
+		case same != nil:
+			p.matches[index] = match{candidate: same, evidence: sameAmount}
 		}
 	}
 }

@@ -107,7 +107,7 @@ func TestFilesFollowTheTable(t *testing.T) {
 		for row := range plan.Rows {
 			for _, c := range free {
 				m, found := matches[row]
-				if c.Amount == plan.Rows[row].Amount && (!found || tableEvidence(plan.payment(row), c.payment, on) < min(m.evidence, sameAmount)) {
+				if c.Amount == plan.Rows[row].Amount && (!found || tableEvidence(plan.payment(row), c.payment, on) < m.evidence) {
 					t.Fatalf("row %d overlooks %+v", row, c.payment)
 				}
 			}

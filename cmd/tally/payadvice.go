@@ -54,15 +54,18 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 	for _, c := range review.Conflicts {
 		sameReference, sameInvoice, pending = sameReference || !c.SameInvoice, sameInvoice || c.SameInvoice, pending || c.Pending
 	}
-	hint := "check each row that has a conflict, and delete it if it has been paid"
+	hint := "check each row that has a conflict or is a suspect, and delete it if it has been paid"
 	if pending {
 		hint = "wait until the pending payments have been made or have expired, and repeat the command; then " + hint
 	}
+	if !review.Unfinished.IsZero() { // that run cannot recognise rows with new references
+		hint = "if you can, first finish the interrupted run with its original command and file; otherwise never pay that file again, and " + hint
+	}
 	if sameReference {
-		hint += "; give the remaining ones new references, and keep those in later exports"
+		hint += "; give the remaining rows with a conflict new references, and keep those in later exports"
 	}
 	if sameInvoice {
-		hint += "; if any remain, give the file a new message ID"
+		hint += "; if unpaid rows with a conflict remain, give the file a new message ID"
 	}
 	if !f.skip {
 		hint += "; then " + f.toSkip(review)

@@ -40,6 +40,9 @@ func (f *totalsFlag) Set(text string) error {
 	return nil
 }
 
+// Append marks the flag as one that can be repeated.
+func (f *totalsFlag) Append(text string) error { return f.Set(text) }
+
 // checkControls adds the violations of --expect-total and --strict to the file's problems.
 func (p *payCommand) checkControls(ctx context.Context, plan payrun.Plan) error {
 	if len(p.flags.totals) > 0 && len(p.file.Problems) == 0 { // otherwise rows may be missing from the totals
