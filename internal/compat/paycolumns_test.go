@@ -52,6 +52,8 @@ var allExtraColumns = []extraColumns{
 	{harmless, "targetCurrency", "{asset}", "", nil},
 	{harmless, "Country|BIC", "DE|COBADEFF", "", nil},
 	{harmless, "Notes|Reason", "Second reminder|Goods", "Paid late last time|Goods", nil},
+	{harmless, "State", "PA", "Unknown", nil},
+	{harmless, "Disputed", "", "Resolved", nil},
 	{harmless, "Quantity|Tax", "3|19", "", nil},
 
 	{lookalike, "Sort code", "40-47-84", "{sort code}", nil},
@@ -62,6 +64,7 @@ var allExtraColumns = []extraColumns{
 	{lookalike, "currency_rate", "1", "", nil},
 	{lookalike, "Recurrence", "Monthly", "", nil},
 	{lookalike, "Approved by", "{stranger}", "", payeeByName},
+	{lookalike, "Second approver", "", "{stranger}", payeeByName},
 	{lookalike, "Entered with", "{stranger}", "", payeeByAddress},
 	{lookalike, "Note to recipient", "Thank you", "", payeeByName},
 	{lookalike, "Recipient wallet", "PayPal", "", payeeByName},
