@@ -84,9 +84,13 @@ func (at cell) statusWord() string {
 	if !strings.ContainsAny(text, remarkMarks) || creditWords.has(at.word()) {
 		return at.word()
 	}
+	const longestStatus = 200 // bounds the search for labels
+	text = text[:min(len(text), longestStatus)]
 	parts := []string{at.word()}
 	for part := range strings.FieldsFuncSeq(text, func(c rune) bool { return strings.ContainsRune(remarkMarks, c) }) {
-		if !strings.Contains(text, part+":") { // a label, as in "Unpaid (paid: 0.00)"
+		_, value, isLabel := strings.Cut(text, part+":")
+		denied := isLabel && (strings.Trim(value, " 0.,)") == "" || noWords.has(word(value))) // as in "Open (paid: 0.00)"
+		if !denied {
 			parts = append(parts, foldStatus(part))
 		}
 	}

@@ -59,7 +59,7 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 		hint = "wait until the pending payments have been made or have expired, and repeat the command; then " + hint
 	}
 	if !review.Unfinished.IsZero() { // that run cannot recognise rows with new references
-		hint = "if you can, first finish the interrupted run with its original command and file; otherwise never pay that file again, and " + hint
+		hint = "never pay the interrupted run's original file after this one; " + hint
 	}
 	if sameReference {
 		hint += "; give the remaining rows with a conflict new references, and keep those in later exports"
