@@ -269,6 +269,12 @@ func (c *clerk) follow(output, hint string) {
 	if strings.Contains(hint, "delete each invalid row") {
 		c.invoices, followed = slices.DeleteFunc(c.invoices, func(i invoice) bool { return i.number == c.frozen }), true
 	}
+	if strings.Contains(output, "already paid: delete the row") {
+		c.results, followed = regexp.MustCompile(`.*,paid,.*\n`).ReplaceAllString(c.results, ""), true
+		if strings.Count(c.results, "\n") == 1 { // only the header remains, so the clerk returns to the invoices
+			c.results = ""
+		}
+	}
 	if strings.Contains(output, "finish that run with its original command and file") {
 		c.results, followed = "", true
 	}
