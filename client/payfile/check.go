@@ -19,6 +19,8 @@ type checker struct {
 	isOpen  bool             // the header of the amounts says that they remain to be paid
 	columns []*checkedColumn // sorted by meaning
 	current rowCheck         // reused for every row
+
+	references map[string]int // the cached result of referenceCounts
 }
 
 // A checkedColumn is a column that is not read, and what its cells have shown so far.

@@ -4,6 +4,7 @@ import (
 	"math/big"
 	"strings"
 
+	"github.com/tallystick/tallystick/config/csvfile"
 	"github.com/tallystick/tallystick/crypto"
 )
 
@@ -91,19 +92,31 @@ type lineItems struct {
 // lineItemsExceed adds the row to its bill, and reports whether the bill's rows pay more than its open balance. Rows that
 // all pay the whole balance are repeated rows, which may be separate bills.
 func (r *rowCheck) lineItemsExceed(at cell, amount, open *big.Int) bool {
-	if r.row.Reference == "" {
-		return false
+	if r.references == nil {
+		r.references = referenceCounts(r.table.Rows)
 	}
-	if at.column.bills == nil {
-		at.column.bills = map[billKey]lineItems{}
+	if r.row.Reference == "" || r.references[r.row.Reference] == 1 {
+		return false
 	}
 	key := billKey{r.row.To, r.row.Asset.Address, r.row.Reference, at.text}
 	items := lineItems{amount, amount.Cmp(open) < 0}
+	if at.column.bills == nil {
+		at.column.bills = map[billKey]lineItems{}
+	}
 	if earlier, found := at.column.bills[key]; found {
 		items = lineItems{new(big.Int).Add(earlier.sum, amount), earlier.itemised || items.itemised}
 	}
 	at.column.bills[key] = items
 	return items.itemised && items.sum.Cmp(open) > 0
+}
+
+// referenceCounts returns the number of rows that have each reference.
+func referenceCounts(rows []csvfile.Row) map[string]int {
+	counts := make(map[string]int, len(rows))
+	for _, row := range rows {
+		counts[row.Cells[columnReference]]++
+	}
+	return counts
 }
 
 // balance only warns, because the column may be a running balance, or what remains after this payment.
