@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -67,7 +68,15 @@ func (n *testnet) checkAPIs(heights affected) {
 			n.t.Errorf("FAULT after %v: JSON-RPC for block %d: %v", cases, height, err)
 		}
 		for _, path := range []string{"/blocks/", "/api/v1/blocks/"} {
-			if status, _, err := explorer.Get(fmt.Sprint(path, height)); status != http.StatusOK {
+			var status int
+			var err error
+			n.Until("the explorer's rate limit admits a request", func() error {
+				if status, _, err = explorer.Get(fmt.Sprint(path, height)); status == http.StatusTooManyRequests {
+					return errors.New(http.StatusText(status))
+				}
+				return nil
+			})
+			if status != http.StatusOK {
 				n.t.Errorf("FAULT after %v: the explorer's %s%d: status %d, %v", cases, path, height, status, err)
 			}
 		}
