@@ -126,6 +126,7 @@ var checks = []struct {
 	{"votes", unregisteredKey},
 	{"members", missingValidators},
 	{"members", missingPeers},
+	{"members", noListedPeer},
 	{"members", faultyMembers},
 	{"recovery", pendingRecoveries},
 	{"powers", exposedPowers},

@@ -105,3 +105,28 @@ func TestArchiveAndConflicts(t *testing.T) {
 	expect("the data is lost", "history", "has stored blocks before")
 	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
 }
+
+func TestNodeWithoutConfiguredPeers(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 2)
+	home := n.Home(0)
+	settings, err := config.Load(home.ConfigFile())
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings.P2P.Peers = nil
+	if err := config.Write(home.ConfigFile(), settings); err != nil {
+		t.Fatal(err)
+	}
+	diagnosed := func(r *Report) bool { return r.finds("members", "p2p.peers lists none", "tally config add-peers") }
+	n.start(0)
+	n.start(1)
+	until(t, home, "the running node lists no peer", func(r *Report) bool { return r.Height > 0 && diagnosed(r) })
+	n.stop(0)
+	if r := examine(t, home); !diagnosed(r) {
+		t.Errorf("the stopped node:\n%s", r.Text())
+	}
+	if r := examine(t, n.Home(1)); diagnosed(r) {
+		t.Errorf("the node that lists its peer:\n%s", r.Text())
+	}
+}

@@ -18,7 +18,8 @@ import (
 type storedChain struct {
 	height      ledger.Height // of the last block
 	heightKnown bool
-	protocol    uint64 // the active version; 0 if unknown
+	protocol    uint64          // the active version; 0 if unknown
+	nodes       []ledger.NodeID // of the active members
 	recoveries  []monitor.Recovery
 	powers      []uint64             // of the validators; nil if unknown
 	rotated     *liveness.RotatedKey // nil unless the node's key is known to have been replaced
@@ -38,6 +39,9 @@ func readStoredChain(home nodehome.Dir) (s storedChain) {
 			return err
 		}
 		if s.powers, err = votingPowers(home, state); err != nil {
+			return err
+		}
+		if s.nodes, err = activeNodes(state); err != nil {
 			return err
 		}
 		identity, err := nodehome.ReadIdentity(home)
