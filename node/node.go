@@ -216,13 +216,15 @@ func (n *Node) committed(height ledger.Height) {
 // openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks.
 func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
 	if n.validator, err = validator.Open(validator.Options{
-		Data: n.data, NodeKey: key, Started: started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
+		Data: n.data, NodeKey: key, Peers: peers.Configured(n.data.Config.P2P, n.id),
+		PeerHeights: func() map[string]ledger.Height { return peers.Heights(n.engine) },
+		Started:     started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
 	}); err != nil {
 		return err
 	}
 	n.filter = peers.NewFilter(peers.FilterOptions{
 		Client: n.app.ClientCreator(), Peers: n.data.Config.P2P.Peers, Nodes: n.app.Nodes, Diverged: n.validator.Diverged, Log: n.log,
-		CatchingUp: func() bool { return n.data.Ledger.Height() == 0 || n.CatchingUp() },
+		CatchingUp: n.listsMayBeOutdated, Syncing: func() bool { return n.engine.Syncing() },
 	})
 	if n.engine, err = n.data.OpenEngine(comet.Options{
 		Config: c, App: n.app, Client: n.filter, NodeKey: key, Signer: n.validator.Signer(), Registry: n.registry, Version: n.options.Version,
@@ -238,9 +240,15 @@ func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started ti
 	if err := n.validator.Attach(n.engine, n.memberName, n.registry); err != nil {
 		return err
 	}
-	n.engine.SetReactor("FILTER", n.filter.Reactor())
 	peers.InstallReactors(n.engine, n.app, n.data.Ledger.Height, n.registry)
+	n.filter.Install(n.engine)
 	return nil
+}
+
+// listsMayBeOutdated reports whether blocks that this node lacks may list other nodes. A chain that seems halted may have
+// continued on such nodes.
+func (n *Node) listsMayBeOutdated() bool {
+	return n.data.Ledger.Height() == 0 || n.sync.Status().State != syncstatus.Current || n.validator.Unsure()
 }
 
 func (n *Node) memberName(nodeID string) string {
@@ -251,10 +259,11 @@ func (n *Node) openMonitors() {
 	configured := peers.Configured(n.data.Config.P2P, n.id)
 	n.sync = syncstatus.New(syncstatus.Options{
 		Engine: n.engine, Height: n.data.Ledger.Height, Voters: n.app.Voters, GenesisTime: n.data.Genesis.Doc.GenesisTime, Peers: len(configured), Log: n.log,
-		Diverged: n.validator.DivergedPeers,
+		Diverged: n.validator.DivergedPeers, Behind: n.validator.Behind,
 	})
 	n.monitor = monitor.New(monitor.Options{
 		Data: n.data, App: n.app, Engine: n.engine, Sync: n.sync, Peers: configured, Paused: n.validator.Paused,
+		Unsure: n.validator.Unsure, NotVoting: n.validator.NotVoting,
 		Failure: func() error { return n.failureOr(nil) }, Stopping: n.quiet.Load, Registry: n.registry,
 	})
 }

@@ -54,6 +54,7 @@ func newResumeVotes() *cobra.Command {
 			"This command is needed only if the chain is halted without its vote. Run it once the operators of all validators have confirmed that\n\n" +
 			"  1. no validator, replica, backup or archive has a block at that height;\n" +
 			"  2. no other machine runs with this validator's key.\n\n" +
+			"With --height 1, it also lets a founder that has no last-sign state start a new network without waiting for its peers.\n\n" +
 			"The node's log and `tally status` show the height. The command fails if the archive in storage.archive has that block or cannot be read, " +
 			"or if the validator precommitted that block before it lost its data. It checks no other node or archive.\n\n" + forkWarning,
 		Example: "  tally resume-votes --home /srv/tally --height 812",

@@ -29,24 +29,32 @@ const (
 	maxHealthBytes = 1 << 20
 )
 
+var errNoReport = errors.New("did not return a node's health report")
+
 func newHealth() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health",
-		Short: "Check whether a node is healthy or ready",
-		Long:  "Check whether a running node is healthy or, with --ready, whether it is ready for clients. The exit code is 0 if it is, and 4 if it is not.",
-		Example: "  tally health --home /srv/tally\n  tally health --url http://127.0.0.1:9464 --ready\n" +
+		Short: "Check whether a node is healthy, ready or voting",
+		Long: "Check whether a running node is healthy or, with --ready, whether it is ready for clients. The exit code is 0 if it is, and 4 if it is not.\n\n" +
+			"With --voting, the node must also be a validator that is voting on the network's blocks. A ready validator may have paused voting, " +
+			"so wait for this check before you stop another validator.",
+		Example: "  tally health --home /srv/tally\n  tally health --home /srv/tally --voting\n  tally health --url http://127.0.0.1:9464 --ready\n" +
 			"  tally health --rpc http://node1:8545 --ready",
 	}
 	home := nodecmd.HomeFlag(c)
 	url := c.Flags().String("url", "", "the `URL` of the node's metrics server; defaults to the address configured in --home")
 	ready := c.Flags().Bool("ready", false, "check whether the node is ready for clients")
+	voting := c.Flags().Bool("voting", false, "check whether the node is ready and its validator is voting")
 	f := addOptionalNodeFlags(c)
 	rpc, timeout := c.Flags().Lookup("rpc"), c.Flags().Lookup("timeout")
 	rpc.Usage = "check the node at this JSON-RPC `URL` instead of using its metrics server"
 	f.timeout, timeout.DefValue = healthTimeout, healthTimeout.String()
 	c.MarkFlagsMutuallyExclusive("url", "rpc")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
-		if len(f.urls) > 0 {
+		if *voting && c.Flags().Changed("rpc") {
+			return exitError(exitUsage, errors.New("--voting needs the node's metrics server, not --rpc"), "use --home or --url")
+		}
+		if len(f.urls) > 0 && !*voting {
 			return f.health(c, *ready)
 		}
 		base := strings.TrimSuffix(*url, "/")
@@ -57,10 +65,15 @@ func newHealth() *cobra.Command {
 			}
 		}
 		path := "/healthz"
-		if *ready {
+		if *voting {
+			path = "/votingz"
+		} else if *ready {
 			path = "/readyz"
 		}
 		h, err := fetchHealth(c.Context(), base+path, f.timeout)
+		if *voting && errors.Is(err, errNoReport) {
+			return exitError(exitUnhealthy, err, "check that this is the address of the metrics server; releases up to 0.4.0 lack this check, see docs/OLDER-RELEASES.md")
+		}
 		if err != nil {
 			return exitError(exitUnhealthy, err, "check that the node is running and that this is the address of its metrics server")
 		}
@@ -124,7 +137,7 @@ func fetchHealth(ctx context.Context, url string, limit time.Duration) (monitor.
 		err = json.Unmarshal(body, &h)
 	}
 	if err != nil || response.StatusCode != http.StatusOK && response.StatusCode != http.StatusServiceUnavailable {
-		return h, fmt.Errorf("%s did not return a node's health report (%s)", url, response.Status)
+		return h, fmt.Errorf("%s %w (%s)", url, errNoReport, response.Status)
 	}
 	return h, nil
 }

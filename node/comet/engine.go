@@ -28,6 +28,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
+	"github.com/tallystick/tallystick/node/comet/blocksync"
 	"github.com/tallystick/tallystick/node/comet/presence"
 	"github.com/tallystick/tallystick/node/comet/relay"
 	"github.com/tallystick/tallystick/node/comet/screen"
@@ -64,6 +65,7 @@ type Engine struct {
 	signal   *mempoolSignal
 	presence *presence.Reactor
 	screen   *screen.Screen
+	endsSync blocksync.EndRule
 	timeouts timeouts
 	counters byteCounters
 	metrics  sharedMetrics

@@ -3,7 +3,6 @@ package comet
 import (
 	"reflect"
 
-	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/mempool"
 	sm "github.com/cometbft/cometbft/state"
 )
@@ -26,7 +25,7 @@ func (e *Engine) installExecutor(txs mempool.Mempool) {
 }
 
 // privateField returns the address of an unexported field. It panics if an upgrade has changed the field's name or type.
-func privateField[T any](state *consensus.State, name string) *T {
-	field := reflect.ValueOf(state).Elem().FieldByName(name)
+func privateField[T any](owner any, name string) *T {
+	field := reflect.ValueOf(owner).Elem().FieldByName(name)
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
 }

@@ -2,6 +2,7 @@ package comet
 
 import (
 	"context"
+	"maps"
 
 	cometnode "github.com/cometbft/cometbft/node"
 	"github.com/cometbft/cometbft/p2p"
@@ -27,6 +28,11 @@ const (
 // SetReactor adds or replaces a reactor. The engine must not have started.
 func (e *Engine) SetReactor(name string, r p2p.Reactor) {
 	cometnode.CustomReactors(map[string]p2p.Reactor{name: r})(e.node)
+}
+
+// Reactors returns all reactors by name.
+func (e *Engine) Reactors() map[string]p2p.Reactor {
+	return maps.Clone(e.Switch().(*p2p.Switch).Reactors())
 }
 
 // Switch returns the manager of peer connections.

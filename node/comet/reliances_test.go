@@ -97,6 +97,8 @@ var reliances = []struct{ dependent, file, snippet string }{
 		… cs.scheduleTimeout(cs.config.Precommit(round), height, round, cstypes.RoundStepPrecommitWait)`},
 	{"comet.HasChannel, backend.peerOf", "p2p/transport.go", `peerNodeInfo, err := DefaultNodeInfoFromToProto(`},
 	{"peers.Filter", "node/setup.go", `"` + PeerAddressQuery + `%s" … "` + PeerIDQuery + `%s", p.ID()), … if res.IsErr() {`},
+	{"peers.restrictor", "p2p/switch.go", `p = reactor.InitPeer(p) … sw.peers.Add(p) … reactor.AddPeer(p)`},
+	{"comet.Engine.RequireSync", "consensus/reactor.go", `waitSync atomic.Bool … if !conR.WaitSync() { err := conR.conS.Start()`},
 	{"peers.releasedAfter", "p2p/conn/connection.go", `defaultSendTimeout = 10 * time.Second`},
 	{"fork.Gate, screen.Screen.Evidence", "p2p/peer.go", `if f, ok := reactor.(MsgBytesFilter); ok { if err := f.FilterMsgBytes(chID, p, msgBytes)`},
 	{"fork.connectionOf, gossip, keepalive", "p2p/switch.go", `p = reactor.InitPeer(p) … err := p.Start() … reactor.AddPeer(p)`},

@@ -2,6 +2,8 @@ package comet
 
 import (
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/cometbft/cometbft/mempool"
 	"github.com/cometbft/cometbft/p2p"
@@ -16,12 +18,11 @@ import (
 // installBlockSync replaces CometBFT's block sync reactor.
 func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 	o := blocksync.Options{
-		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), Essential: e.isEssential, HaveThird: e.haveThird,
+		Blocks: e.Chain.BlockStore, Executor: e.newExecutor(pool, e.screen.SyncPool()), State: e.Consensus.GetState(), HaveThird: e.haveThird,
 		MaxBlockSize: e.screen.MaxBlockSize, BlockSizeCeiling: e.screen.BlockSize(ledger.BlockBytesCeiling),
-		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log,
-	}
-	if e.Syncing() { // a sole validator starts in consensus
-		o.Done = func(state sm.State, skipWAL bool) {
+		Blame: e.screen.Blame, Fail: fail, Metrics: e.metrics.blocks, Log: e.Log.Log, Needed: e.Syncing,
+		Ends: func(state sm.State, caughtUp bool, idle time.Duration) bool { return e.endsSync(state, caughtUp, idle) },
+		Done: func(state sm.State, skipWAL bool) {
 			if skipWAL { // blocks were synced, and CometBFT writes end-of-height markers only during consensus
 				if err := wal.AppendEndHeight(e.Config.Consensus.WalFile(), state.LastBlockHeight); err != nil {
 					e.Log.Log.Warn("cannot write the end-of-height marker to the consensus WAL; a crash during the next block would prevent its votes from being replayed", "err", err)
@@ -31,16 +32,19 @@ func (e *Engine) installBlockSync(pool mempool.Mempool, fail func(error)) {
 			e.guardReplay(func() { // Wait reports a panic
 				outermost.(interface{ SwitchToConsensus(sm.State, bool) }).SwitchToConsensus(state, skipWAL)
 			})
-		}
+		},
 	}
 	reactor := blocksync.New(o)
 	reactor.SetLogger(e.Log)
 	e.SetReactor(BlockSyncReactor, reactor)
 }
 
-func (e *Engine) isEssential(state sm.State) bool {
-	_, own := state.Validators.GetByAddress(e.PubKey.Address())
-	return own != nil && own.VotingPower >= state.Validators.TotalVotingPower()/3
+// EndSyncWhen sets the rule that ends block sync. It must be called before Start.
+func (e *Engine) EndSyncWhen(rule blocksync.EndRule) { e.endsSync = rule }
+
+// RequireSync makes an engine that has not started begin with block sync, which CometBFT skips for a sole validator.
+func (e *Engine) RequireSync() {
+	privateField[atomic.Bool](e.node.ConsensusReactor(), "waitSync").Store(true)
 }
 
 func (e *Engine) haveThird(nodes []p2p.ID) bool {

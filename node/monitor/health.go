@@ -24,15 +24,15 @@ const (
 	notStarted = "not started yet"
 )
 
-// Health is the body of /healthz and /readyz.
+// Health is the body of /healthz, /readyz and /votingz.
 type Health struct {
 	OK      bool     `json:"ok"`      // true with status 200, false with 503
 	Height  uint64   `json:"height"`  // the highest height that the node serves
 	Reasons []string `json:"reasons"` // the problems; empty if OK
 }
 
-// Handler serves /metrics, /healthz, /readyz and, if enabled, the profiler. /healthz fails if the process should
-// be restarted, and /readyz fails if clients should not be sent to this node.
+// Handler serves /metrics, /healthz, /readyz, /votingz and, if enabled, the profiler. /healthz fails if the process should
+// be restarted, /readyz if clients should not be sent to this node, and /votingz if the network cannot rely on its vote.
 func (m *Monitor) Handler() http.Handler {
 	mux := http.NewServeMux()
 	metrics := promhttp.InstrumentMetricHandler(m.Registry, promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
@@ -42,6 +42,7 @@ func (m *Monitor) Handler() http.Handler {
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unhealthy()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.Unready()) })
+	mux.HandleFunc("GET /votingz", func(w http.ResponseWriter, _ *http.Request) { m.report(w, m.VotingProblems()) })
 	if c := m.Data.Config.Metrics; c.Pprof && c.Listen != "" {
 		m.Data.Log.Warn("metrics.pprof is enabled: anyone who can reach metrics.listen can profile this node", "listen", c.Listen)
 		// pprof.Cmdline is omitted, because a command line can contain secrets.
@@ -85,6 +86,20 @@ func (m *Monitor) Unready() []string {
 	return append(reasons, m.condition.Get().unready...)
 }
 
+// VotingProblems lists the reasons not to rely on this node's vote, which include those of Unready.
+func (m *Monitor) VotingProblems() []string {
+	reasons := m.Unready()
+	if why := m.condition.Get().notVoting; why != "" && !slices.Contains(reasons, why) {
+		reasons = append(reasons, why)
+	}
+	return reasons
+}
+
+// notVoting explains why this node's votes are not helping to commit blocks, or returns "".
+func (m *Monitor) notVoting(now syncstatus.Status) string {
+	return cmp.Or(m.keyRotated(), m.NotVoting(), now.Reason)
+}
+
 // notServing runs the readiness checks that may block on a lock or the disk, and returns the problems found.
 func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []string) {
 	if err := m.App.Outdated(); err != nil {
@@ -107,7 +122,7 @@ func (m *Monitor) notServing(now syncstatus.Status, paused string) (reasons []st
 	}
 	if why := m.keyRotated(); why != "" {
 		reasons = append(reasons, why)
-	} else if paused != "" && now.State == syncstatus.Stalled {
+	} else if paused != "" && (now.State == syncstatus.Stalled || now.State == syncstatus.Behind && m.Unsure()) {
 		reasons = append(reasons, paused)
 	}
 	return reasons

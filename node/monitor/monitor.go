@@ -35,15 +35,17 @@ const (
 
 // Options are the components that a Monitor observes.
 type Options struct {
-	Data     *datadir.Dir
-	App      *app.Application
-	Engine   *comet.Engine
-	Sync     *syncstatus.Tracker
-	Peers    []string      // the IDs of the configured peers
-	Paused   func() string // why this validator is not voting, or ""
-	Failure  func() error  // why the node must stop, or nil
-	Stopping func() bool
-	Registry *prometheus.Registry
+	Data      *datadir.Dir
+	App       *app.Application
+	Engine    *comet.Engine
+	Sync      *syncstatus.Tracker
+	Peers     []string      // the IDs of the configured peers
+	Paused    func() string // why this validator is not voting, or ""
+	Unsure    func() bool   // this validator has lost votes, and the chain seems to need it
+	NotVoting func() string // like Paused, but "" only if the validator is known to vote
+	Failure   func() error  // why the node must stop, or nil
+	Stopping  func() bool
+	Registry  *prometheus.Registry
 }
 
 // Monitor holds the observations behind readiness and metrics.
@@ -63,6 +65,7 @@ type Monitor struct {
 // condition is the part of the node's status that requires locks or disk reads.
 type condition struct {
 	unready            []string
+	notVoting          string
 	catchingUp         bool
 	votingPaused       bool
 	unsupportedUpgrade ledger.Height // 0 for none
@@ -74,7 +77,7 @@ func New(o Options) *Monitor {
 	m.condition = watchdog.NewSampler(condition{unready: []string{notStarted}}, sampleWithin, func() (c condition) {
 		defer comet.OnDatabaseFailure(func(err error) { c.unready = []string{err.Error()} })
 		now, paused := o.Sync.Status(), o.Paused()
-		return condition{m.notServing(now, paused), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
+		return condition{m.notServing(now, paused), m.notVoting(now), now.State == syncstatus.Behind, paused != "", m.unsupportedUpgrade()}
 	})
 	m.registerMetrics()
 	return m

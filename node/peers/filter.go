@@ -29,6 +29,9 @@ const (
 	// reviewInterval is how often connected peers are checked if the members do not change. The periodic check
 	// is needed because, once a node has caught up, it stops admitting configured peers that no member lists.
 	reviewInterval = 5 * time.Second
+
+	notListed = "no active member lists the node"
+	nowListed = "a member now lists the node, so it receives data once it has reconnected"
 )
 
 // FilterOptions are the inputs of a Filter.
@@ -37,7 +40,8 @@ type FilterOptions struct {
 	Peers  []string            // p2p.peers
 	// Nodes returns the nodes of the active members. The result `governed` is false on a network without members.
 	Nodes      func() (nodes map[ledger.NodeID]bool, governed bool, err error)
-	CatchingUp func() bool
+	CatchingUp func() bool          // the lists may be outdated
+	Syncing    func() bool          // block sync is running
 	Diverged   func(id string) bool // reports whether a node has a conflicting history
 	Log        *slog.Logger
 }
@@ -46,8 +50,8 @@ type FilterOptions struct {
 // queries about peers, and forwards everything else.
 //
 // Only the nodes that active members list in the committed state may connect. A node that is catching
-// up has outdated lists, so it also admits its configured peers. On a network without members, only
-// configured peers may connect.
+// up has outdated lists, so it also admits its configured peers, but serves them no data (unlisted.go).
+// On a network without members, only configured peers may connect.
 type Filter struct {
 	o          FilterOptions
 	configured []string
@@ -63,7 +67,7 @@ func NewFilter(o FilterOptions) *Filter {
 	return &Filter{o: o, configured: comet.PeerIDs(o.Peers), changed: make(chan struct{}, 1), closed: newClosedConnections(), logged: map[string]time.Time{}}
 }
 
-// Reactor returns the reactor that tells the filter of closed connections. The caller must add it to the switch.
+// Reactor returns the reactor that tells the filter of closed connections. Install adds it to the switch.
 func (f *Filter) Reactor() p2p.Reactor { return f.closed }
 
 // NewABCIClient implements proxy.ClientCreator.
@@ -102,25 +106,42 @@ func (f *Filter) refusal(id string, nodes map[ledger.NodeID]bool, governed bool)
 		}
 		return "the node is not in p2p.peers"
 	}
-	var node ledger.NodeID
-	if node.UnmarshalText([]byte(id)) == nil && nodes[node] || configured && f.o.CatchingUp() {
+	if isListed(id, nodes) || configured && f.o.CatchingUp() {
 		return ""
 	}
-	return "no active member lists the node"
+	return notListed
 }
 
-// banned returns the peers that are no longer allowed to connect, with the reasons. It returns none if the
-// members' node lists cannot be read, because a local disk failure is no reason to drop peers.
-func (f *Filter) banned(ids []string) map[string]string {
+func isListed(id string, nodes map[ledger.NodeID]bool) bool {
+	var node ledger.NodeID
+	return node.UnmarshalText([]byte(id)) == nil && nodes[node]
+}
+
+// serves reports whether a node that was allowed to connect may also receive data.
+func (f *Filter) serves(id string) bool {
+	nodes, governed, err := f.o.Nodes()
+	return err == nil && (!governed || isListed(id, nodes))
+}
+
+// banned returns the connections that must end, with the reasons. `served` tells for each connected peer whether it
+// receives data. That is fixed for a connection, because reactors do not repeat what they consider sent, so a peer
+// reconnects when it changes. The result is empty if the members' node lists cannot be read, because a local disk failure
+// is no reason to drop peers.
+func (f *Filter) banned(served map[string]bool) map[string]string {
 	nodes, governed, err := f.o.Nodes()
 	if err != nil {
 		f.o.Log.Error("cannot check the connected peers against the members' node lists", "err", err)
 		return nil
 	}
 	out := map[string]string{}
-	for _, id := range ids {
-		if reason := f.refusal(id, nodes, governed); reason != "" {
+	for id, served := range served {
+		switch reason, authorised := f.refusal(id, nodes, governed), !governed || isListed(id, nodes); {
+		case reason != "":
 			out[id] = reason
+		case served && !authorised:
+			out[id] = notListed
+		case !served && authorised && !f.o.Syncing(): // block sync could end early without this peer
+			out[id] = nowListed
 		}
 	}
 	return out
@@ -137,14 +158,19 @@ func (f *Filter) Enforce(ctx context.Context, sw p2p.Switcher) {
 		case <-tick:
 		}
 		peers := sw.Peers().Copy()
-		ids := make([]string, len(peers))
-		for i, peer := range peers {
-			ids[i] = string(peer.ID())
+		served := map[string]bool{}
+		for _, peer := range peers {
+			_, isUnlisted := restricted(peer)
+			served[string(peer.ID())] = !isUnlisted
 		}
-		banned := f.banned(ids)
+		banned := f.banned(served)
 		for _, peer := range peers {
 			if reason, ok := banned[string(peer.ID())]; ok {
-				f.o.Log.Warn("disconnecting a node", "nodeId", peer.ID(), "reason", reason)
+				level := slog.LevelWarn
+				if reason == nowListed {
+					level = slog.LevelInfo
+				}
+				f.o.Log.Log(ctx, level, "disconnecting a node", "nodeId", peer.ID(), "reason", reason)
 				sw.StopPeerGracefully(peer)
 			}
 		}

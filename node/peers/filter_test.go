@@ -57,16 +57,30 @@ func TestPeerFilterFollowsMembers(t *testing.T) {
 	check("behind", highID, true)
 	check("behind", lowID, true)
 	check("behind", selfID, false)
+	for _, c := range []struct {
+		syncing, served, dropped bool
+		id                       string
+	}{
+		{id: lowID, syncing: true},
+		{id: lowID, syncing: true, served: true, dropped: true},
+		{id: highID, syncing: true},
+		{id: highID, dropped: true},
+	} {
+		behind = c.syncing
+		if got := filter.banned(map[string]bool{c.id: c.served}); (len(got) > 0) != c.dropped {
+			t.Errorf("%+v: to be disconnected: %v", c, got)
+		}
+	}
 	behind = false
 	check("caught up", highID, true)
 	check("caught up", lowID, false)
 	check("caught up", "", false)
-	if got := filter.banned([]string{highID, lowID, selfID}); len(got) != 2 || got[lowID] == "" || got[selfID] == "" {
+	if got := filter.banned(map[string]bool{highID: true, lowID: false, selfID: true}); len(got) != 2 || got[lowID] == "" || got[selfID] == "" {
 		t.Errorf("to be disconnected: %v", got)
 	}
 	failing = errors.New("disk on fire")
 	check("without a disk", highID, false)
-	if got := filter.banned([]string{highID, lowID}); len(got) != 0 {
+	if got := filter.banned(map[string]bool{highID: true, lowID: true}); len(got) != 0 {
 		t.Errorf("without a disk %v are disconnected", got)
 	}
 }
@@ -144,5 +158,5 @@ func TestNewNodeIDsCannotFillTheLog(t *testing.T) {
 }
 
 func newFilter(c proxy.ClientCreator, peers []string, nodes func() (map[ledger.NodeID]bool, bool, error), catchingUp func() bool, log *slog.Logger) *Filter {
-	return NewFilter(FilterOptions{Client: c, Peers: peers, Nodes: nodes, CatchingUp: catchingUp, Diverged: func(string) bool { return false }, Log: log})
+	return NewFilter(FilterOptions{Client: c, Peers: peers, Nodes: nodes, CatchingUp: catchingUp, Syncing: catchingUp, Diverged: func(string) bool { return false }, Log: log})
 }

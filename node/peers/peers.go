@@ -34,6 +34,21 @@ func Configured(c config.P2P, self p2p.ID) []string {
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == string(self) })
 }
 
+// Heights returns the latest height of each connected peer that has reported one, by node ID. The heights are unverified.
+func Heights(e *comet.Engine) map[string]ledger.Height {
+	heights := map[string]ledger.Height{}
+	for _, p := range e.Peers() {
+		r, known := retention.RangeOf(p)
+		if status := keepalive.PeerStatusOf(p); status != nil { // reported more often than the range
+			r.Height = max(r.Height, status.Height)
+		}
+		if known {
+			heights[string(p.ID())] = r.Height
+		}
+	}
+	return heights
+}
+
 // InstallReactors adds transaction gossip, keepalives, header exchange and the tracking of pruned
 // peers to an engine that has not started. The `height` function returns the committed height.
 func InstallReactors(e *comet.Engine, a *app.Application, height func() ledger.Height, r *prometheus.Registry) {
@@ -60,7 +75,7 @@ func BackfillHeaders(ctx context.Context, e *comet.Engine, home nodehome.Dir, lo
 		return
 	}
 	reactor, _ := e.Switch().Reactor(headersReactor)
-	reactor.(*headers.Reactor).Fetch(ctx, headers.Options{
+	reactor.(*restrictor).Reactor.(*headers.Reactor).Fetch(ctx, headers.Options{
 		State: e.Chain.States.Load,
 		Save: func(list []*types.SignedHeader) error {
 			if err := disk.CheckSpare(home.DataDir(), "old headers", "free some space"); err != nil {

@@ -1,8 +1,6 @@
 package validator
 
 import (
-	"slices"
-
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/config"
@@ -23,7 +21,8 @@ func (v *Validator) installForkGuard(owner func(nodeID string) string, r *promet
 	if v.o.External {
 		key = v.signer.External(key)
 	}
-	v.engine.Consensus.SetPrivValidator(floor.Restrict(key))
+	v.votes.PrivValidator = floor.Restrict(key)
+	v.engine.Consensus.SetPrivValidator(&v.votes)
 	data, e := v.o.Data, v.engine
 	v.guard = fork.New(fork.Options{
 		ChainID: data.Genesis.Doc.ChainID, Blocks: e.Chain.BlockStore, Validators: e.Chain.LoadValidators,
@@ -111,8 +110,7 @@ func (v *Validator) reportMissingBlocks() {
 	if missing == nil {
 		return
 	}
-	hasPeers := slices.ContainsFunc(comet.PeerIDs(v.o.Data.Config.P2P.Peers), func(id string) bool { return id != string(v.o.NodeKey.ID()) })
-	if !hasPeers && v.engine.Consensus.GetRoundState().Validators.Size() == 1 {
+	if len(v.o.Peers) == 0 && v.engine.Consensus.GetRoundState().Validators.Size() == 1 {
 		v.o.Fail(missing)
 		return
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
 	"github.com/tallystick/tallystick/node/internal/reactor"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
@@ -39,9 +40,12 @@ const (
 type Options struct {
 	Data     *datadir.Dir
 	NodeKey  *p2p.NodeKey
+	Peers    []string        // the IDs of the configured peers
 	Started  time.Time       // when this node began to open
 	Stopping <-chan struct{} // closed when the node begins to stop
 	Fail     func(error)     // stops the node
+	// PeerHeights returns the heights that connected peers report, by node ID.
+	PeerHeights func() map[string]ledger.Height
 	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
 	// provides its own double-sign protection, and the node only pauses voting after a restore.
 	External bool
@@ -58,6 +62,7 @@ type Validator struct {
 	attached chan struct{} // closed when Attach has set the fields below
 	engine   *comet.Engine
 	guard    *fork.Guard
+	votes    voteLog
 }
 
 // Open loads the consensus key and the last-sign state, and updates the state from the WAL. With a
@@ -83,7 +88,7 @@ func (v *Validator) openSigner() error {
 	v.signer = signer.New(key, signer.Options{
 		StateFile: data.Home.ValidatorStateFile(), PauseFile: data.Home.ValidatorPauseFile(),
 		ChainID: data.Genesis.Doc.ChainID, Lost: lost != nil, Started: v.o.Started,
-		Log: v.log, Stop: v.o.Fail,
+		KeyReplaced: nodehome.CreatedForAnotherKey(data.Home.ValidatorStateFile(), key.Key.Address), Log: v.log, Stop: v.o.Fail,
 	})
 	if v.remote != nil {
 		v.signer.Remote = v.remote
@@ -105,6 +110,16 @@ func (v *Validator) Attach(e *comet.Engine, owner func(nodeID string) string, r 
 	if err := v.installForkGuard(owner, r); err != nil {
 		return err
 	}
+	if err := v.installSigner(); err != nil {
+		return err
+	}
+	v.controlSync()
+	return nil
+}
+
+// installSigner lets the signer see this validator's votes in the chain and at peers.
+func (v *Validator) installSigner() error {
+	e := v.engine
 	if v.o.External {
 		e.SetReactor(comet.ConsensusReactor, fork.Gate(e.Reactor, nil))
 		return v.signer.OpenExternal(e.Chain.BlockStore)
@@ -140,6 +155,12 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 	v.reportMissingBlocks()
 	markStarted := sync.OnceFunc(v.markStarted)
 	logged, checked := "", int64(0)
+	warn := func(message, reason string) {
+		if logged != message+reason {
+			v.log.Warn(message, "reason", reason)
+			logged = message + reason
+		}
+	}
 	for tick := time.Tick(checkInterval); ; {
 		select {
 		case <-ctx.Done():
@@ -158,9 +179,12 @@ func (v *Validator) Run(ctx context.Context, status SyncStatus) {
 				checked = last
 			}
 		case <-tick:
-			if reason := v.Paused(); reason != "" && reason != logged && status.Stalled() {
-				v.log.Warn("the chain is halted", "reason", reason)
-				logged = reason
+			switch reason := v.Paused(); {
+			case reason == "":
+			case status.Stalled():
+				warn("the chain is halted", reason)
+			case v.staleStanding().awaitsPeers():
+				warn("this validator is waiting for its peers", reason)
 			}
 		}
 	}
@@ -178,8 +202,14 @@ func (v *Validator) Paused() string {
 		return "voting is paused: " + err.Error()
 	}
 	reason, height := v.signer.Paused()
-	if reason == "" {
+	switch {
+	case reason == "":
 		return ""
+	case v.staleStanding().peerAhead():
+		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
+	case reason == signer.FirstBlockReason:
+		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
+			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help`"
 	}
 	return fmt.Sprintf("voting is paused at height %d until a few blocks are committed without this validator: %s; "+
 		"if the network needs this vote, see `tally resume-votes --help`", height, reason)

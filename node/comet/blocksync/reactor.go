@@ -35,16 +35,21 @@ const (
 	tasksKey    = "tallystick.blocksync"
 )
 
+// EndRule reports whether block sync ends in a state. `caughtUp` means that peers are connected, and supply no further
+// blocks. `idle` is the time since the start or the latest block.
+type EndRule func(state sm.State, caughtUp bool, idle time.Duration) bool
+
 // Options are the inputs of a Reactor.
 type Options struct {
 	Blocks   sm.BlockStore
 	Executor *sm.BlockExecutor
 	// State is the state after the latest stored block.
 	State sm.State
-	// Done starts consensus. If it is nil, the reactor only serves blocks.
+	// Needed is called at the start. If it is nil or returns false, the reactor only serves blocks.
+	Needed func() bool
+	Ends   EndRule
+	// Done starts consensus.
 	Done func(state sm.State, skipWAL bool)
-	// Essential is true if the other validators cannot commit a block without this node.
-	Essential func(sm.State) bool
 	// HaveThird reports whether the members that list the given nodes have more than a third of the voting power.
 	HaveThird func(nodes []p2p.ID) bool
 	// MaxBlockSize bounds the encoded size of the next block. BlockSizeCeiling bounds that of any block.
@@ -98,7 +103,7 @@ func (r *Reactor) allow(size int64) {
 
 // OnStart implements service.Service.
 func (r *Reactor) OnStart() error {
-	if r.o.Done != nil {
+	if r.o.Needed != nil && r.o.Needed() {
 		r.syncing.Go(r.sync)
 	}
 	return nil

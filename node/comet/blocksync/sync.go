@@ -153,7 +153,7 @@ func (s *run) review(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.invalid = nil // the cause may be this node's clock
-	done := s.o.Essential(s.state) || s.caughtUp(now)
+	done := s.o.Ends(s.state, s.caughtUp(now), now.Sub(cmp.Or(s.executed, s.started)))
 	for _, source := range s.pool.sources {
 		switch {
 		case done && source.rejected != nil && source.rejected.height >= s.pool.next:

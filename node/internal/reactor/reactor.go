@@ -30,6 +30,12 @@ func (*Custom) ProtoMessage() {}
 // Merge implements proto.Merger. It copies nothing, because connections use it only to clone the empty message.
 func (*Custom) Merge(proto.Message) {}
 
+// Redactable is a message that a node needs in order to catch up from a peer that is not known to be a member's.
+type Redactable interface {
+	// Redacted returns the message without any data of the chain except heights, or nil if it must not be sent.
+	Redacted() proto.Message
+}
+
 // TrySend sends a value unless that would block, and reports whether it did.
 func TrySend[T any](to chan<- T, value T) bool {
 	select {

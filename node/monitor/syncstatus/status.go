@@ -33,6 +33,7 @@ type view struct {
 	syncing   bool           // block sync is running
 	alone     bool           // no peer is connected
 	diverged  int            // peers that were disconnected because their history differs
+	behind    string         // if not empty, why the own voting power does not rule out newer blocks
 	height    ledger.Height  // of this node's latest block
 	blockTime time.Time      // of that block
 	quiet     time.Duration  // since this node committed that block, or since it started
@@ -78,6 +79,9 @@ type observer struct {
 // cannot know that it is current, so the claim does mark such a node as Behind.
 func (o *observer) status(v *view) Status {
 	s := o.compare(v)
+	if v.behind != "" && !v.now.Before(v.genesis) {
+		s = Status{Behind, v.behind}
+	}
 	if v.gap != nil && (s.State == Behind || v.height <= 1) {
 		return Status{Behind, v.gap.String()}
 	}

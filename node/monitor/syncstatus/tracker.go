@@ -41,8 +41,9 @@ type Options struct {
 	Height      func() ledger.Height // the committed height
 	Voters      func() ([]app.Voter, error)
 	GenesisTime time.Time
-	Peers       int        // the number of configured peers
-	Diverged    func() int // the number of peers with a different history
+	Peers       int           // the number of configured peers
+	Diverged    func() int    // the number of peers with a different history
+	Behind      func() string // why a validator that has lost votes may lack blocks, or ""
 	Log         *slog.Logger
 }
 
@@ -100,6 +101,7 @@ func (t *Tracker) view() (*view, error) {
 	}
 	v.gap = retention.FindGap(v.height+1, t.retainedByPeers(v.now))
 	v.alone, v.diverged = len(t.o.Engine.Peers()) == 0, t.o.Diverged()
+	v.behind = t.o.Behind()
 	if v.syncing {
 		return v, nil
 	}

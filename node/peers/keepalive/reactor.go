@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
@@ -25,6 +26,9 @@ const (
 	// maxMessageBytes leaves space for later releases to add fields.
 	maxMessageBytes = 1 << 10
 )
+
+// Redacted implements reactor.Redactable.
+func (s *Status) Redacted() proto.Message { return s }
 
 // Reactor exchanges status messages with peers. Create it with New.
 type Reactor struct {

@@ -3,7 +3,7 @@
 //
 // Every release sends its first and last height in CometBFT's block sync status message, when a
 // connection opens and on request. This package records those heights as they
-// arrive. They are unverified claims, and are only used for diagnosis.
+// arrive. They are unverified claims.
 package retention
 
 import (

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 
+	cometcrypto "github.com/cometbft/cometbft/crypto"
 	cometjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/privval"
 
@@ -49,6 +50,21 @@ func ReadLastSignState(path string) (state privval.FilePVLastSignState, lost, er
 		return state, nil, nil
 	}
 	return privval.FilePVLastSignState{}, lost, nil
+}
+
+// unusedState is the last-sign state of a new home. It shows that the key with this address has never signed.
+type unusedState struct {
+	Height  int64  `json:"height,string"`
+	Round   int32  `json:"round"`
+	Step    int8   `json:"step"`
+	Address string `json:"address,omitempty"` // CometBFT ignores it, and the first signature removes it
+}
+
+// CreatedForAnotherKey reports whether the last-sign state is that of a new home whose key has since been replaced. Such a
+// state says nothing about the key with the given address. ReadLastSignState reports a file that cannot be read.
+func CreatedForAnotherKey(path string, address cometcrypto.Address) bool {
+	var state unusedState
+	return ReadJSON(path, &state) == nil && state.Address != "" && state.Address != address.String()
 }
 
 // SaveLastSignState durably writes a last-sign state in CometBFT's JSON format, with a checksum that CometBFT ignores.

@@ -190,13 +190,16 @@ func makeHome(home Dir, c config.Config, extra func() error) error {
 	if err := CreateNodeKey(home); err != nil {
 		return err
 	}
-	if err := WriteCometJSON(home.ValidatorStateFile(), privval.FilePVLastSignState{}); err != nil {
-		return err
-	}
+	var unused unusedState
 	if c.Signer.ConsensusKey() == nil { // otherwise a remote signer has the key
-		if err := WriteCometJSON(home.ValidatorKeyFile(), privval.GenFilePV("", "").Key); err != nil {
+		key := privval.GenFilePV("", "").Key
+		if err := WriteCometJSON(home.ValidatorKeyFile(), key); err != nil {
 			return err
 		}
+		unused.Address = key.Address.String()
+	}
+	if err := WriteJSON(home.ValidatorStateFile(), 0o600, unused); err != nil {
+		return err
 	}
 	if err := extra(); err != nil {
 		return err

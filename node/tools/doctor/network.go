@@ -88,6 +88,9 @@ func (e *evidence) resumeAdvice() string {
 	if e.archiveAhead() || e.archive.err != nil {
 		return "resolve the archive finding first"
 	}
+	if e.status != nil && e.status.CatchingUp {
+		return "first make sure that this node has every block; see \"Resuming voting\" in docs/KEYS.md"
+	}
 	return "see `tally resume-votes --help`"
 }
 
@@ -131,6 +134,10 @@ func pausedVoting(e *evidence) []Finding {
 		return []Finding{{Severity: Failure, Problem: problem, Cost: notVoting, Remedy: signer.LostVotesRemedy}}
 	}
 	problem := "this validator has paused voting: "
+	if reason == signer.FirstBlockReason {
+		return []Finding{{Severity: Warning, Problem: problem + reason, Cost: notVoting,
+			Remedy: "run this node and every node in its p2p.peers; if one of them is gone, see \"Missing data directory\" in docs/RECOVERY.md"}}
+	}
 	if hold, _ := signer.ReadHold(e.home.ValidatorPauseFile()); hold != nil && hold.Restored {
 		problem = "if this node is a validator, it will pause voting: " // a replica drops the pause once it has caught up
 	}

@@ -7,6 +7,7 @@ import (
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/comet/screen"
 	"github.com/tallystick/tallystick/node/internal/reactor"
@@ -31,6 +32,9 @@ type message struct {
 	height int64
 	commit *types.Commit // of a response; may be nil
 }
+
+// Redacted implements reactor.Redactable. Without a response, the peer would delay this node's requests.
+func (m *message) Redacted() proto.Message { return &message{kind: m.kind, height: m.height} }
 
 // Marshal encodes the message.
 func (m *message) Marshal() ([]byte, error) {

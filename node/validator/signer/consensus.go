@@ -31,7 +31,7 @@ func NewReactor(r ConsensusReactor, s *Signer, p *Peers, quit <-chan struct{}) *
 	return &Reactor{r, s, p, quit}
 }
 
-// SwitchToConsensus is called when block sync ends. On a single-validator network, it is never called.
+// SwitchToConsensus is called when block sync ends. A sole validator usually skips block sync.
 func (r *Reactor) SwitchToConsensus(s state.State, skipWAL bool) {
 	_, own := s.Validators.GetByAddress(r.signer.address)
 	commitsAlone := own == nil || own.VotingPower*3 > s.Validators.TotalVotingPower()*2

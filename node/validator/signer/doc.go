@@ -20,6 +20,7 @@
 //
 // Voting is also paused if damage to the WAL may have removed a lock (waldamage.go). A torn tail does not pause it.
 // A restore always pauses voting, because the last-sign state may be as old as the restored data (restore.go).
+// A validator that could commit the first block alone has a separate pause (firstblock.go).
 //
 // # Duplicate keys
 //

@@ -11,7 +11,7 @@ import (
 // OpenExternal replaces ReadWAL and Open if CometBFT connects to a signer itself. The Signer then does not recognise
 // the validator's votes, and only enforces a stored pause, through External.
 func (s *Signer) OpenExternal(chain Chain) error {
-	s.address, s.Lost = nil, false
+	s.address, s.Lost, s.KeyReplaced = nil, false, false
 	return s.Open(chain)
 }
 

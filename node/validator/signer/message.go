@@ -7,6 +7,7 @@ import (
 	"github.com/cometbft/cometbft/crypto"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/cosmos/gogoproto/proto"
 
 	"github.com/tallystick/tallystick/node/internal/reactor"
 )
@@ -48,6 +49,14 @@ func newAnswer(vote *types.Vote) *Message {
 		return none
 	}
 	return &Message{kind: kindAnswer, vote: vote, bytes: append([]byte{kindAnswer}, encoded...)}
+}
+
+// Redacted implements reactor.Redactable. A response is withheld, because an empty one would deny that there is a vote.
+func (m *Message) Redacted() proto.Message {
+	if m.kind == kindAsk {
+		return m
+	}
+	return nil
 }
 
 // Marshal returns the message's bytes.

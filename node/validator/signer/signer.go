@@ -49,6 +49,8 @@ type Options struct {
 	PauseFile string
 	// Lost means that the last-sign state was missing. Voting pauses unless the WAL contains a vote.
 	Lost bool
+	// KeyReplaced means that the last-sign state is empty, but was created for another key.
+	KeyReplaced bool
 	// Started is the start time of this process. Earlier votes are not attributed to another machine.
 	Started time.Time
 	// Remote is the remote signer, or nil if the key is local. The last-sign state is kept locally in both
@@ -72,6 +74,7 @@ type Signer struct {
 
 	cast ownSignatures
 
+	stale     atomic.Bool                     // the latest result of Stale
 	listening atomic.Pointer[<-chan struct{}] // cancels the delay before the first signature; nil afterwards
 
 	mu      sync.Mutex      // guards the fields below; held during disk writes

@@ -155,6 +155,16 @@ func (s *Signer) release(height int64) error {
 	return nil
 }
 
+// Stale reports whether the validator may have cast votes that it has no record of, and the operators have not
+// overridden the pause. It never waits for the disk or a remote signer, but repeats its previous result instead.
+func (s *Signer) Stale() bool {
+	if s.mu.TryLock() {
+		s.stale.Store(s.Lost || s.restored() || s.hold != nil && !s.hold.overridden())
+		s.mu.Unlock()
+	}
+	return s.stale.Load()
+}
+
 // Paused returns the reason for the pause and the height of the withheld vote, or "" if voting is not paused.
 func (s *Signer) Paused() (reason string, height int64) {
 	s.mu.Lock()

@@ -1,0 +1,179 @@
+//go:build long
+
+package node
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/config"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/peers/keepalive"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/node/tools/recovery"
+	"github.com/tallystick/tallystick/node/validator"
+	"github.com/tallystick/tallystick/node/validator/signer"
+)
+
+// emptyVolume leaves a stopped node only its keys, settings and genesis document.
+func (n *testnet) emptyVolume(t *testing.T, i int) {
+	t.Helper()
+	noErrors(t, os.RemoveAll(n.files.Home(i).DataDir()), os.RemoveAll(n.files.Home(i).StartedFile()))
+}
+
+// explains waits until the status of node i contains all the texts.
+func (n *testnet) explains(i int, texts ...string) {
+	n.t.Helper()
+	n.until("the status says: "+strings.Join(texts, ", "), func() bool {
+		status := n.nodes[i].monitor.Explain()
+		for _, text := range texts {
+			if !strings.Contains(status, text) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+func (n *testnet) voting(i int) {
+	n.t.Helper()
+	n.until("the validator is voting", func() bool { return len(n.nodes[i].monitor.VotingProblems()) == 0 })
+}
+
+// resume follows the manual for a paused validator whose vote the chain needs.
+func (n *testnet) resume(t *testing.T, i int) {
+	t.Helper()
+	n.stop(i)
+	hold, err := signer.ReadHold(n.files.Home(i).ValidatorPauseFile())
+	noErrors(t, err)
+	noErrors(t, validator.Resume(n.configuration(i), n.files.Home(i), ledger.Height(hold.Waiting)))
+	n.start(i)
+}
+
+// However a sole founder loses its data, it signs no second history while its peer is offline, and then catches up from
+// that peer, which its own state does not list.
+func TestGrownFounderCatchesUp(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(t *testing.T, home nodehome.Dir, backup string){
+		"empty volume": func(*testing.T, nodehome.Dir, string) {},
+		"keys copied into a new home": func(t *testing.T, home nodehome.Dir, _ string) {
+			other := nodehome.Dir(t.TempDir())
+			_, err := nodehome.Init(other, config.Default())
+			noErrors(t, err, os.Rename(other.DataDir(), home.DataDir()))
+		},
+		"backup from before the admission": func(t *testing.T, home nodehome.Dir, backup string) {
+			_, err := recovery.RestoreBackup(t.Context(), backup, string(home), recovery.RestoreOptions{}, quietly)
+			noErrors(t, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n, backup := newTestnet(t, 1), t.TempDir()
+			second, home := n.stranger(), n.files.Home(0)
+			n.start(0)
+			n.reach(0, 2) // founding is consent, so the offline peer does not matter
+			_, _, err := recovery.Backup(t.Context(), string(home), backup, quietly)
+			noErrors(t, err)
+			n.start(second)
+			n.admit(second, 1)
+			n.voting(second)
+			n.reach(second, n.commit(0, 0)+2)
+			n.stop(second) // the founder cannot commit a block that the second validator has not voted for
+			top := n.nodes[0].Height()
+			n.stop(0)
+
+			n.emptyVolume(t, 0)
+			prepare(t, home, backup)
+			for range 2 { // a restart is not consent
+				n.stop(0)
+				restored := n.start(0).data.Ledger.Height()
+				n.explains(0, "have not answered: "+n.files.Identities[second].NodeID, "voting is paused")
+				if height := n.nodes[0].data.Ledger.Height(); height != restored || !n.nodes[0].CatchingUp() {
+					t.Fatalf("without its peer, the founder went from block %d to %d, or calls itself up to date", restored, height)
+				}
+			}
+			n.start(second)
+			n.agree(top - 1)
+			if problems := n.nodes[0].monitor.VotingProblems(); len(problems) == 0 {
+				t.Error("the paused founder passes the voting check")
+			}
+		})
+	}
+}
+
+// A founder on an empty volume starts a new network once its peers have answered, or with its operator's consent.
+func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
+	t.Parallel()
+	for name, allow := range map[string]func(*testing.T, *testnet){
+		"the last peer answers": func(_ *testing.T, n *testnet) { n.start(2) },
+		"the operator consents": func(t *testing.T, n *testnet) { n.resume(t, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			n := newTestnet(t, 1)
+			early, late := n.stranger(), n.stranger()
+			n.emptyVolume(t, 0)
+			n.start(0)
+			n.start(early)
+			n.explains(0, "have not answered: "+n.files.Identities[late].NodeID+";", "paused at height 1")
+			n.keepalives(early, 0, 4)
+			if height := n.nodes[0].Height(); height > 0 {
+				t.Fatalf("the founder is at block %d, although a peer has not answered", height)
+			}
+			allow(t, n)
+			n.reach(0, 2)
+		})
+	}
+}
+
+// keepalives waits until node i has received a number of status messages from another node.
+func (n *testnet) keepalives(i, from, count int) {
+	n.t.Helper()
+	seen := map[time.Time]bool{}
+	n.until("the nodes exchange keepalives", func() bool {
+		if p := n.nodes[i].engine.Switch().Peers().Get(n.nodes[from].id); p != nil && keepalive.PeerStatusOf(p) != nil {
+			seen[keepalive.PeerStatusOf(p).At] = true
+		}
+		return len(seen) >= count
+	})
+}
+
+func TestUnlistedPeerGetsNoBlocks(t *testing.T) {
+	t.Parallel()
+	for _, blocks := range []ledger.Height{1, 5} { // consensus would send one block, and block sync more
+		n := newTestnet(t, 1)
+		stranger := n.stranger()
+		n.start(0)
+		n.reach(0, blocks)
+		n.stop(0)
+		noErrors(t, signer.PauseRestored(n.files.Home(0).ValidatorPauseFile()))
+		n.start(0)
+		n.start(stranger)
+		n.keepalives(stranger, 0, 8)
+		if height := n.nodes[stranger].engine.Chain.Height(); height > 0 {
+			t.Errorf("a node that no member lists has received %d blocks", height)
+		}
+		n.stop()
+	}
+}
+
+// Validators can be recovered one after another if each passes the voting check before the next is stopped.
+func TestVotingCheckAllowsTheNextStop(t *testing.T) {
+	t.Parallel()
+	n := newTestnet(t, 4)
+	n.startAll()
+	n.reach(0, 3)
+	for _, i := range []int{2, 3} {
+		n.stop(i)
+		n.reach(0, n.nodes[0].Height()+2)
+		n.forget(i)
+		n.start(i)
+		n.voting(i)
+	}
+	replica := n.start(n.stranger())
+	n.until("a node without voting power fails the check", func() bool {
+		return strings.Contains(strings.Join(replica.monitor.VotingProblems(), ""), "not in the validator set")
+	})
+}

@@ -1,0 +1,128 @@
+package validator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	sm "github.com/cometbft/cometbft/state"
+	"github.com/cometbft/cometbft/types"
+)
+
+// A validator with a third of the voting power normally knows that it has the latest block, because no block is
+// committed without it. A validator that has lost the record of its votes cannot reason that way: it may have signed
+// later blocks, and those may have changed the validator set. This file makes such a validator ask its peers instead.
+
+// peersWait is how long block sync waits for a silent peer, if the node has blocks. Voting is paused in any case, so this
+// only decides whether a late peer's blocks arrive through block sync or through consensus, which is slower.
+const peersWait = 5 * time.Second
+
+// share is a validator's part of the voting power.
+type share struct{ own, total int64 }
+
+// essential reports whether the others cannot commit a block without the validator.
+func (s share) essential() bool { return s.own > 0 && s.own >= s.total/3 }
+
+// commitsAlone reports whether the validator needs no other vote.
+func (s share) commitsAlone() bool { return 3*s.own > 2*s.total }
+
+func (v *Validator) shareIn(set *types.ValidatorSet) share {
+	if _, own := set.GetByAddress(v.engine.PubKey.Address()); own != nil {
+		return share{own.VotingPower, set.TotalVotingPower()}
+	}
+	return share{}
+}
+
+// standing is what the node knows about the end of the chain.
+type standing struct {
+	share            // by the local state
+	stale   bool     // the validator may have cast votes that it has no record of
+	height  int64    // of the local state
+	highest int64    // the greatest height that a connected peer reports; unverified
+	silent  []string // the configured peers that have not reported a height on a current connection
+}
+
+// endsSync reports whether consensus should start. `caughtUp` means that the connected peers supply no further blocks,
+// and `idle` is the time since the start or the latest block.
+func (s standing) endsSync(caughtUp bool, idle time.Duration) bool {
+	switch {
+	case !s.stale:
+		return caughtUp || s.essential()
+	case !s.commitsAlone():
+		return caughtUp
+	case len(s.silent) > 0 && idle < peersWait:
+		return false
+	case s.highest > s.height:
+		return caughtUp
+	}
+	// Consensus never repeats a withheld vote, so it must not start while a late answer could still allow the first block.
+	return s.height > 0 || len(s.silent) == 0
+}
+
+// isNewNetwork reports whether every peer has confirmed that no block exists.
+func (s standing) isNewNetwork() bool { return s.height == 0 && s.highest == 0 && len(s.silent) == 0 }
+
+// peerAhead reports whether the validator must take one peer's word that it is behind.
+func (s standing) peerAhead() bool { return s.stale && s.essential() && s.highest > s.height }
+
+// awaitsPeers reports whether only silent peers can have further blocks that the validator committed alone.
+func (s standing) awaitsPeers() bool {
+	return s.stale && s.commitsAlone() && len(s.silent) > 0 && !s.peerAhead()
+}
+
+func (v *Validator) standingAt(height int64, set *types.ValidatorSet) standing {
+	s := standing{share: v.shareIn(set), stale: v.signer.Stale(), height: height, silent: slices.Clone(v.o.Peers)}
+	for id, reported := range v.o.PeerHeights() {
+		s.highest = max(s.highest, int64(reported))
+		s.silent = slices.DeleteFunc(s.silent, func(other string) bool { return other == id })
+	}
+	return s
+}
+
+// staleStanding returns the current standing of a stale validator, and otherwise the zero value.
+func (v *Validator) staleStanding() standing {
+	if !v.signer.Stale() {
+		return standing{}
+	}
+	height := v.engine.Chain.Height()
+	set, err := v.engine.Chain.LoadValidators(height + 1)
+	if err != nil {
+		return standing{} // the store has failed or is closed, so the node is stopping
+	}
+	return v.standingAt(height, set)
+}
+
+// controlSync decides when the engine, which has not started, leaves block sync.
+func (v *Validator) controlSync() {
+	if len(v.o.Peers) == 0 {
+		v.signer.AllowFirstBlock()
+	} else if v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone() && v.guard.Floor().Height == 0 {
+		v.signer.PauseFirstBlock()
+	}
+	if v.signer.Stale() && len(v.o.Peers) > 0 {
+		v.engine.RequireSync()
+	}
+	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {
+		s := v.standingAt(state.LastBlockHeight, state.Validators)
+		if s.stale && s.isNewNetwork() {
+			v.signer.AllowFirstBlock()
+		}
+		return s.endsSync(caughtUp, idle)
+	})
+}
+
+// Unsure reports whether the chain seems to wait for this validator, but may have continued with votes that the
+// validator has no record of.
+func (v *Validator) Unsure() bool { return v.staleStanding().essential() }
+
+// Behind explains why a validator that is Unsure may lack blocks, or returns "".
+func (v *Validator) Behind() string {
+	switch s := v.staleStanding(); {
+	case s.peerAhead():
+		return fmt.Sprintf("a peer reports block %d, but this node is at block %d", s.highest, s.height)
+	case s.awaitsPeers():
+		return "newer blocks may exist, because these nodes in p2p.peers have not answered: " + strings.Join(s.silent, ", ")
+	}
+	return ""
+}
