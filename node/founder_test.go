@@ -94,6 +94,7 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 					t.Fatalf("without its peer, the founder went from block %d to %d, or calls itself up to date", restored, height)
 				}
 			}
+			n.until("a restored founder has left block sync", func() bool { return n.nodes[0].Height() == 0 || !n.nodes[0].engine.Syncing() })
 			n.start(second)
 			n.agree(top - 1)
 			if problems := n.nodes[0].monitor.VotingProblems(); len(problems) == 0 {

@@ -202,14 +202,16 @@ func (v *Validator) Paused() string {
 		return "voting is paused: " + err.Error()
 	}
 	reason, height := v.signer.Paused()
-	switch {
+	switch s := v.staleStanding(); {
 	case reason == "":
 		return ""
-	case v.staleStanding().peerAhead():
+	case s.peerAhead():
 		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
 	case reason == signer.FirstBlockReason:
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
 			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help`"
+	case s.commitsAlone() && len(v.o.Peers) == 0:
+		reason += "; if other nodes have joined since, add them to p2p.peers and restart this node, because they may have later blocks"
 	}
 	return fmt.Sprintf("voting is paused at height %d until a few blocks are committed without this validator: %s; "+
 		"if the network needs this vote, see `tally resume-votes --help`", height, reason)
