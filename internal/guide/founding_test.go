@@ -52,6 +52,9 @@ func TestFounding(t *testing.T) {
 			t.Errorf("%q is shown %d times, want %d", want.text, got, want.times)
 		}
 	}
+	if strings.Contains(out[strings.LastIndex(out, "withdraw"):], "unconfirmed") {
+		t.Error("the guide leaves the new member unconfirmed")
+	}
 	hashes := map[string]bool{}
 	for _, match := range regexp.MustCompile(`(?m)^ *hash +([0-9a-f]{64})$`).FindAllStringSubmatch(out, -1) {
 		hashes[match[1]] = true
