@@ -11,7 +11,7 @@ import (
 const environmentPrefix = "TALLY_"
 
 // reserved lists the TALLY_ variables that are not settings.
-var reserved = []string{"TALLY_HOME", "TALLY_PASSPHRASE", "TALLY_API_KEY", "TALLY_RPC", "TALLY_RPC_CA"}
+var reserved = []string{"TALLY_HOME", "TALLY_PASSPHRASE", "TALLY_API_KEY", "TALLY_RPC", "TALLY_RPC_CA", "TALLY_SIGNER_COMMAND"}
 
 // serviceVariable matches the variables that Kubernetes sets in every container for a service
 // named tally-something. No setting has such a suffix.
