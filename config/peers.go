@@ -30,8 +30,8 @@ func AddPeers(path string, peers []string) error {
 	if now, err := peersIn([]byte(changed)); err != nil || !slices.Equal(now, all) || len(changed) > MaxFileBytes {
 		return fmt.Errorf("config file %s: p2p.peers cannot be updated automatically: edit the file and set it to %s", path, tomlList(all))
 	}
-	if err := atomicfile.Write(path, 0o644, atomicfile.Bytes([]byte(changed))); err != nil {
-		return fmt.Errorf("write config file %s: %w", path, err)
+	if err := atomicfile.Replace(path, []byte(changed)); err != nil {
+		return fmt.Errorf("update p2p.peers: %w", err)
 	}
 	return nil
 }

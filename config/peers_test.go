@@ -96,3 +96,22 @@ func TestAddPeersRefuses(t *testing.T) {
 		t.Error("no file, and no error")
 	}
 }
+
+func TestAddPeersKeepsLinkAndMode(t *testing.T) {
+	target, link := filepath.Join(t.TempDir(), "private.toml"), filepath.Join(t.TempDir(), "config.toml")
+	if err := os.WriteFile(target, []byte("[p2p]\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(target, link); err != nil {
+		t.Fatal(err)
+	}
+	if err := AddPeers(link, []string{strings.Repeat("a", 40) + "@127.0.0.1:26656"}); err != nil {
+		t.Fatal(err)
+	}
+	if c, err := Load(target); err != nil || len(c.P2P.Peers) != 1 {
+		t.Errorf("the link's target has the peers %v: %v", c.P2P.Peers, err)
+	}
+	if info, err := os.Stat(link); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the file is no longer private: %v, %v", info, err)
+	}
+}

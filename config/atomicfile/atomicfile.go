@@ -5,6 +5,9 @@
 // renamed, and then the directory is synced. The temporary name is unique, so concurrent
 // writers do not disturb each other, and no existing file or link is ever opened for writing.
 // A killed process can leave a temporary file behind; see RemoveTemporary.
+//
+// A file that is replaced keeps its permissions and, as far as this user can set them, its owner
+// and group. A symbolic link is replaced by a new file; only Replace follows it.
 package atomicfile
 
 import (
@@ -24,7 +27,7 @@ const temporaryPrefix = ".tally-tmp-"
 
 var temporaryName = regexp.MustCompile(`^` + regexp.QuoteMeta(temporaryPrefix) + `[A-Z2-7]{26,}$`)
 
-// WriteFile durably creates or replaces the file at path. The umask applies to mode.
+// WriteFile durably creates or replaces the file at path. A new file gets mode, less the umask.
 func WriteFile(path string, mode fs.FileMode, data []byte) error {
 	if err := Write(path, mode, Bytes(data)); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -80,11 +83,18 @@ func WriteNew(path string, mode fs.FileMode, content func(io.Writer) error) erro
 func Install(path string, mode fs.FileMode, content func(io.Writer) error, install func(temporary, path string) error) error {
 	dir := filepath.Dir(path)
 	temporary := filepath.Join(dir, temporaryPrefix+rand.Text())
+	old := replaced(path)
+	if old != nil {
+		mode = 0o600 // the old file may be more private than mode
+	}
 	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
 	if err = content(file); err == nil {
+		if old != nil {
+			inherit(file, old)
+		}
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err == nil {

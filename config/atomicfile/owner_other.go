@@ -2,6 +2,7 @@
 
 package atomicfile
 
-import "os"
+import "io/fs"
 
-func chownLike(*os.File, os.FileInfo) error { return nil }
+// Owner returns -1 for both IDs, because this platform has none.
+func Owner(fs.FileInfo) (uid, gid int) { return -1, -1 }

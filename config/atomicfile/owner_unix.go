@@ -3,12 +3,12 @@
 package atomicfile
 
 import (
-	"os"
+	"io/fs"
 	"syscall"
 )
 
-// chownLike gives file the owner and group of model.
-func chownLike(file *os.File, model os.FileInfo) error {
-	owner := model.Sys().(*syscall.Stat_t)
-	return file.Chown(int(owner.Uid), int(owner.Gid))
+// Owner returns the IDs of a file's owner and group.
+func Owner(info fs.FileInfo) (uid, gid int) {
+	stat := info.Sys().(*syscall.Stat_t)
+	return int(stat.Uid), int(stat.Gid)
 }

@@ -1,35 +1,117 @@
 package atomicfile
 
 import (
+	"errors"
 	"fmt"
-	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
 
-// Replace durably replaces the content of an existing file, and keeps its owner, group and permissions. If path is
-// a symbolic link, Replace changes the link's target. It fails if this user cannot give a file that owner and group.
+// maxLinks limits a chain of symbolic links, as Linux does.
+const maxLinks = 40
+
+const groupBits, otherBits fs.FileMode = 0o070, 0o007
+
+// Replace is WriteFile for an existing file that an operator maintains. If path is a symbolic link that passes
+// CheckLink, Replace changes the link's target. It fails if the file's owner or group would lose access.
 func Replace(path string, data []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return err
 	}
-	old, err := os.Stat(target)
+	if err := CheckLink(path); err != nil {
+		return err
+	}
+	old, err := os.Lstat(target)
 	if err != nil {
 		return err
 	}
-	err = Write(target, 0o600, func(to io.Writer) error {
-		file := to.(*os.File)
-		if err := chownLike(file, old); err != nil {
-			return fmt.Errorf("keep its owner and group: %w", err)
-		}
-		if err := file.Chmod(old.Mode().Perm()); err != nil {
+	err = Install(target, 0o600, Bytes(data), func(temporary, target string) error {
+		written, err := os.Lstat(temporary)
+		if err != nil {
 			return err
 		}
-		return Bytes(data)(file)
+		if locksOut(old, written) {
+			return errors.New("cannot keep its owner and group: run the command as its owner or as root")
+		}
+		return os.Rename(temporary, target)
 	})
 	if err != nil {
 		return fmt.Errorf("replace %s: %w", path, err)
 	}
 	return nil
+}
+
+// locksOut reports whether the owner or group of the old file may be unable to read its replacement.
+func locksOut(old, written fs.FileInfo) bool {
+	const othersRead = 0o004
+	oldUser, oldGroup := Owner(old)
+	user, group := Owner(written)
+	lostUser := oldUser != user && oldUser != 0
+	lostGroup := oldGroup != group && oldGroup != 0 && old.Mode()&groupBits != 0
+	return (lostUser || lostGroup) && written.Mode()&othersRead == 0
+}
+
+// CheckLink fails if this process runs as root, and path is or leads to another user's symbolic link whose final
+// target does not belong to that user. By writing through such a link, root would lend that user its privileges.
+func CheckLink(path string) error {
+	if os.Geteuid() != 0 {
+		return nil
+	}
+	targetOwner := -1
+	if target, err := os.Stat(path); err == nil {
+		targetOwner, _ = Owner(target)
+	}
+	for range maxLinks {
+		link, err := os.Lstat(path)
+		if err != nil || link.Mode()&fs.ModeSymlink == 0 {
+			return nil // the caller's own access reports the error
+		}
+		next, err := os.Readlink(path)
+		if err != nil {
+			return err
+		}
+		if user, _ := Owner(link); user != 0 && user != targetOwner {
+			return fmt.Errorf("root does not follow the symbolic link %s, because its owner, user %d, does not own its target %s: "+
+				"run the command as that user or, if you trust the link, give it to root with chown -h", path, user, next)
+		}
+		if !filepath.IsAbs(next) {
+			dir, _ := filepath.Split(path)
+			next = dir + next // Join would resolve ".." without regard to links
+		}
+		path = next
+	}
+	return fmt.Errorf("%s: too many levels of symbolic links", path)
+}
+
+// replaced returns the file whose owner and permissions a write to path keeps, or nil if there is none. In a
+// directory such as /tmp, anyone could have created the file in order to own its replacement.
+func replaced(path string) fs.FileInfo {
+	old, err := os.Lstat(path)
+	if err != nil || !old.Mode().IsRegular() {
+		return nil
+	}
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return nil
+	}
+	user, _ := Owner(old)
+	dirOwner, _ := Owner(dir)
+	if dir.Mode()&fs.ModeSticky != 0 && user != os.Geteuid() && user != dirOwner {
+		return nil
+	}
+	return old
+}
+
+// inherit gives file the owner, group and permissions of old, as far as this user and the file system can. If the
+// group cannot be kept, the new group gets only the permissions that every user had.
+func inherit(file *os.File, old fs.FileInfo) {
+	user, group := Owner(old)
+	mode := old.Mode().Perm()
+	if file.Chown(-1, group) != nil {
+		mode = mode&^groupBits | (mode&otherBits)<<3
+	}
+	_ = file.Chmod(mode)     // some file systems have no modes
+	_ = file.Chown(user, -1) // only root can give a file away
 }
