@@ -190,7 +190,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within 7 days"
-          description: "The node stops before the disk is full. Free some space, enable pruning with `storage.keep`, or move the home directory to a larger disk."
+          description: "The node stops before the disk is full. Free some space, or move the home directory to a larger disk. Enabling pruning with `storage.keep` frees nothing for one retention period, so only a short retention helps soon."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/TROUBLESHOOTING.md#disk-space
 
       - alert: TallystickStateLarge

@@ -100,7 +100,8 @@ func (n *Node) openSnapshots() (err error) {
 	keep, _ := config.ParseKeep(c.Storage.Keep) // validated
 	n.snapshots, err = snapshot.NewKeeper(snapshot.Options{
 		Dir: n.home.SnapshotsDir(), Interval: c.Snapshot.Interval, Network: n.Network(), Store: n.data.Ledger,
-		Base: func() ledger.Height { return ledger.Height(chain.Base()) }, Pruned: keep != config.Keep{},
+		Base:      func() ledger.Height { return ledger.Height(chain.Base()) },
+		Retention: snapshot.Retention{Keep: keep, Headers: chainproof.HeadersFor(g.Doc.ConsensusParams.Evidence)},
 		Prove: func(ctx context.Context, height ledger.Height) (*chainproof.Proof, error) {
 			if err := n.data.Index.WaitHeight(ctx, height+2); err != nil {
 				return nil, err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -21,11 +20,6 @@ import (
 )
 
 const (
-	// minKept is the number of recent snapshots to keep. A joining node may still be fetching the second
-	// newest.
-	minKept = 2
-	// A node that prunes keeps enough snapshots to divide its retained blocks into pruneSteps parts.
-	pruneSteps = 4
 	// restFactor is the ratio of idle time to working time, which leaves most of the CPU to consensus. At this
 	// ratio, a snapshot of a million accounts takes about ten seconds.
 	restFactor = 5
@@ -52,9 +46,8 @@ type Options struct {
 	// Base returns the node's first block. If that height is above 1, the snapshot at that height is kept,
 	// because lost data can only be rebuilt from that snapshot.
 	Base func() ledger.Height
-	// Pruned is set if the node prunes. The Keeper then keeps extra snapshots, because pruning can only advance
-	// to a snapshot's height.
-	Pruned bool
+	// Retention decides which older snapshots are kept, because pruning can only advance to a snapshot's height.
+	Retention Retention
 	// CheckSpace returns an error if the disk is too full to continue.
 	CheckSpace func() error
 	Log        *slog.Logger
@@ -66,6 +59,8 @@ type Keeper struct {
 	Options
 	pinned chan *store.Pinned // capacity 1
 	chunks atomic.Int64       // written for the snapshot in progress
+
+	announced ledger.Height // Pruning.Below, as last logged; owned by Run
 
 	mu      sync.Mutex
 	last    ledger.UnixTime // the previous block's time; mu
@@ -190,6 +185,7 @@ func (k *Keeper) TakeNow(ctx context.Context, progress func(string)) (name strin
 func (k *Keeper) Run(ctx context.Context) {
 	defer k.close()
 	for {
+		k.announcePruning()
 		select {
 		case <-ctx.Done():
 			return
@@ -236,7 +232,7 @@ func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 	k.Log.Info("took a snapshot", "height", s.Height, "keys", s.Keys, "bytes", s.Bytes, "took", time.Since(began).Round(time.Millisecond))
 	k.mu.Lock()
 	var old []*Snapshot
-	k.all, old = k.partition(append(k.all[:len(k.all):len(k.all)], s))
+	k.all, old = k.Retention.partition(append(k.all[:len(k.all):len(k.all)], s), k.Base())
 	k.mu.Unlock()
 	for _, s := range old {
 		err = errors.Join(err, Remove(s.Dir))
@@ -244,28 +240,15 @@ func (k *Keeper) take(ctx context.Context, p *store.Pinned) error {
 	return err
 }
 
-// partition separates the snapshots to keep from the obsolete ones.
-func (k *Keeper) partition(all []*Snapshot) (keep, obsolete []*Snapshot) {
-	const never = ledger.Height(math.MaxInt64)
-	base, top := k.Base(), all[len(all)-1].Height
-	next, spacing := base, never
-	if k.Pruned {
-		spacing = max(1, (top-base)/pruneSteps)
+// announcePruning logs the next removal of old blocks, if it has changed.
+func (k *Keeper) announcePruning() {
+	if !k.Retention.prunes() {
+		return
 	}
-	if base <= 1 { // lost data can be rebuilt from genesis
-		next = spacing
+	if next := k.Retention.NextPruning(k.All(), k.Base()); next != nil && next.Below != k.announced {
+		k.announced = next.Below
+		k.Log.Info("next pruning: " + next.String())
 	}
-	for i, s := range all {
-		switch {
-		case i >= len(all)-minKept:
-			keep = append(keep, s)
-		case s.Height >= next:
-			keep, next = append(keep, s), min(never, s.Height+spacing)
-		default:
-			obsolete = append(obsolete, s)
-		}
-	}
-	return keep, obsolete
 }
 
 // afterChunk returns a function that counts a chunk, checks the free disk space and yields the CPU.

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/node/storage/disk"
 )
 
@@ -28,7 +27,7 @@ func diskSpace(e *evidence) []Finding {
 	if !e.spareKnown {
 		return nil
 	}
-	remedy := "free some disk space or move the home directory to a larger disk, and consider pruning with `storage.keep`"
+	remedy := "free some disk space or move the home directory to a larger disk (enabling pruning with `storage.keep` frees nothing for one retention period: see docs/PRUNING.md)"
 	if e.spareBytes == 0 {
 		return []Finding{{Severity: Failure, Problem: "the disk containing " + e.home.DataDir() + " is full, except for the node's reserve",
 			Cost: "the node has stopped, or will stop within seconds, to protect its databases", Remedy: remedy + "; then start the node again. No data has been lost"}}
@@ -68,10 +67,4 @@ func (e *evidence) diskDays() (left float64, known bool) {
 	}
 	growth := min(float64(all)/float64(blocks), maxGrowthFactor) * float64(recent) / (period.Hours() / 24)
 	return float64(e.spareBytes) / growth, true
-}
-
-// mayBePruning reports whether a node of the given age may have started to prune blocks.
-func (e *evidence) mayBePruning(age time.Duration) bool {
-	keep, _ := config.ParseKeep(e.settings.Storage.Keep)
-	return keep.Blocks > 0 || keep.Period > 0 && age > keep.Period
 }

@@ -32,6 +32,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
 	"github.com/tallystick/tallystick/node/storage/disk"
+	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/node/validator"
 )
 
@@ -68,8 +69,9 @@ type Report struct {
 	DiskDays *float64  `json:"diskDays"` // estimated days until the disk is full; null if unknown
 	Findings []Finding `json:"findings"` // most severe first; empty for a healthy node
 
-	Support *upgrade.Support `json:"support,omitempty"` // omitted unless the node is running and responds
-	State   *StateSize       `json:"state,omitempty"`   // omitted unless the node is running and serves metrics
+	Support *upgrade.Support  `json:"support,omitempty"` // omitted unless the node is running and responds
+	State   *StateSize        `json:"state,omitempty"`   // omitted unless the node is running and serves metrics
+	Pruning *snapshot.Pruning `json:"pruning,omitempty"` // the next removal of old blocks; omitted if none is known
 }
 
 // Options configure Examine. The zero value is valid.
@@ -98,6 +100,7 @@ type evidence struct {
 	stores     []damage
 	stored     storedChain // only meaningful if the node is stopped
 	archive    archiveState
+	pruning    *snapshot.Pruning // nil if none is known
 	responses
 }
 
@@ -154,7 +157,8 @@ func Examine(ctx context.Context, home nodehome.Dir, o Options) (*Report, error)
 	}
 	space, known := disk.SpaceOf(home.DataDir())
 	e.spareBytes, e.spareKnown = space.Spare(), known
-	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support, State: e.stateSize()}
+	e.pruning = e.nextPruning()
+	r := &Report{Home: string(home), Running: e.running, Findings: []Finding{}, Support: e.support, State: e.stateSize(), Pruning: e.pruning}
 	if e.status != nil {
 		r.Height = e.status.Height
 	}
@@ -203,6 +207,9 @@ func (r *Report) Text() string {
 	fmt.Fprintf(&t, "The node in %s %s.\n", r.Home, state)
 	if r.DiskDays != nil {
 		fmt.Fprintf(&t, "At the recent growth rate, its disk will be full in %s.\n", formatDays(*r.DiskDays))
+	}
+	if r.Pruning != nil {
+		fmt.Fprintf(&t, "Pruning: %s.\n", r.Pruning)
 	}
 	if r.Running {
 		fmt.Fprintf(&t, "Memory: %s.\n", r.State.text())

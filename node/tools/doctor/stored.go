@@ -16,6 +16,7 @@ import (
 
 // storedChain is the chain state read from a stopped node's databases.
 type storedChain struct {
+	base        ledger.Height // of the first block
 	height      ledger.Height // of the last block
 	heightKnown bool
 	protocol    uint64          // the active version; 0 if unknown
@@ -29,7 +30,7 @@ type storedChain struct {
 // keys and genesis) report the cause.
 func readStoredChain(home nodehome.Dir) (s storedChain) {
 	var err error
-	s.height, err = lastBlock(home)
+	s.base, s.height, err = storedBlocks(home)
 	s.heightKnown = err == nil
 	_ = store.Inspect(home.LedgerDir(), func(state ledger.Reader) (err error) {
 		if s.protocol, err = ledger.ReadProtocol(state); err != nil {
@@ -56,17 +57,18 @@ func readStoredChain(home nodehome.Dir) (s storedChain) {
 	return s
 }
 
-// lastBlock returns the height of the block store, which is 0 if the store is missing.
-func lastBlock(home nodehome.Dir) (height ledger.Height, err error) {
+// storedBlocks returns the first and last heights of the block store, which are 0 if the store is missing.
+func storedBlocks(home nodehome.Dir) (base, height ledger.Height, err error) {
 	if !datadir.HasBlockStore(home) {
-		return 0, nil
+		return 0, 0, nil
 	}
 	err = pebbledb.Inspect(comet.BlockDB, home.DataDir(), func(db *pebbledb.DB) (err error) {
 		defer pebbledb.Recover(&err, "read the height of the block store")
-		height = ledger.Height(cometstore.LoadBlockStoreState(comet.NewDB(comet.BlockDB, db)).Height)
+		state := cometstore.LoadBlockStoreState(comet.NewDB(comet.BlockDB, db))
+		base, height = ledger.Height(state.Base), ledger.Height(state.Height)
 		return nil
 	})
-	return height, err
+	return base, height, err
 }
 
 // votingPowers returns the members' powers. On a network without members, it returns the genesis

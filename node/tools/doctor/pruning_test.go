@@ -1,0 +1,33 @@
+package doctor
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/node/storage/snapshot"
+)
+
+// The disk keeps filling while pruning waits for its first snapshot to expire.
+func TestPruningThatWasEnabledLate(t *testing.T) {
+	now := time.Now()
+	for _, test := range []struct {
+		keep    string
+		next    snapshot.Pruning
+		started bool
+	}{
+		{"90d", snapshot.Pruning{AtTime: now.Add(89 * day)}, false},
+		{"90d", snapshot.Pruning{AtTime: now.Add(22 * day)}, true},
+		{"1000 blocks", snapshot.Pruning{Below: 4990, AtHeight: 5990}, false},
+		{"1000 blocks", snapshot.Pruning{Below: 4250, AtHeight: 5250}, true},
+	} {
+		e := &evidence{now: now, pruning: &test.next, stored: storedChain{height: 5000, heightKnown: true}}
+		e.settings.Storage.Keep = test.keep
+		if got := e.mayBePruning(365 * day); got != test.started {
+			t.Errorf("%+v: started: %v", test, got)
+		}
+		if text := (&Report{Pruning: e.pruning}).Text(); !strings.Contains(text, e.pruning.String()) {
+			t.Error(text)
+		}
+	}
+}
