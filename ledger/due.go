@@ -47,8 +47,8 @@ func (s *state) setDue(id dueID, there bool) {
 func (s *state) reached(at UnixTime) bool { return at <= s.time }
 
 // processDue processes the items that are due at the block time, before the block's transactions. Due items
-// cannot be refused. The cost is proportional to the number of due items plus the number of deleted schedule
-// entries, counting only deletions since the last block that had a due item.
+// cannot be refused. The cost is proportional to the number of due items, provided that the reader's Scan does
+// not step over deleted schedule entries. Package store keeps the schedule in memory for that reason.
 func (s *state) processDue() {
 	from := s.dueFromTable.get(s, single{})
 	var after []byte

@@ -90,7 +90,7 @@ func finishBatch(p *history, next head, plan *plan) error {
 // CometBFT learns the height from Info and does not replay the block. A crash between the write
 // and the sync leaves either height, intact.
 //
-// Later steps only update memory: the tree and the published height. Open rebuilds
+// Later steps only update memory: the tree, the live keys and the published height. Open rebuilds
 // them from disk.
 //
 // After a write error, the batch may or may not have persisted, so the store becomes unusable.
@@ -106,6 +106,10 @@ func (s *Store) write(p *history, r *record, st *Staged) error {
 		// version.
 		return s.fail(pending, fmt.Errorf("store %s: height %d is written, but its Merkle tree could not be updated: %w: %w", s.dir, r.height, ErrUnusable, err))
 	}
+	for _, c := range st.plan.live {
+		s.live.apply(c)
+	}
+	s.live.publish()
 	return nil
 }
 

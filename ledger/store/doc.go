@@ -27,6 +27,6 @@
 //	staged, err := s.Stage(result.Changes) // staged.Root() is the next root
 //	err = s.Commit(block.Height, block.Time, staged)
 //
-// Only one process may have a store open. The package does not log, interpret keys or values, or
+// Only one process may have a store open. The package does not log, interpret values, or
 // start goroutines that outlive a call. disk.go specifies the format.
 package store

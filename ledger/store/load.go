@@ -29,12 +29,14 @@ func (s *Store) load() error {
 		return fmt.Errorf("height %d: %w", h.height, err)
 	}
 	s.history.Store(&history{head: h, records: records})
+	s.live = newLiveKeys()
 	if s.tree, err = s.rebuild(h.height); err != nil {
 		return fmt.Errorf("height %d: %w: %s", h.height, err, remedy)
 	}
 	if got := s.tree.Root(); got != h.root {
 		return fmt.Errorf("height %d: the table has the root %x, but %x was committed: the table is damaged: %s", h.height, got, h.root, remedy)
 	}
+	s.live.publish()
 	return nil
 }
 
@@ -106,7 +108,7 @@ type row struct{ key, value []byte }
 // chunkRows is the number of rows per batch that the table reader sends to the tree builder.
 const chunkRows = 1024
 
-// rebuild builds the tree from the table, while a separate goroutine reads the next rows.
+// rebuild builds the tree and the live keys from the table, while a separate goroutine reads the next rows.
 func (s *Store) rebuild(h ledger.Height) (*smt.Tree, error) {
 	chunks, stop := make(chan []row, 4), make(chan struct{})
 	var readErr error // set before chunks is closed
@@ -134,7 +136,9 @@ func (s *Store) readTable(chunks chan<- []row, stop <-chan struct{}) error {
 	for it.Valid() {
 		chunk := make([]row, 0, chunkRows)
 		for ; it.Valid() && len(chunk) < chunkRows; it.Next() {
-			chunk = append(chunk, row{it.Key()[1:], it.Value()})
+			r := row{it.Key()[1:], it.Value()}
+			s.live.apply(ledger.Change{Key: r.key, Value: r.value})
+			chunk = append(chunk, r)
 		}
 		select {
 		case chunks <- chunk:

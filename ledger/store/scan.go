@@ -3,8 +3,6 @@ package store
 import (
 	"bytes"
 	"fmt"
-
-	dbm "github.com/cosmos/cosmos-db"
 )
 
 // Scan calls `visit` for each key that starts with the prefix and is greater than `after`, in ascending order,
@@ -12,8 +10,9 @@ import (
 // first key; an empty prefix matches every key. The callback may retain its arguments but must not modify them.
 // It may use the store but must not close it.
 //
-// Scan reads the disk sequentially, bypasses the cache and does not block commits. For an earlier
-// height, it loads all undo records above that height and compares each key against each record.
+// Scan does not block commits. It reads the disk sequentially and bypasses the cache, except within
+// shortLivedPrefixes. For an earlier height, it loads all undo records above that height and compares each key
+// against each record.
 func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) error {
 	s := v.store
 	if !s.inUse.TryRLock() {
@@ -24,7 +23,7 @@ func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) er
 	if v.height == 0 || bytes.Compare(start, end) >= 0 {
 		return s.history.Load().failed
 	}
-	table, err := s.db.Iterator(start, end) // an iterator reads a snapshot
+	table, err := v.iterator(prefix, start, end)
 	if err != nil {
 		return fmt.Errorf("store %s: scan: %w", s.dir, err)
 	}
@@ -45,10 +44,28 @@ func (v *View) Scan(prefix, after []byte, visit func(key, value []byte) bool) er
 	return nil
 }
 
+// tableIterator reads a snapshot of the table, in ascending order of database key.
+type tableIterator interface {
+	Valid() bool
+	Next()
+	Key() []byte
+	Value() []byte
+	Error() error
+	Close() error
+}
+
+// iterator opens a range of database keys, whose state keys all have the given prefix.
+func (v *View) iterator(prefix, start, end []byte) (tableIterator, error) {
+	if shortLived(prefix) {
+		return v.store.live.iterator(v, start, end), nil
+	}
+	return v.store.db.Iterator(start, end)
+}
+
 // merge iterates over the table and undo records in key order. If several sources have a key, the
 // undo record with the lowest height wins, and the table has the lowest priority.
 type merge struct {
-	table dbm.Iterator
+	table tableIterator
 	row   []byte   // the table's current key; nil at its end
 	undos []cursor // ascending by height
 	end   []byte   // exclusive upper bound; empty if there is none

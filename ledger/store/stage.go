@@ -31,6 +31,7 @@ type plan struct {
 	batch dbm.Batch // the changes of the table
 	undo  *undo
 	keys  filter
+	live  []ledger.Change // those of short-lived keys
 }
 
 // Stage computes the result of applying changes to the latest state, without modifying the store. The
@@ -142,6 +143,9 @@ func (s *Store) plan(base *View, changes []ledger.Change) (*plan, error) {
 		}
 		p.undo.add(c.Key, old)
 		p.keys.add(s.hash(c.Key))
+		if shortLived(c.Key) {
+			p.live = append(p.live, c)
+		}
 	}
 	if len(p.undo.raw) > maxUndoBytes {
 		return p, fmt.Errorf("the undo record has %d bytes: the limit is %d", len(p.undo.raw), maxUndoBytes)

@@ -92,6 +92,7 @@ type Store struct {
 	seed  maphash.Seed // of the undo records' Bloom filters
 	cache *cache
 	tree  *smt.Tree
+	live  *liveKeys
 	undos undoMemory
 
 	history  atomic.Pointer[history] // replaced under commitMu, read freely

@@ -1,0 +1,79 @@
+package store
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"github.com/google/btree"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// shortLivedPrefixes name the tables that are scanned although most of their keys are soon deleted: the schedule, which
+// every block scans, and the allowances. A database iterator steps over each deleted key until a compaction drops it,
+// which may never happen on a quiet network. The store therefore scans these tables in memory.
+var shortLivedPrefixes = [][]byte{[]byte("due/"), []byte("allowance/")}
+
+func shortLived(key []byte) bool {
+	return slices.ContainsFunc(shortLivedPrefixes, func(prefix []byte) bool { return bytes.HasPrefix(key, prefix) })
+}
+
+// liveKeys is the ordered set of the short-lived keys in the table, in their database form. Like the Merkle tree, it is
+// rebuilt by Open and changed only by a commit.
+type liveKeys struct {
+	next      *btree.BTreeG[string]                // owned by Open, then guarded by commitMu
+	published atomic.Pointer[btree.BTreeG[string]] // an immutable copy, which shares unchanged nodes with next
+}
+
+func newLiveKeys() *liveKeys {
+	const degree = 16
+	return &liveKeys{next: btree.NewOrderedG[string](degree)}
+}
+
+// apply records a change of any state key. Scans see it after the next call to publish.
+func (l *liveKeys) apply(c ledger.Change) {
+	if !shortLived(c.Key) {
+		return
+	}
+	if key := string(tableKey(c.Key)); c.Value == nil {
+		l.next.Delete(key)
+	} else {
+		l.next.ReplaceOrInsert(key)
+	}
+}
+
+func (l *liveKeys) publish() { l.published.Store(l.next.Clone()) }
+
+// liveIterator is a tableIterator over a snapshot of liveKeys. It reads the values from a view.
+type liveIterator struct {
+	keys     *btree.BTreeG[string]
+	view     *View
+	key, end string // key is empty at the end of the range
+	err      error
+}
+
+func (l *liveKeys) iterator(v *View, start, end []byte) *liveIterator {
+	it := &liveIterator{keys: l.published.Load(), view: v, end: string(end)}
+	it.seek(string(start))
+	return it
+}
+
+func (it *liveIterator) seek(from string) {
+	it.key = ""
+	it.keys.AscendRange(from, it.end, func(key string) bool {
+		it.key = key
+		return false
+	})
+}
+
+func (it *liveIterator) Valid() bool  { return it.key != "" && it.err == nil }
+func (it *liveIterator) Next()        { it.seek(it.key + "\x00") }
+func (it *liveIterator) Key() []byte  { return []byte(it.key) }
+func (it *liveIterator) Error() error { return it.err }
+func (it *liveIterator) Close() error { return nil }
+
+func (it *liveIterator) Value() (value []byte) {
+	value, it.err = it.view.Get(it.Key()[1:])
+	return value
+}
