@@ -81,6 +81,9 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	if top.Compare(q.To) < 0 {
 		q.To = top
 	}
+	if base := x.Base(); base > 0 && q.From.Height <= base { // the iterator would step over every pruned key
+		q.From = ledger.FirstPlace(base + 1)
+	}
 	prefix := q.prefix()
 	start, end := slices.Concat(prefix, position(q.From)), slices.Concat(prefix, position(q.To), []byte{0})
 	if bytes.Compare(start, end) >= 0 {

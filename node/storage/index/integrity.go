@@ -84,6 +84,9 @@ func (x *Index) begin(o Options, mayLackKeys bool) error {
 	}
 	if raw == nil || mayLackKeys {
 		found, err := x.count(m.Counts)
+		if err == nil {
+			err = x.correctTxCount(&m, found[spaceTx])
+		}
 		if err != nil {
 			return &damageError{fmt.Sprintf("in the index database, the keys cannot be read: %v", err)}
 		}

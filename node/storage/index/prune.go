@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -164,16 +165,17 @@ func (p *pruner) states(height ledger.Height) error {
 	return errors.Join(problems...)
 }
 
-// removeSuperseded removes the entries of one balance, account or asset up to a height, except the last entry.
+// removeSuperseded removes the previous entry of a balance, account or asset, if it has an entry at this height. All
+// earlier entries have been pruned, and a further step of the iterator would pass every one of them.
 func (p *pruner) removeSuperseded(subject []byte, height ledger.Height) (err error) {
 	superseded := false
 	for it := range scan(p.index.db.ReverseIterator, subject, slices.Concat(subject, height8(height+1)), &err) {
 		if superseded {
-			if err := p.remove(append([]byte{}, it.Key()...)); err != nil {
-				return err
-			}
+			return p.remove(it.Key())
 		}
-		superseded = true
+		if superseded = bytes.HasSuffix(it.Key(), height8(height)); !superseded {
+			break
+		}
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"slices"
 
 	dbm "github.com/cosmos/cosmos-db"
 	"github.com/ethereum/go-ethereum/rlp"
@@ -53,6 +52,7 @@ type writer struct {
 	db      dbm.DB // does not include this block yet
 	counts  keyCounts
 	unspent uint64
+	first   map[crypto.Hash]int // each transaction's first index in the block; nil until locate needs it
 	err     error
 
 	key      []byte       // buffer for the current key
@@ -119,30 +119,6 @@ func (w *writer) transaction(b *ledger.ExecutedBlock, i int) {
 	w.subjects.accounts = append(w.subjects.accounts, tx.Sender)
 	w.applyEvents(result.Events)
 	w.history(place)
-}
-
-// locate records the chain position of transaction i. Dishonest validators could include a transaction again if
-// it did not spend its nonce. In that case, locate records the inclusion that spent the nonce or, if none did,
-// the first inclusion.
-func (w *writer) locate(b *ledger.ExecutedBlock, i int, at []byte) {
-	hash, spends := b.Txs[i].Hash, b.Results[i].Code.SpendsNonce()
-	k := w.at(spaceTx, hash[:])
-	if !spends {
-		w.unspent++
-	}
-	if w.unspent == 0 {
-		w.set(k, at)
-		return
-	}
-	known, err := w.db.Has(k)
-	w.err = cmp.Or(w.err, err)
-	known = known || slices.ContainsFunc(b.Txs[:i], func(tx *ledger.Tx) bool { return tx.Hash == hash })
-	switch {
-	case !known:
-		w.set(k, at)
-	case spends:
-		w.writes.set(k, at) // overwrites a key that is already counted
-	}
 }
 
 // apply applies an event to accounts, assets and balances.

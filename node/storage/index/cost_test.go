@@ -1,0 +1,144 @@
+package index
+
+import (
+	"bytes"
+	"testing"
+
+	dbm "github.com/cosmos/cosmos-db"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// metered counts lookups, and the deleted keys that iterators pass if the database is never compacted.
+type metered struct {
+	dbm.DB
+	deleted         table
+	lookups, passed int
+}
+
+func (m *metered) Has(key []byte) (bool, error) {
+	m.lookups++
+	return m.DB.Has(key)
+}
+
+func (m *metered) Get(key []byte) ([]byte, error) {
+	m.lookups++
+	return m.DB.Get(key)
+}
+
+func (m *metered) Iterator(start, end []byte) (dbm.Iterator, error) {
+	it, err := m.DB.Iterator(start, end)
+	return meteredIterator{it, m, false}, err
+}
+
+func (m *metered) ReverseIterator(start, end []byte) (dbm.Iterator, error) {
+	it, err := m.DB.ReverseIterator(start, end)
+	return meteredIterator{it, m, true}, err
+}
+
+type meteredIterator struct {
+	dbm.Iterator
+	db      *metered
+	reverse bool
+}
+
+func (it meteredIterator) Close() error {
+	start, end := it.Domain()
+	if it.Valid() && it.reverse {
+		start = it.Key()
+	} else if it.Valid() {
+		end = it.Key()
+	}
+	for k := range it.db.deleted {
+		if bytes.Compare(start, []byte(k)) <= 0 && bytes.Compare([]byte(k), end) < 0 {
+			it.db.passed++
+		}
+	}
+	return it.Iterator.Close()
+}
+
+// indexOf opens an index in dir, and writes the blocks. The caller closes it.
+func indexOf(t *testing.T, dir string, c *chain, blocks ...*ledger.ExecutedBlock) *Index {
+	t.Helper()
+	x, err := Open(dir, c.options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range blocks {
+		if err := x.write(b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return x
+}
+
+func TestOnlyUnspentTransactionsAreLookedUp(t *testing.T) {
+	c := newChain(t, 1)
+	x := indexOf(t, t.TempDir(), c)
+	defer x.Close()
+	db := &metered{DB: x.db}
+	x.db = db
+	first := c.payments(1, 50)
+	first.Results[0] = ledger.TxResult{Code: ledger.CodeUnauthorized}
+	for _, b := range []*ledger.ExecutedBlock{first, c.payments(2, 50)} {
+		if err := x.write(b); err != nil || db.lookups != 1 {
+			t.Errorf("%d lookups up to block %d: %v", db.lookups, b.Height, err)
+		}
+	}
+}
+
+// A transaction that is included again neither looks like damage nor hides the loss of any key.
+func TestRecountAfterRepeatedInclusion(t *testing.T) {
+	c := newChain(t, 1)
+	first, second := c.payments(1, 3), c.payments(2, 1)
+	second.Txs[0] = first.Txs[0]
+	first.Results[0], first.Results[1] = ledger.TxResult{Code: ledger.CodeUnauthorized}, ledger.TxResult{Code: ledger.CodeUnauthorized}
+	for lost := range len(first.Txs) + 1 {
+		dir, want := t.TempDir(), ledger.Height(2)
+		if err := indexOf(t, dir, c, first, second).Close(); err != nil {
+			t.Fatal(err)
+		}
+		edit(t, dir, func(db dbm.DB) error {
+			if lost == len(first.Txs) {
+				return nil
+			}
+			want = 0 // the index is rebuilt
+			return db.Delete(key(spaceTx, first.Txs[lost].Hash[:]))
+		})
+		x := indexOf(t, dir, c)
+		if err := x.Close(); err != nil || x.Height() != want {
+			t.Errorf("without transaction %d: height %d, want %d: %v", lost, x.Height(), want, err)
+		}
+	}
+}
+
+func TestPruningAndHistoriesPassNoDeletedKeys(t *testing.T) {
+	c := newChain(t, 41)
+	for range 30 {
+		c.grow()
+	}
+	x := indexOf(t, t.TempDir(), c)
+	defer x.Close()
+	if err := x.catchUp(t.Context(), c); err != nil {
+		t.Fatal(err)
+	}
+	all, db, account := dump(t, x.db), &metered{DB: x.db, deleted: table{}}, c.keys[0].Address()
+	x.db = db
+	x.pruneTo.Store(25)
+	for x.Base() < 25 {
+		if _, err := x.prune(); err != nil || db.passed > 0 {
+			t.Fatalf("pruning block %d passed %d deleted keys: %v", x.Base(), db.passed, err)
+		}
+		kept := dump(t, db.DB)
+		for k := range all {
+			if _, ok := kept[k]; !ok {
+				db.deleted[k] = nil
+			}
+		}
+		for _, descending := range []bool{false, true} {
+			if _, err := x.Places(Query{Account: &account, To: ledger.LastPlace(30), Descending: descending, Limit: 1000}); err != nil || db.passed > 0 {
+				t.Fatalf("a history passed %d deleted keys: %v", db.passed, err)
+			}
+		}
+	}
+}
