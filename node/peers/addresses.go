@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,19 +24,24 @@ import (
 // addresses resolves peers. It looks up a peer's name on every dial, and stores the last address that
 // answered, so that the network reconnects during a DNS outage.
 type addresses struct {
-	file string
-	log  *slog.Logger
+	file    string
+	log     *slog.Logger
+	resolve func(ctx context.Context, address string) ([]netip.AddrPort, error)
 
 	mu   sync.Mutex
 	last map[p2p.ID]netip.AddrPort // guarded by mu
 }
 
-// lookupTime limits a DNS lookup, after which the last known address is used.
-const lookupTime = time.Second
+const (
+	// lookupTimeout limits a DNS lookup. It allows for several silent name servers and search domains.
+	lookupTimeout = time.Minute
+	// lookupPatience is how often the last known address is tried while a lookup is pending.
+	lookupPatience = time.Second
+)
 
 // loadAddresses reads the stored addresses. An unreadable file is ignored and later overwritten.
 func loadAddresses(file string, log *slog.Logger) *addresses {
-	a := &addresses{file: file, log: log}
+	a := &addresses{file: file, log: log, resolve: lookUp}
 	data, err := textfile.Read(file, textfile.MaxBytes)
 	if err == nil {
 		err = jsonfile.Unmarshal(data, &a.last)
@@ -48,32 +55,63 @@ func loadAddresses(file string, log *slog.Logger) *addresses {
 	return a
 }
 
-// find returns the addresses of a peer (nodeID@host:port), most likely first. If the lookup fails, it
-// returns the error together with the last known address.
-func (a *addresses) find(ctx context.Context, peer string) ([]*p2p.NetAddress, error) {
-	id, address, _ := strings.Cut(peer, "@")
-	if endpoint, err := netip.ParseAddrPort(address); err == nil {
-		return []*p2p.NetAddress{netAddress(p2p.ID(id), endpoint)}, nil
+// find yields the addresses of a peer (nodeID@host:port), most likely first, and the error of a failed lookup. A slow
+// lookup continues while the caller tries the last known address, because the peer may have moved.
+func (a *addresses) find(ctx context.Context, peer string) iter.Seq2[*p2p.NetAddress, error] {
+	name, address, _ := strings.Cut(peer, "@")
+	id := p2p.ID(name)
+	return func(yield func(*p2p.NetAddress, error) bool) {
+		if endpoint, err := netip.ParseAddrPort(address); err == nil {
+			yield(netAddress(id, endpoint), nil)
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		defer cancel()
+		var endpoints []netip.AddrPort
+		var err error
+		resolved := make(chan struct{}) // closed once endpoints and err are set
+		go func() {
+			defer close(resolved)
+			endpoints, err = a.resolve(ctx, address)
+		}()
+		last, known := a.lastKnown(id)
+		for !closesWithin(resolved, lookupPatience) {
+			if known && !yield(netAddress(id, last), nil) {
+				return
+			}
+		}
+		if err != nil && !yield(nil, err) {
+			return
+		}
+		if known && !slices.Contains(endpoints, last) {
+			endpoints = append(endpoints, last)
+		}
+		for _, endpoint := range endpoints {
+			if !yield(netAddress(id, endpoint), nil) {
+				return
+			}
+		}
 	}
-	endpoints, err := lookUp(ctx, address)
+}
+
+func (a *addresses) lastKnown(id p2p.ID) (netip.AddrPort, bool) {
 	a.mu.Lock()
-	last, known := a.last[p2p.ID(id)]
-	a.mu.Unlock()
-	var out []*p2p.NetAddress
-	for _, endpoint := range endpoints {
-		out = append(out, netAddress(p2p.ID(id), endpoint))
-		known = known && endpoint != last
+	defer a.mu.Unlock()
+	last, known := a.last[id]
+	return last, known
+}
+
+func closesWithin(done <-chan struct{}, limit time.Duration) bool {
+	select {
+	case <-done:
+		return true
+	case <-time.After(limit):
+		return false
 	}
-	if known {
-		out = append(out, netAddress(p2p.ID(id), last))
-	}
-	return out, err
 }
 
 // lookUp resolves a host:port.
 func lookUp(ctx context.Context, address string) ([]netip.AddrPort, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTime)
-	defer cancel()
 	host, service, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err

@@ -1,11 +1,15 @@
 package peers
 
 import (
+	"context"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cometbft/cometbft/p2p"
 )
@@ -70,8 +74,40 @@ func TestDamagedAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		loadAddresses(file, log).keep(address)
-		if places, err := loadAddresses(file, log).find(t.Context(), highID+"@"+nameless); err == nil || len(places) != 1 {
+		var places []string
+		if err := dialPeer(t.Context(), placesDialer{"", &places}, loadAddresses(file, log), highID+"@"+nameless); err == nil || len(places) != 1 {
 			t.Errorf("after %q: %v, %v", damage, places, err)
+		}
+	}
+}
+
+// A slow name server delays only the peers that are new or have moved.
+func TestSlowLookupsConnect(t *testing.T) {
+	const old, current = "127.0.0.2:26656", "127.0.0.3:26656"
+	for _, delay := range []time.Duration{0, 1500 * time.Millisecond, 11 * time.Second, lookupTimeout - 1, time.Hour} {
+		for _, c := range []struct{ stored, answers string }{{"", current}, {old, current}, {old, old}, {current, current}} {
+			synctest.Test(t, func(t *testing.T) {
+				known := noAddresses(t)
+				if c.stored != "" {
+					known.last[highID] = netip.MustParseAddrPort(c.stored)
+				}
+				known.resolve = func(ctx context.Context, _ string) ([]netip.AddrPort, error) {
+					select {
+					case <-time.After(delay):
+						return []netip.AddrPort{netip.MustParseAddrPort(current)}, nil
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+				}
+				want, began := min(delay, lookupTimeout), time.Now()
+				if c.stored == c.answers {
+					want = min(delay, lookupPatience)
+				}
+				err := dialPeer(t.Context(), placesDialer{c.answers, new([]string)}, known, highID+"@peer.example:26656")
+				if took := time.Since(began); (err == nil) != (want < lookupTimeout) || took != want {
+					t.Errorf("%+v with a delay of %s: %v after %s, want %s", c, delay, err, took, want)
+				}
+			})
 		}
 	}
 }

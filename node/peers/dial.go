@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -90,18 +91,25 @@ func keepPeer(ctx context.Context, d dialer, known *addresses, self, id p2p.ID, 
 
 // dialPeer tries each of a peer's addresses until one answers.
 func dialPeer(ctx context.Context, d dialer, known *addresses, peer string) error {
-	candidates, problems := known.find(ctx, peer)
-	for _, address := range candidates {
-		err := d.DialPeerWithAddress(address)
+	var problems []error
+	for address, err := range known.find(ctx, peer) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err == nil {
+			err = d.DialPeerWithAddress(address)
+		}
 		if err == nil && ctx.Err() == nil {
 			known.keep(address)
 		}
 		if err == nil || alreadyConnected(err) {
 			return nil
 		}
-		problems = errors.Join(problems, err)
+		if !slices.ContainsFunc(problems, func(p error) bool { return p.Error() == err.Error() }) {
+			problems = append(problems, err)
+		}
 	}
-	return problems
+	return errors.Join(problems...)
 }
 
 // alreadyConnected reports whether dialling failed because the peer has connected to this node.

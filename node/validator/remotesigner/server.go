@@ -105,8 +105,7 @@ func (s *Server) keepConnected(ctx context.Context, n Node, fail context.CancelC
 
 // dial connects to a node and verifies its ID.
 func (s *Server) dial(ctx context.Context, n Node) (*connection, error) {
-	dialer := net.Dialer{Timeout: handshakeTimeout}
-	raw, err := dialer.DialContext(ctx, "tcp", n.Address)
+	raw, err := dialTCP(ctx, n.Address, net.DefaultResolver.LookupHost)
 	if err != nil {
 		return nil, err
 	}
