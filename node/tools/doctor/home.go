@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/config/textfile"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -116,23 +117,43 @@ func keys(e *evidence) (out []Finding) {
 		out = append(out, Finding{Severity: Failure, Problem: err.Error(), Cost: e.startupImpact() + "; a stopped validator does not vote", Remedy: remedy})
 	}
 	for _, path := range []string{e.home.ValidatorKeyFile(), e.home.NodeKeyFile()} {
-		if readableByOthers(string(e.home), e.home.KeysDir(), path) {
+		strangers, remedy := groupRead|othersRead, "chmod 600 "
+		if readThroughGroup(e.home, path) {
+			strangers, remedy = othersRead, "chmod 640 "
+		}
+		if readers(string(e.home), e.home.KeysDir(), path)&strangers != 0 {
 			out = append(out, Finding{Severity: Warning, Problem: "other users of this machine can read " + path,
-				Cost: "anyone who has a validator's key can vote in the validator's name, and can make the validator lose its voting power", Remedy: "chmod 600 " + path})
+				Cost: "anyone who has a validator's key can vote in the validator's name, and can make the validator lose its voting power", Remedy: remedy + path})
 		}
 	}
 	return out
 }
 
-// readableByOthers reports whether users other than the owner can enter the directories `outer` and `inner`,
-// and read `file`.
-func readableByOthers(outer, inner, file string) bool {
-	const group, others = 0o040, 0o004
-	open := fs.FileMode(group | others)
+// readThroughGroup reports whether a file belongs to root and to the node's own group, as a Kubernetes Secret does, so
+// that the node needs the group's permission. The node's user owns the data directory, if there is one yet.
+func readThroughGroup(home nodehome.Dir, file string) bool {
+	info, err := os.Stat(file)
+	if err != nil {
+		return false
+	}
+	nodeUser, nodeGroup := os.Geteuid(), os.Getegid()
+	if data, err := os.Stat(home.DataDir()); err == nil {
+		nodeUser, nodeGroup = atomicfile.Owner(data)
+	}
+	user, group := atomicfile.Owner(info)
+	return user == 0 && nodeUser != 0 && group == nodeGroup
+}
+
+const groupRead, othersRead fs.FileMode = 0o040, 0o004
+
+// readers returns which of groupRead and othersRead let users enter the directories `outer` and `inner`, and
+// read `file`.
+func readers(outer, inner, file string) fs.FileMode {
+	open := groupRead | othersRead
 	for i, path := range []string{outer, inner, file} {
 		info, err := os.Stat(path)
 		if err != nil || runtime.GOOS == "windows" {
-			return false
+			return 0
 		}
 		mode := info.Mode().Perm()
 		if i < 2 {
@@ -140,7 +161,7 @@ func readableByOthers(outer, inner, file string) bool {
 		}
 		open &= mode
 	}
-	return open != 0
+	return open
 }
 
 // The `permissions` check finds data that the node's user cannot write, for example after the node was run as root.
