@@ -115,6 +115,7 @@ func newRoot() *cobra.Command {
 	helptext.Install(root)
 	addCommands(root)
 	setArgumentChecks(root)
+	program.KeepHomeOwner(root)
 	return root
 }
 

@@ -31,7 +31,7 @@ var onlyForDependencies = []string{"database/sql", "github.com/lib/pq", "html/te
 // signerPackages are all our packages that tally-signer may link. It holds keys, so each addition needs a reason.
 var signerPackages = []string{
 	"client/awake", "client/safetext",
-	"cmd/helptext", "cmd/internal/program", "cmd/signing", "cmd/strictflags", "cmd/tally-signer",
+	"cmd/helptext", "cmd/internal/homeowner", "cmd/internal/program", "cmd/signing", "cmd/strictflags", "cmd/tally-signer",
 	"config", "config/atomicfile", "config/jsonfile", "config/textfile", "config/tomlfile",
 	"crypto", "ledger",
 	"internal/dirlock", "internal/signerprogram",

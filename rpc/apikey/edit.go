@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -23,9 +24,14 @@ var ErrNoSuchKey = errors.New("no key has this name")
 // Add appends a key to the file at path, and creates the file if it is missing. It changes nothing if the result
 // would be invalid. Concurrent calls of Add and Revoke take turns, also across processes.
 func Add(ctx context.Context, path string, key Key) error {
+	_, err := os.Lstat(path)
+	created := errors.Is(err, os.ErrNotExist)
 	return edit(ctx, path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, func(f *os.File, before []byte) error {
 		if !bytes.HasSuffix(before, textfile.Plain(before)) {
 			return fmt.Errorf("%s is encoded in UTF-16, but entries are appended in UTF-8: save the file as UTF-8", path)
+		}
+		if created && len(before) == 0 {
+			giveToDirectoryOwner(f)
 		}
 		after := before
 		for !endsInBlankLine(after) {
@@ -40,6 +46,16 @@ func Add(ctx context.Context, path string, key Key) error {
 		}
 		return errors.Join(f.Sync(), atomicfile.SyncParent(path))
 	})
+}
+
+// giveToDirectoryOwner lets a service read a file that root has created in the service's directory.
+func giveToDirectoryOwner(f *os.File) {
+	dir, err1 := os.Stat(filepath.Dir(f.Name()))
+	named, err2 := os.Lstat(f.Name())
+	opened, err3 := f.Stat()
+	if errors.Join(err1, err2, err3) == nil && os.Geteuid() == 0 && os.SameFile(named, opened) {
+		_ = f.Chown(atomicfile.Owner(dir)) // if this fails, the service's error names the file
+	}
 }
 
 // Revoke removes the named key from the file at path, and returns that key. It replaces the file atomically, and
@@ -99,6 +115,9 @@ var errReplaced = errors.New("the file was replaced")
 func edit(ctx context.Context, path string, flags int, change func(*os.File, []byte) error) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a regular file", path)
+	}
+	if err := atomicfile.CheckLink(path); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, lockTimeout, errors.New("another process has kept the file locked for a minute"))
 	defer cancel()

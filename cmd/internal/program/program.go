@@ -94,6 +94,7 @@ func Run(root *cobra.Command, rules strictflags.Rules) {
 	root.SilenceErrors, root.SilenceUsage, root.CompletionOptions.HiddenDefaultCmd = true, true, true
 	root.PersistentFlags().Bool("json", false, "print machine-readable JSON")
 	helptext.Install(root)
+	KeepHomeOwner(root)
 	root.SetOut(os.Stdout)
 	err := rules.Apply(root, os.Args[1:])
 	if err == nil {

@@ -1,0 +1,102 @@
+package homeowner
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+const service = 60001
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	for _, err := range errs {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// create writes empty files, and their directories, as root.
+func create(t *testing.T, paths ...string) {
+	t.Helper()
+	for _, path := range paths {
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600))
+	}
+}
+
+// setUp changes to a directory in which the service owns home and disk.
+func setUp(t *testing.T) {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("only root can change owners")
+	}
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"home", "home/data", "disk"} {
+		must(t, os.Mkdir(dir, 0o700), os.Chown(dir, service, service))
+	}
+}
+
+// link creates a symbolic link that belongs to the service.
+func link(t *testing.T, target, path string) {
+	t.Helper()
+	target, err := filepath.Abs(target)
+	must(t, err, os.RemoveAll(path), os.Symlink(target, path), os.Lchown(path, service, service))
+}
+
+func wantOwner(t *testing.T, want int, paths ...string) {
+	t.Helper()
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		must(t, err)
+		if owner(info) != want {
+			t.Errorf("%s belongs to %d, want %d", path, owner(info), want)
+		}
+	}
+}
+
+func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
+	setUp(t)
+	create(t, "home/config.toml", "home/private/old", "home/secret", "etc/linked", "etc/named")
+	must(t, os.Chtimes("home/secret", time.Time{}, time.Now().Add(-time.Hour)))
+	link(t, "disk", "home/data/index")
+	link(t, "home/data", "home/data/loop")
+	v, err := Begin("home")
+	must(t, err)
+
+	given := []string{"home/new", "home/keys/new", "home/data/ledger/db/LOCK", "disk/db/LOCK"}
+	create(t, given...)
+	create(t, "home/config.toml", "home/private/new")
+	must(t, os.Rename("home/secret", "home/data/moved"), os.Link("etc/linked", "home/data/linked"))
+	link(t, "etc/named", "home/data/file")
+	link(t, "etc", "home/data/dir")
+	must(t, v.End())
+
+	wantOwner(t, service, append(given, "home/keys", "home/data/ledger", "disk/db")...)
+	wantOwner(t, 0, "home/config.toml", "home/private", "home/private/new", "home/data/moved", "etc", "etc/linked", "etc/named")
+}
+
+func TestLinksThatRedirectWritesAreRefused(t *testing.T) {
+	for _, c := range []struct {
+		link, target string
+		refused      bool
+	}{
+		{"home/data", "etc", true}, {"home/keys", "etc", true}, {"home/data/LOCK", "etc/file", true},
+		{"home/data/LOCK", "etc/missing", true}, {"disk/LOCK", "etc/file", true},
+		{"home/data", "disk", false}, {"home/tls.pem", "etc/file", false}, {"home/secrets", "etc", false},
+	} {
+		t.Run(c.link+" to "+c.target, func(t *testing.T) {
+			setUp(t)
+			create(t, "etc/file")
+			link(t, "disk", "home/data/index")
+			link(t, c.target, c.link)
+			if _, err := Begin("home"); (err != nil) != c.refused {
+				t.Errorf("got %v, want a refusal: %v", err, c.refused)
+			}
+			must(t, os.Lchown(c.link, 0, 0)) // as the error advises
+			_, err := Begin("home")
+			must(t, err)
+		})
+	}
+}

@@ -1,0 +1,13 @@
+package main
+
+import (
+	"os"
+	"testing"
+)
+
+func TestRootLeavesAHomeToItsOwner(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can change owners")
+	}
+	runScripts(t, "testdata/owner.txtar")
+}
