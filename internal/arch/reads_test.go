@@ -18,6 +18,8 @@ var unlimitedRead = regexp.MustCompile(`^(os\.(ReadFile|Open|OpenFile|OpenInRoot
 
 // reviewedReads lists the functions that make such a call, and why their memory is bounded.
 var reviewedReads = map[string]string{
+	"cmd/internal/homeowner.enter":       "lists directories, and reads no file",
+	"cmd/internal/homeowner.walk":        "lists directories, and reads no file",
 	"node/monitor/statesize.memoryLimit": "the kernel generates these files, which have a few lines",
 	"config/textfile.Read":               "it is the shared reader",
 
