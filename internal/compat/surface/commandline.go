@@ -168,6 +168,9 @@ const (
 // accepted. It ignores flags that c does not have.
 func (c Command) demands(name, rule, group string) bool {
 	known := slices.DeleteFunc(strings.Fields(group), func(flag string) bool { _, exists := c.Flags[flag]; return !exists && flag != "true" })
+	if rule == oneRequired && len(known) > 0 {
+		name = known[0] // a new alternative in a released group demands nothing
+	}
 	if rule == exclusive {
 		_, exists := c.Flags[name]
 		return exists && len(known) > 1 && !slices.Contains(c.Flags[name].Rules[rule], strings.Join(known, " "))

@@ -41,6 +41,14 @@ func TestCommandRules(t *testing.T) {
 			do.Flags().String("hsm", "", "")
 			do.MarkFlagsMutuallyExclusive("key", "hsm")
 		}, ""},
+		{"another alternative in a required group", func(_, do *cobra.Command) {
+			do.Flags().String("hsm", "", "")
+			do.MarkFlagsOneRequired("key", "key-file", "hsm")
+		}, ""},
+		{"a required group without a released alternative", func(_, do *cobra.Command) {
+			do.Flags().String("hsm", "", "")
+			do.MarkFlagsOneRequired("key", "hsm")
+		}, "p do --hsm: new constraint one_required key hsm\np do --key: new constraint one_required key hsm"},
 		{"a command less", func(root, do *cobra.Command) { root.RemoveCommand(do); root.AddCommand(&cobra.Command{Use: "also"}) }, "p do: the command was removed"},
 		{"another name", func(_, do *cobra.Command) { do.Use = "make"; do.Aliases = nil }, "p do: the command was removed"},
 		{"an alias less", func(_, do *cobra.Command) { do.Aliases = nil }, "p do: the alias make was removed"},
