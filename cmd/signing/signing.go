@@ -6,8 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +29,7 @@ type binary struct {
 // signer". The modules argument is nil if the binary does not support HSMs.
 func Commands(name string, modules remotesigner.Modules) []*cobra.Command {
 	p := binary{name, modules}
-	return []*cobra.Command{p.init(), p.start(), p.invite(), p.send(), p.receive()}
+	return []*cobra.Command{p.init(), p.start(), p.prove(), p.invite(), p.send(), p.receive()}
 }
 
 // withHome adds --home to c, and makes c call action with that directory.
@@ -160,6 +162,25 @@ func (p binary) start() *cobra.Command {
 	})
 }
 
+func (p binary) prove() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "prove",
+		Short:   "Print a proof of possession of a consensus key",
+		Long:    "Print the public consensus key with a signature by that key, for `tally member rotate-key --proof`. --home is the home of a signer, or of a node that holds its own key. The proof contains no secrets.",
+		Example: "  " + p.name + " prove --home /srv/signer-next > proof.json",
+	}
+	return withHome(c, func(home string, _ []string) error {
+		proof, err := remotesigner.Prove(remotesigner.Home(home), p.modules)
+		if errors.Is(err, fs.ErrNotExist) {
+			return program.Error(program.ExitConfig, err, "run this command on the machine that has the key, with --home set to the key's signer or node")
+		}
+		if err != nil {
+			return homeFailure(err)
+		}
+		return json.NewEncoder(c.OutOrStdout()).Encode(proof)
+	})
+}
+
 // homeFailure adds an exit code and a hint to an error from using a signer's home.
 func homeFailure(err error) error {
 	switch {
@@ -189,7 +210,8 @@ func (p binary) invite() *cobra.Command {
 		if err != nil {
 			return program.Error(program.ExitConfig, err, "")
 		}
-		return show(c, map[string]string{"invitation": invitation}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s > key.json\n", invitation))
+		checksum := remotesigner.InvitationChecksum(invitation)
+		return show(c, map[string]string{"invitation": invitation, "checksum": checksum}, fmt.Sprintf("Next, on the machine that has the key, stop the signer or node, and run this command, with DIR set to that signer's or node's home:\n\n  tally signer send --home DIR --to %s --checksum %s > key.json\n", invitation, checksum))
 	})
 }
 
@@ -199,12 +221,16 @@ func (p binary) send() *cobra.Command {
 		Short: "Export this machine's key to another machine",
 		Long: "Print the validator's key and last-sign state, encrypted for the machine that created the invitation. --home is the home of a stopped signer, or of a stopped node that holds its own key.\n\n" +
 			"Afterwards, the key can no longer sign on this machine. Repeating the command prints the same output.",
-		Example: "  " + p.name + " send --home /srv/signer --to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c > key.json",
+		Example: "  " + p.name + " send --home /srv/signer --to 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c --checksum a305eaef > key.json",
 	}
 	to := c.Flags().String("to", "", "the `INVITATION` printed by "+p.name+" invite on the new machine")
+	checksum := c.Flags().String("checksum", "", "the `CHECKSUM` printed with the invitation; if omitted, a mistyped invitation destroys the key")
 	return withHome(c, func(home string, _ []string) error {
 		if *to == "" {
 			return program.Error(program.ExitUsage, errors.New("--to: missing"), "run `"+p.name+" invite` on the new machine to get an invitation")
+		}
+		if *checksum != "" && !strings.EqualFold(*checksum, remotesigner.InvitationChecksum(*to)) {
+			return program.Error(program.ExitUsage, errors.New("--to does not match --checksum, so nothing was sent"), "run `"+p.name+" invite` on the new machine again, and copy both values")
 		}
 		sealed, err := remotesigner.Send(nodehome.Dir(home), *to, slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)))
 		if err != nil {

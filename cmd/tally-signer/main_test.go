@@ -22,6 +22,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 
 	"github.com/tallystick/tallystick/internal/network"
+	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/validator/remotesigner"
 )
 
@@ -138,6 +139,16 @@ func TestBadModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("a module that is gone", 1, "HSM "+library, start...) // which may come back, while nobody is there
+}
+
+func TestProveKeyInHSM(t *testing.T) {
+	k := newToken(t)
+	home := filepath.Join(k.dir, "home")
+	public := k.init(home)
+	_, out, problems := k.run("prove", "--home", home)
+	if key, err := card.ParseKeyProof([]byte(out)); err != nil || !bytes.Equal(key[:], public) {
+		t.Errorf("got %s, %v, want 0x%x: %s", key, err, public, problems)
+	}
 }
 
 // soon ends after patience.

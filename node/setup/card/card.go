@@ -24,6 +24,10 @@
 // writes. Only whitespace and the escaping of < > & may vary. A lenient parser could show a reader
 // something other than what was signed.
 //
+// # Key proofs
+//
+// A member that replaces only its consensus key uses a KeyProof, which that key alone signs.
+//
 // The package uses no files, clock or randomness, and never panics on untrusted input.
 package card
 

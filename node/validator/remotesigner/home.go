@@ -241,9 +241,13 @@ func (h Home) open(s settings, modules Modules, signedUpTo int64) (*Opened, erro
 	}
 	o.Identity, err = h.identity(k.Public())
 	if err == nil && o.ConsensusKey != s.PublicKey {
-		err = fmt.Errorf("the consensus key is 0x%x, but %s specifies %s: this signer was created with a different key", []byte(k.Public()), h.file(), s.PublicKey)
+		err = h.errDifferentKey(o.ConsensusKey, s)
 	}
 	return o, err
+}
+
+func (h Home) errDifferentKey(key string, s settings) error {
+	return fmt.Errorf("the consensus key is %s, but %s specifies %s: this signer was created with a different key", key, h.file(), s.PublicKey)
 }
 
 // key loads the validator's key from its file or HSM.

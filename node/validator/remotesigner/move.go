@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -88,6 +89,13 @@ func Invite(h Home) (invitation string, err error) {
 
 func invitationText(private *ecdh.PrivateKey) string {
 	return fmt.Sprintf("0x%x", private.PublicKey().Bytes())
+}
+
+// InvitationChecksum returns a code that detects a mistyped invitation. Any 32 bytes are a plausible invitation, and
+// nobody can decrypt a key that was sent to a wrong one.
+func InvitationChecksum(invitation string) string {
+	digits := strings.ToLower(strings.TrimPrefix(strings.TrimSpace(invitation), "0x"))
+	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(digits)))
 }
 
 func (h Home) invitation() (*ecdh.PrivateKey, error) {
