@@ -103,6 +103,9 @@ func fileActions(parse func(data []byte, network *ledger.Network) (ledger.Action
 	return func(name string) (actionBuilder, error) {
 		return func(o *operationBuilder) ledger.ActionList {
 			list, err := parseInput(o.c, name, name, "see `tally proposal create --help` for the format", func(data []byte) (ledger.ActionList, error) {
+				if c, err := card.Parse(data); err == nil {
+					o.proven = append(o.proven, c.ConsensusKey)
+				}
 				return parse(data, o.node.Network())
 			})
 			o.fail(err)

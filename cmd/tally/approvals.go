@@ -67,6 +67,7 @@ func newApprovalsServe() *cobra.Command {
 				page.SetErr(text)
 				warnOfAllowances(ctx, page, node, body)
 				(&signFlags{node: f}).warnOfProposal(ctx, page, node, body.Op)
+				warnOfQuorum(ctx, page, node, body, nil)
 				return text.String()
 			}
 			for _, account := range s.Accounts {

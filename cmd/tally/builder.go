@@ -20,6 +20,7 @@ type operationBuilder struct {
 	c         *cobra.Command
 	arguments []string
 	err       error
+	proven    []ledger.ConsensusKey // the keys whose possession the command has verified
 
 	// These fields are set by the connected method:
 	ctx  context.Context

@@ -19,6 +19,8 @@ import (
 	"github.com/tallystick/tallystick/config/atomicfile"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/crypto/keystore"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/card"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
@@ -151,7 +153,13 @@ func (f *initFlags) settings(c *cobra.Command) (config.Config, error) {
 		}
 		s.P2P.External, s.P2P.Listen = f.address, listenAddressFor(f.address)
 	}
-	return s, exitError(exitUsage, s.Validate(), "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
+	if err := s.Validate(); err != nil {
+		return s, exitError(exitUsage, err, "correct --moniker, --address, --rpc-listen, --metrics-listen or --signer-…")
+	}
+	if key := s.Signer.ConsensusKey(); key != nil {
+		return s, exitError(exitUsage, prefixError("--signer-key", card.CheckKey(ledger.ConsensusKey(key))), "copy the key from the signer again")
+	}
+	return s, nil
 }
 
 // listenAddressFor returns the listen address for an external address: the same port on all interfaces,

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -86,7 +85,7 @@ func newMemberNodesSet() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "set NODEID…",
 		Short:   "Replace the list of your member's nodes that may connect",
-		Long:    "Replace the list of your member's nodes. Other nodes accept connections from the nodes on this list. The list can have up to 16 node IDs. A node that is no longer listed is disconnected. The sender must be the member's admin account.",
+		Long:    "Replace the list of your member's nodes. Other nodes accept connections from the nodes on this list. The list can have up to 16 node IDs. A node that is no longer listed is disconnected, so omitting or mistyping your validator's ID can halt the chain permanently. The sender must be the member's admin account.",
 		Example: "  tally member nodes set 3b5ac5d0a9d4d1d8e2d9b1f0b2f5d7f3a1c2e4f6 9f0d2c4b6a8e1f3d5c7b9a0e2d4c6b8a1f3e5d7c",
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -111,22 +110,21 @@ func newMemberRotateKey() *cobra.Command {
 		Use:   "rotate-key",
 		Short: "Replace your validator's consensus key",
 		Long: "Replace the consensus key of your member's validator with a key that has never been used. The new key takes effect two blocks after the transaction. Until then, the validator votes with the old key.\n\n" +
-			"  1. Create the key with `tally init --home NEXT`.\n" +
-			"  2. Run this command with --key-file NEXT/keys/priv_validator_key.json.\n" +
-			"  3. Wait until `tally member validators` lists the new key's address.\n" +
-			"  4. Stop the node, replace its keys/priv_validator_key.json, and start it.\n\n" +
-			"With a remote signer, create the key with `tally signer init --home NEXT` and pass it with --key. In step 4, stop the node and the old signer, set signer.key and signer.id, and start the node and the new signer.\n\n" +
-			"Never install the new key before step 3 is complete, because the network would still be waiting for votes from the old key. Do not change data/priv_validator_state.json.",
-		Example: "  tally member rotate-key --key-file next/keys/priv_validator_key.json\n" +
-			"  tally member rotate-key --key 0x8a88e3dd7409f195fd52db2d3cba5d72ca6709bf1d94121bf3748801b40f6f5c",
+			"  1. Check that `tally health --voting` succeeds on every validator.\n" +
+			"  2. Create the key with `tally init --home NEXT`.\n" +
+			"  3. Run `tally signer prove --home NEXT > proof.json`.\n" +
+			"  4. Run this command with --proof proof.json.\n" +
+			"  5. Wait until `tally member validators` lists the new key's address.\n" +
+			"  6. Stop the node, replace its keys/priv_validator_key.json, and start it.\n" +
+			"  7. Wait until `tally health --voting` succeeds on the node.\n\n" +
+			"With a remote signer, create the key with `tally signer init --home NEXT`. In step 6, stop the node and the old signer, set signer.key and signer.id, and start the node and the new signer. For other signers, see docs/KEYS.md.\n\n" +
+			"Never install the new key before step 5 is complete, because the network would still be waiting for votes from the old key. Do not change data/priv_validator_state.json.",
+		Example: "  tally member rotate-key --proof proof.json\n" +
+			"  tally member rotate-key --key-file next/keys/priv_validator_key.json",
 	}
-	f := addSendFlags(c)
-	text := c.Flags().String("key", "", "the new Ed25519 public `KEY`: 0x and 64 hex digits, as printed by tally init, or base64")
-	file := c.Flags().String("key-file", "", "the new key's `FILE`, instead of --key; only the public key is sent")
-	c.MarkFlagsMutuallyExclusive("key", "key-file")
-	c.MarkFlagsOneRequired("key", "key-file")
+	f, source := addSendFlags(c), addConsensusKeyFlags(c)
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
-		key, err := newConsensusKey(*text, *file)
+		key, err := source.read(c)
 		if err != nil {
 			return err
 		}
@@ -134,6 +132,9 @@ func newMemberRotateKey() *cobra.Command {
 		err = f.send(c, arguments, func(o *operationBuilder) ledger.Operation {
 			if o.connected() {
 				cooldown = cooldownHint(o.ctx, o.node, o.from.Address)
+			}
+			if source.bare == "" {
+				o.proven = append(o.proven, key)
 			}
 			return &ledger.RotateValidatorKey{ConsensusKey: key}
 		})
@@ -143,23 +144,11 @@ func newMemberRotateKey() *cobra.Command {
 		if f.out == "" && !asJSON(c) {
 			address := key.Address()
 			fmt.Fprintf(c.OutOrStdout(), "\nNext, when `tally member validators` lists 0x%x, stop the node,\n"+
-				"install the new key, and start the node. See `tally member rotate-key --help` for details.\n", address[:])
+				"install the new key, and start the node. Do not stop another validator until\n"+
+				"`tally health --voting` succeeds on this one. See `tally member rotate-key --help` for details.\n", address[:])
 		}
 		return nil
 	})
-}
-
-// newConsensusKey returns the public key given by --key or --key-file.
-func newConsensusKey(text, file string) (key ledger.ConsensusKey, err error) {
-	if file != "" {
-		key, err = nodehome.ReadConsensusKey(file)
-		return key, exitError(exitConfig, err, "pass keys/priv_validator_key.json from the directory that `tally init` created for the new key")
-	}
-	if raw, err := base64.StdEncoding.DecodeString(text); err == nil && len(raw) == len(key) {
-		return ledger.ConsensusKey(raw), nil
-	}
-	err = key.UnmarshalText([]byte(text))
-	return key, exitError(exitUsage, prefixError("--key", err), "pass a valid public key, or use --key-file")
 }
 
 // cooldownHint describes when a member's key rotation cooldown ends. It returns "" if the member

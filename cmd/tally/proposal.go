@@ -134,6 +134,7 @@ func newProposalShow() *cobra.Command {
 			if warning, err = powerWarning(ctx, node, p.Actions); err != nil {
 				return err
 			}
+			warning += validatorChange{op: &ledger.Propose{Actions: p.Actions}}.warning(ctx, node)
 		}
 		return show(c, p, proposalText(clearsign.Online(ctx, node), p)+warning)
 	})

@@ -78,6 +78,9 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 		}
 	}()
 	op := build(o)
+	if o.err == nil {
+		o.err = checkConsensusKeys(op)
+	}
 	var body ledger.Body
 	if o.connected() {
 		body, o.err = f.body(o.ctx, c, o.node, o.from.Address, op)
@@ -86,6 +89,7 @@ func (f *sendFlags) send(c *cobra.Command, arguments []string, build func(o *ope
 		return keyFailure(f.key, f.resumeBuilt(o))
 	}
 	warnOfAllowances(o.ctx, c, o.node, &body)
+	warnOfQuorum(o.ctx, c, o.node, &body, o.proven)
 	switch {
 	case f.out != "":
 		warnOfRejection(c, predictRejection(o.ctx, o.node, body))

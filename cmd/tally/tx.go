@@ -98,7 +98,7 @@ func (f *buildFlags) fromBody(c *cobra.Command, network *ledger.Network) (body l
 	if code := txfile.CheckBody(network, &body); code != ledger.Applied {
 		return body, client.InvalidBody(&body, code)
 	}
-	return body, nil
+	return body, checkConsensusKeys(body.Op)
 }
 
 func (f *buildFlags) fromLegs(ctx context.Context, c *cobra.Command, node *client.Client) (ledger.Body, error) {
@@ -157,6 +157,11 @@ func newTxSend() *cobra.Command {
 		t, err := readFinal(c, arguments[0])
 		if err != nil {
 			return err
+		}
+		if err := checkConsensusKeys(t.Body.Op); err != nil { // another program may have sent the file
+			invalid := asFailure(err)
+			invalid.payment = paymentReport{Outcome: wire.OutcomeUnknown}
+			return invalid
 		}
 		ctx, node, done, err := f.connect(c.Context())
 		if err != nil { // an earlier command may have sent the file

@@ -47,6 +47,9 @@ func newTxSign() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if err := checkConsensusKeys(t.Body.Op); err != nil {
+			return err
+		}
 		if f.scheme > uint8(ledger.SchemeBodyHash) {
 			return exitError(exitUsage, fmt.Errorf("--scheme %d: must be 0 or 1", f.scheme), "")
 		}
@@ -74,6 +77,7 @@ func (f *signFlags) sign(ctx context.Context, c *cobra.Command, node *client.Cli
 	}
 	warnOfAllowances(ctx, c, node, &t.Body)
 	f.warnOfProposal(ctx, c, node, t.Body.Op)
+	warnOfQuorum(ctx, c, node, &t.Body, nil)
 	confirmed, err := review(c, d, t.Network, t.Body, f.yes, "Sign as "+k.Address.String()+"?")
 	if err != nil {
 		return err
@@ -103,6 +107,7 @@ func (f *signFlags) attach(ctx context.Context, c *cobra.Command, node *client.C
 	if err := checkBeforeSigning(ctx, c, node, t, name, signer); err != nil {
 		return err
 	}
+	warnOfQuorum(ctx, c, node, &t.Body, nil)
 	return f.save(c, node, name, t, signature, signer)
 }
 
