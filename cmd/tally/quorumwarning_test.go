@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/tallystick/tallystick/client/quorum"
 	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/internal/quorum"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/wire"
