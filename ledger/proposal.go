@@ -157,6 +157,13 @@ func ReadLastProposal(r Reader) (ProposalID, error) {
 	return list.last, err
 }
 
+// ReadOpenProposals returns the IDs of the proposals that have not ended, ascending. There are at most
+// MaxOpenProposals.
+func ReadOpenProposals(r Reader) ([]ProposalID, error) {
+	list, _, err := readRecord(r, []byte(KeyProposals), decodeProposalList)
+	return list.open, err
+}
+
 // dueProposal is the kind of scheduled item for a proposal's expiry or execution.
 const dueProposal dueKind = 2
 

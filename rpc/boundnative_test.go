@@ -170,6 +170,9 @@ func TestBoundKeyReadsOnlyItsAccounts(t *testing.T) {
 	k.payroll()
 	asset := k.node.net.Settlement
 	for method, params := range map[string]func(crypto.Address) []any{
+		"ledger_getAccountInfo":    func(a crypto.Address) []any { return []any{a} },
+		"ledger_listBalances":      func(a crypto.Address) []any { return []any{a} },
+		"ledger_listDebits":        func(a crypto.Address) []any { return []any{a, a} },
 		"ledger_getAccount":        func(a crypto.Address) []any { return []any{a} },
 		"ledger_getAuthority":      func(a crypto.Address) []any { return []any{a} },
 		"ledger_getHistory":        func(a crypto.Address) []any { return []any{a} },

@@ -508,7 +508,7 @@ func (m *memory) View(height ledger.Height) (native.View, error) {
 // memoryView is the state at one height.
 type memoryView ledger.MapState
 
-func (v memoryView) Account(address crypto.Address) (*wire.Account, error) {
+func (v memoryView) Account(address crypto.Address) (*wire.AccountInfo, error) {
 	raw := v[string(ledger.KeyAccount(address))]
 	if raw == nil {
 		return nil, nil
@@ -517,14 +517,23 @@ func (v memoryView) Account(address crypto.Address) (*wire.Account, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &wire.Account{Address: address, Status: record.Status.String(), NextNonce: uint64(record.Window.Next), Balances: []wire.AssetBalance{}}
+	out := &wire.AccountInfo{Address: address, Status: record.Status.String(), NextNonce: uint64(record.Window.Next)}
 	if !record.Member.IsZero() {
 		out.Member = &record.Member
 	}
+	return out, nil
+}
+
+func (v memoryView) Balances(address, after crypto.Address, limit int) (*wire.BalancePage, error) {
+	out := &wire.BalancePage{Items: []wire.AssetBalance{}}
 	prefix := string(ledger.KeyBalances(address))
 	for _, key := range slices.Sorted(maps.Keys(v)) {
-		if !strings.HasPrefix(key, prefix) {
+		if !strings.HasPrefix(key, prefix) || key <= string(ledger.KeyBalance(address, after)) {
 			continue
+		}
+		if len(out.Items) == limit {
+			out.Next = new(out.Items[limit-1].Asset.String())
+			break
 		}
 		b, err := ledger.DecodeBalance(v[key])
 		if err != nil {
@@ -535,7 +544,7 @@ func (v memoryView) Account(address crypto.Address) (*wire.Account, error) {
 		if err != nil {
 			return nil, err
 		}
-		out.Balances = append(out.Balances, wire.AssetBalance{Asset: asset, Symbol: known.Symbol, Available: b.Available, Held: b.Held})
+		out.Items = append(out.Items, wire.AssetBalance{Asset: asset, Symbol: known.Symbol, Available: b.Available, Held: b.Held})
 	}
 	return out, nil
 }

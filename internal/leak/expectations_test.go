@@ -46,7 +46,7 @@ var neverSucceeds = map[string]bool{"/": true, "POST /theme": true, "ledger_unsu
 
 // showsPayments lists entries that must show the reference of one of the customer's payments.
 var showsPayments = []string{
-	"ledger_getReceipt", "ledger_getTransaction", "ledger_getHistory", "ledger_getHold", "ledger_subscribe receipts", liveStream,
+	"ledger_getReceipt", "ledger_getTransaction", "ledger_getHistory", "ledger_listDebits", "ledger_getHold", "ledger_subscribe receipts", liveStream,
 	"GET /api/v1/payments", "GET /api/v1/payments.csv", "GET /api/v1/accounts/{account}/statement.xml", "GET /api/v1/holds",
 	"GET /{$}", "GET /payments", "GET /transactions/{hash}", "GET /accounts/{account}/statement",
 }

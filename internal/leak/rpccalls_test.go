@@ -107,7 +107,7 @@ func (c *chain) valuesByName(s subject) map[string][]any {
 func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 	quantity := fmt.Sprintf("%#x", uint64(s.height))
 	switch schema {
-	case "TimeoutMs", "EthTimeout", "ProposalNumber":
+	case "TimeoutMs", "EthTimeout", "ProposalNumber", "UnixTime":
 		return []any{1}, true
 	case "Nonce":
 		return []any{0, 1, 2, 3}, true

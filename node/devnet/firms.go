@@ -46,7 +46,7 @@ func (d *demo) createFirms(ctx context.Context) error {
 }
 
 // account returns the account with the given address, or nil if that account does not exist.
-func (d *demo) account(a crypto.Address) (*wire.Account, error) {
+func (d *demo) account(a crypto.Address) (*wire.AccountInfo, error) {
 	backend := d.node.Backend()
 	view, err := backend.View(backend.Height())
 	if err != nil {

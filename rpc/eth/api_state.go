@@ -72,8 +72,7 @@ func (a *API) getTransactionCount(ctx context.Context, _ *jsonrpc.Request, addre
 	return hexutil.Uint64(next), err
 }
 
-// nextNonce returns an account's highest spent nonce plus one. For the latest state it avoids loading the
-// account's balances.
+// nextNonce returns an account's highest spent nonce plus one.
 func (a *API) nextNonce(address crypto.Address, height ledger.Height, id BlockID) (uint64, error) {
 	if id.Latest && height > 0 {
 		state, err := a.node.State()

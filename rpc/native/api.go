@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -114,7 +115,31 @@ func (a *API) getAccount(address crypto.Address, height *ledger.Height) (*wire.A
 	if err != nil {
 		return nil, err
 	}
+	account, err := view.Account(address)
+	if err != nil || account == nil {
+		return nil, err
+	}
+	balances, err := view.Balances(address, crypto.Address{}, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	return account.WithBalances(balances.Items), nil
+}
+
+func (a *API) getAccountInfo(address crypto.Address, height *ledger.Height) (*wire.AccountInfo, error) {
+	view, err := a.view(height)
+	if err != nil {
+		return nil, err
+	}
 	return view.Account(address)
+}
+
+func (a *API) listBalances(address crypto.Address, p page[crypto.Address], height *ledger.Height) (*wire.BalancePage, error) {
+	view, err := a.view(height)
+	if err != nil {
+		return nil, err
+	}
+	return view.Balances(address, p.after, p.limit)
 }
 
 func (a *API) getBalance(address, asset crypto.Address, height *ledger.Height) (out wire.Balance, err error) {

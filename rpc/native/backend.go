@@ -140,9 +140,11 @@ type Backend interface {
 
 // View is the state at one height.
 type View interface {
-	// Account returns nil if the account does not exist. Balances are complete
-	// and sorted by asset.
-	Account(address crypto.Address) (*wire.Account, error)
+	// Account returns nil if the account does not exist.
+	Account(address crypto.Address) (*wire.AccountInfo, error)
+	// Balances lists an account's nonzero balances of the assets whose address is greater than `after`. It
+	// examines at most limit assets, so a page can be short even if another follows.
+	Balances(account, after crypto.Address, limit int) (*wire.BalancePage, error)
 	// Member returns the member that sponsors an account, or zero if there is
 	// none.
 	Member(account crypto.Address) (crypto.Address, error)
@@ -255,7 +257,8 @@ type PlaceQuery struct {
 	// Account matches an account, member or hold that is a transaction's sender
 	// or appears in an event.
 	Account *crypto.Address
-	// Asset matches events about an asset.
+	// Asset matches events about an asset. If Account is also set, Asset instead restricts the account's history to
+	// the blocks that moved the asset to or from the account, and Descending must be set.
 	Asset *crypto.Address
 	// Reference matches events with this reference (wire.SameReference).
 	Reference string

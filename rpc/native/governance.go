@@ -134,6 +134,24 @@ func listProposals(r ledger.Reader, p page[uint64]) (*wire.ProposalPage, error) 
 	return out, nil
 }
 
+// listOpenProposals lists the proposals that have not ended, newest first. They always fit on one page.
+func listOpenProposals(r ledger.Reader, _ none) (*wire.ProposalPage, error) {
+	ids, err := ledger.ReadOpenProposals(r)
+	if err != nil {
+		return nil, err
+	}
+	out := &wire.ProposalPage{Items: []wire.Proposal{}}
+	standings := ledger.NewStandings(r)
+	for _, id := range slices.Backward(ids) {
+		proposal, err := readProposal(r, standings, id)
+		if err != nil {
+			return nil, err
+		}
+		out.Items = append(out.Items, *proposal)
+	}
+	return out, nil
+}
+
 func getProposal(r ledger.Reader, id ledger.ProposalID) (*wire.Proposal, error) {
 	return readProposal(r, ledger.NewStandings(r), id)
 }

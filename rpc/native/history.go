@@ -117,14 +117,7 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 		}
 		q.To, skip = last, from.events
 	}
-	places, err := a.node.Places(q)
-	gone, partly := errors.AsType[*NotKeptError](err)
-	if partly { // older items may be pruned, so the next page returns the error
-		q.From = ledger.FirstPlace(gone.From)
-		if places, err = a.node.Places(q); err == nil && len(places) == 0 {
-			err = gone
-		}
-	}
+	places, partly, err := a.retainedPlaces(q)
 	if err == nil && len(places) == 0 {
 		err = earlier
 	}
@@ -136,10 +129,7 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 			page.more = true
 			break
 		}
-		done, err := a.node.ResultsAt(at)
-		if err == nil && done == nil {
-			err = fmt.Errorf("the history index refers to block %d, index %d, which does not exist", at.Height, at.Index)
-		}
+		done, err := a.indexedResults(at)
 		if err == nil {
 			err = page.add(b, &q, at, done, skip)
 		}
@@ -150,6 +140,29 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 	}
 	page.more = page.more || partly || earlier != nil
 	return page.json(), nil
+}
+
+// retainedPlaces runs a descending query. If the query reaches pruned blocks, it returns the retained positions and
+// sets partly. The caller must then offer a next page, for which retainedPlaces returns the *NotKeptError.
+func (a *API) retainedPlaces(q PlaceQuery) (places []ledger.Place, partly bool, err error) {
+	places, err = a.node.Places(q)
+	gone, partly := errors.AsType[*NotKeptError](err)
+	if partly {
+		q.From = ledger.FirstPlace(gone.From)
+		if places, err = a.node.Places(q); err == nil && len(places) == 0 {
+			err = gone
+		}
+	}
+	return places, partly, err
+}
+
+// indexedResults returns the results at a position that the history index lists.
+func (a *API) indexedResults(at ledger.Place) (*feed.BlockResults, error) {
+	done, err := a.node.ResultsAt(at)
+	if err == nil && done == nil {
+		err = fmt.Errorf("the history index refers to block %d, index %d, which does not exist", at.Height, at.Index)
+	}
+	return done, err
 }
 
 // historyPage is a history page under construction. It is encoded

@@ -96,6 +96,14 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{jsonrpc.Required("address", formAddress), paramHeight},
 			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeHeight, a.getAccount)),
 		}, {
+			Name: "ledger_getAccountInfo", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeHeight, a.getAccountInfo),
+			Params: []jsonrpc.Param{jsonrpc.Required("address", formAddress), paramHeight},
+			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeHeight, a.getAccountInfo)),
+		}, {
+			Name: "ledger_listBalances", Handle: jsonrpc.Answer3((*jsonrpc.Request).Address, takeAddressPage, takeHeight, a.listBalances),
+			Params: []jsonrpc.Param{jsonrpc.Required("address", formAddress), paramPage, paramHeight},
+			Bound:  jsonrpc.Check(jsonrpc.Answer3(takeOwnAccount, takeAddressPage, takeHeight, a.listBalances)),
+		}, {
 			Name: "ledger_getBalance", Handle: jsonrpc.Answer3((*jsonrpc.Request).Address, (*jsonrpc.Request).Address, takeHeight, a.getBalance),
 			Params: []jsonrpc.Param{jsonrpc.Required("address", formAddress), jsonrpc.Required("asset", formAddress), paramHeight},
 			Bound:  jsonrpc.Check(jsonrpc.Answer3(takeOwnAccount, (*jsonrpc.Request).Address, takeHeight, a.getBalance)),
@@ -160,6 +168,9 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{paramPage},
 			Bound:  jsonrpc.Deny,
 		}, {
+			Name: "ledger_listOpenProposals", Handle: reading(a, takeNone, listOpenProposals),
+			Bound: jsonrpc.Deny,
+		}, {
 			Name: "ledger_getProposal", Handle: reading(a, takeProposal, getProposal),
 			Params: []jsonrpc.Param{jsonrpc.Required("proposal", formProposal)},
 			Bound:  jsonrpc.Deny,
@@ -176,6 +187,13 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeSubject, takeHistoryPage, a.boundHistory)),
 		},
 		{
+			Name: "ledger_listDebits", Handle: jsonrpc.With2(takeDebitFilter, takeHistoryPage, a.listDebits),
+			Params: []jsonrpc.Param{
+				jsonrpc.Required("address", formAddress), jsonrpc.Required("asset", formAddress), jsonrpc.Optional("since", formWholeNumber), paramPage,
+			},
+			Heavy: true,
+			Bound: jsonrpc.Filter(jsonrpc.With2(takeDebitFilter, takeHistoryPage, a.listDebits)),
+		}, {
 			Name: "ledger_pending", Handle: jsonrpc.With2(takePendingFilter, takeNumberPage, a.pending),
 			Params: []jsonrpc.Param{jsonrpc.Optional("filter", formPendingFilter), paramPage},
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takePendingFilter, takeNumberPage, a.boundPending)),

@@ -93,10 +93,24 @@ var nativeDocs = map[string]methodDoc{
 		errors:  []int{wire.CodeNotFound},
 	},
 	"ledger_getAccount": {
-		summary: "Get an account with all its balances.",
+		summary:     "Get an account with all its balances.",
+		description: "The result has no size limit, and any issuer can add balances to it. Prefer ledger_getAccountInfo and ledger_listBalances.",
+		params:      []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
+		result:      returnsOrNull("account", "there is no account at this address", schemaOf[wire.Account]()),
+		errors:      []int{wire.CodeNotFound},
+	},
+	"ledger_getAccountInfo": {
+		summary: "Get an account's status, next nonce and sponsor.",
 		params:  []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramHeight},
-		result:  returnsOrNull("account", "there is no account at this address", schemaOf[wire.Account]()),
+		result:  returnsOrNull("account", "there is no account at this address", schemaOf[wire.AccountInfo]()),
 		errors:  []int{wire.CodeNotFound},
+	},
+	"ledger_listBalances": {
+		summary:     "List an account's nonzero balances, sorted by asset.",
+		description: "The list is empty if the account does not exist. A page can have fewer than `limit` items, so continue until `next` is null. Pass a height to read all pages from the same state.",
+		params:      []paramDoc{{"address", schemaOf[crypto.Address](), "The account."}, paramPage, paramHeight},
+		result:      returns("page", schemaOf[wire.BalancePage]()),
+		errors:      []int{wire.CodeNotFound},
 	},
 	"ledger_getBalance": {
 		summary:     "Get an account's balance of one asset.",
@@ -186,6 +200,11 @@ var nativeDocs = map[string]methodDoc{
 		params:  []paramDoc{paramPage},
 		result:  returns("page", schemaOf[wire.ProposalPage]()),
 	},
+	"ledger_listOpenProposals": {
+		summary:     "List the proposals that can still be voted on or vetoed, newest first.",
+		description: "The ledger allows at most 64 such proposals, so `next` is always null.",
+		result:      returns("page", schemaOf[wire.ProposalPage]()),
+	},
 	"ledger_getProposal": {
 		summary: "Get a proposal with its votes.",
 		params:  []paramDoc{{"proposal", schemaNamed("ProposalNumber"), "The proposal's number."}},
@@ -207,6 +226,20 @@ var nativeDocs = map[string]methodDoc{
 		params: []paramDoc{
 			{"subject", schemaNamed("HistorySubject"), "The account, asset or reference."},
 			{"page", schemaOf[wire.Page](), "The page to return. Defaults to the newest 100 items."},
+		},
+		result: returns("page", schemaOf[wire.HistoryPage]()),
+		errors: []int{wire.CodeNotFound},
+	},
+	"ledger_listDebits": {
+		summary: "List the transactions that transferred an asset from an account, newest first.",
+		description: "The items are those of ledger_getHistory that have a `transfer` event from the account, including payments by its spenders. Captures, redemptions and clawbacks are not transfers. " +
+			"Each call examines up to `limit` items of the account's history, within the blocks that moved the asset to or from the account. A page can therefore be empty; continue until `next` is null. " +
+			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",
+		params: []paramDoc{
+			{"address", schemaOf[crypto.Address](), "The debited account."},
+			{"asset", schemaOf[crypto.Address](), "The asset's address."},
+			{"since", schemaNamed("UnixTime"), "The earliest block time, in Unix seconds. Defaults to 0."},
+			paramPage,
 		},
 		result: returns("page", schemaOf[wire.HistoryPage]()),
 		errors: []int{wire.CodeNotFound},

@@ -18,6 +18,8 @@ var typeTexts = map[string]string{
 	"Transaction":        "A transaction. `height`, `index` and `blockHash` are null while the transaction is pending. `signatures` is empty for Ethereum envelopes.",
 	"Block":              "A block. appHash and resultsHash come from its header, so they describe the state and results of the previous block.",
 	"Account":            "An account and its balances, sorted by asset.",
+	"AccountInfo":        "An account without its balances.",
+	"BalancePage":        "A page of balances. `next` is the cursor of the following page, or null on the last page.",
 	"Asset":              "An asset. A cap of 0 means no cap: the supply can reach 2^128 - 1.",
 	"Member":             "A member organisation. Its voting `power` moves towards the value of `target`, by less than a third of the total power per block. `recovery` is present while a recovery of its admin keys is pending. `unconfirmed` is present, and true, if the member cannot be recovered because it was admitted by vote and has not yet signed a governance operation.",
 	"MemberPage":         "A page of members. `next` is the cursor of the following page, or null on the last page.",

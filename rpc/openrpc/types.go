@@ -28,6 +28,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"Symbol":         fixed(pattern("An asset's symbol", "^[A-Z0-9]{1,12}$")),
 		"Nonce":          fixed(integer(0, ledger.MaxJSONInteger)),
 		"Height":         fixed(integer(0, ledger.MaxJSONInteger)),
+		"UnixTime":       fixed(integer(0, ledger.MaxJSONInteger)),
 		"ProposalNumber": fixed(integer(1, ledger.MaxJSONInteger)),
 		"StateKey":       fixed(pattern("A key of the state, 1 to 256 bytes, 0x hex", "^0x([0-9a-fA-F]{2}){1,256}$")),
 		"TimeoutMs":      fixed(integer(0, ledger.MaxJSONInteger)),
@@ -97,6 +98,7 @@ func init() { // in init, because the maps refer to themselves through named
 		},
 	}
 	fieldSchemas["ProofValidator.signature"] = fixed(pattern("Ed25519, 64 bytes; 0x if the vote is missing", "^0x([0-9a-fA-F]{128})?$"))
+	fieldSchemas["AccountInfo.status"] = fieldSchemas["Account.status"]
 	addGovernance()
 	addAllowances()
 	addHistory()

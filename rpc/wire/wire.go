@@ -171,6 +171,25 @@ type Account struct {
 	Member    *crypto.Address `json:"member"`   // the sponsoring member; null if none
 }
 
+// AccountInfo is the result of ledger_getAccountInfo: an Account without its balances.
+type AccountInfo struct {
+	Address   crypto.Address  `json:"address"`
+	Status    string          `json:"status"`
+	NextNonce uint64          `json:"nextNonce"`
+	Member    *crypto.Address `json:"member"`
+}
+
+// WithBalances returns the account with the given balances.
+func (a *AccountInfo) WithBalances(balances []AssetBalance) *Account {
+	return &Account{Address: a.Address, Status: a.Status, NextNonce: a.NextNonce, Balances: balances, Member: a.Member}
+}
+
+// BalancePage is the result of ledger_listBalances, ascending by asset.
+type BalancePage struct {
+	Items []AssetBalance `json:"items"`
+	Next  *string        `json:"next"` // cursor of the next page; null when there is none
+}
+
 // Asset is the result of ledger_getAsset. The result is null if the asset does not
 // exist.
 type Asset struct {

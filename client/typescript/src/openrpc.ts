@@ -9,6 +9,14 @@ export type Account = {
   member: Address | null;
 };
 
+/** An account without its balances. */
+export type AccountInfo = {
+  address: Address;
+  status: "active" | "frozen" | "frozenByNetwork" | "frozenByBoth" | "closed";
+  nextNonce: number;
+  member: Address | null;
+};
+
 export type ActionList = Array<{
   admitMember: AdmitMemberAction;
 } | {
@@ -163,6 +171,12 @@ export type Authority = {
 export type Balance = {
   available: Amount;
   held: Amount;
+};
+
+/** A page of balances. `next` is the cursor of the following page, or null on the last page. */
+export type BalancePage = {
+  items: Array<AssetBalance>;
+  next: string | null;
 };
 
 /** A block. appHash and resultsHash come from its header, so they describe the state and results of the previous block. */
@@ -1510,6 +1524,8 @@ export type UnfreezeHolder = {
   reference?: string;
 };
 
+export type UnixTime = number;
+
 /** The fields of each operation, by name. */
 export type Operations = {
   transfer: Transfer;
@@ -1620,6 +1636,10 @@ export type Methods = {
   ledger_getBlock: { params: [block: BlockSelector]; result: Block | null };
   /** Get an account with all its balances. */
   ledger_getAccount: { params: [address: Address, height?: StateHeight]; result: Account | null };
+  /** Get an account's status, next nonce and sponsor. */
+  ledger_getAccountInfo: { params: [address: Address, height?: StateHeight]; result: AccountInfo | null };
+  /** List an account's nonzero balances, sorted by asset. */
+  ledger_listBalances: { params: [address: Address, page?: Page, height?: StateHeight]; result: BalancePage };
   /** Get an account's balance of one asset. */
   ledger_getBalance: { params: [address: Address, asset: Address, height?: StateHeight]; result: Balance };
   /** Get an asset by address or symbol. */
@@ -1648,12 +1668,16 @@ export type Methods = {
   ledger_listValidators: { params: []; result: Validators };
   /** List proposals with their votes, newest first. */
   ledger_listProposals: { params: [page?: Page]; result: ProposalPage };
+  /** List the proposals that can still be voted on or vetoed, newest first. */
+  ledger_listOpenProposals: { params: []; result: ProposalPage };
   /** Get a proposal with its votes. */
   ledger_getProposal: { params: [proposal: ProposalNumber]; result: Proposal | null };
   /** Get the network parameters, voting thresholds and protocol version. */
   ledger_getParams: { params: []; result: Params };
   /** List the history of an account, asset or reference with full receipts, newest first. */
   ledger_getHistory: { params: [subject: HistorySubject, page?: Page]; result: HistoryPage };
+  /** List the transactions that transferred an asset from an account, newest first. */
+  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page]; result: HistoryPage };
   /** List this node's pending transactions in order of arrival, with the reason why each is pending. */
   ledger_pending: { params: [filter?: PendingFilter, page?: Page]; result: PendingPage };
   /** List this node's connected peers. */
@@ -1685,6 +1709,8 @@ export const resultShapes: Record<keyof Methods, { nullable: boolean; fields: st
   ledger_getTransaction: { nullable: true, fields: ["hash","bodyHash","envelope","tx","signatures","raw","height","index","blockHash"] },
   ledger_getBlock: { nullable: true, fields: ["height","hash","parentHash","time","proposer","appHash","resultsHash","sizeBytes","transactions"] },
   ledger_getAccount: { nullable: true, fields: ["address","status","nextNonce","balances","member"] },
+  ledger_getAccountInfo: { nullable: true, fields: ["address","status","nextNonce","member"] },
+  ledger_listBalances: { nullable: false, fields: ["items","next"] },
   ledger_getBalance: { nullable: false, fields: ["available","held"] },
   ledger_getAsset: { nullable: true, fields: ["asset","symbol","name","decimals","issuer","cap","supply","holds","flags","status"] },
   ledger_listAssets: { nullable: false, fields: ["items","next"] },
@@ -1699,9 +1725,11 @@ export const resultShapes: Record<keyof Methods, { nullable: boolean; fields: st
   ledger_getSponsored: { nullable: true, fields: ["accounts","assets","next"] },
   ledger_listValidators: { nullable: false, fields: ["height","totalPower","window","items"] },
   ledger_listProposals: { nullable: false, fields: ["items","next"] },
+  ledger_listOpenProposals: { nullable: false, fields: ["items","next"] },
   ledger_getProposal: { nullable: true, fields: ["proposal","proposer","status","actions","created","due","delay","votes","tally","threshold","code","message","failedAction"] },
   ledger_getParams: { nullable: false, fields: ["protocol","upgrade","parameters","thresholds"] },
   ledger_getHistory: { nullable: false, fields: ["items","next"] },
+  ledger_listDebits: { nullable: false, fields: ["items","next"] },
   ledger_pending: { nullable: false, fields: ["height","blockTime","total","items","next"] },
   ledger_peers: { nullable: false, fields: ["nodeId","items"] },
   ledger_simulate: { nullable: false, fields: ["height","bodyHash","code","status","message","events","authorisers"] },

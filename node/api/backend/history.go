@@ -18,7 +18,11 @@ import (
 // Places returns NotKeptError if the search reaches pruned blocks, because a partial result would look
 // complete.
 func (b *Backend) Places(q native.PlaceQuery) ([]ledger.Place, error) {
-	places, err := b.Index.Places(index.Query(q))
+	find := b.Index.Places
+	if q.Account != nil && q.Asset != nil {
+		find = b.Index.BalancePlaces
+	}
+	places, err := find(index.Query(q))
 	if base := b.Index.Base(); base > 0 && q.From.Height <= base && (!q.Descending || len(places) < q.Limit) {
 		return nil, errors.Join(err, &native.NotKeptError{From: base + 1})
 	}

@@ -65,21 +65,12 @@ func readRecord[T any](state ledger.Reader, key []byte, decode func([]byte) (T, 
 	return record, err == nil, err
 }
 
-func (v *stateView) Account(address crypto.Address) (*wire.Account, error) {
-	account, err := v.account(address)
-	return orIndex(v, account, err, func() (*wire.Account, error) { return v.past.Account(address) })
-}
-
-func (v *stateView) account(address crypto.Address) (*wire.Account, error) {
+func (v *stateView) Account(address crypto.Address) (*wire.AccountInfo, error) {
 	record, found, err := readRecord(v.state, ledger.KeyAccount(address), ledger.DecodeAccount)
-	if !found {
-		return nil, err
+	if found {
+		return newAccount(address, index.AccountInfo{NextNonce: record.Window.Next, Status: record.Status, Member: record.Member}), nil
 	}
-	held, err := v.held(address)
-	if err != nil {
-		return nil, err
-	}
-	return newAccount(address, index.AccountInfo{NextNonce: record.Window.Next, Status: record.Status, Member: record.Member}, held, v.Asset)
+	return orIndex(v, nil, err, func() (*wire.AccountInfo, error) { return v.past.Account(address) })
 }
 
 func (v *stateView) Member(account crypto.Address) (crypto.Address, error) {
@@ -87,17 +78,25 @@ func (v *stateView) Member(account crypto.Address) (crypto.Address, error) {
 	return orIndex(v, record.Member, err, func() (crypto.Address, error) { return v.past.Member(account) })
 }
 
-// held lists an account's balances, ascending by asset.
-func (v *stateView) held(address crypto.Address) ([]index.HeldAsset, error) {
+func (v *stateView) Balances(account, after crypto.Address, limit int) (*wire.BalancePage, error) {
+	held, err := v.held(account, after, limit)
+	if err != nil {
+		return orIndex(v, nil, err, func() (*wire.BalancePage, error) { return v.past.Balances(account, after, limit) })
+	}
+	return newBalancePage(held, limit, v.Asset)
+}
+
+// held lists up to limit + 1 of an account's balances, ascending by asset.
+func (v *stateView) held(address, after crypto.Address, limit int) ([]index.HeldAsset, error) {
 	var out []index.HeldAsset
 	var decodeErr error
 	prefix := ledger.KeyBalances(address)
-	err := v.state.Scan(prefix, nil, func(key, value []byte) bool {
+	err := v.state.Scan(prefix, ledger.KeyBalance(address, after), func(key, value []byte) bool {
 		var h index.HeldAsset
 		copy(h.Asset[:], key[len(prefix):])
 		h.Balance, decodeErr = ledger.DecodeBalance(value)
 		out = append(out, h)
-		return decodeErr == nil
+		return decodeErr == nil && len(out) <= limit
 	})
 	return out, errors.Join(err, decodeErr)
 }
@@ -152,21 +151,24 @@ func ifRetained[T any](v *pastView, result T, err error) (T, error) {
 	return result, err
 }
 
-func (v *pastView) Account(address crypto.Address) (*wire.Account, error) {
-	account, err := v.account(address)
-	return ifRetained(v, account, err)
-}
-
-func (v *pastView) account(address crypto.Address) (*wire.Account, error) {
+func (v *pastView) Account(address crypto.Address) (*wire.AccountInfo, error) {
 	info, ok, err := v.index.AccountAt(address, v.height)
 	if err != nil || !ok {
+		return ifRetained[*wire.AccountInfo](v, nil, err)
+	}
+	return ifRetained(v, newAccount(address, info), nil)
+}
+
+func (v *pastView) Balances(account, after crypto.Address, limit int) (*wire.BalancePage, error) {
+	var held []index.HeldAsset
+	err := v.index.EachBalanceAt(account, after, v.height, func(h index.HeldAsset) bool {
+		held = append(held, h)
+		return len(held) <= limit
+	})
+	if held, err = ifRetained(v, held, err); err != nil {
 		return nil, err
 	}
-	held, err := v.index.BalancesAt(address, v.height)
-	if err != nil {
-		return nil, err
-	}
-	return newAccount(address, info, held, v.Asset)
+	return newBalancePage(held, limit, v.Asset)
 }
 
 func (v *pastView) Member(account crypto.Address) (crypto.Address, error) {
@@ -204,13 +206,24 @@ func (v *pastView) Assets(after crypto.Address, limit int) ([]wire.Asset, error)
 	return ifRetained(v, out, err)
 }
 
-// newAccount converts an account, and adds each asset's symbol to its balances.
-func newAccount(address crypto.Address, info index.AccountInfo, held []index.HeldAsset, find func(crypto.Address) (*wire.Asset, error)) (*wire.Account, error) {
-	out := &wire.Account{Address: address, Status: info.Status.String(), NextNonce: uint64(info.NextNonce), Balances: make([]wire.AssetBalance, 0, len(held))}
+func newAccount(address crypto.Address, info index.AccountInfo) *wire.AccountInfo {
+	out := &wire.AccountInfo{Address: address, Status: info.Status.String(), NextNonce: uint64(info.NextNonce)}
 	if !info.Member.IsZero() {
 		out.Member = &info.Member
 	}
+	return out
+}
+
+// newBalancePage converts the nonzero balances among the first limit, and adds each asset's symbol.
+func newBalancePage(held []index.HeldAsset, limit int, find func(crypto.Address) (*wire.Asset, error)) (*wire.BalancePage, error) {
+	out := &wire.BalancePage{Items: make([]wire.AssetBalance, 0, len(held))}
+	if len(held) > limit {
+		held, out.Next = held[:limit], new(held[limit-1].Asset.String())
+	}
 	for _, h := range held {
+		if h.Balance.IsZero() {
+			continue
+		}
 		asset, err := find(h.Asset)
 		if err != nil {
 			return nil, err
@@ -219,7 +232,7 @@ func newAccount(address crypto.Address, info index.AccountInfo, held []index.Hel
 		if asset != nil {
 			line.Symbol = asset.Symbol
 		}
-		out.Balances = append(out.Balances, line)
+		out.Items = append(out.Items, line)
 	}
 	return out, nil
 }

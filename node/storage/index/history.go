@@ -43,7 +43,7 @@ func referencePrefix(reference string) []byte {
 
 // Query selects the history of one account, asset or reference, between From and To inclusive.
 type Query struct {
-	// Set exactly one of these. Account may also be the address of a member or a hold.
+	// Set exactly one of these, except for BalancePlaces. Account may also be the address of a member or a hold.
 	Account, Asset *crypto.Address
 	Reference      string
 

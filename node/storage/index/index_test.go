@@ -103,7 +103,7 @@ func (c *chain) compareAccount(x *Index, height ledger.Height, state table, acco
 			c.t.Errorf("height %d: account %s is %+v, want %+v (%v)", height, account, info, want, err)
 		}
 	}
-	held, err := x.BalancesAt(account, height)
+	held, err := balancesAt(x, account, height)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -201,20 +201,6 @@ type HeldAsset struct {
 	Balance ledger.Balance
 }
 
-// BalancesAt returns an account's nonzero balances after the block at height, sorted by asset. It
-// costs one seek for each asset that the account ever held.
-func (x *Index) BalancesAt(account crypto.Address, height ledger.Height) (out []HeldAsset, err error) {
-	defer x.watch(&err)
-	err = x.eachSuffix(key(spaceBalance, account[:]), crypto.Address{}, func(asset crypto.Address) (bool, error) {
-		b, err := x.BalanceAt(account, asset, height)
-		if err == nil && !b.IsZero() {
-			out = append(out, HeldAsset{asset, b})
-		}
-		return true, err
-	})
-	return out, err
-}
-
 // AssetAt returns an asset as it was after the block at height, or nil if the asset did not exist. The Holds
 // field is always 0, because counting holds would require tracking each hold's remaining amount. No API exposes
 // that field, and the ledger reads it from the state.
