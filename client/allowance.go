@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"encoding/hex"
+	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -36,4 +38,26 @@ func (c *Client) Sponsored(ctx context.Context, member crypto.Address) (*wire.Sp
 		return nil, err
 	}
 	return &total, nil
+}
+
+// SponsoredSample is like Sponsored, but examines only the ledger's first 1,000 accounts and 1,000 assets. Unless the
+// result is complete, it is a lower bound.
+func (c *Client) SponsoredSample(ctx context.Context, member crypto.Address) (_ *wire.Sponsored, complete bool, _ error) {
+	part := func(cursor string) (*wire.Sponsored, error) {
+		return required[wire.Sponsored](ctx, c, fmt.Sprintf("member %s", member), "ledger_getSponsored", member, wire.Page{Limit: maxPageLimit, Cursor: cursor})
+	}
+	first, err := part("")
+	if err != nil {
+		return nil, false, err
+	}
+	if first.Next == nil {
+		return first, true, nil
+	}
+	// The cursor is a state key, and the assets follow the accounts.
+	firstAsset := hex.EncodeToString(ledger.KeyAsset(crypto.Address{}))
+	assets, err := part(firstAsset)
+	if err != nil {
+		return nil, false, err
+	}
+	return &wire.Sponsored{Accounts: first.Accounts, Assets: assets.Assets}, *first.Next > firstAsset && assets.Next == nil, nil
 }

@@ -212,7 +212,7 @@ func (c *Client) readRound(ctx context.Context, result any, method string, args 
 // NextNonce returns the nonce after the highest one that sender has spent. It ignores
 // pending transactions and reserves nothing; Pay and Build allocate distinct nonces.
 func (c *Client) NextNonce(ctx context.Context, sender crypto.Address) (ledger.Nonce, error) {
-	account, err := c.Account(ctx, sender, nil)
+	account, err := c.AccountInfo(ctx, sender, nil)
 	if err != nil {
 		return 0, err
 	}

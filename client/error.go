@@ -53,7 +53,16 @@ func IsNotPermitted(err error) bool {
 // gateway's.
 const nameUnknown = "error"
 
-const codeMethodNotFound = -32601
+const (
+	codeMethodNotFound = -32601
+	codeInvalidParams  = -32602
+)
+
+// IsMethodNotFound reports whether err means that the node's release, or a gateway, lacks the method.
+func IsMethodNotFound(err error) bool {
+	e, is := errors.AsType[*Error](err)
+	return is && e != nil && e.Code == codeMethodNotFound
+}
 
 const (
 	oneNetworkHint  = "use only nodes of the same network"

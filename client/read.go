@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -58,19 +59,6 @@ func (c *Client) block(ctx context.Context, which any) (*wire.Block, error) {
 	return required[wire.Block](ctx, c, fmt.Sprintf("block %v", which), "ledger_getBlock", which)
 }
 
-// Account returns an account with its balances as of the block at height, or as
-// of the latest block if height is nil. If the account does not exist, the
-// error has the name NameNotFound.
-func (c *Client) Account(ctx context.Context, address crypto.Address, height *ledger.Height) (*wire.Account, error) {
-	return required[wire.Account](ctx, c, fmt.Sprintf("account %s", address), "ledger_getAccount", at(height, address)...)
-}
-
-// Balance returns an account's balance of one asset, which is zero if it has
-// none.
-func (c *Client) Balance(ctx context.Context, account, asset crypto.Address, height *ledger.Height) (*wire.Balance, error) {
-	return answer[wire.Balance](ctx, c, "ledger_getBalance", at(height, account, asset)...)
-}
-
 // Asset returns the asset with the given address or symbol. If it does not
 // exist, the error has the name NameNotFound.
 func (c *Client) Asset(ctx context.Context, addressOrSymbol string) (*wire.Asset, error) {
@@ -88,6 +76,12 @@ func (c *Client) AllAssets(ctx context.Context) ([]wire.Asset, error) {
 	return everyPage(ctx, c, "ledger_listAssets", func(p *wire.AssetPage) ([]wire.Asset, *string) { return p.Items, p.Next })
 }
 
+// The default and the maximum of wire.Page.Limit.
+const (
+	defaultPageLimit = 100
+	maxPageLimit     = 1000
+)
+
 // errNoProgress is returned if pagination makes no progress.
 var errNoProgress = &Error{Name: NameAnswer, Message: "pagination made no progress: the node returned the same cursor twice"}
 
@@ -95,7 +89,7 @@ var errNoProgress = &Error{Name: NameAnswer, Message: "pagination made no progre
 // page. The arguments precede the page in each call.
 func everyPage[P, T any](ctx context.Context, c *Client, method string, parts func(*P) (items []T, next *string), args ...any) ([]T, error) {
 	all := []T{}
-	page := wire.Page{Limit: 1000}
+	page := wire.Page{Limit: maxPageLimit}
 	for {
 		p, err := answer[P](ctx, c, method, append(args, page)...)
 		if err != nil {
@@ -224,6 +218,19 @@ func (c *Client) Proposal(ctx context.Context, proposal ledger.ProposalID) (*wir
 // AllProposals returns every proposal, newest first.
 func (c *Client) AllProposals(ctx context.Context) ([]wire.Proposal, error) {
 	return everyPage(ctx, c, "ledger_listProposals", func(p *wire.ProposalPage) ([]wire.Proposal, *string) { return p.Items, p.Next })
+}
+
+// OpenProposals returns the proposals that can still be voted on or vetoed, newest first. A node of release 0.4.0 or
+// earlier sends every proposal.
+func (c *Client) OpenProposals(ctx context.Context) ([]wire.Proposal, error) {
+	var page wire.ProposalPage
+	if err := c.read(ctx, &page, "ledger_listOpenProposals"); !IsMethodNotFound(err) {
+		return page.Items, err
+	}
+	all, err := c.AllProposals(ctx)
+	return slices.DeleteFunc(all, func(p wire.Proposal) bool {
+		return p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String()
+	}), err
 }
 
 // Params returns the network parameters, which members can change by vote.

@@ -53,7 +53,7 @@ func (l *List) With(status Status) []*Row {
 // Node is the part of *client.Client that this package uses.
 type Node interface {
 	Status(context.Context) (*wire.Status, error)
-	Account(context.Context, crypto.Address, *ledger.Height) (*wire.Account, error)
+	AccountInfo(context.Context, crypto.Address, *ledger.Height) (*wire.AccountInfo, error)
 	Allowance(context.Context, ledger.AllowanceID) (*wire.Allowance, error)
 	Simulate(context.Context, ledger.Body) (*wire.Simulation, error)
 	Pay(context.Context, crypto.Address, ledger.Operation, client.PayOptions, ...client.Signer) (*wire.Receipt, error)

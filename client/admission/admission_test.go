@@ -59,7 +59,7 @@ func TestParse(t *testing.T) {
 type fakeNode struct {
 	Node
 	catchingUp bool
-	accounts   map[crypto.Address]*wire.Account
+	accounts   map[crypto.Address]*wire.AccountInfo
 	pay        func(account crypto.Address) error
 }
 
@@ -67,11 +67,11 @@ func (n *fakeNode) Status(context.Context) (*wire.Status, error) {
 	return &wire.Status{CatchingUp: n.catchingUp}, nil
 }
 
-func (n *fakeNode) Account(_ context.Context, a crypto.Address, _ *ledger.Height) (*wire.Account, error) {
+func (n *fakeNode) AccountInfo(_ context.Context, a crypto.Address, _ *ledger.Height) (*wire.AccountInfo, error) {
 	if a != admin && n.accounts[a] == nil {
 		return nil, errOffline
 	}
-	return cmp.Or(n.accounts[a], &wire.Account{}), nil
+	return cmp.Or(n.accounts[a], &wire.AccountInfo{}), nil
 }
 
 func (n *fakeNode) Simulate(context.Context, ledger.Body) (*wire.Simulation, error) {
@@ -95,7 +95,7 @@ func listOf(count int) *List {
 func ignoreProgress(int, int) {}
 
 func TestCheckNeverGuesses(t *testing.T) {
-	node := &fakeNode{accounts: map[crypto.Address]*wire.Account{address(1): {Status: "active"}}}
+	node := &fakeNode{accounts: map[crypto.Address]*wire.AccountInfo{address(1): {Status: "active"}}}
 	r, l := Registrar{Node: node, Sender: admin, Timeout: time.Hour}, listOf(1)
 	if err := r.Check(t.Context(), l, ignoreProgress); err != nil || statuses(l) != "1:invalid" {
 		t.Errorf("an account without a sponsor: %s, %v", statuses(l), err)
@@ -111,7 +111,7 @@ func TestCheckNeverGuesses(t *testing.T) {
 
 // Between Check and Admit, an interrupted run's pending transaction or another member can admit an account.
 func TestAccountsThatAppearAfterTheCheckDoNotStopTheRun(t *testing.T) {
-	node := &fakeNode{accounts: map[crypto.Address]*wire.Account{
+	node := &fakeNode{accounts: map[crypto.Address]*wire.AccountInfo{
 		address(1): {Status: "active", Member: &admin}, address(2): {Status: "active", Member: &otherMember},
 	}}
 	node.pay = func(account crypto.Address) error {

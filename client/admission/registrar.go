@@ -105,7 +105,7 @@ func (r Registrar) unspentNonce(ctx context.Context) (ledger.Nonce, error) {
 	if status.CatchingUp {
 		return 0, &client.Error{Code: wire.CodeUnavailable, Name: "catchingUp", Message: "the node is catching up with the network"}
 	}
-	sender, err := r.Node.Account(ctx, r.Sender, nil)
+	sender, err := r.Node.AccountInfo(ctx, r.Sender, nil)
 	if err != nil {
 		return 0, err
 	}
@@ -157,7 +157,7 @@ func (r Registrar) explain(ctx context.Context, row *Row, rejection *client.Erro
 // explainByAccount is like explain, for a rejection of an account that may exist. The ledger checks an allowance
 // before the account, so a run that used up the allowance causes a rejection for each account that it admitted.
 func (r Registrar) explainByAccount(ctx context.Context, row *Row, rejection *client.Error, bad Status) error {
-	account, err := r.Node.Account(ctx, *row.Account, nil)
+	account, err := r.Node.AccountInfo(ctx, *row.Account, nil)
 	exists := rejection.LedgerCode == ledger.CodeAccountExists
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case err == nil:
@@ -177,7 +177,7 @@ func (r Registrar) explainByAccount(ctx context.Context, row *Row, rejection *cl
 	return nil
 }
 
-func (r Registrar) existing(account *wire.Account, bad Status) (Status, string) {
+func (r Registrar) existing(account *wire.AccountInfo, bad Status) (Status, string) {
 	switch {
 	case account.Member == nil:
 		return bad, "the account already exists without a sponsor, and such an account cannot be admitted"

@@ -61,9 +61,12 @@ func (a *assets) lookup(name string) (asset Asset, ok bool) {
 
 // isAddress reports whether text is the address of an asset. Other text is not sent to the node.
 func (a *assets) isAddress(text string) bool {
-	if _, err := crypto.ParseAddress(text); err != nil {
-		return false
-	}
+	_, err := crypto.ParseAddress(text)
+	return err == nil && a.exists(text)
+}
+
+// exists asks the node whether text is the address or symbol of an asset.
+func (a *assets) exists(text string) bool {
 	unknown := a.unknown
 	_, exists := a.lookup(text)
 	a.unknown = unknown // the file does not claim that this is an asset

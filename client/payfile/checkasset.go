@@ -2,6 +2,7 @@ package payfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -80,19 +81,31 @@ var tender = sync.OnceValue(func() map[string]bool {
 	return codes
 })
 
-// isAssetName reports whether text is an asset's symbol or a currency. Words such as Ron and all are not currencies.
+// isAssetName reports whether text is an asset's symbol or a currency. It may send text to the node.
 func (r *reader) isAssetName(text string) bool {
+	is, known := r.isListedName(text)
+	return is || !known && r.assets.exists(text)
+}
+
+// isListedName is like isAssetName, but keeps text private. Words such as Ron and all are not currencies.
+func (r *reader) isListedName(text string) (is, known bool) {
 	code := strings.ToUpper(text)
-	return (text == code || text == strings.ToLower(text) && !wordCodes.has(text)) && isCurrency(code) ||
-		currencySigns[code] != nil || ledger.ValidSymbol(code) && r.IsSymbol(code)
+	switch {
+	case (text == code || text == strings.ToLower(text) && !wordCodes.has(text)) && isCurrency(code), currencySigns[code] != nil:
+		return true, true
+	case !ledger.ValidSymbol(code):
+		return false, true
+	}
+	return r.IsSymbol(code)
 }
 
 // codeEvidence is what an unknown column says about the assets.
 type codeEvidence struct {
-	mixed   bool // a cell names no asset or currency
-	certain bool // a cell cannot be anything else than a currency or an asset
-	seen    map[string]bool
-	first   []cell // the first cell with each text, in the rows that are paid in --asset
+	mixed    bool // a cell names no asset or currency
+	certain  bool // a cell cannot be anything else than a currency or an asset
+	seen     map[string]bool
+	first    []cell   // the first cell with each text, in the rows that are paid in --asset
+	unlisted []string // the texts that may or may not be symbols
 }
 
 // unknown collects evidence from a column whose header is not in the table.
@@ -103,20 +116,24 @@ func (r *rowCheck) unknown(at cell) {
 		return
 	}
 	isAddress := r.assets.isAddress(at.text)
-	if e.mixed = !isAddress && !r.isAssetName(at.text); e.mixed {
+	isName, known := r.isListedName(at.text)
+	if e.mixed = !isAddress && !isName && known; e.mixed {
 		return
+	}
+	if !known {
+		e.unlisted = append(e.unlisted, at.text)
 	}
 	if e.seen == nil {
 		e.seen = map[string]bool{}
 	}
 	e.seen[at.text], e.first = true, append(e.first, at)
-	e.certain = e.certain || isAddress || tender()[strings.ToUpper(at.text)]
+	e.certain = e.certain || isAddress || isName && tender()[strings.ToUpper(at.text)]
 }
 
 // concludeCodes checks a column of nothing but currencies and assets against --asset, and reports whether it stops the run.
 func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 	e, asset := column.codes, c.assets.fallback
-	if e.mixed || asset == (Asset{}) {
+	if e.mixed || asset == (Asset{}) || !c.areSymbols(e) {
 		return false
 	}
 	for _, at := range e.first {
@@ -128,4 +145,14 @@ func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 		}
 	}
 	return stopped
+}
+
+// areSymbols reports whether a column's unlisted texts count as symbols. It asks the node only if the column certainly
+// has a currency or an asset. Any other column may have personal data and can cause only a warning, so the form decides.
+func (c *checker) areSymbols(e codeEvidence) bool {
+	isSymbol := ticker.MatchString
+	if e.certain {
+		isSymbol = c.assets.exists
+	}
+	return !slices.ContainsFunc(e.unlisted, func(text string) bool { return !isSymbol(text) })
 }

@@ -53,8 +53,8 @@ type Options struct {
 	// problem of the row. Any other error aborts the read.
 	Asset func(name string) (Asset, error)
 	// IsSymbol reports whether the network has an asset with an upper-case symbol. Unlike Asset, it must not send the text to
-	// a node, because the text can be a person's name.
-	IsSymbol func(text string) bool
+	// a node, because the text can be a person's name. It may therefore not know the answer on a network with many assets.
+	IsSymbol func(text string) (is, known bool)
 	// DecimalMark is --decimal-mark: "point", "comma", or "" to infer it. It applies only to CSV.
 	DecimalMark string
 	// Columns is --column. It applies only to CSV.

@@ -55,9 +55,9 @@ func findAsset(name string) (Asset, error) {
 	return Asset{}, ErrUnknownAsset
 }
 
-func isSymbol(text string) bool {
+func isSymbol(text string) (is, known bool) {
 	_, err := findAsset(text)
-	return err == nil
+	return err == nil, true
 }
 
 func readText(text string, o Options) (*File, error) {

@@ -96,6 +96,9 @@ func (s *search) readNode(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.readDebits(ctx); !client.IsMethodNotFound(err) {
+		return err
+	}
 	return s.readHistory(ctx, s.Payer)
 }
 
@@ -262,10 +265,38 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 	}
 }
 
-// readHistory adds the transfers in an account's history, back to the start of the period.
+// readDebits adds the payer's transfers of the rows' assets. Unlike the history, they exclude what others have sent to
+// the payer.
+func (s *search) readDebits(ctx context.Context) error {
+	since, searched := ledger.UnixTime(max(s.review.Since.Unix(), 0)), map[crypto.Address]bool{}
+	for i := range s.Rows {
+		asset := s.Rows[i].Asset.Address
+		if searched[asset] {
+			continue
+		}
+		searched[asset] = true
+		read := func(page wire.Page) (*wire.HistoryPage, error) {
+			return s.node.Debits(ctx, s.Payer, asset, since, page)
+		}
+		if err := s.readPages(ctx, read, func(leg ledger.Leg) bool { return leg.Asset != asset }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readHistory adds the payer's transfers in an account's history.
 func (s *search) readHistory(ctx context.Context, account crypto.Address) error {
+	read := func(page wire.Page) (*wire.HistoryPage, error) {
+		return s.node.History(ctx, wire.Subject{Account: &account}, page)
+	}
+	return s.readPages(ctx, read, func(leg ledger.Leg) bool { return leg.From != s.Payer })
+}
+
+// readPages adds the transfers that are not skipped, back to the start of the period.
+func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.HistoryPage, error), skip func(ledger.Leg) bool) error {
 	for page := (wire.Page{Limit: pageSize}); ; {
-		history, err := s.node.History(ctx, wire.Subject{Account: &account}, page)
+		history, err := read(page)
 		if pruned(err) {
 			return s.notePruning(ctx)
 		} else if err != nil {
@@ -276,7 +307,7 @@ func (s *search) readHistory(ctx context.Context, account crypto.Address) error 
 				return nil
 			}
 			if item.Receipt != nil {
-				s.addFromNode(origin{hash: item.Hash, time: item.BlockTime}, transfersOf(item.Receipt))
+				s.addFromNode(origin{hash: item.Hash, time: item.BlockTime}, slices.DeleteFunc(transfersOf(item.Receipt), skip))
 			}
 		}
 		if history.Next == nil {

@@ -207,12 +207,12 @@ func (o *office) Status(ctx context.Context) (*wire.Status, error) {
 	return status, err
 }
 
-func (o *office) History(ctx context.Context, of wire.Subject, page wire.Page) (*wire.HistoryPage, error) {
+func (o *office) Debits(ctx context.Context, account, asset crypto.Address, since ledger.UnixTime, page wire.Page) (*wire.HistoryPage, error) {
 	if o.prunedAt != 0 {
 		return nil, &client.Error{Code: wire.CodeNotFound, Name: "notKept"}
 	}
 	page.Limit = min(page.Limit, 3) // so that every search reads several pages
-	return o.Client.History(ctx, of, page)
+	return o.Client.Debits(ctx, account, asset, since, page)
 }
 
 func (o *office) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error) {

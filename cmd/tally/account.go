@@ -47,18 +47,32 @@ func newAccountShow() *cobra.Command {
 		Example: "  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --height 12 --json",
 	}
 	height := c.Flags().Uint64("height", 0, "show the state after block `N`; defaults to the latest block")
-	return queryCommand(c, parseAddress, func(ctx context.Context, node *client.Client, address crypto.Address) error {
+	var page wire.Page
+	c.Flags().IntVar(&page.Limit, "limit", 100, "show at most `N` balances, up to 1000; --json shows all unless --limit or --cursor is given")
+	c.Flags().StringVar(&page.Cursor, "cursor", "", "continue from the `CURSOR` that the previous page returned")
+	parse := func(text string) (crypto.Address, error) {
+		if err := checkLimit(page.Limit); err != nil {
+			return crypto.Address{}, err
+		}
+		return parseAddress(text)
+	}
+	return queryCommand(c, parse, func(ctx context.Context, node *client.Client, address crypto.Address) error {
 		var at *ledger.Height
 		if c.Flags().Changed("height") {
 			at = (*ledger.Height)(height)
 		}
-		account, err := node.Account(ctx, address, at)
+		var document accountDocument
+		var err error
+		if asJSON(c) && !c.Flags().Changed("limit") && !c.Flags().Changed("cursor") {
+			document.Account, err = node.Account(ctx, address, at)
+		} else {
+			document, err = readAccountPage(ctx, node, address, page, at)
+		}
 		if err != nil {
 			return withPolicyHint(ctx, node, err)
 		}
-		document := accountDocument{Account: account}
-		assets := make([]*wire.Asset, len(account.Balances))
-		for i, b := range account.Balances {
+		assets := make([]*wire.Asset, len(document.Balances))
+		for i, b := range document.Balances {
 			if assets[i], err = node.Asset(ctx, b.Asset.String()); err != nil {
 				return err
 			}
@@ -87,6 +101,20 @@ type accountDocument struct {
 	*wire.Account
 	Authority *wire.Authority `json:"authority,omitempty"`
 	Frozen    []wire.Holder   `json:"frozen,omitempty"`
+	Next      *string         `json:"next,omitempty"` // the cursor of the remaining balances
+}
+
+// readAccountPage returns an account with one page of its balances.
+func readAccountPage(ctx context.Context, node *client.Client, address crypto.Address, page wire.Page, at *ledger.Height) (accountDocument, error) {
+	account, err := node.AccountInfo(ctx, address, at)
+	if err != nil {
+		return accountDocument{}, err
+	}
+	balances, err := node.Balances(ctx, address, page, at)
+	if err != nil {
+		return accountDocument{}, err
+	}
+	return accountDocument{Account: account.WithBalances(balances.Items), Next: balances.Next}, nil
 }
 
 // readFreezes returns the issuers' freezes on an account. It skips retired assets, whose
@@ -125,10 +153,10 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 		}
 		t.WriteString("\n")
 	}
-	if len(a.Balances) == 0 {
+	if len(a.Balances) == 0 && a.Next == nil {
 		t.WriteString("no balances\n")
 	}
-	return t.String()
+	return t.String() + nextPageText(a.Next)
 }
 
 // frozenText describes the frozen part of an available balance.

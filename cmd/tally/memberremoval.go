@@ -7,16 +7,38 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/awake"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// removalWarning says which assets and how many customers each removal among actions would strand. The node has to
-// read every account to answer, so the lookups end after the time limit. A failed lookup is reported as unknown,
-// and does not prevent the removal. node is nil if the command is offline.
+// maxStrandedNames is the number of assets that the warning for one removal names.
+const maxStrandedNames = 10
+
+func newMemberSponsored() *cobra.Command {
+	return lookupCommand(&cobra.Command{
+		Use:   "sponsored MEMBER",
+		Short: "Count a member's customer accounts, and list the assets that its accounts issue",
+		Long: "Count a member's customer accounts, and list the assets that its accounts issue. Removing the member would strand them. " +
+			"The node reads every account and asset, so a large ledger needs a longer --timeout.",
+		Example: "  tally member sponsored 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --timeout 5m",
+	}, parseAddress, (*client.Client).Sponsored, func(s *wire.Sponsored) string {
+		return sponsoredCounts(s) + "\n" + joinItems(s.Assets, "", func(a crypto.Address) string { return a.String() + "\n" })
+	})
+}
+
+func sponsoredCounts(s *wire.Sponsored) string {
+	return describe.Count(s.Accounts, "customer account", "customer accounts") + " and " + describe.Count(uint64(len(s.Assets)), "asset", "assets")
+}
+
+// removalWarning says which assets and how many customers each removal among actions would strand. It examines only a
+// sample of a large ledger, so that a member cannot delay its removal by creating records. A failed or late lookup is
+// reported as unknown, and does not prevent the removal. node is nil if the command is offline.
 func removalWarning(ctx context.Context, node *client.Client, actions ledger.ActionList, limit time.Duration) string {
 	ctx, cancel := awake.WithTimeout(ctx, limit)
 	defer cancel()
@@ -34,27 +56,33 @@ func strandedText(ctx context.Context, node *client.Client, member crypto.Addres
 	if node == nil {
 		return fmt.Sprintf(unknown, member, "add --rpc to ask a node")
 	}
-	sponsored, err := node.Sponsored(ctx, member)
+	sponsored, complete, err := node.SponsoredSample(ctx, member)
 	switch {
 	case err != nil:
 		return fmt.Sprintf(unknown, member, unknownReason(err))
-	case sponsored.Accounts == 0 && len(sponsored.Assets) == 0:
+	case complete && sponsored.Accounts == 0 && len(sponsored.Assets) == 0:
 		return fmt.Sprintf("removal     of %s strands no customer accounts and no assets\n", member)
 	}
-	text := fmt.Sprintf("warning     the removal of %s strands %s and %s\n", member,
-		describe.Count(sponsored.Accounts, "customer account", "customer accounts"), describe.Count(uint64(len(sponsored.Assets)), "asset", "assets"))
-	for _, address := range sponsored.Assets {
+	counts := sponsoredCounts(sponsored)
+	if !complete {
+		counts = "at least " + counts + "; only a part of the ledger was counted"
+	}
+	text := fmt.Sprintf("warning     the removal of %s strands %s\n", member, counts)
+	for _, address := range sponsored.Assets[:min(len(sponsored.Assets), maxStrandedNames)] {
 		name := address.String()
 		if asset, err := node.Asset(ctx, name); err == nil && ledger.ValidSymbol(asset.Symbol) {
 			name = fmt.Sprintf("%s (%s)", asset.Symbol, address)
 		}
 		text += "stranded    " + name + "\n"
 	}
+	if !complete || len(sponsored.Assets) > maxStrandedNames {
+		text += fmt.Sprintf("            For the totals and all assets, run: tally member sponsored %s\n", member)
+	}
 	return text + "            The member's accounts cannot pay, or issue and manage assets, until another registrar adopts them.\n" +
 		"            If the member has only lost its admin key, use --recover-admin instead: see docs/ADMIN-RECOVERY.md\n"
 }
 
-// unknownReason explains a failure of Client.Sponsored.
+// unknownReason explains a failure of Client.SponsoredSample.
 func unknownReason(err error) string {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		switch e.Name {

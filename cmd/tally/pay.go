@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 const (
@@ -214,19 +215,24 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 		return err
 	}
 	var unanswered, unlisted error
-	symbols := sync.OnceValue(func() map[string]bool {
-		assets, err := p.node.AllAssets(ctx)
-		set := map[string]bool{}
-		for _, asset := range assets {
+	symbols := sync.OnceValues(func() (set map[string]bool, complete bool) {
+		page, err := p.node.Assets(ctx, wire.Page{}) // only one page, because any issuer can lengthen the list
+		if unlisted = err; err != nil {
+			return nil, false
+		}
+		set = map[string]bool{}
+		for _, asset := range page.Items {
 			set[asset.Symbol] = true
 		}
-		unlisted = err
-		return set
+		return set, page.Next == nil
 	})
 	p.file, err = payfile.Read(p.name, payfile.Options{
 		Book: f.book.book, Columns: f.columns, Payer: payer, Spender: spender,
 		DefaultAsset: f.asset, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
-		IsSymbol: func(text string) bool { return symbols()[text] },
+		IsSymbol: func(text string) (is, known bool) {
+			set, complete := symbols()
+			return set[text], set[text] || complete
+		},
 		Asset: func(name string) (payfile.Asset, error) {
 			asset, err := p.findAsset(ctx, name)
 			if !errors.Is(err, payfile.ErrUnknownAsset) {

@@ -141,9 +141,14 @@ func newProposalShow() *cobra.Command {
 }
 
 func newProposalList() *cobra.Command {
-	return listCommand(&cobra.Command{
-		Use: "list", Short: "List all proposals, newest first", Example: "  tally proposal list --json",
-	}, (*client.Client).AllProposals, proposalLine, "no proposals\n")
+	c := &cobra.Command{Use: "list", Short: "List all proposals, newest first", Example: "  tally proposal list --open\n  tally proposal list --json"}
+	open := c.Flags().Bool("open", false, "list only the proposals that can still be voted on or vetoed")
+	return listCommand(c, func(node *client.Client, ctx context.Context) ([]wire.Proposal, error) {
+		if *open {
+			return node.OpenProposals(ctx)
+		}
+		return node.AllProposals(ctx)
+	}, proposalLine, "no proposals\n")
 }
 
 func proposalLine(p wire.Proposal) string {

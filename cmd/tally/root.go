@@ -140,7 +140,7 @@ func addCommands(root *cobra.Command) {
 		group("receipt", "Create and verify proofs of a transaction's result", newReceiptProof(), newReceiptVerify()))
 	section("Founding and governing a network",
 		group("genesis", "Create, verify and install a network's genesis document", newGenesisCreate(), newGenesisVerify(), newGenesisInstall(), newGenesisExport()),
-		group("member", "Show members, and manage your own membership", newMemberCard(), newMemberList(), newMemberShow(), newMemberValidators(),
+		group("member", "Show members, and manage your own membership", newMemberCard(), newMemberList(), newMemberShow(), newMemberSponsored(), newMemberValidators(),
 			newMemberRotateKey(), newMemberCancelRecovery(), group("nodes", "Manage which of your member's nodes may connect", newMemberNodesSet())),
 		group("proposal", "Propose and vote on changes to the network", newProposalCreate(), newProposalVote(), newProposalWithdraw(), newProposalShow(),
 			newProposalList(), newProposalParams()))

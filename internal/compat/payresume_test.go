@@ -96,7 +96,7 @@ func (c *clerk) testInterrupted(release string, at interruption, before, after p
 func (c *clerk) testFinished(release string, before, after paymentFile) {
 	c.run(release, before.with(), 0)
 	noHistory := c.gateway(func(w http.ResponseWriter, _ *http.Request, call gatewayCall) bool {
-		if call.Method != "ledger_getHistory" {
+		if call.Method != "ledger_listDebits" {
 			return false
 		}
 		w.Header().Set("Content-Type", "application/json")

@@ -9,7 +9,7 @@ import { Nodes } from "./nodes.js";
 import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, Receipt, Status } from "./openrpc.js";
 import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
 import { checkOperation, Payment, withOutcome } from "./pay.js";
-import { Preparer } from "./prepare.js";
+import { nextNonce, Preparer } from "./prepare.js";
 import { canonicalProof } from "./proof/verify.js";
 import { submit } from "./submit.js";
 import { bodyHash, encodeTransaction, type SignedTransaction } from "./transaction.js";
@@ -67,7 +67,10 @@ export class Client {
     return found(await this.call("ledger_getAsset", symbolOrAddress), `the asset ${symbolOrAddress}`);
   }
 
-  /** Returns an account with all of its balances, or null if it does not exist. */
+  /**
+   * Returns an account with all of its balances, or null if it does not exist. Any issuer can add balances, so prefer
+   * `balance`, or call `ledger_getAccountInfo` and `ledger_listBalances`.
+   */
   account(address: string): Promise<Account | null> {
     return this.call("ledger_getAccount", address);
   }
@@ -138,7 +141,8 @@ export class Client {
     const tx = structuredClone(unnumbered);
     await this.#preparer.checkFields(tx);
     if (options.nonce === undefined) {
-      tx.nonce = this.#preparer.nonces.reserve(sender, (await this.account(sender))?.nextNonce ?? 0, 0, tx.validUntil);
+      const next = await this.#nodes.ask((endpoint) => nextNonce(endpoint, sender));
+      tx.nonce = this.#preparer.nonces.reserve(sender, next, 0, tx.validUntil);
     }
     return { ...this.network, tx, signatures: [] };
   }

@@ -31,7 +31,7 @@ export class TallystickError extends Error {
 }
 
 /** The JSON-RPC error codes that the package acts on. */
-export const rpcCodes = { unavailable: -32002, rejected: -32003, invalidParams: -32602 };
+export const rpcCodes = { unavailable: -32002, rejected: -32003, methodNotFound: -32601, invalidParams: -32602 };
 
 /** A node returned an error, or no valid response. */
 export class NodeError extends TallystickError {

@@ -44,8 +44,14 @@ export class Nodes {
 
   /** Returns the first node's result, and tries the other nodes if that node cannot answer. */
   call<M extends Method>(method: M, params: Params<M>, signal?: AbortSignal): Promise<Result<M>> {
+    return this.ask((endpoint) => endpoint.call(method, params, signal), signal);
+  }
+
+  /** Like call, for a question that can take several calls to one node. */
+  ask<T>(question: (endpoint: Endpoint) => Promise<T>, signal?: AbortSignal): Promise<T> {
     return firstResult(this.#endpoints, signal, async (endpoint) => {
-      const result = await this.callOn(endpoint, method, params, signal);
+      if (!this.#identified.has(endpoint)) await this.status(endpoint, signal);
+      const result = await question(endpoint);
       this.prefer(endpoint);
       return result;
     });

@@ -13,6 +13,17 @@ const firstStateCode = 20; // lower result codes do not depend on the ledger's s
 /** Reports whether another transaction has made a nonce unusable. */
 export const isLostNonce = (code: ErrorCode) => code === "nonceSpent" || code === "nonceTooLow";
 
+/** Returns an account's next nonce. Only a node of release 0.4.0 or earlier also sends the balances, which any issuer can add to. */
+export async function nextNonce(endpoint: Endpoint, address: string, signal?: AbortSignal): Promise<number> {
+  const account = await endpoint.call("ledger_getAccountInfo", [address], signal).catch((error) => {
+    const { code, rpcCode } = asNodeError(error);
+    // A gateway that does not know the method causes an invalid answer.
+    if (rpcCode !== rpcCodes.methodNotFound && code !== "answer") throw error;
+    return endpoint.call("ledger_getAccount", [address], signal);
+  });
+  return account?.nextNonce ?? 0;
+}
+
 /**
  * The range of nonces from which a payment picks one at random. It widens after each conflict: if competing senders all
  * retried with the account's next nonce, only one would succeed per block.
@@ -81,8 +92,8 @@ export class Preparer {
     if (halted) throw new NodeError("halted", halted, from);
     if (catchingUp) throw new NodeError("catchingUp", `node ${endpoint.url} is catching up with the network`, from);
     await this.#checkSubmitScope(endpoint, signal);
-    const account = await endpoint.call("ledger_getAccount", [sender], signal);
-    const tx = { ...template, nonce: this.nonces.reserve(sender, account?.nextNonce ?? 0, skip.pick(), validUntil) };
+    const next = await nextNonce(endpoint, sender, signal);
+    const tx = { ...template, nonce: this.nonces.reserve(sender, next, skip.pick(), validUntil) };
     try {
       const simulation = await endpoint.call("ledger_simulate", [tx], signal);
       if (simulation.status !== "notIncludable") checkSigners(simulation.authorisers, signers);

@@ -1,0 +1,36 @@
+package payfile
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// An issuer can push any symbol off the list by creating assets.
+func TestUnlistedSymbolsChangeNoVerdict(t *testing.T) {
+	cells := []string{"EUR", "USD", "usd", "CASH", "EURC", "Smith", "12345"}
+	for _, header := range []string{"extra", "payment currency"} {
+		for i := range len(cells) * len(cells) {
+			first, second := cells[i/len(cells)], cells[i%len(cells)]
+			text := fmt.Sprintf("to,amount,%s\n%s,1,%s\n%s,2,%s\n", header, alice, first, bob, second)
+			listed := options(t)
+			listed.DefaultAsset = "EUR"
+			unlisted := listed
+			unlisted.IsSymbol = func(string) (is, known bool) { return false, false }
+			unlisted.Asset = func(name string) (Asset, error) {
+				if name == "SMITH" && header == "extra" && !isCurrency(first) && !isCurrency(second) {
+					t.Errorf("%q: a name was sent to the node", text)
+				}
+				return findAsset(name)
+			}
+			want, err := readText(text, listed)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := readText(text, unlisted)
+			if err != nil || outcome(text, unlisted) != outcome(text, listed) || !slices.Equal(got.Notes, want.Notes) {
+				t.Errorf("%q:\n got: %+v, %v\nwant: %+v", text, got, err, want)
+			}
+		}
+	}
+}

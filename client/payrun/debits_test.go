@@ -1,0 +1,100 @@
+package payrun
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// mixedHistory makes random transfers of two assets to and from the payer, several in each block.
+func (o *office) mixedHistory(seed uint64, other crypto.Address) {
+	random, payer := rand.New(rand.NewPCG(seed, 0)), o.signer.Address()
+	o.sendLeg(treasury, ledger.Leg{To: payer, Asset: other, Amount: ledger.NewAmount(1000)})
+	for range 6 {
+		var group sync.WaitGroup
+		for range 1 + random.IntN(8) {
+			from := []client.Signer{treasury, o.signer}[random.IntN(2)]
+			leg := ledger.Leg{To: []crypto.Address{payer, supplier}[random.IntN(2)],
+				Asset: []crypto.Address{usd.Address, other}[random.IntN(2)], Amount: ledger.NewAmount(random.Uint64N(2))}
+			group.Go(func() { o.sendLeg(from, leg) })
+		}
+		group.Wait()
+	}
+}
+
+func (o *office) sendLeg(from client.Signer, leg ledger.Leg) {
+	leg.From = from.Address()
+	must(o.Pay(o.t.Context(), leg.From, &ledger.Transfer{Legs: []ledger.Leg{leg}}, client.PayOptions{}, from))
+}
+
+func (o *office) debits(since uint64, limit int) (hashes []crypto.Hash, calls int) {
+	for cursor := new(""); cursor != nil; calls++ {
+		page := must(o.Debits(o.t.Context(), o.signer.Address(), usd.Address, ledger.UnixTime(since), wire.Page{Limit: limit, Cursor: *cursor}))
+		for _, item := range page.Items {
+			hashes = append(hashes, *item.Hash)
+		}
+		cursor = page.Next
+	}
+	return hashes, calls
+}
+
+func TestDebitsAreTheTransfersInTheHistory(t *testing.T) {
+	o, seed := newOffice(t), rand.Uint64()
+	payer, coin := o.signer.Address(), o.Network().Settlement
+	o.mixedHistory(seed, coin)
+	last := transfer(o.signer, payer, 1, "").BlockTime // changes no balance
+	history := must(o.History(t.Context(), wire.Subject{Account: &payer}, wire.Page{})).Items
+	for _, since := range []uint64{0, last, last + 1} {
+		var want []crypto.Hash
+		for _, item := range history {
+			if item.BlockTime >= since && slices.ContainsFunc(transfersOf(item.Receipt), func(l ledger.Leg) bool { return l.From == payer && l.Asset == usd.Address }) {
+				want = append(want, *item.Hash)
+			}
+		}
+		for _, limit := range []int{1, 2, 3, 1000} {
+			if got, _ := o.debits(since, limit); !slices.Equal(got, want) {
+				t.Errorf("seed %d, since %d, limit %d: got %v, want %v", seed, since, limit, got, want)
+			}
+		}
+	}
+
+	// With a limit of 1, the calls count the receipts that the node reads.
+	_, before := o.debits(0, 1)
+	o.sendLeg(treasury, ledger.Leg{To: payer, Asset: coin, Amount: ledger.NewAmount(1)})
+	if _, after := o.debits(0, 1); after != before {
+		t.Errorf("a payment in another asset raised the node's reads from %d to %d", before, after)
+	}
+}
+
+// olderNode is a node whose release cannot list debits.
+type olderNode struct{ *office }
+
+func (olderNode) Debits(context.Context, crypto.Address, crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
+}
+
+func TestDuplicatesOfEveryAssetAreFoundOnEveryRelease(t *testing.T) {
+	o := newOffice(t)
+	plan, coin := o.plan("A", "B", "C"), o.Network().Settlement
+	plan.Rows[1].Asset.Address = coin
+	o.sendLeg(treasury, ledger.Leg{To: plan.Payer, Asset: coin, Amount: ledger.NewAmount(10)})
+	for _, row := range plan.Rows[:2] {
+		o.sendLeg(o.signer, ledger.Leg{To: row.To, Asset: row.Asset.Address, Amount: row.Amount, Reference: row.Reference})
+	}
+	for _, node := range []Node{o, olderNode{o}} {
+		run := must(Open(node, t.TempDir(), plan))
+		must(run.Review(t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(string) {}}))
+		if skipped := run.Count()[Skipped]; skipped != 2 {
+			t.Errorf("%T: %d rows are skipped, want 2", node, skipped)
+		}
+		run.Close()
+	}
+}

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { connect } from "@tallystick/client";
+import { resultShapes } from "../dist/openrpc.js";
+import { keySigner } from "./signers.mjs";
+
+const network = { networkId: "test", chainId: 7077 };
+const signer = keySigner("1".padStart(64, "0"));
+const address = `0x${"1".repeat(40)}`;
+const leg = { from: address, to: address, asset: address, amount: 1n };
+const results = {
+  ledger_status: network,
+  ledger_getAccount: { nextNonce: 7 },
+  ledger_getAccountInfo: { nextNonce: 7 },
+  ledger_simulate: { status: "refused", code: 109, authorisers: [] },
+};
+
+for (const [node, error] of Object.entries({
+  "a current node": undefined,
+  "an older node": { code: -32601, data: { name: "methodNotFound" } },
+  "a gateway with a list of methods": { code: -32601 },
+})) {
+  test(`balances are requested for a nonce only if necessary: ${node}`, async (t) => {
+    const calls = [];
+    t.mock.method(globalThis, "fetch", async (_, { body }) => {
+      const { method } = JSON.parse(body);
+      calls.push(method);
+      if (error && method === "ledger_getAccountInfo") return Response.json({ error });
+      const blank = Object.fromEntries(resultShapes[method].fields.map((name) => [name, null]));
+      return Response.json({ result: { ...blank, ...results[method] } });
+    });
+    const client = await connect({ nodes: ["http://node.invalid"], network });
+    assert.equal((await client.build({ transfer: { legs: [leg] } }, { sender: address })).tx.nonce, 7);
+    await assert.rejects(client.pay({ ...leg, signer }), { code: "insufficientBalance" });
+    assert.equal(calls.filter((method) => method === "ledger_getAccount").length, error ? 2 : 0);
+  });
+}
