@@ -112,6 +112,10 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
+	return newSerialFixture(t)
+}
+
+func newSerialFixture(t *testing.T) *fixture {
 	own := newKey()
 	f := &fixture{T: t, account: own.Address(), payee: newKey().Address(), keys: []client.Signer{newKey(), newKey(), newKey()}}
 	f.fund("10000")

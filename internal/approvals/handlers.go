@@ -142,6 +142,7 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
 			finishedSince++
 		}
 	}
+	p.loadAssetChoices()
 	err := p.loadError
 	if p.Draft == nil && finishedSince >= maxFinished { // its draft may have been paid and then deleted
 		return reject(http.StatusConflict, "this form is too old, and may already have been paid; check in the explorer before you start a new payment")
@@ -157,13 +158,16 @@ func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
 func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
 	from, noPayer := crypto.ParseAddress(r.PostForm.Get("payer"))
 	to, noPayee := crypto.ParseAddress(r.PostForm.Get("payee"))
-	asset, noAsset := crypto.ParseAddress(r.PostForm.Get("asset"))
-	name, known := p.Asset(asset)
-	amount, err := client.ParseDecimal(strings.TrimSpace(r.PostForm.Get("amount")), name.Decimals)
-	leg := ledger.Leg{From: from, To: to, Asset: asset, Amount: amount, Reference: strings.TrimSpace(r.PostForm.Get("reference"))}
+	asset := p.findAsset(strings.TrimSpace(r.PostForm.Get("asset")))
+	if p.loadError != nil {
+		return d, p.loadError
+	}
+	if noPayer != nil || noPayee != nil || asset == nil || p.Account(to) == "" {
+		return d, reject(http.StatusBadRequest, "choose a payer, an asset that exists, and a payee from the address book")
+	}
+	amount, err := client.ParseDecimal(strings.TrimSpace(r.PostForm.Get("amount")), asset.Decimals)
+	leg := ledger.Leg{From: from, To: to, Asset: asset.Asset, Amount: amount, Reference: strings.TrimSpace(r.PostForm.Get("reference"))}
 	switch {
-	case cmp.Or(noPayer, noPayee, noAsset) != nil || !known || p.Account(to) == "":
-		return d, reject(http.StatusBadRequest, "choose a payer, an asset, and a payee from the address book")
 	case err != nil:
 		return d, reject(http.StatusBadRequest, "%v", err)
 	case amount.IsZero():

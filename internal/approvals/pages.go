@@ -54,8 +54,10 @@ type page struct {
 	Clerk             bool   // the user may create and withdraw drafts
 	Problem           string // why the page is incomplete, or the request was not completed
 	Book              *addressbook.Book
-	Assets            []wire.Asset
-	loadError         error // from reading Book or Assets
+	Assets            []wire.Asset           // the choices of the payment form; nil if the clerk must type the asset
+	loadError         error                  // from reading Book or any asset so far
+	assets            map[string]*wire.Asset // by symbol or address; nil for one that does not exist
+	assetsFailed      bool                   // the node has failed, so the page requests no more assets
 	authorities       map[crypto.Address]*wire.Authority
 
 	Draft     *summary
@@ -69,9 +71,9 @@ type page struct {
 func (s *Service) newPage(r *http.Request, name, title string) *page {
 	key := keyOf(r.Context())
 	p := &page{Service: s, Request: r, Name: name, Title: title, User: key.Name, Clerk: key.Scopes.Has(apikey.Submit), authorities: map[crypto.Address]*wire.Authority{}}
-	if p.Assets, p.loadError = s.Node.AllAssets(r.Context()); s.AddressBook != "" {
-		book, err := addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
-		p.Book, p.loadError = book, cmp.Or(p.loadError, err)
+	p.assets = map[string]*wire.Asset{}
+	if s.AddressBook != "" {
+		p.Book, p.loadError = addressbook.LoadPayees(s.AddressBook, csvfile.Mapping{})
 	}
 	return p
 }
@@ -87,15 +89,6 @@ func (p *page) render(w http.ResponseWriter, problem error) error {
 		p.Log.Error("approvals: cannot write a page", "page", p.Name, "err", err)
 	}
 	return nil
-}
-
-// Asset implements describe.Names.
-func (p *page) Asset(address crypto.Address) (name describe.AssetName, ok bool) {
-	i := slices.IndexFunc(p.Assets, func(a wire.Asset) bool { return a.Asset == address && a.Decimals <= ledger.MaxDecimals })
-	if i >= 0 {
-		name = describe.AssetName{Symbol: p.Assets[i].Symbol, Decimals: p.Assets[i].Decimals}
-	}
-	return name, i >= 0
 }
 
 // Account implements describe.Names. Names come only from the organisation's own address book.
@@ -196,7 +189,7 @@ func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
 	if signer, err := crypto.ParseAddress(r.Form.Get("signer")); err == nil {
 		p.Signer = &signer
 	}
-	problem := p.loadError
+	var problem error
 	var finished []*summary
 	for _, d := range s.store.list() {
 		view, err := p.summarise(d, listedSentences)
@@ -208,6 +201,9 @@ func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	p.Drafts = append(p.Drafts, finished...)
+	if p.loadError != nil {
+		problem = p.loadError
+	}
 	return p.render(w, problem)
 }
 
@@ -275,11 +271,12 @@ func fieldsText(types map[string][]ledger.TypedField, name string, values map[st
 func (s *Service) showProposals(w http.ResponseWriter, r *http.Request) error {
 	p := s.newPage(r, "proposals", "Proposals")
 	members, noMembers := s.Node.AllMembers(r.Context())
-	proposals, err := s.Node.AllProposals(r.Context())
+	proposals, err := s.Node.OpenProposals(r.Context())
 	p.members = slices.DeleteFunc(members, func(m wire.Member) bool { return !s.owns(m.Member) })
-	p.Proposals = slices.DeleteFunc(proposals, func(p wire.Proposal) bool {
-		return p.Status != ledger.ProposalOpen.String() && p.Status != ledger.ProposalWaiting.String()
-	})
+	p.Proposals = proposals
+	for _, proposal := range proposals {
+		p.Actions(proposal.Actions) // reads the assets now, so that the page can report a failure
+	}
 	return p.render(w, cmp.Or(noMembers, err, p.loadError))
 }
 
