@@ -146,6 +146,21 @@ func TestHistoryWhereBlocksAreGone(t *testing.T) {
 	h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", strangerAddress)
 }
 
+// An incomplete list of debits must not look complete, or a duplicate payment would go unnoticed.
+func TestDebitsReportMissingBlocks(t *testing.T) {
+	h := newHistory(t)
+	h.node.gone = 1
+	asset := h.node.net.Settlement
+	var page historyPageJSON
+	h.result(t, &page, "ledger_listDebits", alice, asset)
+	h.refused(t, wire.CodeNotFound, "notKept", "ledger_listDebits", alice, asset, 0, pageOf(100, page.Next))
+	h.refused(t, wire.CodeNotFound, "notKept", "ledger_listDebits", strangerAddress, asset)
+	h.refused(t, wire.CodeNotFound, "unknownHeight", "ledger_listDebits", alice, asset, 0, pageOf(100, new("999.1")))
+	if h.result(t, &page, "ledger_listDebits", alice, asset, uint64(ledger.MaxJSONInteger)); page.Next != nil {
+		t.Errorf("the pruned blocks are before the period, but the list continues at %s", *page.Next)
+	}
+}
+
 // Each item of a transaction has the receipt as ledger_getReceipt gives it, and
 // one of a block the events that concern the subject, and no other.
 func TestHistoryItemsAreWhole(t *testing.T) {

@@ -23,7 +23,7 @@ func (o *office) mixedHistory(seed uint64, other crypto.Address) {
 		for range 1 + random.IntN(8) {
 			from := []client.Signer{treasury, o.signer}[random.IntN(2)]
 			leg := ledger.Leg{To: []crypto.Address{payer, supplier}[random.IntN(2)],
-				Asset: []crypto.Address{usd.Address, other}[random.IntN(2)], Amount: ledger.NewAmount(random.Uint64N(2))}
+				Asset: []crypto.Address{usd.Address, other}[random.IntN(2)], Amount: ledger.NewAmount(1)}
 			group.Go(func() { o.sendLeg(from, leg) })
 		}
 		group.Wait()

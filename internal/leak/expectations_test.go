@@ -11,6 +11,7 @@ var withoutMarkers = map[string]apikey.Policy{
 	"GET /api/v1/assets/{asset}": apikey.Filtered,
 	"GET /api/v1/status":         apikey.Filtered,
 	"GET /assets":                apikey.Filtered,
+	"ledger_getAccountInfo":      apikey.Checked,
 	"eth_getTransactionCount":    apikey.Checked,
 
 	"GET /api/v1/assets/{asset}/events":          apikey.Denied,
@@ -36,6 +37,7 @@ var withoutMarkers = map[string]apikey.Policy{
 	"eth_getBlockTransactionCountByHash":         apikey.Denied,
 	"eth_getBlockTransactionCountByNumber":       apikey.Denied,
 	"ledger_getSponsored":                        apikey.Denied,
+	"ledger_listOpenProposals":                   apikey.Denied,
 	"ledger_listValidators":                      apikey.Denied,
 	"ledger_peers":                               apikey.Denied,
 	"net_peerCount":                              apikey.Denied,
