@@ -23,7 +23,7 @@ const maxStrandedNames = 10
 func newMemberSponsored() *cobra.Command {
 	return lookupCommand(&cobra.Command{
 		Use:   "sponsored MEMBER",
-		Short: "Count a member's customer accounts, and list the assets that its accounts issue",
+		Short: "Count a member's customers, and list its assets",
 		Long: "Count a member's customer accounts, and list the assets that its accounts issue. Removing the member would strand them. " +
 			"The node reads every account and asset, so a large ledger needs a longer --timeout.",
 		Example: "  tally member sponsored 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266 --timeout 5m",
