@@ -3,9 +3,11 @@ package atomicfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // maxLinks limits a chain of symbolic links, as Linux does.
@@ -13,21 +15,37 @@ const maxLinks = 40
 
 const groupBits, otherBits fs.FileMode = 0o070, 0o007
 
-// Replace is WriteFile for an existing file that an operator maintains. If path is a symbolic link that passes
-// CheckLink, Replace changes the link's target. It fails if the file's owner or group would lose access.
+// Replace is WriteFile for an existing file that an operator maintains. If path is a symbolic link, Replace changes the
+// link's target. If it cannot or may not (see MayFollow), it replaces the link with a file that has the target's owner and
+// mode. It fails if the file's owner or group would lose access.
 func Replace(path string, data []byte) error {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		return err
-	}
-	if err := CheckLink(path); err != nil {
 		return err
 	}
 	old, err := os.Lstat(target)
 	if err != nil {
 		return err
 	}
-	err = Install(target, 0o600, Bytes(data), func(temporary, target string) error {
+	if !MayFollow(path) {
+		target = path
+	}
+	err = replaceLike(old, target, data)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		err = replaceLike(old, path, data)
+	}
+	if err != nil {
+		return fmt.Errorf("replace %s: %w", path, err)
+	}
+	return nil
+}
+
+func replaceLike(old fs.FileInfo, path string, data []byte) error {
+	content := func(to io.Writer) error {
+		inherit(to.(*os.File), old)
+		return Bytes(data)(to)
+	}
+	return Install(path, 0o600, content, func(temporary, path string) error {
 		written, err := os.Lstat(temporary)
 		if err != nil {
 			return err
@@ -35,12 +53,8 @@ func Replace(path string, data []byte) error {
 		if locksOut(old, written) {
 			return errors.New("cannot keep its owner and group: run the command as its owner or as root")
 		}
-		return os.Rename(temporary, target)
+		return os.Rename(temporary, path)
 	})
-	if err != nil {
-		return fmt.Errorf("replace %s: %w", path, err)
-	}
-	return nil
 }
 
 // locksOut reports whether the owner or group of the old file may be unable to read its replacement.
@@ -53,11 +67,11 @@ func locksOut(old, written fs.FileInfo) bool {
 	return (lostUser || lostGroup) && written.Mode()&othersRead == 0
 }
 
-// CheckLink fails if this process runs as root, and path is or leads to another user's symbolic link whose final
+// MayFollow returns false if this process runs as root, and path is or leads to another user's symbolic link whose final
 // target does not belong to that user. By writing through such a link, root would lend that user its privileges.
-func CheckLink(path string) error {
+func MayFollow(path string) bool {
 	if os.Geteuid() != 0 {
-		return nil
+		return true
 	}
 	targetOwner := -1
 	if target, err := os.Stat(path); err == nil {
@@ -66,15 +80,14 @@ func CheckLink(path string) error {
 	for range maxLinks {
 		link, err := os.Lstat(path)
 		if err != nil || link.Mode()&fs.ModeSymlink == 0 {
-			return nil // the caller's own access reports the error
+			return true // the caller's own access reports the error
 		}
 		next, err := os.Readlink(path)
 		if err != nil {
-			return err
+			return false
 		}
 		if user, _ := Owner(link); user != 0 && user != targetOwner {
-			return fmt.Errorf("root does not follow the symbolic link %s, because its owner, user %d, does not own its target %s: "+
-				"run the command as that user or, if you trust the link, give it to root with chown -h", path, user, next)
+			return false
 		}
 		if !filepath.IsAbs(next) {
 			dir, _ := filepath.Split(path)
@@ -82,7 +95,7 @@ func CheckLink(path string) error {
 		}
 		path = next
 	}
-	return fmt.Errorf("%s: too many levels of symbolic links", path)
+	return false
 }
 
 // replaced returns the file whose owner and permissions a write to path keeps, or nil if there is none. In a

@@ -105,9 +105,8 @@ func TestRootFollowsUsersLinksOnlyToTheirFiles(t *testing.T) {
 			if (first == 0 || first == owner) && (second == 0 || second == owner) {
 				want = "new"
 			}
-			if err := Replace("first", []byte("new")); (err == nil) != (want == "new") {
-				t.Errorf("got %v, want the %s content", err, want)
-			}
+			must(t, Replace("first", []byte("new")))
+			wantContent(t, "first", "new")
 			wantContent(t, target, want)
 			wantAccess(t, target, owner, owner, 0o640)
 		})

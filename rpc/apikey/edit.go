@@ -116,9 +116,6 @@ func edit(ctx context.Context, path string, flags int, change func(*os.File, []b
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return fmt.Errorf("%s is not a regular file", path)
 	}
-	if err := atomicfile.CheckLink(path); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeoutCause(ctx, lockTimeout, errors.New("another process has kept the file locked for a minute"))
 	defer cancel()
 	for {

@@ -1,9 +1,8 @@
 // Package homeowner lets root run commands in the home of a service that runs as another user. When a command ends,
 // whatever root created in the home gets the owner and group of its directory. Root's earlier files stay root's.
 //
-// The command keeps its privileges, because its arguments, such as a backup, may be readable only by root. It does
-// not start if a symbolic link would redirect its writes. That check cannot stop a process that changes the home while
-// the command runs. The change of owner inspects and changes open files, so a link cannot redirect it.
+// The command keeps its privileges, because its arguments, such as a backup, may be readable only by root.
+// The change of owner inspects and changes open files, so a link cannot redirect it.
 package homeowner
 
 import (
@@ -13,41 +12,33 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
 	"github.com/tallystick/tallystick/config/atomicfile"
 )
 
-// clockSlack allows for file systems whose timestamps are coarse, or come from a server's clock.
-const clockSlack = 10 * time.Second
-
 // A Visit is the run of one command by root in a home.
 type Visit struct {
 	home     string
-	since    time.Time
-	existing map[string]bool // the paths, relative to home, that belonged to root at the start
+	existing map[string]fs.FileInfo // what belonged to root at the start, by its path relative to home
 }
 
-// Begin notes root's files in home, which need not exist. It fails if the command could write through a link that
-// does not pass atomicfile.CheckLink.
-func Begin(home string) (*Visit, error) {
-	v := &Visit{home: home, since: time.Now().Add(-clockSlack), existing: map[string]bool{}}
-	return v, v.walk(func(e entry) error {
+// Begin notes root's files in home, which need not exist.
+func Begin(home string) *Visit {
+	v := &Visit{home: home, existing: map[string]fs.FileInfo{}}
+	_ = v.walk(func(e entry) error { // it returns only this function's errors
 		if owner(e.info) == 0 {
-			v.existing[e.path] = true
-		}
-		if e.isWrittenLink() {
-			return atomicfile.CheckLink(filepath.Join(home, e.path))
+			v.existing[e.path] = e.info
 		}
 		return nil
 	})
+	return v
 }
 
 // End gives each of root's new files and directories to the owner of its directory. It continues after an error, and
 // returns the first.
 func (v *Visit) End() error {
 	return v.walk(func(e entry) error {
-		if owner(e.parent) == 0 || v.existing[e.path] || !v.created(e.info) {
+		if owner(e.parent) == 0 || v.existing[e.path] != nil || !v.created(e.info) {
 			return nil
 		}
 		if err := v.handOver(e); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -57,10 +48,18 @@ func (v *Visit) End() error {
 	})
 }
 
-// created reports whether root has created a file. The home's owner can give one of root's older files a new name, by
-// moving or linking it, but cannot change its modification time.
+// created reports whether root has created a file, as opposed to the home's owner moving or linking one of root's older
+// files. A file's age does not show that, because a restore keeps the modification times of the backup.
 func (v *Visit) created(info fs.FileInfo) bool {
-	return owner(info) == 0 && info.ModTime().After(v.since) && (info.IsDir() || info.Mode().IsRegular() && names(info) == 1)
+	if owner(info) != 0 {
+		return false
+	}
+	for _, old := range v.existing {
+		if os.SameFile(old, info) && old.ModTime().Equal(info.ModTime()) { // a new file can reuse a deleted file's inode
+			return false
+		}
+	}
+	return info.IsDir() || info.Mode().IsRegular() && names(info) == 1
 }
 
 func (v *Visit) handOver(e entry) error {

@@ -62,11 +62,11 @@ func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
 	must(t, os.Chtimes("home/secret", time.Time{}, time.Now().Add(-time.Hour)))
 	link(t, "disk", "home/data/index")
 	link(t, "home/data", "home/data/loop")
-	v, err := Begin("home")
-	must(t, err)
+	v := Begin("home")
 
 	given := []string{"home/new", "home/keys/new", "home/data/ledger/db/LOCK", "disk/db/LOCK"}
 	create(t, given...)
+	must(t, os.Chtimes("home/new", time.Time{}, time.Now().Add(-time.Hour))) // as a restore does
 	create(t, "home/config.toml", "home/private/new")
 	must(t, os.Rename("home/secret", "home/data/moved"), os.Link("etc/linked", "home/data/linked"))
 	link(t, "etc/named", "home/data/file")
@@ -75,28 +75,4 @@ func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
 
 	wantOwner(t, service, append(given, "home/keys", "home/data/ledger", "disk/db")...)
 	wantOwner(t, 0, "home/config.toml", "home/private", "home/private/new", "home/data/moved", "etc", "etc/linked", "etc/named")
-}
-
-func TestLinksThatRedirectWritesAreRefused(t *testing.T) {
-	for _, c := range []struct {
-		link, target string
-		refused      bool
-	}{
-		{"home/data", "etc", true}, {"home/keys", "etc", true}, {"home/data/LOCK", "etc/file", true},
-		{"home/data/LOCK", "etc/missing", true}, {"disk/LOCK", "etc/file", true},
-		{"home/data", "disk", false}, {"home/tls.pem", "etc/file", false}, {"home/secrets", "etc", false},
-	} {
-		t.Run(c.link+" to "+c.target, func(t *testing.T) {
-			setUp(t)
-			create(t, "etc/file")
-			link(t, "disk", "home/data/index")
-			link(t, c.target, c.link)
-			if _, err := Begin("home"); (err != nil) != c.refused {
-				t.Errorf("got %v, want a refusal: %v", err, c.refused)
-			}
-			must(t, os.Lchown(c.link, 0, 0)) // as the error advises
-			_, err := Begin("home")
-			must(t, err)
-		})
-	}
 }

@@ -71,7 +71,7 @@ func (v *Visit) walkDir(dir *os.Root, path string, ancestors []fs.FileInfo, visi
 func (v *Visit) enter(e entry) (dir *os.Root) {
 	if e.info.IsDir() {
 		dir, _ = e.dir.OpenRoot(e.info.Name())
-	} else if link := filepath.Join(v.home, e.path); e.isWrittenLink() && atomicfile.CheckLink(link) == nil {
+	} else if link := filepath.Join(v.home, e.path); e.isWrittenLink() && atomicfile.MayFollow(link) {
 		dir, _ = os.OpenRoot(link + "/.") // fails for a pipe instead of blocking
 	}
 	return dir

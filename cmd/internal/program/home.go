@@ -20,10 +20,7 @@ func KeepHomeOwner(c *cobra.Command) {
 		return
 	}
 	c.RunE = func(c *cobra.Command, arguments []string) error {
-		visit, err := homeowner.Begin(home.Value.String())
-		if err != nil {
-			return Error(ExitConfig, err, "")
-		}
+		visit := homeowner.Begin(home.Value.String())
 		defer func() {
 			if err := visit.End(); err != nil {
 				c.PrintErrf("Warning: %s. If the service runs as another user, give it the new files with chown -R.\n", safetext.Escape(err.Error()))
