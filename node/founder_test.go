@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/peers/keepalive"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/tools/recovery"
@@ -109,7 +110,16 @@ func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 	t.Parallel()
 	for name, allow := range map[string]func(*testing.T, *testnet){
 		"the last peer answers": func(_ *testing.T, n *testnet) { n.start(2) },
-		"the operator consents": func(t *testing.T, n *testnet) { n.resume(t, 0) },
+		"the operator consents": func(t *testing.T, n *testnet) {
+			n.stop(0)
+			n.o.Configure = func(i int, c *config.Config) { // removing the peers is not consent
+				devnettest.Quick(i, c)
+				c.P2P.Peers = nil
+			}
+			n.start(0)
+			n.explains(0, "paused at height 1", "add them to p2p.peers")
+			n.resume(t, 0)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

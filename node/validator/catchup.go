@@ -66,9 +66,9 @@ func (s standing) isNewNetwork() bool { return s.height == 0 && s.highest == 0 &
 // peerAhead reports whether the validator must take one peer's word that it is behind.
 func (s standing) peerAhead() bool { return s.stale && s.essential() && s.highest > s.height }
 
-// awaitsPeers reports whether only silent peers can have further blocks that the validator committed alone.
+// awaitsPeers reports whether only silent peers can have further blocks.
 func (s standing) awaitsPeers() bool {
-	return s.stale && s.commitsAlone() && len(s.silent) > 0 && !s.peerAhead()
+	return s.stale && s.essential() && len(s.silent) > 0 && !s.peerAhead()
 }
 
 func (v *Validator) standingAt(height int64, set *types.ValidatorSet) standing {
@@ -95,17 +95,16 @@ func (v *Validator) staleStanding() standing {
 
 // controlSync decides when the engine, which has not started, leaves block sync.
 func (v *Validator) controlSync() {
-	if len(v.o.Peers) == 0 {
-		v.signer.AllowFirstBlock()
-	} else if v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone() && v.guard.Floor().Height == 0 {
+	hasPeers := len(v.o.Peers) > 0 // emptying p2p.peers does not end an earlier pause
+	if hasPeers && v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone() && v.guard.Floor().Height == 0 {
 		v.signer.PauseFirstBlock()
 	}
-	if v.signer.Stale() && len(v.o.Peers) > 0 {
+	if hasPeers && v.signer.Stale() {
 		v.engine.RequireSync()
 	}
 	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {
 		s := v.standingAt(state.LastBlockHeight, state.Validators)
-		if s.stale && s.isNewNetwork() {
+		if hasPeers && s.stale && s.isNewNetwork() {
 			v.signer.AllowFirstBlock()
 		}
 		return s.endsSync(caughtUp, idle)

@@ -207,9 +207,11 @@ func (v *Validator) Paused() string {
 		return ""
 	case s.peerAhead():
 		return fmt.Sprintf("voting is paused at height %d: %s; do not resume voting while a peer has later blocks", height, reason)
-	case reason == signer.FirstBlockReason:
+	case reason == signer.FirstBlockReason && len(v.o.Peers) > 0:
 		return "voting is paused at height 1 until every node in p2p.peers has answered: " + reason +
 			"; start those nodes or, only if the network has never committed a block, see `tally resume-votes --help`"
+	case s.awaitsPeers():
+		reason += "; first connect the silent peers, or make sure that they have no later blocks"
 	case s.commitsAlone() && len(v.o.Peers) == 0:
 		reason += "; if other nodes have joined since, add them to p2p.peers and restart this node, because they may have later blocks"
 	}

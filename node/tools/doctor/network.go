@@ -91,6 +91,9 @@ func (e *evidence) resumeAdvice() string {
 	if e.status != nil && e.status.CatchingUp {
 		return "first make sure that this node has every block; see \"Resuming voting\" in docs/KEYS.md"
 	}
+	if len(e.settings.P2P.Peers) == 0 {
+		return "add any nodes that have joined the network to p2p.peers, because they may have later blocks; if there are none, see `tally resume-votes --help`"
+	}
 	return "see `tally resume-votes --help`"
 }
 
@@ -270,6 +273,8 @@ func missingPeers(e *evidence) (out []Finding) {
 		f := Finding{Severity: Warning, Problem: "the peer " + address + " " + missing, Cost: "this node receives blocks from fewer peers",
 			Remedy: checkPeer}
 		switch owners := e.ownersOf(id); {
+		case len(owners) == 0 && (e.status.CatchingUp || e.pauseReason() != ""): // the members' lists may be outdated
+			f.Cost = "the peer may have blocks that this node lacks"
 		case len(e.members) > 0 && (len(owners) == 0 || !owners[0].Active):
 			f.Problem += ", and no active member lists it"
 			f.Cost, f.Remedy = "none, because an unlisted node is not allowed to connect", "remove the peer from p2p.peers, or ask the member that runs it to list its node ID with `tally member nodes set`"

@@ -9,10 +9,12 @@ import (
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto/mnemonic"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/validator/fork"
+	"github.com/tallystick/tallystick/node/validator/signer"
 )
 
 // rotate announces the key of a new home for validator i's member, and returns that key's file.
@@ -129,4 +131,24 @@ func TestNodeWithoutConfiguredPeers(t *testing.T) {
 	if r := examine(t, n.Home(1)); diagnosed(r) {
 		t.Errorf("the node that lists its peer:\n%s", r.Text())
 	}
+}
+
+// The only copy of the chain may be on a peer that the restored state does not list.
+func TestRestoredFounderKeepsItsSilentPeer(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 1)
+	home := n.Home(0)
+	n.start(0)
+	until(t, home, "a block", func(r *Report) bool { return r.Height > 0 })
+	n.stop(0)
+	if err := config.AddPeers(home.ConfigFile(), []string{strings.Repeat("a", 40) + "@" + devnettest.FreeAddress(t)}); err != nil {
+		t.Fatal(err)
+	}
+	if err := signer.PauseRestored(home.ValidatorPauseFile()); err != nil {
+		t.Fatal(err)
+	}
+	n.start(0)
+	until(t, home, "the silent peer matters", func(r *Report) bool {
+		return strings.Contains(r.Text(), "the peer may have blocks") && !strings.Contains(r.Text(), "remove the peer")
+	})
 }
