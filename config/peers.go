@@ -25,8 +25,7 @@ func AddPeers(path string, peers []string) error {
 	if slices.Equal(old, all) {
 		return nil
 	}
-	line := "peers = " + tomlList(all)
-	changed := withPeers(string(data), line)
+	changed := withPeers(string(data), all)
 	if now, err := peersIn([]byte(changed)); err != nil || !slices.Equal(now, all) || len(changed) > MaxFileBytes {
 		return fmt.Errorf("config file %s: p2p.peers cannot be updated automatically: edit the file and set it to %s", path, tomlList(all))
 	}
@@ -75,22 +74,28 @@ func joinQuoted(items []string, separator string) string {
 var (
 	p2pHead   = regexp.MustCompile(`^\s*\[\s*p2p\s*\]\s*(#.*)?$`)
 	tableHead = regexp.MustCompile(`^\s*\[`)
-	peersLine = regexp.MustCompile(`^\s*peers\s*=\s*\[[^\]]*\]\s*(#.*)?$`)
+	// peersSetting does not match a list that contains comments, because rewriting it would lose them.
+	peersSetting = regexp.MustCompile(`^[ \t]*peers\s*=\s*\[([\s,]|"[^"]*"|'[^']*')*\]`)
 )
 
-// withPeers replaces the line that sets p2p.peers. If there is no such line, it inserts one
-// below the [p2p] header, and appends that header first if it is missing.
-func withPeers(text, line string) string {
+// withPeers replaces the setting p2p.peers, which may span several lines. If it is missing, withPeers inserts it
+// below the [p2p] header, and appends that header first if it is missing too.
+func withPeers(text string, peers []string) string {
+	setting := "peers = " + tomlList(peers)
 	lines := strings.Split(text, "\n")
 	head := slices.IndexFunc(lines, p2pHead.MatchString)
 	if head < 0 {
-		return strings.TrimRight(text, "\n") + "\n\n[p2p]\n" + line + "\n"
+		return strings.TrimRight(text, "\n") + "\n\n[p2p]\n" + setting + "\n"
 	}
+	offset := len(strings.Join(lines[:head+1], "\n")) + 1
 	for i := head + 1; i < len(lines) && !tableHead.MatchString(lines[i]); i++ {
-		if peersLine.MatchString(lines[i]) {
-			lines[i] = line
-			return strings.Join(lines, "\n")
+		if old := peersSetting.FindString(text[offset:]); old != "" {
+			if strings.Contains(old, "\n") {
+				setting = "peers = " + listText(peers)
+			}
+			return text[:offset] + setting + text[offset+len(old):]
 		}
+		offset += len(lines[i]) + 1
 	}
-	return strings.Join(slices.Insert(lines, head+1, line), "\n")
+	return strings.Join(slices.Insert(lines, head+1, setting), "\n")
 }

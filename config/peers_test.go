@@ -17,6 +17,7 @@ var (
 // Peers are added, and nothing else in the file changes.
 func TestAddPeers(t *testing.T) {
 	moved := strings.Repeat("a", 40) + "@elsewhere.example:1"
+	bracketed := strings.Repeat("a", 40) + "@[2001:db8::1]:26656"
 	for _, c := range []struct {
 		name, file string
 		add, want  []string
@@ -25,6 +26,8 @@ func TestAddPeers(t *testing.T) {
 		{"none yet", "# mine\n[p2p]\nlisten = \"0.0.0.0:7\"\npeers = []\n\n[rpc]\nmax_batch = 7 # few\n", []string{peerA, peerB}, []string{peerA, peerB}, "max_batch = 7 # few"},
 		{"one more", "[p2p]\npeers = [\"" + peerA + "\"]\n", []string{peerB}, []string{peerA, peerB}, "[p2p]"},
 		{"moved", "[p2p]\npeers = [\"" + peerB + "\", \"" + peerA + "\"] # as of May\n", []string{moved}, []string{peerB, moved}, "[p2p]"},
+		{"several lines", "[p2p]\npeers = [\n  \"" + peerA + "\",\n  '" + peerB + "',\n] # ours\n", []string{peerC}, []string{peerA, peerB, peerC}, "\",\n] # ours\n"},
+		{"IPv6 address", "[p2p]\npeers = [\"" + bracketed + "\"]\n", []string{peerB}, []string{bracketed, peerB}, "[p2p]"},
 		{"no such line", "[p2p]\nlisten = \"0.0.0.0:7\"\n[rpc]\n", []string{peerC}, []string{peerC}, `listen = "0.0.0.0:7"`},
 		{"no such table", "moniker = \"x\"\n", []string{peerC}, []string{peerC}, `moniker = "x"`},
 	} {
@@ -75,10 +78,10 @@ func TestAddPeersToWrittenFile(t *testing.T) {
 // What cannot be changed for sure is left alone.
 func TestAddPeersRefuses(t *testing.T) {
 	for name, file := range map[string]string{
-		"several lines": "[p2p]\npeers = [\n  \"" + peerA + "\",\n]\n",
-		"dotted":        "p2p.peers = []\n",
-		"no TOML":       "[p2p\n",
-		"no list":       "[p2p]\npeers = \"" + peerA + "\"\n",
+		"comment in the list": "[p2p]\npeers = [\n  \"" + peerA + "\", # Bank A\n]\n",
+		"dotted":              "p2p.peers = []\n",
+		"no TOML":             "[p2p\n",
+		"no list":             "[p2p]\npeers = \"" + peerA + "\"\n",
 	} {
 		path := filepath.Join(t.TempDir(), "config.toml")
 		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
