@@ -5,6 +5,7 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/client/clearsign"
 	"github.com/tallystick/tallystick/client/safetext"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // sampleBlocks is the number of recent blocks over which the block interval is averaged.
@@ -33,14 +35,24 @@ func ReadChain(ctx context.Context, node *client.Client) (Chain, error) {
 	if err != nil {
 		return Chain{}, err
 	}
-	first := max(status.Height, sampleBlocks+1) - sampleBlocks
-	block, err := node.BlockAt(ctx, ledger.Height(first))
+	block, err := firstSampled(ctx, node, status.Height)
 	if err != nil {
 		return Chain{}, err
 	}
 	seconds := max(status.BlockTime, block.Time+1) - block.Time // at least 1
-	interval := time.Duration(seconds) * time.Second / time.Duration(max(status.Height-first, 1))
+	interval := time.Duration(seconds) * time.Second / time.Duration(max(status.Height-block.Height, 1))
 	return Chain{Height: status.Height, Interval: interval, Protocols: status.Protocols}, nil
+}
+
+// firstSampled returns the first block of the sample that ends at a height. It halves the sample while the node lacks that
+// block, as after joining from a snapshot. The status is no guide to that, because pruning continues.
+func firstSampled(ctx context.Context, node *client.Client, height uint64) (*wire.Block, error) {
+	for size := min(sampleBlocks, max(height, 1)-1); ; size /= 2 {
+		block, err := node.BlockAt(ctx, ledger.Height(max(height-size, 1)))
+		if e, is := errors.AsType[*client.Error](err); !is || e.Name != "notKept" || size == 0 {
+			return block, err
+		}
+	}
 }
 
 // CheckNotice rejects an upgrade height that is too soon. The approval argument is the longest time that

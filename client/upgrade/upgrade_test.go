@@ -1,13 +1,64 @@
 package upgrade
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
+
+// nodeWithBlocks returns a client of a node that retains a range of blocks, which are one second apart.
+func nodeWithBlocks(t *testing.T, first, last uint64) *client.Client {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var call struct {
+			ID     json.RawMessage
+			Method string
+			Params []uint64
+		}
+		if err := json.NewDecoder(r.Body).Decode(&call); err != nil {
+			t.Error(err)
+			return
+		}
+		response := map[string]any{"jsonrpc": "2.0", "id": call.ID}
+		switch {
+		case call.Method == "ledger_status":
+			response["result"] = wire.Status{NetworkID: "test", ChainID: ledger.DeriveChainID("test"), Height: last, BlockTime: last}
+		case call.Params[0] >= first:
+			response["result"] = wire.Block{Height: call.Params[0], Time: call.Params[0]}
+		default:
+			response["error"] = map[string]any{"code": wire.CodeNotFound, "message": "pruned", "data": map[string]string{"name": "notKept"}}
+		}
+		if err := json.NewEncoder(w).Encode(response); err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(server.Close)
+	node, err := client.Dial(t.Context(), server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(node.Close)
+	return node
+}
+
+func TestReadChainNeedsNoOldBlocks(t *testing.T) {
+	for _, c := range []struct{ first, last uint64 }{{1, 1}, {1, 5000}, {2, 70}, {4001, 5000}, {4990, 5000}, {5000, 5000}} {
+		chain, err := ReadChain(t.Context(), nodeWithBlocks(t, c.first, c.last))
+		if err != nil || chain.Height != c.last || chain.Interval != time.Second {
+			t.Errorf("%+v: got %+v, %v", c, chain, err)
+		}
+	}
+	if _, err := ReadChain(t.Context(), nodeWithBlocks(t, 5001, 5000)); err == nil {
+		t.Error("a node without blocks gave an interval")
+	}
+}
 
 // The minimum height is accepted, and the error for a lower one states it.
 func TestCheckNotice(t *testing.T) {
