@@ -1,0 +1,168 @@
+//go:build long
+
+package network
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// procedure names a procedure of the manual.
+type procedure string
+
+const (
+	admitMember     procedure = "admission"
+	removeMember    procedure = "removal"
+	rotateConsensus procedure = "key rotation"
+	installRelease  procedure = "binary replacement"
+	upgradeProtocol procedure = "protocol upgrade"
+	enablePruning   procedure = "pruning"
+	createBackup    procedure = "backup"
+	restoreBackup   procedure = "restore"
+	emptyVolume     procedure = "empty volume"
+	syncFromPeers   procedure = "block sync"
+	joinFromPeers   procedure = "join"
+
+	// These are never planned, but a recovery may need them.
+	resumeVoting procedure = "resume-votes"
+	discardVotes procedure = "discarded last-sign state"
+)
+
+const (
+	founder = 0
+	// grownSize is the final number of validators, which is also the greatest.
+	grownSize = 5
+	// organisations includes the member that is removed.
+	organisations = grownSize + 1
+)
+
+// step is one procedure, carried out by or for one organisation.
+type step struct {
+	procedure procedure
+	who       int
+
+	early     bool          // an admitted node starts before the vote
+	snapshot  bool          // an admitted node starts with tally join
+	backup    int           // the index of the organisation's backup to restore; 0 is from its first day
+	newVolume bool          // a recovering node has lost its home directory, including the last-sign state
+	late      time.Duration // how long a recovering node's peers are silent
+}
+
+func (s step) String() string {
+	text := fmt.Sprintf("%s, validator%d", s.procedure, s.who)
+	switch s.procedure {
+	case admitMember:
+		text += fmt.Sprintf(", before the vote: %t, from a snapshot: %t", s.early, s.snapshot)
+	case restoreBackup:
+		text += fmt.Sprintf(", backup %d", s.backup)
+		fallthrough
+	case emptyVolume, syncFromPeers, joinFromPeers:
+		text += fmt.Sprintf(", new volume: %t, peers late by %s", s.newVolume, s.late)
+	}
+	return text
+}
+
+// shortLifetime is the plan outside campaigns. The founder twice returns to a state in which it commits alone, and
+// validators are then recovered one after another while the chain needs all the others.
+var shortLifetime = []step{
+	{procedure: admitMember, who: 1},
+	{procedure: emptyVolume, who: founder, newVolume: true, late: 3 * time.Second},
+	{procedure: admitMember, who: 2, early: true},
+	{procedure: upgradeProtocol, who: 1},
+	{procedure: admitMember, who: 3},
+	{procedure: restoreBackup, who: founder, newVolume: true, late: 2 * time.Second},
+	{procedure: joinFromPeers, who: 2},
+	{procedure: rotateConsensus, who: 3},
+	{procedure: enablePruning, who: 1},
+	{procedure: admitMember, who: 4},
+	{procedure: removeMember, who: founder},
+}
+
+// planLifetime returns every procedure at least once, in a random order.
+func planLifetime(random *rand.Rand) (steps []step) {
+	pending := append(slices.Repeat([]procedure{admitMember}, organisations-1),
+		removeMember, rotateConsensus, rotateConsensus, installRelease, upgradeProtocol, enablePruning, createBackup, createBackup,
+		restoreBackup, restoreBackup, emptyVolume, syncFromPeers, joinFromPeers)
+	p := planner{random: random}
+	p.apply(step{procedure: admitMember, who: founder})
+	for len(pending) > 0 {
+		i := random.IntN(len(pending))
+		if s := p.draw(pending[i]); p.allows(s) {
+			p.apply(s)
+			steps, pending = append(steps, s), slices.Delete(pending, i, i+1)
+		}
+	}
+	return steps
+}
+
+// planner models a network, so that a plan depends only on its seed.
+type planner struct {
+	random  *rand.Rand
+	members []int
+	nodes   []plannedNode // by organisation
+}
+
+type plannedNode struct {
+	rotated, prunes bool
+	complete        bool   // it certainly has every block
+	backups         []bool // whether each is complete
+}
+
+// draw chooses the details of a procedure. It prefers the oldest member, whose past differs most from the present.
+func (p *planner) draw(what procedure) step {
+	oneIn := func(n int) bool { return p.random.IntN(n) == 0 }
+	if what == admitMember {
+		return step{procedure: what, who: len(p.nodes), early: oneIn(2), snapshot: oneIn(3)}
+	}
+	s := step{procedure: what, who: p.members[p.random.IntN(len(p.members))]}
+	if (what == emptyVolume || what == restoreBackup) && oneIn(2) {
+		s.who = p.members[0]
+	}
+	s.backup = p.random.IntN(len(p.nodes[s.who].backups))
+	s.newVolume = what == emptyVolume || what != syncFromPeers && oneIn(2)
+	if oneIn(2) {
+		s.late = time.Duration(2+p.random.IntN(6)) * time.Second
+	}
+	return s
+}
+
+func (p *planner) allows(s step) bool {
+	switch s.procedure {
+	case admitMember:
+		return len(p.members) < grownSize
+	case rotateConsensus:
+		return !p.nodes[s.who].rotated // keyRotationCooldown is a day
+	case installRelease, upgradeProtocol, createBackup:
+		return true
+	}
+	// The other procedures destroy blocks.
+	return slices.ContainsFunc(p.members, func(i int) bool { return i != s.who && p.nodes[i].complete })
+}
+
+func (p *planner) apply(s step) {
+	if s.procedure == admitMember {
+		p.members, p.nodes = append(p.members, s.who), append(p.nodes, plannedNode{complete: !s.snapshot})
+	}
+	switch node := &p.nodes[s.who]; s.procedure {
+	case admitMember, installRelease, createBackup:
+		node.backups = append(node.backups, node.complete)
+	case removeMember:
+		p.members = allBut(p.members, s.who)
+	case rotateConsensus:
+		node.rotated = true
+	case enablePruning:
+		node.prunes, node.complete = true, false
+	case restoreBackup:
+		node.complete = node.backups[s.backup] && !node.prunes
+	case emptyVolume, syncFromPeers:
+		node.complete = !node.prunes
+	case joinFromPeers:
+		node.complete = false
+	}
+}
+
+func allBut(members []int, who int) []int {
+	return slices.DeleteFunc(slices.Clone(members), func(i int) bool { return i == who })
+}
