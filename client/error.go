@@ -58,10 +58,12 @@ const (
 	codeInvalidParams  = -32602
 )
 
-// IsMethodNotFound reports whether err means that the node's release, or a gateway, lacks the method.
+// IsMethodNotFound reports whether err may mean that the node's release, or a gateway, lacks the method. Gateways
+// report that with all kinds of HTTP statuses and codes, so any answer that is not a node's counts. Use it only to repeat
+// a read with an older method that gives the same information.
 func IsMethodNotFound(err error) bool {
 	e, is := errors.AsType[*Error](err)
-	return is && e != nil && e.Code == codeMethodNotFound
+	return is && e != nil && (e.Code == codeMethodNotFound || e.Name == NameAnswer || e.Name == nameUnknown)
 }
 
 const (

@@ -19,6 +19,7 @@ for (const [node, error] of Object.entries({
   "a current node": undefined,
   "an older node": { code: -32601, data: { name: "methodNotFound" } },
   "a gateway with a list of methods": { code: -32601 },
+  "a gateway with its own error code": { code: -32001 },
 })) {
   test(`balances are requested for a nonce only if necessary: ${node}`, async (t) => {
     const calls = [];
