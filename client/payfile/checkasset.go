@@ -150,7 +150,7 @@ func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 // areSymbols reports whether a column's unlisted texts count as symbols. It asks the node only if the column certainly
 // has a currency or an asset. Any other column may have personal data and can cause only a warning, so the form decides.
 func (c *checker) areSymbols(e codeEvidence) bool {
-	isSymbol := ticker.MatchString
+	isSymbol := func(text string) bool { return text == strings.ToUpper(text) && text != strings.ToLower(text) }
 	if e.certain {
 		isSymbol = c.assets.exists
 	}

@@ -3,6 +3,7 @@ package payfile
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -32,5 +33,14 @@ func TestUnlistedSymbolsChangeNoVerdict(t *testing.T) {
 				t.Errorf("%q:\n got: %+v, %v\nwant: %+v", text, got, err, want)
 			}
 		}
+	}
+}
+
+func TestPossibleSymbolCausesAWarning(t *testing.T) {
+	o := options(t)
+	o.DefaultAsset, o.IsSymbol = "EUR", func(string) (is, known bool) { return false, false }
+	got, err := readText(fmt.Sprintf("to,amount,extra\n%s,1,BOND175\n", alice), o)
+	if err != nil || !strings.Contains(fmt.Sprint(got.Notes), "but the row is paid in EUR") {
+		t.Errorf("got %+v, %v", got, err)
 	}
 }
