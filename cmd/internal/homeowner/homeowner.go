@@ -26,8 +26,8 @@ type Visit struct {
 func Begin(home string) *Visit {
 	v := &Visit{home: home, existing: map[string]fs.FileInfo{}}
 	_ = v.walk(func(e entry) error { // it returns only this function's errors
-		if owner(e.info) == 0 {
-			v.existing[e.path] = e.info
+		if target, err := os.Stat(filepath.Join(home, e.path)); err == nil && owner(target) == 0 {
+			v.existing[e.path] = target // a command may replace a link with a copy of its target
 		}
 		return nil
 	})

@@ -62,7 +62,10 @@ func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
 	must(t, os.Chtimes("home/secret", time.Time{}, time.Now().Add(-time.Hour)))
 	link(t, "disk", "home/data/index")
 	link(t, "home/data", "home/data/loop")
+	link(t, "etc/named", "home/copied")
 	v := Begin("home")
+	must(t, os.Remove("home/copied"))
+	create(t, "home/copied")
 
 	given := []string{"home/new", "home/keys/new", "home/data/ledger/db/LOCK", "disk/db/LOCK"}
 	create(t, given...)
@@ -74,5 +77,5 @@ func TestOnlyNewFilesGetTheOwnerOfTheirDirectory(t *testing.T) {
 	must(t, v.End())
 
 	wantOwner(t, service, append(given, "home/keys", "home/data/ledger", "disk/db")...)
-	wantOwner(t, 0, "home/config.toml", "home/private", "home/private/new", "home/data/moved", "etc", "etc/linked", "etc/named")
+	wantOwner(t, 0, "home/copied", "home/config.toml", "home/private", "home/private/new", "home/data/moved", "etc", "etc/linked", "etc/named")
 }
