@@ -43,20 +43,24 @@ func (n *testnet) voting(i int) {
 	n.until("the validator is voting", func() bool { return len(n.nodes[i].monitor.VotingProblems()) == 0 })
 }
 
-// resume follows the manual for a paused validator whose vote the chain needs.
+// resume stops a paused validator, and overrides its pause.
 func (n *testnet) resume(t *testing.T, i int) {
 	t.Helper()
 	n.stop(i)
 	hold, err := signer.ReadHold(n.files.Home(i).ValidatorPauseFile())
 	noErrors(t, err)
 	noErrors(t, validator.Resume(n.configuration(i), n.files.Home(i), ledger.Height(hold.Waiting)))
-	n.start(i)
 }
 
 // However a sole founder loses its data, it signs no second history while its peer is offline, and then catches up from
 // that peer, which its own state does not list.
 func TestGrownFounderCatchesUp(t *testing.T) {
 	t.Parallel()
+	const resumedInError = "voting resumed while the peer was offline"
+	restore := func(t *testing.T, home nodehome.Dir, backup string) {
+		_, err := recovery.RestoreBackup(t.Context(), backup, string(home), recovery.RestoreOptions{}, quietly)
+		noErrors(t, err)
+	}
 	for name, prepare := range map[string]func(t *testing.T, home nodehome.Dir, backup string){
 		"empty volume": func(*testing.T, nodehome.Dir, string) {},
 		"keys copied into a new home": func(t *testing.T, home nodehome.Dir, _ string) {
@@ -64,10 +68,8 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 			_, err := nodehome.Init(other, config.Default())
 			noErrors(t, err, os.Rename(other.DataDir(), home.DataDir()))
 		},
-		"backup from before the admission": func(t *testing.T, home nodehome.Dir, backup string) {
-			_, err := recovery.RestoreBackup(t.Context(), backup, string(home), recovery.RestoreOptions{}, quietly)
-			noErrors(t, err)
-		},
+		"backup from before the admission": restore,
+		resumedInError:                     restore,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -96,7 +98,13 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 				}
 			}
 			n.until("a restored founder has left block sync", func() bool { return n.nodes[0].Height() == 0 || !n.nodes[0].engine.Syncing() })
+			if name == resumedInError {
+				n.resume(t, 0)
+			}
 			n.start(second)
+			if name == resumedInError {
+				n.start(0)
+			}
 			n.agree(top - 1)
 			if problems := n.nodes[0].monitor.VotingProblems(); len(problems) == 0 {
 				t.Error("the paused founder passes the voting check")
@@ -119,6 +127,8 @@ func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 			n.start(0)
 			n.explains(0, "paused at height 1", "add them to p2p.peers")
 			n.resume(t, 0)
+			n.o.Configure = devnettest.Quick
+			n.start(0)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 // committed without it. A validator that has lost the record of its votes cannot reason that way: it may have signed
 // later blocks, and those may have changed the validator set. This file makes such a validator ask its peers instead.
 
-// peersWait is how long block sync waits for a silent peer, if the node has blocks. Voting is paused in any case, so this
-// only decides whether a late peer's blocks arrive through block sync or through consensus, which is slower.
+// peersWait is how long block sync waits for a silent peer, if the node has blocks or its operator's consent. Without
+// consent, voting stays paused, and a later peer's blocks arrive through consensus, which is slower.
 const peersWait = 5 * time.Second
 
 // share is a validator's part of the voting power.
@@ -38,6 +38,7 @@ func (v *Validator) shareIn(set *types.ValidatorSet) share {
 type standing struct {
 	share            // by the local state
 	stale   bool     // the validator may have cast votes that it has no record of
+	resumed bool     // its operator has consented to votes that need no other validator, possibly in error
 	height  int64    // of the local state
 	highest int64    // the greatest height that a connected peer reports; unverified
 	silent  []string // the configured peers that have not reported a height on a current connection
@@ -47,7 +48,7 @@ type standing struct {
 // and `idle` is the time since the start or the latest block.
 func (s standing) endsSync(caughtUp bool, idle time.Duration) bool {
 	switch {
-	case !s.stale:
+	case !s.stale && !s.resumed:
 		return caughtUp || s.essential()
 	case !s.commitsAlone():
 		return caughtUp
@@ -57,7 +58,7 @@ func (s standing) endsSync(caughtUp bool, idle time.Duration) bool {
 		return caughtUp
 	}
 	// Consensus never repeats a withheld vote, so it must not start while a late answer could still allow the first block.
-	return s.height > 0 || len(s.silent) == 0
+	return s.resumed || s.height > 0 || len(s.silent) == 0
 }
 
 // isNewNetwork reports whether every peer has confirmed that no block exists.
@@ -96,14 +97,17 @@ func (v *Validator) staleStanding() standing {
 // controlSync decides when the engine, which has not started, leaves block sync.
 func (v *Validator) controlSync() {
 	hasPeers := len(v.o.Peers) > 0 // emptying p2p.peers does not end an earlier pause
-	if hasPeers && v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone() && v.guard.Floor().Height == 0 {
+	alone := v.shareIn(v.engine.Consensus.GetState().Validators).commitsAlone()
+	resumed := alone && v.signer.Resumed()
+	if hasPeers && alone && v.guard.Floor().Height == 0 {
 		v.signer.PauseFirstBlock()
 	}
-	if hasPeers && v.signer.Stale() {
+	if hasPeers && (v.signer.Stale() || resumed) {
 		v.engine.RequireSync()
 	}
 	v.engine.EndSyncWhen(func(state sm.State, caughtUp bool, idle time.Duration) bool {
 		s := v.standingAt(state.LastBlockHeight, state.Validators)
+		s.resumed = resumed
 		if hasPeers && s.stale && s.isNewNetwork() {
 			v.signer.AllowFirstBlock()
 		}

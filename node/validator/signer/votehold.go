@@ -165,6 +165,13 @@ func (s *Signer) Stale() bool {
 	return s.stale.Load()
 }
 
+// Resumed reports whether the operators have overridden a pause at a height that this node has not committed yet.
+func (s *Signer) Resumed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.hold != nil && s.hold.overridden() && s.hold.Resumed > s.chain.Height()
+}
+
 // Paused returns the reason for the pause and the height of the withheld vote, or "" if voting is not paused.
 func (s *Signer) Paused() (reason string, height int64) {
 	s.mu.Lock()
