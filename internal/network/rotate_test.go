@@ -81,7 +81,7 @@ func (n *Network) rotateKey(who int, old []byte, keys string) (receipt wire.Rece
 	return receipt, fresh
 }
 
-// announceKey gives a member's validator another key on the ledger, as --key or --key-file says, and
+// announceKey gives a member's validator another key on the ledger, as --proof or --key-file says, and
 // waits until it is the one that votes.
 func (n *Network) announceKey(old, fresh []byte, keys string, key ...string) (receipt wire.Receipt) {
 	n.t.Helper()

@@ -320,7 +320,9 @@ func TestRotateKeyApart(t *testing.T) {
 	next := n.signerHome(who) + "-next"
 	after := n.readSigner([]byte(n.tally(0, "signer", "init", "--json", "--home", next)))
 	old, fresh := n.consensusAddress(who), addressOf(t, after.ConsensusKey)
-	receipt := n.announceKey(old, fresh, n.keysOf(who), "--key", after.ConsensusKey)
+	proof := next + "-proof.json"
+	write(t, proof, n.tally(0, "signer", "prove", "--home", next))
+	receipt := n.announceKey(old, fresh, n.keysOf(who), "--proof", proof)
 	n.Stop(who)
 	s.kill()
 	s = n.keyApart(who, next, after, program, nil)
