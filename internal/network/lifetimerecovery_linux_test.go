@@ -59,6 +59,18 @@ func (l *lifetime) loseAndRecover(s step) {
 // peerHasEveryBlock reports whether the data of a stopped validator is redundant. It is not if the validator committed
 // a block without sending a precommit that the others need.
 func (l *lifetime) peerHasEveryBlock(who int) bool {
+	stored, peer, deadline := l.storedHeight(who), l.completeNode(), time.Now().Add(deliveryTime)
+	for l.WaitHeight(peer, 0).Height < stored {
+		if time.Now().After(deadline) {
+			return false
+		}
+		time.Sleep(operatorPoll)
+	}
+	return true
+}
+
+// storedHeight returns the last block of a stopped node.
+func (l *lifetime) storedHeight(who int) uint64 {
 	var blocks cmtstore.BlockStoreState
 	l.must(pebbledb.Inspect("blockstore", l.Home(who).DataDir(), func(db *pebbledb.DB) error {
 		value, err := db.Get([]byte("blockStore"))
@@ -67,14 +79,7 @@ func (l *lifetime) peerHasEveryBlock(who int) bool {
 		}
 		return blocks.Unmarshal(value)
 	}))
-	peer, deadline := l.completeNode(), time.Now().Add(deliveryTime)
-	for l.WaitHeight(peer, 0).Height < uint64(blocks.Height) {
-		if time.Now().After(deadline) {
-			return false
-		}
-		time.Sleep(operatorPoll)
-	}
-	return true
+	return uint64(blocks.Height)
 }
 
 // keepOnly deletes everything else in a directory.
@@ -101,10 +106,10 @@ func (l *lifetime) waitRecovered(who int, hasLastSignState bool) {
 		report, _ := l.Monitor(who, "/readyz") // it fails during a pause
 		says := func(text string) bool { return strings.Contains(string(report), text) && l.allAt(pending-1) }
 		switch {
-		case !resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)):
+		case !resumed && says(fmt.Sprintf("voting is paused at height %d until", pending)) && l.stopBefore(who, pending):
 			l.resumeVotes(who, pending)
 			resumed = true
-		case hasLastSignState && says("Continuing without lost blocks"):
+		case hasLastSignState && says("Continuing without lost blocks") && l.stopBefore(who, pending):
 			l.discardLastSignState(who)
 			resumed, hasLastSignState = false, false
 		}
@@ -117,10 +122,19 @@ func (l *lifetime) allAt(height uint64) bool {
 	return !slices.ContainsFunc(l.members, func(i int) bool { return l.WaitHeight(i, 0).Height != height })
 }
 
+// stopBefore stops a node, and reports whether it still lacks the pending block. Votes from before the loss can commit that
+// block at any moment. The operator then starts the node again, as `tally resume-votes` advises.
+func (l *lifetime) stopBefore(who int, pending uint64) bool {
+	if l.Stop(who); l.storedHeight(who) < pending {
+		return true
+	}
+	l.Start(who)
+	return false
+}
+
 // resumeVotes follows "Resuming voting" in KEYS.md.
 func (l *lifetime) resumeVotes(who int, pending uint64) {
 	l.t.Logf("resuming voting at height %d", pending)
-	l.Stop(who)
 	l.run(who, "resume-votes", "--height", fmt.Sprint(pending))
 	// A vote that never left the lost disk may now be contradicted. All others are read again from the peers' WALs.
 	maps.DeleteFunc(l.votes, func(b ballot, _ []byte) bool { return b.height == int64(pending) })
@@ -132,7 +146,6 @@ func (l *lifetime) resumeVotes(who int, pending uint64) {
 // between signing and sending a vote, for a block that no node has committed.
 func (l *lifetime) discardLastSignState(who int) {
 	l.t.Log("discarding the last-sign state")
-	l.Stop(who)
 	l.must(os.Remove(l.Home(who).ValidatorStateFile()))
 	l.must(os.Remove(l.Home(who).ValidatorPauseFile()))
 	l.Start(who)
