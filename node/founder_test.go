@@ -87,6 +87,7 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 			top := n.nodes[0].Height()
 			n.stop(0)
 
+			n.peersWait = time.Second
 			n.emptyVolume(t, 0)
 			prepare(t, home, backup)
 			for range 2 { // a restart is not consent
@@ -100,11 +101,10 @@ func TestGrownFounderCatchesUp(t *testing.T) {
 			n.until("a restored founder has left block sync", func() bool { return n.nodes[0].Height() == 0 || !n.nodes[0].engine.Syncing() })
 			if name == resumedInError {
 				n.resume(t, 0)
-			}
-			n.start(second)
-			if name == resumedInError {
+				n.peersWait = devnettest.Patience
 				n.start(0)
 			}
+			n.start(second)
 			n.agree(top - 1)
 			if problems := n.nodes[0].monitor.VotingProblems(); len(problems) == 0 {
 				t.Error("the paused founder passes the voting check")
@@ -134,6 +134,7 @@ func TestNewNetworkStartsOnAnEmptyVolume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newTestnet(t, 1)
+			n.peersWait = time.Millisecond // the wait for block 1 has no limit
 			early, late := n.stranger(), n.stranger()
 			n.emptyVolume(t, 0)
 			n.start(0)

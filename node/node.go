@@ -82,6 +82,8 @@ type Options struct {
 	// LocalPages accepts JSON-RPC requests from pages served on the client's own machine, in addition
 	// to rpc.allowed_origins.
 	LocalPages bool
+
+	peersWait time.Duration // tests set validator.Options.PeersWait, so that they do not depend on the speed of the machine
 }
 
 // Node is one node of a network. Its methods are safe for concurrent use.
@@ -216,7 +218,7 @@ func (n *Node) committed(height ledger.Height) {
 // openConsensus loads the consensus key and opens CometBFT, which replays the missing blocks.
 func (n *Node) openConsensus(c *cometconfig.Config, key *p2p.NodeKey, started time.Time) (err error) {
 	if n.validator, err = validator.Open(validator.Options{
-		Data: n.data, NodeKey: key, Peers: peers.Configured(n.data.Config.P2P, n.id),
+		Data: n.data, NodeKey: key, Peers: peers.Configured(n.data.Config.P2P, n.id), PeersWait: n.options.peersWait,
 		PeerHeights: func() map[string]ledger.Height { return peers.Heights(n.engine) },
 		Started:     started, Stopping: n.stopping, Fail: n.fail, External: c.PrivValidatorListenAddr != "",
 	}); err != nil {

@@ -46,6 +46,7 @@ type testnet struct {
 	keys  []*crypto.PrivateKey
 	// application is what the programs know; nil: the usual.
 	application func(i int) app.Options
+	peersWait   time.Duration // 0 for the default
 }
 
 // calm makes a network that is to start make no block without need.
@@ -66,7 +67,7 @@ func newTestnet(t testing.TB, validators int) *testnet {
 func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 	t.Helper()
 	o := layout.Network{Validators: validators, Protocol: protocol, Dir: t.TempDir(), Configure: devnettest.Quick}
-	o.BasePort = devnettest.FreePorts(t, validators+1) // some tests add a node
+	o.BasePort = devnettest.FreePorts(t, validators+2) // some tests add nodes
 	net := &testnet{t: t, o: o, log: devnettest.Log(), nodes: make([]*Node, validators)}
 	var err error
 	if net.files, err = layout.Open(&net.o); err != nil {
@@ -83,7 +84,7 @@ func newTestnetAt(t testing.TB, validators int, protocol uint64) *testnet {
 // start starts a validator.
 func (n *testnet) start(i int) *Node {
 	n.t.Helper()
-	options := Options{Logger: n.log.With("node", i), Version: "test", BlockReaders: new(blockreaders.Services)}
+	options := Options{Logger: n.log.With("node", i), Version: "test", BlockReaders: new(blockreaders.Services), peersWait: n.peersWait}
 	if n.application != nil {
 		options.Application = n.application(i)
 	}

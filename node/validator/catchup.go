@@ -1,6 +1,7 @@
 package validator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,9 +15,9 @@ import (
 // committed without it. A validator that has lost the record of its votes cannot reason that way: it may have signed
 // later blocks, and those may have changed the validator set. This file makes such a validator ask its peers instead.
 
-// peersWait is how long block sync waits for a silent peer, if the node has blocks or its operator's consent. Without
+// defaultPeersWait is how long block sync waits for a silent peer, if the node has blocks or its operator's consent. Without
 // consent, voting stays paused, and a later peer's blocks arrive through consensus, which is slower.
-const peersWait = 5 * time.Second
+const defaultPeersWait = 5 * time.Second
 
 // share is a validator's part of the voting power.
 type share struct{ own, total int64 }
@@ -45,14 +46,14 @@ type standing struct {
 }
 
 // endsSync reports whether consensus should start. `caughtUp` means that the connected peers supply no further blocks,
-// and `idle` is the time since the start or the latest block.
-func (s standing) endsSync(caughtUp bool, idle time.Duration) bool {
+// and `waited` that silent peers have had their time since the start or the latest block.
+func (s standing) endsSync(caughtUp, waited bool) bool {
 	switch {
 	case !s.stale && !s.resumed:
 		return caughtUp || s.essential()
 	case !s.commitsAlone():
 		return caughtUp
-	case len(s.silent) > 0 && idle < peersWait:
+	case len(s.silent) > 0 && !waited:
 		return false
 	case s.highest > s.height:
 		return caughtUp
@@ -111,7 +112,7 @@ func (v *Validator) controlSync() {
 		if hasPeers && s.stale && s.isNewNetwork() {
 			v.signer.AllowFirstBlock()
 		}
-		return s.endsSync(caughtUp, idle)
+		return s.endsSync(caughtUp, idle >= cmp.Or(v.o.PeersWait, defaultPeersWait))
 	})
 }
 

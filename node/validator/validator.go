@@ -38,12 +38,13 @@ const (
 
 // Options are the inputs of Open.
 type Options struct {
-	Data     *datadir.Dir
-	NodeKey  *p2p.NodeKey
-	Peers    []string        // the IDs of the configured peers
-	Started  time.Time       // when this node began to open
-	Stopping <-chan struct{} // closed when the node begins to stop
-	Fail     func(error)     // stops the node
+	Data      *datadir.Dir
+	NodeKey   *p2p.NodeKey
+	Peers     []string        // the IDs of the configured peers
+	Started   time.Time       // when this node began to open
+	Stopping  <-chan struct{} // closed when the node begins to stop
+	Fail      func(error)     // stops the node
+	PeersWait time.Duration   // overrides defaultPeersWait unless it is 0
 	// PeerHeights returns the heights that connected peers report, by node ID.
 	PeerHeights func() map[string]ledger.Height
 	// External is set if CometBFT connects to a signer itself (comet.priv_validator_laddr). That signer
