@@ -132,7 +132,7 @@ func peersAdvice(members quorum.Members, op ledger.Operation) string {
 	for address, m := range members {
 		if quorum.CommitsAlone(members, address) {
 			return fmt.Sprintf("peers       %q commits blocks alone. Without configured peers, it cannot detect the loss of its data, and would fork the chain.\n"+
-				"            On its node, run `tally config add-peers --home DIR CARD` with the new member's card, and restart the node.\n", m.Name)
+				"            On its node, run `tally config add-peers --home DIR CARD` with the new member's card.\n", m.Name)
 		}
 	}
 	return ""
