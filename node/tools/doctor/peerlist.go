@@ -3,13 +3,16 @@ package doctor
 import (
 	"slices"
 
+	"github.com/cometbft/cometbft/crypto/ed25519"
+
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 )
 
-// noListedPeer finds a node that has none of the network's other nodes in p2p.peers, typically a founder that was once
-// alone. Such a node works, because the others dial it, until it loses its data and no longer knows them.
+// noListedPeer finds a sole founder that has none of the network's other nodes in p2p.peers. It works, because the others
+// dial it, until it loses its data and has nobody to ask.
 func noListedPeer(e *evidence) []Finding {
 	key, err := nodehome.ReadNodeKey(e.home)
 	if err != nil || e.configErr != nil {
@@ -23,12 +26,27 @@ func noListedPeer(e *evidence) []Finding {
 	}
 	others = slices.DeleteFunc(others, func(id ledger.NodeID) bool { return id.String() == string(key.ID()) })
 	configured := comet.PeerIDs(e.settings.P2P.Peers)
-	if len(others) == 0 || slices.ContainsFunc(others, func(id ledger.NodeID) bool { return slices.Contains(configured, id.String()) }) {
+	if len(others) == 0 || slices.ContainsFunc(others, func(id ledger.NodeID) bool { return slices.Contains(configured, id.String()) }) || !foundedAlone(e.home) {
 		return nil
 	}
 	return []Finding{{Severity: Warning, Problem: "the network has other nodes, but p2p.peers lists none of them",
-		Cost:   "after a loss of data, this node may be unable to catch up; a sole founder would start a second history",
+		Cost:   "after a loss of data, this founder could start a second history",
 		Remedy: "run `tally config add-peers` with the other members' cards, or edit p2p.peers, and update your saved copies of config.toml"}}
+}
+
+// foundedAlone reports whether the node's key can commit block 1 alone. Other checks report unreadable files.
+func foundedAlone(home nodehome.Dir) bool {
+	identity, err := nodehome.ReadIdentity(home)
+	if err != nil {
+		return false
+	}
+	g, err := genesis.Read(home.GenesisFile())
+	if err != nil {
+		return false
+	}
+	founders := g.Founders()
+	_, own := founders.GetByAddress(ed25519.PubKey(identity.ConsensusKey).Address())
+	return own != nil && 3*own.VotingPower > 2*founders.TotalVotingPower()
 }
 
 // activeNodes returns the nodes that the active members list.

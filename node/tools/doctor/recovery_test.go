@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/node/storage/archiver"
 	"github.com/tallystick/tallystick/node/validator/fork"
 	"github.com/tallystick/tallystick/node/validator/signer"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // rotate announces the key of a new home for validator i's member, and returns that key's file.
@@ -108,28 +109,21 @@ func TestArchiveAndConflicts(t *testing.T) {
 	expect("the data is lost", "archive", "this node only up to 0", "`tally archive restore", "do not run `tally resume-votes`")
 }
 
-func TestNodeWithoutConfiguredPeers(t *testing.T) {
+func TestOnlyASoleFounderMustListPeers(t *testing.T) {
 	t.Parallel()
-	n := newNetwork(t, 2)
-	home := n.Home(0)
-	settings, err := config.Load(home.ConfigFile())
-	if err != nil {
-		t.Fatal(err)
-	}
-	settings.P2P.Peers = nil
-	if err := config.Write(home.ConfigFile(), settings); err != nil {
-		t.Fatal(err)
-	}
-	diagnosed := func(r *Report) bool { return r.finds("members", "p2p.peers lists none", "tally config add-peers") }
-	n.start(0)
-	n.start(1)
-	until(t, home, "the running node lists no peer", func(r *Report) bool { return r.Height > 0 && diagnosed(r) })
-	n.stop(0)
-	if r := examine(t, home); !diagnosed(r) {
-		t.Errorf("the stopped node:\n%s", r.Text())
-	}
-	if r := examine(t, n.Home(1)); diagnosed(r) {
-		t.Errorf("the node that lists its peer:\n%s", r.Text())
+	other := ledger.NodeID{1}
+	running := evidence{responses: responses{members: []wire.Member{{Status: "active", NodeIDs: ledger.NodeIDs{other}}}}}
+	stopped := evidence{stored: storedChain{nodes: []ledger.NodeID{other}}}
+	for founders := 1; founders <= 2; founders++ {
+		home := newNetwork(t, founders).Home(0)
+		for _, e := range []evidence{running, stopped} {
+			for _, peers := range [][]string{nil, {other.String() + "@a:1"}} {
+				e.home, e.settings.P2P.Peers = home, peers
+				if found := noListedPeer(&e); (len(found) > 0) != (founders == 1 && peers == nil) {
+					t.Errorf("%d founders, peers %v: %+v", founders, peers, found)
+				}
+			}
+		}
 	}
 }
 
