@@ -4,6 +4,7 @@ package node
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -194,8 +195,14 @@ func TestVotingCheckAllowsTheNextStop(t *testing.T) {
 		n.start(i)
 		n.voting(i)
 	}
-	replica := n.start(n.stranger())
-	n.until("a node without voting power fails the check", func() bool {
-		return strings.Contains(strings.Join(replica.monitor.VotingProblems(), ""), "not in the validator set")
-	})
+	replica := n.stranger()
+	ids := make(ledger.NodeIDs, 2)
+	noErrors(t, ids[0].UnmarshalText([]byte(n.nodes[0].ID())), ids[1].UnmarshalText([]byte(n.files.Identities[replica].NodeID)))
+	slices.SortFunc(ids, func(a, b ledger.NodeID) int { return slices.Compare(a[:], b[:]) })
+	n.apply(n.act(0, &ledger.SetNodes{NodeIDs: ids}))
+	n.start(replica)
+	n.ready(replica)
+	if h := healthOf(t, n.nodes[replica], "/votingz"); h.OK || !strings.Contains(strings.Join(h.Reasons, ""), "not in the validator set") {
+		t.Errorf("a ready replica answers the voting check with %+v", h)
+	}
 }

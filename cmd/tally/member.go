@@ -110,7 +110,7 @@ func newMemberRotateKey() *cobra.Command {
 		Use:   "rotate-key",
 		Short: "Replace your validator's consensus key",
 		Long: "Replace the consensus key of your member's validator with a key that has never been used. The new key takes effect two blocks after the transaction. Until then, the validator votes with the old key.\n\n" +
-			"  1. Check that `tally health --voting` succeeds on every validator.\n" +
+			"  1. Check that `tally health --voting` succeeds on every other validator.\n" +
 			"  2. Create the key with `tally init --home NEXT`.\n" +
 			"  3. Run `tally signer prove --home NEXT > proof.json`.\n" +
 			"  4. Run this command with --proof proof.json.\n" +

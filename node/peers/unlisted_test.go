@@ -67,3 +67,15 @@ func TestOnlyAuthorisedPeersReceiveChainData(t *testing.T) {
 		}
 	}
 }
+
+func TestUnlistedPeersRequestsForDataAreIgnored(t *testing.T) {
+	nobody := func() (map[ledger.NodeID]bool, bool, error) { return nil, true, nil }
+	r := &restrictor{&echo{}, newFilter(&askedApp{}, []string{lowID + "@a:1"}, nobody, caughtUp, slog.New(slog.DiscardHandler))}
+	for message, want := range map[proto.Message]int{&bcproto.BlockRequest{}: 0, &bcproto.StatusRequest{}: 1} {
+		connection := &countingPeer{values: map[string]any{}}
+		r.InitPeer(connection)
+		if r.Receive(p2p.Envelope{Src: connection, ChannelID: blocksync.Channel, Message: message}); connection.sent != want {
+			t.Errorf("%T reached the reactor %d times, want %d", message, connection.sent, want)
+		}
+	}
+}

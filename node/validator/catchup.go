@@ -3,12 +3,15 @@ package validator
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
 
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // A validator with a third of the voting power normally knows that it has the latest block, because no block is
@@ -42,7 +45,16 @@ type standing struct {
 	resumed bool     // its operator has consented to votes that need no other validator, possibly in error
 	height  int64    // of the local state
 	highest int64    // the greatest height that a connected peer reports; unverified
+	leader  string   // the peer that reports it
 	silent  []string // the configured peers that have not reported a height on a current connection
+}
+
+// hear records the height that a peer reports.
+func (s *standing) hear(peer string, reported ledger.Height) {
+	if height := int64(min(reported, math.MaxInt64)); height > s.highest {
+		s.highest, s.leader = height, peer
+	}
+	s.silent = slices.DeleteFunc(s.silent, func(id string) bool { return id == peer })
 }
 
 // endsSync reports whether consensus should start. `caughtUp` means that the connected peers supply no further blocks,
@@ -76,8 +88,7 @@ func (s standing) awaitsPeers() bool {
 func (v *Validator) standingAt(height int64, set *types.ValidatorSet) standing {
 	s := standing{share: v.shareIn(set), stale: v.signer.Stale(), height: height, silent: slices.Clone(v.o.Peers)}
 	for id, reported := range v.o.PeerHeights() {
-		s.highest = max(s.highest, int64(reported))
-		s.silent = slices.DeleteFunc(s.silent, func(other string) bool { return other == id })
+		s.hear(id, reported)
 	}
 	return s
 }
@@ -124,7 +135,7 @@ func (v *Validator) Unsure() bool { return v.staleStanding().essential() }
 func (v *Validator) Behind() string {
 	switch s := v.staleStanding(); {
 	case s.peerAhead():
-		return fmt.Sprintf("a peer reports block %d, but this node is at block %d", s.highest, s.height)
+		return fmt.Sprintf("the peer %s reports block %d, but this node is at block %d", s.leader, s.highest, s.height)
 	case s.awaitsPeers():
 		return "newer blocks may exist, because these nodes in p2p.peers have not answered: " + strings.Join(s.silent, ", ")
 	}
