@@ -38,11 +38,24 @@ type dialer interface {
 // Dial keeps this node, whose ID is `self`, connected to peers (nodeID@host:port) until ctx ends. It returns
 // when all attempts have ended. addressFile stores the last working address of each peer.
 func Dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, log *slog.Logger) {
+	dial(ctx, d, addressFile, self, peers, yieldToPeer, log)
+}
+
+// DialAtOnce is Dial for a node that accepts no connections, and so has no reason to wait for a peer to dial first.
+func DialAtOnce(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, log *slog.Logger) {
+	dial(ctx, d, addressFile, self, peers, 0, log)
+}
+
+func dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers []string, yield time.Duration, log *slog.Logger) {
 	known := loadAddresses(addressFile, log)
 	var wg sync.WaitGroup
 	for i, id := range comet.PeerIDs(peers) {
+		var wait time.Duration
+		if self > p2p.ID(id) {
+			wait = yield
+		}
 		if p2p.ID(id) != self {
-			wg.Go(func() { keepPeer(ctx, d, known, self, p2p.ID(id), peers[i], log) })
+			wg.Go(func() { keepPeer(ctx, d, known, p2p.ID(id), peers[i], wait, log) })
 		}
 	}
 	wg.Wait()
@@ -52,13 +65,9 @@ func Dial(ctx context.Context, d dialer, addressFile string, self p2p.ID, peers 
 var errRejected = errors.New("the peer accepts the connection and disconnects at once: the peer does not know this node, has a different history, " +
 	"or is connected to another node that has this node's key (a copied home directory must not run at the same time as the original)")
 
-// keepPeer dials one peer whenever it is not connected.
-func keepPeer(ctx context.Context, d dialer, known *addresses, self, id p2p.ID, peer string, log *slog.Logger) {
+// keepPeer dials one peer whenever it is not connected, starting after `wait`.
+func keepPeer(ctx context.Context, d dialer, known *addresses, id p2p.ID, peer string, wait time.Duration, log *slog.Logger) {
 	log = log.With("peer", peer)
-	wait := time.Duration(0)
-	if self > id {
-		wait = yieldToPeer
-	}
 	backoff, warned, answered := firstRedial, false, false // answered: whether the last dial succeeded
 	for awake.Sleep(ctx, wait) {
 		if d.Peers().Has(id) {

@@ -198,3 +198,17 @@ type failingDialer struct{ err error }
 
 func (d failingDialer) DialPeerWithAddress(*p2p.NetAddress) error { return d.err }
 func (d failingDialer) Peers() p2p.IPeerSet                       { return nil }
+
+// A joining node chooses among the offers of its first second, so the order of the IDs must not delay a peer.
+func TestDialAtOnceWaitsForNoPeer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeSwitch()
+		s.up[lowID], s.up[highID] = true, true
+		peers := []string{lowID + "@127.0.0.1:26656", highID + "@127.0.0.1:26657"}
+		go DialAtOnce(t.Context(), s, filepath.Join(t.TempDir(), "peers.json"), selfID, peers, slog.New(slog.DiscardHandler))
+		time.Sleep(time.Millisecond)
+		if !s.Has(lowID) || !s.Has(highID) {
+			t.Errorf("connected to the lower ID: %t; to the higher ID: %t", s.Has(lowID), s.Has(highID))
+		}
+	})
+}

@@ -120,7 +120,7 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 	}
 	transport := p2p.NewMultiplexTransport(info, *key, p2p.MConnConfig(settings.P2P))
 	sw := p2p.NewSwitch(settings.P2P, transport)
-	sw.SetLogger(comet.Logger{Log: o.Log, Quiet: func() bool { return true }}) // peers.Dial logs the failures
+	sw.SetLogger(comet.Logger{Log: o.Log, Quiet: func() bool { return true }}) // the dialler logs the failures
 	sw.SetNodeInfo(info)
 	sw.SetNodeKey(key)
 	sw.AddReactor("STATESYNC", reactor)
@@ -129,7 +129,7 @@ func (h *emptyHome) fetchSnapshot(ctx context.Context, o statesync.Options) erro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var dialling sync.WaitGroup
-	dialling.Go(func() { peers.Dial(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log) })
+	dialling.Go(func() { peers.DialAtOnce(ctx, sw, h.home.PeersFile(), key.ID(), h.config.P2P.Peers, o.Log) })
 	err = reactor.Fetch(ctx, o)
 	cancel()
 	err = errors.Join(err, sw.Stop()) // unblocks a dial that is in progress
