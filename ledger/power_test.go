@@ -329,3 +329,14 @@ func TestMostMembers(t *testing.T) {
 	wantStatus(t, c, 5, ledger.ProposalOpen)
 	wantPower(t, c, "m255", 0)
 }
+
+// Commands reject a key of small order or off the curve, but committed blocks may contain one, and must replay.
+func TestRotationToAnInvalidKeyIsApplied(t *testing.T) {
+	for _, key := range []ledger.ConsensusKey{{1}, {2}} {
+		forSizes(t, func(t *testing.T, c *ledgertest.Council) {
+			if code := c.Send(t, "m1", &ledger.RotateValidatorKey{ConsensusKey: key}); code != ledger.Applied {
+				t.Errorf("%s: %s", key, code)
+			}
+		})
+	}
+}

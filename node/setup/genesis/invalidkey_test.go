@@ -1,0 +1,32 @@
+package genesis
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/card"
+)
+
+// Commands reject these keys, but a network may already have been founded with one.
+func TestGenesisWithAnInvalidConsensusKeyIsRead(t *testing.T) {
+	for name, key := range map[string]ledger.ConsensusKey{"small order": {1}, "off the curve": {2}} {
+		if card.CheckKey(key) == nil {
+			t.Fatalf("%s: the key is valid", name)
+		}
+		spec := testSpec(t)
+		spec.Validators[1].ConsensusKey = key[:]
+		data, err := spec.Document()
+		if err != nil {
+			t.Fatal(err)
+		}
+		path := filepath.Join(t.TempDir(), "genesis.json")
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Read(path); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
