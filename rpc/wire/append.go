@@ -30,6 +30,9 @@ func (r *Receipt) AppendJSON(out []byte) ([]byte, error) {
 	if r.Partial {
 		out = append(out, `,"partial":true`...)
 	}
+	if r.Adopted {
+		out = append(out, `,"adopted":true`...)
+	}
 	return append(out, '}'), nil
 }
 

@@ -102,6 +102,7 @@ type Receipt struct {
 	Message   string         `json:"message"` // the code's meaning; empty when applied
 	Events    []Event        `json:"events"`
 	Partial   bool           `json:"partial,omitempty"` // other accounts' events are omitted, and bodyHash can be zero
+	Adopted   bool           `json:"adopted,omitempty"` // set by a client that found the payment on the node instead of signing it
 }
 
 // Event is an event in JSON: {"type": …} and the fields of its type.
