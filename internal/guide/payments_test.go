@@ -7,10 +7,11 @@ import (
 	"testing"
 )
 
-// TestPayments runs every command of docs/PAYMENTS.md in one shell. It is not parallel,
+// TestPayments runs every command of docs/PAYMENTS.md and docs/CLIENT-AUTHORS.md in one shell. It is not parallel,
 // because it uses the same ports as TestWallets.
 func TestPayments(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/PAYMENTS.md"), "")
+	script += strings.Join(commands(t, "../../docs/CLIENT-AUTHORS.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
 	for _, want := range []string{"idem:139faf69", " 1000012.34", "outcome     failed: nonce 9 was spent"} {
 		if !strings.Contains(out, want) {

@@ -23,7 +23,7 @@ import (
 )
 
 // intent is one payment that somebody wants to make. Its senders follow the retry rule
-// of docs/PAYMENTS.md, and return the receipt if it was paid and nil if it failed.
+// of docs/CLIENT-AUTHORS.md, and return the receipt if it was paid and nil if it failed.
 type intent struct {
 	id       int
 	account  int
