@@ -8,24 +8,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/internal/repotest"
 )
 
 // No variable that the manual, the deployment files or the product's code names is mistaken for a misspelled setting.
 func TestEveryVariableInUseIsAccepted(t *testing.T) {
 	variable := regexp.MustCompile(`\b(TALLY_[A-Z0-9_]*[A-Z0-9])\b(=\S*)?`)
 	repository, found := os.DirFS(".."), map[string]bool{}
-	err := fs.WalkDir(repository, ".", func(file string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() && slices.Contains([]string{".git", "node_modules", "testdata"}, entry.Name()) {
-			return fs.SkipDir
-		}
+	for _, file := range repotest.Files(t, "..") {
 		inProduct := strings.HasPrefix(file, "deploy/") || file == "Dockerfile" || slices.Contains([]string{".go", ".md", ".ts"}, path.Ext(file))
-		if !entry.Type().IsRegular() || !inProduct || strings.HasSuffix(file, "_test.go") {
-			return nil
+		if !inProduct || strings.HasSuffix(file, "_test.go") {
+			continue
 		}
 		text, err := fs.ReadFile(repository, file)
+		if err != nil {
+			t.Fatal(err)
+		}
 		for line := range strings.Lines(string(text)) {
 			if !strings.Contains(line, environmentPrefix) {
 				continue
@@ -37,10 +36,6 @@ func TestEveryVariableInUseIsAccepted(t *testing.T) {
 				}
 			}
 		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	for _, name := range reserved {
 		if !found[name] {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/tallystick/tallystick/internal/repotest"
 )
 
 // docs/CLI.md names every top-level command and every exit code. The examples are in each command's help.
@@ -44,21 +45,23 @@ func TestEveryCommandHasAnExample(t *testing.T) {
 // Commands that messages and comments name are there, and say what to do by themselves.
 func TestNamedCommandsExist(t *testing.T) {
 	named, seen := regexp.MustCompile("`tally ([a-z][^`]*)`"), 0
-	err := filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
-			return err
+	for _, path := range repotest.Files(t, "../..") {
+		if filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			continue
 		}
-		text, err := os.ReadFile(path)
+		text, err := os.ReadFile(filepath.Join("../..", path))
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, line := range named.FindAllSubmatch(text, -1) {
 			seen++
 			if c, _, err := newRoot().Find(strings.Fields(string(line[1]))); err != nil || c.HasSubCommands() {
 				t.Errorf("%s names %s, and there is no such command", path, line[0])
 			}
 		}
-		return err
-	})
-	if err != nil || seen < 50 {
-		t.Errorf("%d commands are named, %v", seen, err)
+	}
+	if seen < 50 {
+		t.Errorf("only %d commands are named", seen)
 	}
 }
 

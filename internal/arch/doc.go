@@ -3,10 +3,9 @@
 //   - packages_test.go lists the imports that each top-level package may have, with the reasons.
 //   - layers_test.go does the same within node/ and explorer/.
 //   - linked_test.go limits what the core, tally-node and tally-signer link.
-//   - layout_test.go checks the top-level directory and file names.
 //   - purity_test.go keeps clocks, randomness, goroutines and floats out of the ledger.
 //   - links_test.go checks the links in documents and in the program's messages.
-//   - decisions_test.go checks the names and the index of the design decisions.
+//   - decisions_test.go checks the numbers and the index of the design decisions.
 //   - fuzz_test.go checks that every fuzz target tries more than its seeds.
 //
 // The tests parse source files, whatever their build tags. To change the structure, change the table

@@ -36,16 +36,26 @@ func TestLinksOfReleasesStillWork(t *testing.T) {
 // Readers find a page through the manual's index.
 func TestIndexListsEveryPage(t *testing.T) {
 	index := readText(t, path.Join(root, "docs/README.md"))
-	pages, err := fs.Glob(os.DirFS(root), "docs/*.md")
-	if err != nil || len(pages) == 0 {
-		t.Fatal(pages, err)
-	}
-	for _, page := range pages {
+	for _, name := range pagesIn(t, "docs") {
 		// OPERATIONS.md only forwards the links of released alerts.
-		if name := path.Base(page); name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
+		if name != "README.md" && name != "OPERATIONS.md" && !strings.Contains(index, "("+name+")") {
 			t.Errorf("docs/README.md does not list %s", name)
 		}
 	}
+}
+
+// pagesIn returns the base names of the Markdown files in dir.
+func pagesIn(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	walk(t, dir, func(name string) {
+		if path.Dir(name) == dir && path.Ext(name) == ".md" {
+			names = append(names, path.Base(name))
+		}
+	})
+	if len(names) == 0 {
+		t.Fatalf("%s has no pages", dir)
+	}
+	return names
 }
 
 func TestBrokenLinksAreDetected(t *testing.T) {

@@ -173,26 +173,3 @@ var ledgerMayNot = map[string]string{
 	"unsafe":       "the answer must not depend on the machine",
 	"reflect":      "every encoding is written out",
 }
-
-// requiredNames must exist at the top level.
-var requiredNames = []string{
-	"app", "node", "ledger", "crypto", "config", "scripts", "go.mod", "go.sum", "Dockerfile", "README.md",
-}
-
-// furtherNames are the other permitted top-level names, with their purposes.
-var furtherNames = map[string]string{
-	"cmd":           "the binaries",
-	"rpc":           "the JSON-RPC server",
-	"explorer":      "pages and a REST API for readers",
-	"client":        "the Go client",
-	"docs":          "what does not fit beside the code",
-	"deploy":        "what operators run a node with",
-	"internal":      "code that is not a public API, and system tests",
-	"LICENSE":       "Apache-2.0",
-	"NOTICE":        "attributions",
-	"CHANGELOG.md":  "what changes for users",
-	".ci":           "what CI runs",
-	".git":          "history",
-	".gitignore":    "what is built, not kept",
-	".dockerignore": "what the image does not need",
-}

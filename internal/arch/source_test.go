@@ -4,12 +4,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"path"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/internal/repotest"
 )
 
 // root is the repository, seen from this directory, where tests run.
@@ -49,30 +50,13 @@ func sources(t *testing.T, dir string, mode parser.Mode) []source {
 	return found
 }
 
-// walk visits every file below dir, but for what the go command passes over.
+// walk visits the project's files below dir.
 func walk(t *testing.T, dir string, visit func(name string)) {
 	t.Helper()
-	err := filepath.WalkDir(filepath.Join(root, dir), func(name string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
+	for _, name := range repotest.Files(t, root) {
+		if dir == "." || within(name, dir) {
+			visit(name)
 		}
-		relative, err := filepath.Rel(root, name)
-		if err != nil {
-			return err
-		}
-		relative = filepath.ToSlash(relative)
-		base := path.Base(relative)
-		if entry.IsDir() && relative != "." && (strings.HasPrefix(base, ".") || strings.HasPrefix(base, "_") ||
-			base == "testdata" || base == "node_modules" || ignored(t)[relative]) {
-			return filepath.SkipDir
-		}
-		if !entry.IsDir() {
-			visit(relative)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
