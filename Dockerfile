@@ -11,7 +11,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 
 COPY . .
-ARG VERSION=unknown
+# If VERSION is empty, the binaries report the version in the sources.
+ARG VERSION=
 # libsecp256k1 needs cgo. The binaries are linked statically.
 RUN CGO_ENABLED=1 go build -trimpath -buildvcs=false -tags netgo,osusergo \
     -ldflags "-s -w -X main.version=${VERSION} -linkmode external -extldflags -static" \

@@ -4,14 +4,23 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
+
+// sourceVersion is the release that these sources are or, with the suffix -dev, the release that they precede.
+// It is in the sources because an archive, a Docker build and a clone without tags have no other record of it.
+const sourceVersion = "v0.5.0-dev"
+
+// pseudoVersion matches the end of the version that Go gives an untagged commit, and captures the commit.
+var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12}(?:\+dirty)?)$`)
 
 // Build is the output of the version command.
 type Build struct {
@@ -30,8 +39,12 @@ func ReadBuild(version string) Build {
 	if !ok {
 		info = &debug.BuildInfo{}
 	}
+	return describeBuild(version, info)
+}
+
+func describeBuild(version string, info *debug.BuildInfo) Build {
 	v := Build{
-		Version: cmp.Or(version, info.Main.Version), Protocol: ledger.Protocol, Go: runtime.Version(),
+		Version: cmp.Or(version, versionOf(info.Main)), Protocol: ledger.Protocol, Go: runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH, Recovery: crypto.RecoveryLibrary,
 	}
 	for _, s := range info.Settings {
@@ -42,10 +55,18 @@ func ReadBuild(version string) Build {
 			v.Modified = s.Value == "true"
 		}
 	}
-	if v.Version == "" || v.Version == "(devel)" {
-		v.Version = "dev"
-	}
 	return v
+}
+
+// versionOf returns the module's tag, or else sourceVersion followed by the commit, if that is known.
+func versionOf(module debug.Module) string {
+	if match := pseudoVersion.FindStringSubmatch(module.Version); match != nil {
+		return sourceVersion + "+" + strings.ReplaceAll(match[1], "+", ".")
+	}
+	if module.Version == "" || module.Version == "(devel)" {
+		return sourceVersion
+	}
+	return module.Version
 }
 
 // Command returns the version command of the named binary.
