@@ -56,7 +56,7 @@ func serveTestKey(index uint32, fault string, healthy int) {
 
 func TestSignerPrograms(t *testing.T) { runMemberScripts(t, "testdata/signer", startMembers(t)) }
 
-// The token is set up by the commands in the guide.
+// The token is set up, and takes over an account, by the commands in the guide.
 func TestSoftHSMPaysAndVotes(t *testing.T) {
 	if _, err := exec.LookPath("softhsm2-util"); err != nil {
 		t.Skip("it needs SoftHSM: apt-get install softhsm2")
@@ -77,6 +77,7 @@ func TestSoftHSMPaysAndVotes(t *testing.T) {
 	for name, text := range map[string]string{
 		"softhsm2.conf": "directories.tokendir = " + dir + "\nlog.level = ERROR\n",
 		"setup.sh":      examples[1],
+		"takeover.sh":   examples[3],
 		"suppliers.csv": rows,
 		"words.txt":     layout.Mnemonic,
 	} {

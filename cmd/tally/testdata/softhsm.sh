@@ -27,7 +27,17 @@ tally pay suppliers.csv --asset USD --yes --timeout 5m >results.csv
 test "$(grep -c ',paid,0x' results.csv)" = 1000
 tally account show 0x90F79bf6EB2c4f870365E785982E1f101E93b906 | grep '^USD  *1250$'
 
-tally account keys set --key "$KEY=1" --threshold 1 --from $B --yes
+ACCOUNT=$B PAYEE=0x90F79bf6EB2c4f870365E785982E1f101E93b906
+tally asset issue --asset USD --to $B --amount 20 --from $A --yes
+. ./takeover.sh
+exits 3 'pass them with --also-sign' tally transfer --from $B --to $PAYEE --asset USD --amount 1 --yes
+head -n 2 suppliers.csv >one.csv
+tally pay one.csv --asset USD --from $B --also-sign "$KEY" --yes
+tally transfer --from $B --to $PAYEE --asset USD --amount 1 --build draft.json
+tally tx sign draft.json --from "$KEY" --yes
+tally tx send draft.json
+tally account show $PAYEE | grep '^USD  *1263.59$'
+
 tally proposal create --resolution 'Keys live in an HSM.' --from $A --yes
 tally proposal vote 1 yes --from $B --also-sign "$KEY" --yes
 tally proposal show 1 | grep "^vote  *yes  $B"
