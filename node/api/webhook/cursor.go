@@ -19,12 +19,13 @@ type cursorFile struct {
 
 // cursorRecord is the file's content, in JSON.
 type cursorRecord struct {
-	NetworkID string      `json:"networkId"`
-	Cursor    wire.Cursor `json:"cursor"`
+	NetworkID   string `json:"networkId"`
+	wire.Cursor `json:"cursor"`
+	Block       passedBlock `json:"block,omitzero"`
 }
 
 // read returns the cursor. ok is false if the file does not exist.
-func (f cursorFile) read() (c wire.Cursor, ok bool, err error) {
+func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	text, err := textfile.Read(f.path, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, false, nil
@@ -40,12 +41,12 @@ func (f cursorFile) read() (c wire.Cursor, ok bool, err error) {
 	if r.NetworkID != f.network {
 		return c, false, fmt.Errorf("webhook cursor %s belongs to the network %q, not %q: delete it to reset the webhook", f.path, r.NetworkID, f.network)
 	}
-	return r.Cursor, true, nil
+	return r, true, nil
 }
 
 // write replaces the cursor atomically and durably.
-func (f cursorFile) write(c wire.Cursor) error {
-	text, err := json.Marshal(cursorRecord{f.network, c})
+func (f cursorFile) write(c wire.Cursor, block passedBlock) error {
+	text, err := json.Marshal(cursorRecord{f.network, c, block})
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@
 // with later ones. A receiver should therefore store the cursor of the last notice that it processed, in the
 // same transaction as that notice's effects, and skip notices at or before that cursor.
 //
+// The file also has the hash of the cursor's block. If a recovery replaces that block, the webhook stops,
+// because it would skip the new blocks up to its cursor.
+//
 // Each webhook is one goroutine that reads the feed at its receiver's pace. Only the current delivery is
 // held in memory, and its size is limited. URLs come only from the operator's configuration, never from
 // the node's clients.

@@ -14,6 +14,8 @@ const (
 	StuckFailing  = "failing"   // stuckAfter consecutive attempts failed
 	StuckTooLarge = "too_large" // the receiver answered a single notice with HTTP 413
 	StuckPruned   = "pruned"    // the blocks after the cursor are not retained
+
+	StuckHistoryChanged = "history_changed" // the cursor's block has another hash
 )
 
 // stuckAfter is the number of consecutive failures after which a webhook is reported as stuck. That many

@@ -69,6 +69,7 @@ type hookSender struct {
 	*Sender
 	file     cursorFile
 	acked    wire.Cursor // the last acknowledged cursor, as stored in file
+	loaded   passedBlock // the block in file at startup
 	height   atomic.Uint64
 	items    []feed.Item // the current block's unsent notices
 	end      wire.Cursor // the end of the current block
@@ -95,18 +96,18 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
 	for _, h := range hooks {
 		w := &hookSender{Hook: h, Sender: s, file: cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}, log: o.Logger.With("webhook", h.Name)}
-		acked, ok, err := w.file.read()
+		stored, ok, err := w.file.read()
 		if err == nil && !ok {
 			// Save the starting point now, so that no notice is missed if the node stops before the
 			// first delivery is acknowledged.
-			acked = h.initialCursor(o.Feed.Height())
-			err = w.file.write(acked)
+			stored.Cursor = h.initialCursor(o.Feed.Height())
+			err = w.file.write(stored.Cursor, passedBlock{})
 		}
 		if err != nil {
 			return nil, err
 		}
-		w.acked, w.limit = acked, sizeLimit{bytes: maxBytes}
-		w.height.Store(acked.Height)
+		w.acked, w.loaded, w.limit = stored.Cursor, stored.Block, sizeLimit{bytes: maxBytes}
+		w.height.Store(stored.Height)
 		s.hooks = append(s.hooks, w)
 	}
 	s.registerMetrics(o.Metrics)
@@ -137,6 +138,12 @@ func (s *Sender) Run(ctx context.Context) error {
 					"fetch the missed notices from another node, then advance the cursor file and restart the node", "err", err, "file", w.file.path)
 				return nil
 			}
+			if errors.Is(err, errHistoryChanged) {
+				w.setStuck(StuckHistoryChanged)
+				w.log.Error("the webhook has stopped because a recovery replaced blocks before its cursor; "+
+					"rewind the receiver and the cursor file to the first lost block, then restart the node", "err", err, "file", w.file.path)
+				return nil
+			}
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -148,6 +155,9 @@ func (s *Sender) Run(ctx context.Context) error {
 
 // run sends to one webhook until ctx ends, or something fails.
 func (w *hookSender) run(ctx context.Context) error {
+	if err := w.checkHistory(ctx); err != nil {
+		return err
+	}
 	reader := w.options.Feed.ReadNotices(&w.Filter, w.acked)
 	if w.Blocks {
 		reader = w.options.Feed.Read((*feed.Block).Whole, w.acked)
@@ -176,7 +186,11 @@ func (w *hookSender) run(ctx context.Context) error {
 
 // advance durably moves the cursor.
 func (w *hookSender) advance(to wire.Cursor) error {
-	if err := w.file.write(to); err != nil {
+	block, err := w.blockOf(to)
+	if err != nil {
+		return err
+	}
+	if err := w.file.write(to, block); err != nil {
 		return err
 	}
 	w.acked = to

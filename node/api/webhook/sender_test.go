@@ -486,10 +486,10 @@ func TestCursorFile(t *testing.T) {
 		t.Errorf("none yet: %v %v", ok, err)
 	}
 	for _, c := range []wire.Cursor{{Height: 0, Index: -2}, {Height: 7, Index: wire.IndexBlockEnd}, {Height: 1 << 50, Index: 3}} {
-		if err := f.write(c); err != nil {
+		if err := f.write(c, passedBlock{}); err != nil {
 			t.Fatal(err)
 		}
-		if got, ok, err := f.read(); got != c || !ok || err != nil {
+		if got, ok, err := f.read(); got.Cursor != c || !ok || err != nil {
 			t.Errorf("wrote %v, read %v %v %v", c, got, ok, err)
 		}
 	}
@@ -511,7 +511,7 @@ func TestCursorFile(t *testing.T) {
 		t.Error("a sender began with a damaged cursor")
 	}
 	gone := cursorFile{filepath.Join(t.TempDir(), "no", "x.json"), "test"}
-	if err := gone.write(wire.Cursor{}); err == nil {
+	if err := gone.write(wire.Cursor{}, passedBlock{}); err == nil {
 		t.Error("a cursor was written where there is no directory")
 	}
 }

@@ -38,7 +38,7 @@ func storedCursor(t testing.TB, s *Sender) wire.Cursor {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return c
+	return c.Cursor
 }
 
 // backlogHook is a webhook that starts at block 1.
