@@ -157,6 +157,7 @@ func New(s *store.Store, o Options) (*Application, error) {
 		recovery: make(chan struct{}, o.Workers), failed: make(chan struct{}), released: make(chan struct{}),
 	}
 	a.pending = newPendingTable(o.limits(), a.pacer)
+	a.pending.network = a.Network
 	a.metrics = newMetrics(o.Metrics, a)
 	c, err := a.load()
 	if err != nil {

@@ -42,6 +42,9 @@ type pendingTable struct {
 	releases   uint64                            // see Application.QuotaReleases; guarded by mu
 	reasons    *waitReasons                      // cached result of computeWaitReasons, or nil; guarded by mu
 
+	network  func() *ledger.Network
+	payments pendingPayments // the entries with an idempotency tag; guarded by mu
+
 	admissions admissions // recent arrivals, whether or not still pending
 
 	// The `added` channel has capacity 1. It signals that a client's transaction was added since the channel was
@@ -61,6 +64,8 @@ type pendingTx struct {
 	sender *senderPending
 	weight uint64        // computed on arrival
 	place  *list.Element // its element in the sender's list
+
+	attempt *attempt // nil if the transaction has no idempotency tag
 }
 
 // senderPending contains one sender's pending transactions.
@@ -77,7 +82,7 @@ type senderPending struct {
 
 func newPendingTable(limits pendingLimits, pace *blockPacer) *pendingTable {
 	return &pendingTable{
-		limits: limits, pacer: pace, added: make(chan struct{}, 1),
+		limits: limits, pacer: pace, added: make(chan struct{}, 1), payments: pendingPayments{},
 		hashes: make(map[crypto.Hash]*pendingTx), senders: make(map[crypto.Address]*senderPending),
 		groups: make(map[crypto.Address]*group), shared: make(map[*pendingTx]struct{}),
 		expiring: prque.New[int64](func(e *pendingTx, at int) { e.at = at }),
@@ -101,6 +106,7 @@ const (
 // sender's sponsor. If a pending transaction already uses the nonce, add returns that transaction as `other`.
 // The result `first` is true if the pool was previously empty.
 func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.Height, from string) (what addition, other *ledger.Tx, first bool) {
+	tagged := p.attemptOf(tx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if height != p.height {
@@ -115,7 +121,7 @@ func (p *pendingTable) add(tx *ledger.Tx, member crypto.Address, height ledger.H
 	if what := p.checkQuotas(tx.Sender, member, pendingSize(tx)); what != added {
 		return what, nil, false
 	}
-	p.insert(tx, member, from)
+	p.insert(tx, tagged, member, from)
 	if from == "" {
 		select {
 		case p.added <- struct{}{}:
@@ -135,9 +141,12 @@ func (p *pendingTable) raws() (raws [][]byte) {
 }
 
 // insert adds tx to every index. The caller must hold mu.
-func (p *pendingTable) insert(tx *ledger.Tx, member crypto.Address, from string) {
+func (p *pendingTable) insert(tx *ledger.Tx, tagged *attempt, member crypto.Address, from string) {
 	p.seq++
-	e := &pendingTx{tx: tx, seq: p.seq, from: from, since: time.Now(), at: -1, weight: p.weights.of(tx)}
+	e := &pendingTx{tx: tx, seq: p.seq, from: from, since: time.Now(), at: -1, weight: p.weights.of(tx), attempt: tagged}
+	if tagged != nil {
+		p.payments.add(tagged, tx)
+	}
 	p.hashes[tx.Hash] = e
 	p.admissions.add(tx.Hash)
 	s := p.senders[tx.Sender]
@@ -176,6 +185,9 @@ func needsOnlySender(tx *ledger.Tx) bool {
 func (p *pendingTable) remove(e *pendingTx) {
 	delete(p.hashes, e.tx.Hash)
 	delete(p.shared, e)
+	if e.attempt != nil {
+		p.payments.remove(e.attempt)
+	}
 	s := e.sender
 	delete(s.nonces, e.tx.Nonce)
 	s.arrived.Remove(e.place)

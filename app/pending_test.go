@@ -313,7 +313,7 @@ func TestLargeRemovedTransactionsAreReleased(t *testing.T) {
 	for nonce := range uint64(200) {
 		tx := numberedTx(1, nonce, 0)
 		tx.Raw = raw
-		p.insert(tx, crypto.Address{}, "")
+		p.insert(tx, nil, crypto.Address{}, "")
 		p.remove(p.byID(tx))
 		if held := len(p.arrived) * len(raw); held > maxUnsweptBytes {
 			t.Fatalf("an empty mempool holds %d bytes of transactions", held)

@@ -172,6 +172,7 @@ func TestBoundKeyReadsOnlyItsAccounts(t *testing.T) {
 	for method, params := range map[string]func(crypto.Address) []any{
 		"ledger_getAccountInfo":    func(a crypto.Address) []any { return []any{a} },
 		"ledger_listBalances":      func(a crypto.Address) []any { return []any{a} },
+		"ledger_findPayment":       func(a crypto.Address) []any { return []any{a, crypto.Hash{1}} },
 		"ledger_listDebits":        func(a crypto.Address) []any { return []any{a, a} },
 		"ledger_getAccount":        func(a crypto.Address) []any { return []any{a} },
 		"ledger_getAuthority":      func(a crypto.Address) []any { return []any{a} },

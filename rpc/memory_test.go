@@ -417,6 +417,13 @@ func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	return found[:min(len(found), q.Limit)], m.fail
 }
 
+// FindPayment finds nothing, because these tests send no tagged transactions.
+func (m *memory) FindPayment(context.Context, crypto.Address, crypto.Hash) (*wire.FoundPayment, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return &wire.FoundPayment{Status: wire.PaymentNone, Height: uint64(len(m.blocks))}, m.fail
+}
+
 func (m *memory) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 	d, err := m.BlockResults(at.Height)
 	if err != nil || d == nil {

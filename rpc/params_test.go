@@ -24,6 +24,7 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 		"ledger_getReceiptByNonce": {alice, 0}, "ledger_getTransaction": {crypto.Hash{1}}, "ledger_getBlock": {0}, "ledger_getAccount": {alice, 0},
 		"ledger_getBalance": {alice, bob, 0}, "ledger_getAsset": {"EUR"}, "ledger_listAssets": {map[string]any{"limit": 1}}, "rpc_discover": {},
 		"ledger_getAccountInfo": {alice, 0}, "ledger_listBalances": {alice, map[string]any{"limit": 1}, 0}, "ledger_listOpenProposals": {},
+		"ledger_findPayment": {alice, crypto.Hash{1}},
 		"ledger_listDebits":  {alice, bob, 0, map[string]any{"limit": 1}},
 		"ledger_listMembers": {map[string]any{"limit": 1}}, "ledger_getMember": {alice}, "ledger_listValidators": {},
 		"ledger_listProposals": {map[string]any{"limit": 1}}, "ledger_getProposal": {1}, "ledger_getParams": {},

@@ -69,8 +69,11 @@ func TestDebitsAreTheTransfersInTheHistory(t *testing.T) {
 	// With a limit of 1, the calls count the receipts that the node reads.
 	_, before := o.debits(0, 1)
 	o.sendLeg(treasury, ledger.Leg{To: payer, Asset: coin, Amount: ledger.NewAmount(1)})
+	for range 3 {
+		o.sendLeg(treasury, ledger.Leg{To: payer, Asset: usd.Address, Amount: ledger.NewAmount(1)})
+	}
 	if _, after := o.debits(0, 1); after != before {
-		t.Errorf("a payment in another asset raised the node's reads from %d to %d", before, after)
+		t.Errorf("incoming payments raised the node's reads from %d to %d", before, after)
 	}
 }
 

@@ -186,6 +186,7 @@ func (c *chain) sign(body ledger.Body, names ...string) *ledger.Tx {
 func (c *chain) next(op ledger.Operation, memo string, names ...string) *ledger.Tx {
 	sender := names[0]
 	c.nonces[sender]++
+	memo += fmt.Sprintf(" idem:%032x", 1) // lets ledger_findPayment find the transaction
 	body := ledger.Body{Sender: address(sender), Nonce: c.nonces[sender] - 1, ValidUntil: c.after(day), Memo: memo, Op: op}
 	return c.sign(body, names...)
 }

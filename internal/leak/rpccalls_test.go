@@ -91,16 +91,17 @@ func (c *chain) argumentsFor(m *jsonrpc.Method, p jsonrpc.Param, s subject) []ar
 // valuesByName has the parameters whose schema does not determine their meaning.
 func (c *chain) valuesByName(s subject) map[string][]any {
 	return map[string][]any{
-		"Address address": {s.account()},
-		"Address account": {s.account()},
-		"Address sender":  {s.account()},
-		"Address member":  {s.account(), address(member)},
-		"Address hold":    {s.hold},
-		"Address asset":   {c.eur, c.bond},
-		"Height height":   {s.height},
-		"Height from":     {nil, 1},
-		"Bytes data":      {"0x00"},
-		"Hash bodyHash":   {nil, c.blockHash(0)}, // omitted, or not the body's hash
+		"Address address":  {s.account()},
+		"Address account":  {s.account()},
+		"Address sender":   {s.account()},
+		"Address member":   {s.account(), address(member)},
+		"Address hold":     {s.hold},
+		"Address asset":    {c.eur, c.bond},
+		"Height height":    {s.height},
+		"Height from":      {nil, 1},
+		"Hash contentHash": {wire.ContentHash(c.Network(), &s.tx.Body)},
+		"Bytes data":       {"0x00"},
+		"Hash bodyHash":    {nil, c.blockHash(0)}, // omitted, or not the body's hash
 	}
 }
 

@@ -99,6 +99,9 @@ var (
 	KindBlockPruned = ErrorKind{"blockPruned", wire.CodeNotFound, "this node has pruned the transaction's block or the block after it", "use a node that retains all blocks"}
 )
 
+// KindIndexing replaces KindCatchingUp if the node has the blocks, but has not indexed them.
+var KindIndexing = ErrorKind{KindCatchingUp.Name, KindCatchingUp.Code, "the node is still indexing its blocks, so it cannot rule out an earlier payment", "try again later, or use another node"}
+
 // KindOperation replaces KindBound if the key's list of operations does not allow a transaction.
 var KindOperation = ErrorKind{KindBound.Name, KindBound.Code, KindBound.Meaning, "ask the node's operator for a key that allows the operation"}
 

@@ -113,6 +113,9 @@ type Backend interface {
 	// ReceiptByNonce returns nil if the sender has not spent the nonce. It returns a *NotKeptError if the nonce may
 	// have been spent in a pruned block or on the predecessor.
 	ReceiptByNonce(sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error)
+	// FindPayment finds the sender's earliest applied, or else pending, transaction that has an idempotency tag and the
+	// content hash. If the node cannot rule one out, the error is ErrCatchingUp, ErrIndexing or a *HaltedError.
+	FindPayment(ctx context.Context, sender crypto.Address, content crypto.Hash) (*wire.FoundPayment, error)
 
 	// Header returns a block with empty lists of events and transactions, or nil
 	// above Height. Height 0 is the genesis. The caller owns the result.
@@ -193,6 +196,7 @@ var (
 	ErrAccountQuota error = jsonrpc.KindAccountQuota.Plain()
 	ErrMemberQuota  error = jsonrpc.KindMemberQuota.Plain()
 	ErrCatchingUp   error = jsonrpc.KindCatchingUp.Plain()
+	ErrIndexing     error = jsonrpc.KindIndexing.Plain()
 )
 
 // NotKeptError means that the node does not have the blocks before From.
@@ -258,7 +262,7 @@ type PlaceQuery struct {
 	// or appears in an event.
 	Account *crypto.Address
 	// Asset matches events about an asset. If Account is also set, Asset instead restricts the account's history to
-	// the blocks that moved the asset to or from the account, and Descending must be set.
+	// the positions that may have transferred the asset from the account, and Descending must be set.
 	Asset *crypto.Address
 	// Reference matches events with this reference (wire.SameReference).
 	Reference string

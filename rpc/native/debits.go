@@ -13,7 +13,7 @@ import (
 )
 
 // maxDebitEvents is the number of examined events at which a page of debits ends. It bounds the work spent on
-// large receipts that only credit the account.
+// large receipts that do not match.
 const maxDebitEvents = 4 * ledger.MaxLegs
 
 // debitFilter selects the transfers of an asset from an account, in blocks whose time is at least `since`.

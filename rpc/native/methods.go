@@ -84,6 +84,10 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{jsonrpc.Required("tx", formBody), jsonrpc.Optional("bodyHash", FormHash)},
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeBody, (*jsonrpc.Request).Hash, a.boundOutcome)),
 		}, {
+			Name: "ledger_findPayment", Handle: jsonrpc.With2((*jsonrpc.Request).Address, (*jsonrpc.Request).Hash, a.findPayment),
+			Params: []jsonrpc.Param{jsonrpc.Required("sender", formAddress), jsonrpc.Required("contentHash", FormHash)},
+			Bound:  jsonrpc.Check(jsonrpc.With2(takeOwnAccount, (*jsonrpc.Request).Hash, a.findPayment)),
+		}, {
 			Name: "ledger_getTransaction", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.getTransaction),
 			Params: []jsonrpc.Param{ParamHash},
 			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundTransaction)),

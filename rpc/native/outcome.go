@@ -1,11 +1,13 @@
 package native
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -16,6 +18,10 @@ const expiredMessage = "the transaction expired before a block included it"
 // a load balancer.
 func (a *API) getOutcome(body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
 	return a.qualifiedOutcome(body, signedHash, a.outcome)
+}
+
+func (a *API) findPayment(ctx context.Context, _ *jsonrpc.Request, sender crypto.Address, content crypto.Hash) (*wire.FoundPayment, error) {
+	return a.node.FindPayment(ctx, sender, content)
 }
 
 // outcome returns the outcome of a body that was signed for this network.

@@ -80,6 +80,18 @@ var nativeDocs = map[string]methodDoc{
 		result: returns("outcome", schemaOf[wire.Outcome]()),
 		errors: []int{wire.CodeRejected, wire.CodeNotFound},
 	},
+	"ledger_findPayment": {
+		summary: "Find a sender's applied or pending payment by its contents.",
+		description: "Call this before signing under an idempotency key. It finds only transactions whose memo ends with a key's tag: `idem:` and 32 lowercase hex digits. " +
+			"It returns the earliest applied transaction that the node retains, or else the earliest in its mempool. Refused transactions do not count. " +
+			"A node that knows that it is behind, or is still indexing, returns the error catchingUp or halted instead of `none`. " +
+			"The status `none` does not cover pruned blocks, other nodes' mempools or a predecessor network.",
+		params: []paramDoc{
+			{"sender", schemaOf[crypto.Address](), "The transaction's sender."},
+			{"contentHash", schemaOf[crypto.Hash](), "The body hash of the transaction with `nonce`, `validUntil` and the `expiry` of createHold or grantAllowance set to 0."},
+		},
+		result: returns("payment", schemaOf[wire.FoundPayment]()),
+	},
 	"ledger_getTransaction": {
 		summary:     "Get a committed or pending transaction.",
 		description: "`height`, `index` and `blockHash` are null while the transaction is pending. For an Ethereum transaction, `tx` is the native equivalent.",
@@ -233,7 +245,7 @@ var nativeDocs = map[string]methodDoc{
 	"ledger_listDebits": {
 		summary: "List the transactions that transferred an asset from an account, newest first.",
 		description: "The items are those of ledger_getHistory that have a `transfer` event from the account, including payments by its spenders. Captures, redemptions and clawbacks are not transfers. " +
-			"Each call examines up to `limit` items of the account's history, within the blocks that moved the asset to or from the account. A page can therefore be empty; continue until `next` is null. " +
+			"Each call examines up to `limit` transactions that the account sent or that debited it, so incoming payments cost nothing. A page can therefore be empty; continue until `next` is null. " +
 			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",
 		params: []paramDoc{
 			{"address", schemaOf[crypto.Address](), "The debited account."},

@@ -66,6 +66,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"*.nonce":                 named("Nonce"),
 		"Receipt.kind":            fixed(oneOf(ledger.KindNames()...)),
 		"Receipt.status":          fixed(oneOf("applied", "refused")),
+		"FoundPayment.status":     fixed(oneOf(wire.PaymentApplied, wire.PaymentPending, wire.PaymentNone)),
 		"Receipt.code":            named("ResultCode"),
 		"Simulation.status":       fixed(oneOf("applied", "refused", "notIncludable")),
 		"Simulation.code":         named("ResultCode"),

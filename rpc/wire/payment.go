@@ -1,10 +1,9 @@
 package wire
 
 import (
-	"strings"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/contenthash"
 )
 
 // The values of FoundPayment.Status.
@@ -28,21 +27,5 @@ type FoundPayment struct {
 // ContentHash identifies a payment across attempts. It is the body hash with the nonce, validUntil and the expiry of a
 // hold or allowance set to 0. The body is not modified.
 func ContentHash(network *ledger.Network, body *ledger.Body) crypto.Hash {
-	content := *body
-	content.Nonce, content.ValidUntil = 0, 0
-	switch op := body.Op.(type) {
-	case *ledger.CreateHold:
-		hold := *op
-		hold.Expiry, content.Op = 0, &hold
-	case *ledger.GrantAllowance:
-		grant := *op
-		grant.Expiry, content.Op = 0, &grant
-	}
-	return network.BodyHash(&content)
-}
-
-// HasTag reports whether a memo ends with the tag of an idempotency key: "idem:" and 32 lowercase hex digits.
-func HasTag(memo string) bool {
-	digits := len(memo) - 32
-	return digits > 0 && strings.HasSuffix(memo[:digits], "idem:") && strings.Trim(memo[digits:], "0123456789abcdef") == ""
+	return contenthash.Of(network, body)
 }

@@ -732,6 +732,14 @@ export type VoteCastEvent = {
   choice: number;
 };
 
+/** The result of a search for a payment, as of `height`. `status` is `applied`, `pending` or `none`. `raw` is the signed transaction, unless the status is `none`. `receipt` is present if it is `applied`. */
+export type FoundPayment = {
+  status: "applied" | "pending" | "none";
+  height: number;
+  raw?: Bytes;
+  receipt?: Receipt;
+};
+
 /** Freezes an account, so that it cannot send or receive. The sender's member must be a registrar and must sponsor the account. */
 export type FreezeAccount = {
   account: Address;
@@ -1186,7 +1194,7 @@ export type ProposeRecovery = {
   delay: number;
 };
 
-/** The result of a committed transaction. Code 0 means applied; any other code means refused, and `message` gives the reason. */
+/** The result of a committed transaction. Code 0 means applied; any other code means refused, and `message` gives the reason. Nodes never set `adopted`: a client does, if it found the payment with ledger_findPayment instead of signing it. */
 export type Receipt = {
   hash: Hash;
   bodyHash: Hash;
@@ -1202,6 +1210,7 @@ export type Receipt = {
   message: string;
   events: Array<Event>;
   partial?: boolean;
+  adopted?: boolean;
 };
 
 /** A proof of a transaction's result. `header.dataHash` commits to `raw`, `nextHeader.lastResultsHash` commits to `outcome`, and `nextHeader.lastBlockId` commits to `header`. The validators sign `nextHeader`. `network` is null if `raw` cannot be decoded. */
@@ -1630,6 +1639,8 @@ export type Methods = {
   ledger_getReceiptByNonce: { params: [sender: Address, nonce: Nonce]; result: Receipt | null };
   /** Find out whether a transaction was paid, can never be paid, or is undecided. */
   ledger_getOutcome: { params: [tx: UnsignedTransaction, bodyHash?: Hash]; result: Outcome };
+  /** Find a sender's applied or pending payment by its contents. */
+  ledger_findPayment: { params: [sender: Address, contentHash: Hash]; result: FoundPayment };
   /** Get a committed or pending transaction. */
   ledger_getTransaction: { params: [hash: Hash]; result: Transaction | null };
   /** Get a block by height or hash, or the latest block. */
@@ -1706,6 +1717,7 @@ export const resultShapes: Record<keyof Methods, { nullable: boolean; fields: st
   ledger_getReceipt: { nullable: true, fields: ["hash","bodyHash","height","index","blockHash","blockTime","sender","nonce","kind","code","status","message","events"] },
   ledger_getReceiptByNonce: { nullable: true, fields: ["hash","bodyHash","height","index","blockHash","blockTime","sender","nonce","kind","code","status","message","events"] },
   ledger_getOutcome: { nullable: false, fields: ["outcome","reason","message","bodyHash","height","receipt"] },
+  ledger_findPayment: { nullable: false, fields: ["status","height"] },
   ledger_getTransaction: { nullable: true, fields: ["hash","bodyHash","envelope","tx","signatures","raw","height","index","blockHash"] },
   ledger_getBlock: { nullable: true, fields: ["height","hash","parentHash","time","proposer","appHash","resultsHash","sizeBytes","transactions"] },
   ledger_getAccount: { nullable: true, fields: ["address","status","nextNonce","balances","member"] },

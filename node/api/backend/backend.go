@@ -255,11 +255,15 @@ const (
 )
 
 func (b *Backend) Follow(ctx context.Context) {
-	top := b.Store.Height()
-	if top > b.Height()+maxIndexLag {
+	b.awaitIndex(ctx, b.Store.Height(), maxIndexLag, indexTimeout)
+}
+
+// awaitIndex waits until the index reaches the height `top`, unless it trails by more than maxLag blocks.
+func (b *Backend) awaitIndex(ctx context.Context, top, maxLag ledger.Height, timeout time.Duration) {
+	if top > b.Height()+maxLag {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, indexTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_ = b.Index.WaitHeight(ctx, top) // on timeout, the caller serves the current index height
 }

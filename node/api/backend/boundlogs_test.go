@@ -29,6 +29,10 @@ const customerPayments = 100
 
 func (c *crowdedChain) Base() ledger.Height { return 1 }
 
+func (c *crowdedChain) RawTxs(ledger.Height) ([][]byte, error) {
+	return make([][]byte, c.perBlock), nil
+}
+
 func (c *crowdedChain) Block(height ledger.Height) (*ledger.ExecutedBlock, error) {
 	if height > c.blocks {
 		return nil, nil

@@ -20,7 +20,7 @@ import (
 func (b *Backend) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	find := b.Index.Places
 	if q.Account != nil && q.Asset != nil {
-		find = b.Index.BalancePlaces
+		find = b.Index.DebitPlaces
 	}
 	places, err := find(index.Query(q))
 	if base := b.Index.Base(); base > 0 && q.From.Height <= base && (!q.Descending || len(places) < q.Limit) {

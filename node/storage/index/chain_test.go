@@ -23,6 +23,8 @@ type chain struct {
 	random  *rand.Rand
 	nonces  map[crypto.Address]ledger.Nonce
 
+	extra func() []*ledger.Tx // more transactions for each block; optional
+
 	captured crypto.Address // a hold of block 1
 
 	mu     sync.Mutex
@@ -111,6 +113,9 @@ func (c *chain) grow() *ledger.ExecutedBlock {
 	}
 	for range c.random.IntN(6) {
 		b.Txs = append(b.Txs, c.transaction())
+	}
+	if c.extra != nil {
+		b.Txs = append(b.Txs, c.extra()...)
 	}
 	before := c.states[height-1]
 	result, err := ledger.Apply(c.genesis.Network, ledger.Block{Height: height, Time: b.Time, Txs: b.Txs}, before)
@@ -274,6 +279,14 @@ func (c *chain) Block(h ledger.Height) (*ledger.ExecutedBlock, error) {
 		return nil, nil
 	}
 	return c.blocks[h-1], nil
+}
+
+func (c *chain) RawTxs(h ledger.Height) (raws [][]byte, err error) {
+	b, err := c.Block(h)
+	for _, tx := range b.Txs {
+		raws = append(raws, tx.Raw)
+	}
+	return raws, err
 }
 
 // follow opens the index and runs it; the returned function stops it.

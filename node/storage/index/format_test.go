@@ -109,6 +109,7 @@ func TestReferencesAreRekeyed(t *testing.T) {
 		if x, err = Open(dir, o); err != nil {
 			t.Fatalf("killed after %d batches: %v", batches, err)
 		}
+		finishBackfill(t, x, c)
 		if !sameTable(dump(t, x.db), all) {
 			t.Errorf("killed after %d batches: the index differs from one of this version", batches)
 		}

@@ -43,7 +43,7 @@ func referencePrefix(reference string) []byte {
 
 // Query selects the history of one account, asset or reference, between From and To inclusive.
 type Query struct {
-	// Set exactly one of these, except for BalancePlaces. Account may also be the address of a member or a hold.
+	// Set exactly one of these, except for DebitPlaces. Account may also be the address of a member or a hold.
 	Account, Asset *crypto.Address
 	Reference      string
 
@@ -77,6 +77,11 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	if strings.IndexByte(q.Reference, 0) >= 0 { // a zero byte terminates the reference in a key
 		return nil, nil
 	}
+	return x.placesUnder(q.prefix(), q)
+}
+
+// retained limits a query's range to the blocks that the index serves.
+func (x *Index) retained(q Query) Query {
 	top := ledger.LastPlace(x.Height()) // later blocks are not published yet
 	if top.Compare(q.To) < 0 {
 		q.To = top
@@ -84,7 +89,12 @@ func (x *Index) storedPlaces(q Query) (places []ledger.Place, err error) {
 	if base := x.Base(); base > 0 && q.From.Height <= base { // the iterator would step over every pruned key
 		q.From = ledger.FirstPlace(base + 1)
 	}
-	prefix := q.prefix()
+	return q
+}
+
+// placesUnder returns the positions in the query's range that follow a prefix in a key.
+func (x *Index) placesUnder(prefix []byte, q Query) (places []ledger.Place, err error) {
+	q = x.retained(q)
 	start, end := slices.Concat(prefix, position(q.From)), slices.Concat(prefix, position(q.To), []byte{0})
 	if bytes.Compare(start, end) >= 0 {
 		return nil, nil

@@ -22,6 +22,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	dbm "github.com/cosmos/cosmos-db"
 
@@ -36,6 +37,8 @@ type Source interface {
 	// Block returns the block at height with its results, or nil while it is
 	// not committed. It may be called again for any height from Base.
 	Block(height ledger.Height) (*ledger.ExecutedBlock, error)
+	// RawTxs returns the encoded transactions of a committed block.
+	RawTxs(height ledger.Height) ([][]byte, error)
 }
 
 // Options configure the index.
@@ -77,6 +80,8 @@ type Index struct {
 	pruneTo atomic.Uint64 // the height up to which pruning is requested
 	nudge   chan struct{} // capacity 1: there may be a new block
 
+	backfilled atomic.Bool // the supplement covers every indexed block
+
 	mu       sync.Mutex
 	waiting  map[crypto.Hash][]*watcher // owned by mu
 	advanced chan struct{}              // closed at the next change; owned by mu
@@ -85,6 +90,9 @@ type Index struct {
 	counts  keyCounts
 	unspent uint64      // transactions that spent no nonce
 	writes  sortedBatch // of the current block
+
+	supplement     supplementCursor
+	backfillLogged time.Time
 }
 
 // Open opens or creates the index in dir. It rejects an index of another network or a newer format, and
@@ -140,7 +148,10 @@ func (x *Index) Run(ctx context.Context, src Source) error {
 		if err != nil {
 			return fmt.Errorf("receipt index: %w", err)
 		}
-		if more && ctx.Err() == nil {
+		if err := x.backfill(src); err != nil {
+			return fmt.Errorf("receipt index: backfill: %w", err)
+		}
+		if (more || !x.backfilled.Load()) && ctx.Err() == nil {
 			continue
 		}
 		select {

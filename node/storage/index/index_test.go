@@ -346,6 +346,7 @@ type broken struct {
 	err   error
 }
 
+func (b broken) RawTxs(ledger.Height) ([][]byte, error)             { return nil, b.err }
 func (b broken) Base() ledger.Height                                { return b.base }
 func (b broken) Block(ledger.Height) (*ledger.ExecutedBlock, error) { return b.block, b.err }
 

@@ -55,8 +55,12 @@ func (x *Index) open(dir string, o Options) error {
 	x.db, x.current = db, newCurrentState(db)
 	x.counts, x.unspent = keyCounts{}, 0
 	x.base.Store(0)
+	x.backfilled.Store(false)
 	if err = x.begin(o, mayLackKeys); err == nil && o.Successor != nil {
 		err = x.loadOpening()
+	}
+	if err == nil {
+		err = x.openSupplement(mayLackKeys)
 	}
 	if err == nil {
 		err = markChecked(dir)

@@ -35,6 +35,10 @@ func (x *Index) prune() (more bool, err error) {
 	if err := p.block(base); err != nil {
 		return false, fmt.Errorf("remove block %d: %w", base, err)
 	}
+	supplement, err := x.supplementWithout(batch, base, max(x.supplement.Height, base))
+	if err != nil {
+		return false, fmt.Errorf("remove block %d: %w", base, err)
+	}
 	cursor, err := rlp.EncodeToBytes(&metaRecord{formatVersion, x.net.Hash, uint64(x.Height()), p.counts.list(), x.unspent, uint64(base)})
 	if err != nil {
 		return false, err
@@ -43,7 +47,7 @@ func (x *Index) prune() (more bool, err error) {
 	if err := errors.Join(batch.Set(keyMeta, cursor), batch.Write()); err != nil {
 		return false, fmt.Errorf("remove block %d: %w", base, err)
 	}
-	x.counts = p.counts
+	x.counts, x.supplement = p.counts, supplement
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.wake()

@@ -52,7 +52,11 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	}
 	batch := x.db.NewBatch()
 	defer batch.Close()
-	err := x.writes.deleteFrom(batch)
+	supplement, err := x.supplementWithout(batch, b.Height, min(x.supplement.Height, before))
+	if err != nil {
+		return fmt.Errorf("receipt index: roll back block %d: %w", b.Height, err)
+	}
+	err = x.writes.deleteFrom(batch)
 	x.writes.reset()
 	w.put(keyMeta, &metaRecord{formatVersion, x.net.Hash, uint64(before), x.counts.list(), 0, x.base.Load()})
 	if err = errors.Join(err, w.err, x.writes.into(batch)); err == nil {
@@ -61,7 +65,7 @@ func (x *Index) Undo(b *ledger.ExecutedBlock) error {
 	if err != nil {
 		return fmt.Errorf("receipt index: roll back block %d: %w", b.Height, err)
 	}
-	x.current = newCurrentState(x.db)
+	x.current, x.supplement = newCurrentState(x.db), supplement
 	x.height.Store(uint64(before))
 	return nil
 }

@@ -37,10 +37,14 @@ func (x *Index) write(b *ledger.ExecutedBlock) error {
 	if err := x.writes.into(batch); err != nil {
 		return fmt.Errorf("fill batch: %w", err)
 	}
+	supplement, err := x.supplementWith(batch, b)
+	if err != nil {
+		return fmt.Errorf("fill batch: %w", err)
+	}
 	if err := batch.Write(); err != nil {
 		return fmt.Errorf("write batch: %w", err)
 	}
-	x.counts, x.unspent = w.counts, w.unspent
+	x.counts, x.unspent, x.supplement = w.counts, w.unspent, supplement
 	return x.publish(b)
 }
 

@@ -46,6 +46,15 @@ func (s *Source) Block(height ledger.Height) (*ledger.ExecutedBlock, error) {
 	return s.Stored(height)
 }
 
+// RawTxs returns the encoded transactions of a committed block.
+func (s *Source) RawTxs(height ledger.Height) ([][]byte, error) {
+	_, block, err := comet.LoadBlock(s.Blocks, height)
+	if err != nil {
+		return nil, err
+	}
+	return block.Txs.ToSliceOfBytes(), nil
+}
+
 // Stored is like Block, but reads only from disk.
 func (s *Source) Stored(height ledger.Height) (*ledger.ExecutedBlock, error) {
 	meta, block, err := comet.LoadBlock(s.Blocks, height)

@@ -1,0 +1,86 @@
+package index
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// appendDebitKeys appends a key for each transfer from an account other than the sender. That account has co-signed or
+// granted an allowance: a clawback is not a transfer, so nobody can add keys without the account's consent.
+func appendDebitKeys(keys [][]byte, sender crypto.Address, events []ledger.Event, at ledger.Place) [][]byte {
+	for i := range events {
+		if e := &events[i]; e.Type == ledger.EventTransfer && e.From != sender {
+			keys = append(keys, key(spaceDebit, e.From[:], e.Asset[:], position(at)))
+		}
+	}
+	return keys
+}
+
+// DebitPlaces returns the positions that may have transferred q.Asset from q.Account, newest first: the transactions
+// that the account sent, and those of other senders that did so. Until the backfill ends, it returns the account's
+// whole history instead.
+func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
+	if !x.backfilled.Load() {
+		return x.storedPlaces(q)
+	}
+	defer x.watch(&err)
+	q = x.retained(q)
+	if places, err = x.placesUnder(key(spaceDebit, q.Account[:], q.Asset[:]), q); err != nil {
+		return nil, err
+	}
+	sent, err := x.sentPlaces(q)
+	if err != nil {
+		return nil, err
+	}
+	places = append(places, sent...)
+	slices.SortFunc(places, func(a, b ledger.Place) int { return b.Compare(a) })
+	return places[:min(len(places), q.Limit)], nil
+}
+
+// sentPlaces returns, in no order, at least the newest q.Limit positions at which q.Account spent a nonce. Nonces are
+// spent almost in order: after one is spent, those more than ledger.WindowBelow below it never can be.
+func (x *Index) sentPlaces(q Query) (places []ledger.Place, err error) {
+	first, err := x.nextNonce(*q.Account, max(q.From.Height, 1)-1)
+	if err != nil {
+		return nil, err
+	}
+	first = windowStart(first)
+	end, err := x.nextNonce(*q.Account, q.To.Height)
+	if err != nil || first >= end {
+		return nil, err
+	}
+	prefix := key(spaceNonce, q.Account[:])
+	for it := range scan(x.db.ReverseIterator, slices.Concat(prefix, be64(first)), slices.Concat(prefix, be64(end)), &err) {
+		k := it.Key()
+		at, err := decodePlace(it.Value())
+		if err != nil || len(k) != len(prefix)+8 {
+			return nil, errors.New("a nonce record is damaged")
+		}
+		nonce := binary.BigEndian.Uint64(k[len(prefix):])
+		if nonce < first {
+			break
+		}
+		if at.Compare(q.From) < 0 || at.Compare(q.To) > 0 {
+			continue
+		}
+		if places = append(places, at); len(places) == q.Limit {
+			first = windowStart(nonce)
+		}
+	}
+	return places, err
+}
+
+func windowStart(nonce uint64) uint64 { return nonce - min(nonce, uint64(ledger.WindowBelow)) }
+
+// nextNonce returns an account's next nonce after a block, or 0 if the account did not exist.
+func (x *Index) nextNonce(account crypto.Address, height ledger.Height) (uint64, error) {
+	record, err := accountAt(x.db, account, height)
+	if record == nil {
+		return 0, err
+	}
+	return record.NextNonce, nil
+}
