@@ -136,6 +136,7 @@ func TestFailedReadEndsTheNode(t *testing.T) {
 	net := newTestnet(t, 1)
 	net.startAll()
 	height := net.commit(0, 0)
+	net.commit(0, 1) // a node reads its latest block's record when it starts
 	net.stop()
 	db, err := cosmosdb.NewPebbleDB("index", net.files.Home(0).IndexDir(), nil)
 	if err != nil {
