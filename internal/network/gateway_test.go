@@ -9,6 +9,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -117,7 +119,9 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case truncateReply:
 		reply = reply[:g.intN(len(reply))]
 	case corruptReply:
-		reply[g.intN(len(reply))] ^= 1 << g.intN(7)
+		if at := g.intN(len(reply)); !namesBlock(reply, at) {
+			reply[at] ^= 1 << g.intN(7)
+		}
 	case emptyResult:
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":{}}`, call.ID)
 	case staleRejection:
@@ -128,10 +132,20 @@ func (g *faultyGateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"error":{"code":%d,"message":"unknown key","data":{"name":"keyUnknown"}}}`,
 			call.ID, wire.CodeInvalidInput)
 	case repeatResult:
-		reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
+		if call.Method != findPayment || !bytes.Contains(previous, []byte(`"status":"none"`)) { // that would be a lagging node
+			reply = fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"result":%s}`, call.ID, previous)
+		}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_, _ = w.Write(reply)
+}
+
+var blockFields = regexp.MustCompile(`"height":\d+|"blockHash":"\w+"`)
+
+// namesBlock reports whether a byte of a reply belongs to a block's height or hash. Clients must trust those in a receipt,
+// and would later report a changed history.
+func namesBlock(reply []byte, at int) bool {
+	return slices.ContainsFunc(blockFields.FindAllIndex(reply, -1), func(field []int) bool { return field[0] <= at && at < field[1] })
 }
 
 // swapResult stores the result of a reply, and returns the method's previous result.

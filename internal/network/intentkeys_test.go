@@ -27,22 +27,34 @@ type keyedCall func(*intent, context.Context) (r *wire.Receipt, final bool, err 
 // clientsOnThisMachine returns the calls of the three clients, or omits TypeScript's if npm is missing.
 func clientsOnThisMachine(t *testing.T) []keyedCall {
 	calls := []keyedCall{(*intent).keyInGo, (*intent).keyByCommand}
+	if buildTypeScript(t) {
+		calls = append(calls, (*intent).keyInTypeScript)
+	}
+	return calls
+}
+
+const typeScriptSender = "../../client/typescript/test/sender.mjs"
+
+var buildTypeScriptOnce = sync.OnceValues(exec.Command("../../scripts/build-typescript").CombinedOutput)
+
+// buildTypeScript builds the package. Outside CI, it returns false if npm is missing.
+func buildTypeScript(t *testing.T) bool {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
 		t.Log("npm is missing, so the TypeScript client is not tested")
-		return calls
+		return false
 	}
-	if out, err := exec.Command("../../scripts/build-typescript").CombinedOutput(); err != nil {
+	if out, err := buildTypeScriptOnce(); err != nil {
 		t.Fatalf("build the TypeScript package, which needs Node.js 20 and npm: %v\n%s", err, out)
 	}
-	return append(calls, (*intent).keyInTypeScript)
+	return true
 }
 
 // useKey makes the intent pay with an idempotency key, in a store of its own. One time in
-// three, a second machine shares the store and repeats the payment concurrently.
+// three, a second machine shares the store and repeats the payment concurrently, unless the store can be lost.
 func (in *intent) useKey(store string, call keyedCall, other *machine) {
 	in.store = client.DirectoryStore(store)
 	machines := []*machine{in.machine}
-	if in.random.IntN(3) == 0 {
+	if in.losses == nil && in.random.IntN(3) == 0 {
 		machines = append(machines, other)
 	}
 	in.send = func(in *intent, ctx context.Context) (*wire.Receipt, error) {
@@ -65,6 +77,11 @@ func (in *intent) useKey(store string, call keyedCall, other *machine) {
 func (in *intent) repeat(ctx context.Context, call keyedCall) (*wire.Receipt, error) {
 	var problem error
 	r, err := untilFinal(ctx, func() (r *wire.Receipt, final bool) {
+		if in.losses != nil {
+			if problem = in.losses.strike(ctx, in); problem != nil {
+				return nil, true
+			}
+		}
 		r, final, problem = call(in, ctx)
 		return r, final || problem != nil
 	})
@@ -118,7 +135,7 @@ func (in *intent) keyInGo(ctx context.Context) (*wire.Receipt, bool, error) {
 		return nil, false, nil
 	case !failed:
 		return r, true, nil
-	case e.Name == client.NameIdempotencyConflict || e.Name == client.NameIdempotencyStore:
+	case e.Name == client.NameIdempotencyConflict || e.Name == client.NameIdempotencyStore || e.Name == wire.NameHistoryChanged:
 		return nil, false, e
 	}
 	return nil, e.Outcome == wire.OutcomeFailed, nil
@@ -134,7 +151,7 @@ func (in *intent) keyByCommand(ctx context.Context) (*wire.Receipt, bool, error)
 
 func (in *intent) keyInTypeScript(ctx context.Context) (*wire.Receipt, bool, error) {
 	var diagnostics bytes.Buffer
-	r, code := in.execute(ctx, &diagnostics, "node", "../../client/typescript/test/sender.mjs", "--store", string(in.store),
+	r, code := in.execute(ctx, &diagnostics, "node", typeScriptSender, "--store", string(in.store),
 		"--idempotency-key", in.idempotencyKey(), "--to", in.leg.To.String(), "--asset", in.leg.Asset.String(), "--amount", in.leg.Amount.String(),
 		"--reference", in.leg.Reference, "--valid-for-ms", fmt.Sprint(in.validFor.Milliseconds()))
 	if code != exitPaid && code != exitFailed && code != exitUnknown && code != exitKilled {

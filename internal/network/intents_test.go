@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http/httptest"
 	"path/filepath"
@@ -41,7 +42,7 @@ const (
 )
 
 // Every payment that a sender reports as paid is on the ledger exactly once, and no other
-// payment is, whatever happens to the senders and their requests.
+// payment is, whatever happens to the senders, their requests and their idempotency stores.
 func TestIntents(t *testing.T) {
 	t.Parallel()
 	keyedCalls := clientsOnThisMachine(t)
@@ -50,6 +51,9 @@ func TestIntents(t *testing.T) {
 	gateway := newFaultyGateway(rand.New(rand.NewPCG(random.Uint64(), 0)), url(fullNode), url(fullNode), url(prunedNode), url(prunedNode), url(laggingNode))
 	server := httptest.NewServer(gateway)
 	defer server.Close()
+	fullGateway := newFaultyGateway(rand.New(rand.NewPCG(random.Uint64(), 0)), url(fullNode))
+	fullServer := httptest.NewServer(fullGateway)
+	defer fullServer.Close()
 	direct, err := client.Dial(t.Context(), url(fullNode))
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +67,8 @@ func TestIntents(t *testing.T) {
 	keyed := Rounds(t, 1, 3, 2000/intentGroup) * intentGroup
 	machines := n.newMachines(direct, &kills, server.URL+"/a", server.URL+"/b")
 	intents := planIntents(random, Rounds(t, 60, 280, 10_000)+keyed, asset.Asset, machines)
-	assignKeys(t, random, intents, keyed, machines, keyedCalls)
+	losses := &storeLosses{network: n.Ledger, node: direct, machines: n.newMachines(direct, &kills, fullServer.URL)}
+	assignKeys(t, random, intents, keyed, machines, keyedCalls, losses)
 	// These intents bypass the gateway, because a client may reject a receipt that another client stored with a flipped bit.
 	shared := *intents[0]
 	shared.machine, shared.validFor = n.newMachines(direct, &kills, url(fullNode))[0], time.Minute
@@ -72,12 +77,14 @@ func TestIntents(t *testing.T) {
 
 	// A failure must be permanent: deliver every transaction that was ever sent once more.
 	server.Close()
+	fullServer.Close()
+	maps.Copy(gateway.submitted, fullGateway.submitted)
 	for raw := range gateway.submitted {
 		_, _ = n.RPC(fullNode).Call(t.Context(), Ask("ledger_sendRawTransactionSync", raw))
 	}
 	paid := checkIntents(t, direct, intents)
 	t.Logf("%d transfers in %d intents, with %d signed transactions, %d gateway faults and %d killed senders",
-		paid, len(intents), len(gateway.submitted), gateway.faults, kills.Load())
+		paid, len(intents), len(gateway.submitted), gateway.faults+fullGateway.faults, kills.Load())
 	if paid < len(intents)/2 || paid == len(intents) || kills.Load() == 0 {
 		t.Error("the run did not exercise successes, failures and kills")
 	}
@@ -87,8 +94,10 @@ func TestIntents(t *testing.T) {
 			keyedPaid++
 		}
 	}
-	if t.Logf("%d transfers in %d intents with idempotency keys", keyedPaid, keyed); keyedPaid == 0 {
-		t.Error("no intent with an idempotency key was paid")
+	t.Logf("%d transfers in %d intents with idempotency keys, with %d deleted and %d rolled-back stores",
+		keyedPaid, keyed, losses.deleted.Load(), losses.rolledBack.Load())
+	if keyedPaid == 0 || !testing.Short() && losses.deleted.Load()+losses.rolledBack.Load() == 0 {
+		t.Error("the run did not exercise idempotency keys and lost stores")
 	}
 }
 
@@ -150,13 +159,18 @@ func (n *Network) checkUnpayable(full *client.Client, raw []byte) {
 			continue
 		}
 		switch code := ledger.Code(s.Code); {
-		case code == ledger.CodeNonceSpent || code == ledger.CodeNonceTooLow || code == ledger.CodeExpired:
+		case neverPayable(code):
 			return
 		case s.Height > known+4: // admission can be a few blocks ahead of a node's status
 			n.t.Errorf("%s was reported as failed, but can still be paid (%s)", tx.Hash, code)
 			return
 		}
 	}
+}
+
+// neverPayable reports whether a simulation's result is permanent.
+func neverPayable(code ledger.Code) bool {
+	return code == ledger.CodeNonceSpent || code == ledger.CodeNonceTooLow || code == ledger.CodeExpired
 }
 
 // planIntents makes groups of eight identical payments, spread over machines and senders.
@@ -187,13 +201,16 @@ func planIntents(random *rand.Rand, count int, asset crypto.Address, machines []
 }
 
 // assignKeys gives idempotency keys to count intents, in whole groups chosen at random.
-// The intents of a group are identical, but have separate stores.
-func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine, keyedCalls []keyedCall) {
+// The intents of a group are identical, but have separate stores. Half of each client's stores can be lost.
+func assignKeys(t *testing.T, random *rand.Rand, intents []*intent, count int, machines []*machine, keyedCalls []keyedCall, losses *storeLosses) {
 	stores, groups := t.TempDir(), random.Perm(len(intents)/intentGroup)
 	for i := range count {
 		group := groups[i/intentGroup]
 		in := intents[group*intentGroup+i%intentGroup]
 		in.leg.Reference = fmt.Sprint("group ", group)
+		if i/len(keyedCalls)%2 == 0 {
+			in.losses, in.machine = losses, losses.machines[random.IntN(len(losses.machines))]
+		}
 		in.useKey(filepath.Join(stores, fmt.Sprint(i)), keyedCalls[i%len(keyedCalls)], machines[random.IntN(len(machines))])
 	}
 }

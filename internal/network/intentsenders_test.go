@@ -34,6 +34,7 @@ type intent struct {
 	random   *rand.Rand
 	send     func(*intent, context.Context) (*wire.Receipt, error)
 	store    client.DirectoryStore // empty if the intent has no idempotency key
+	losses   *storeLosses          // nil if the store is never lost
 
 	signed  []byte        // the latest transaction of a Go sender
 	receipt *wire.Receipt // what the sender was finally told
@@ -120,12 +121,13 @@ func (in *intent) draftInGo(ctx context.Context) (*wire.Receipt, error) {
 
 // The exit codes on which senders act.
 const (
-	exitKilled  = -1
-	exitPaid    = 0
-	exitUsage   = 2
-	exitConfig  = 3
-	exitFailed  = 7
-	exitUnknown = 8
+	exitKilled      = -1
+	exitPaid        = 0
+	exitUsage       = 2
+	exitConfig      = 3
+	exitUnreachable = 5
+	exitFailed      = 7
+	exitUnknown     = 8
 )
 
 func (in *intent) run(ctx context.Context, arguments ...string) (*wire.Receipt, int) {

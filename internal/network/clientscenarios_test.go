@@ -1,0 +1,181 @@
+//go:build long
+
+package network
+
+import (
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/node/devnet/devnettest"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const findPayment = "ledger_findPayment"
+
+// clientScenarios states what every client does with an idempotency key. Each scenario has its own payer, payee and store.
+// The method `elsewhere` pays with the Go client and another store, so the other clients also adopt Go's transactions.
+var clientScenarios = []struct {
+	name     string
+	payments uint64 // on the ledger afterwards
+	play     func(s *scenario)
+}{
+	{"a repeat returns the first receipt, with or without the store", 1, func(s *scenario) {
+		first := s.expect(resultPaid, s.call)
+		s.expectSame(resultPaid, first)
+		s.loseStore()
+		s.expectSame(resultAdopted, first)
+		s.expectSame(resultAdopted, first)
+	}},
+	{"a payment that emptied the account is adopted", 1, func(s *scenario) {
+		s.call.leg.Amount = ledger.NewAmount(funds)
+		s.expectSame(resultAdopted, s.elsewhere(s.call))
+	}},
+	{"a pending payment is adopted", 1, func(s *scenario) {
+		tx := s.sign(0, time.Hour)
+		s.intercept(findPayment, resultReply(wire.FoundPayment{Status: wire.PaymentPending, Height: 1, Raw: tx.Raw}))
+		s.expectSame(resultAdopted, clientAnswer{hash: tx.Hash})
+	}},
+	{"a restored failure does not hide the retry that paid", 1, func(s *scenario) {
+		tx := s.sign(0, -time.Hour)
+		s.record(1, tx, wire.OutcomeUnknown, nil)
+		s.record(2, tx, wire.OutcomeFailed, nil)
+		s.expectSame(resultAdopted, s.elsewhere(s.call))
+	}},
+	{"a restored attempt that expired does not hide the retry that paid", 1, func(s *scenario) {
+		s.record(1, s.sign(7, -time.Hour), wire.OutcomeUnknown, nil)
+		s.expectSame(resultAdopted, s.elsewhere(s.call))
+	}},
+	{"a restored attempt that lost its nonce does not hide the retry that paid", 1, func(s *scenario) {
+		s.record(1, s.sign(0, time.Hour), wire.OutcomeUnknown, nil)
+		other := s.call
+		other.key, other.leg.To = "another invoice", ledgertest.Address("another payee")
+		s.elsewhere(other)
+		s.expectSame(resultAdopted, s.elsewhere(s.call))
+	}},
+	{"another sender's copy of the tag does not count", 2, func(s *scenario) {
+		copied := s.call
+		copied.payer = s.neighbour
+		copied.leg.From = copied.payer.Address()
+		s.elsewhere(copied)
+		s.expect(resultPaid, s.call)
+	}},
+	{"separate stores can use one key for different payments", 2, func(s *scenario) {
+		other := s.call
+		other.leg.Reference = "another program's"
+		s.elsewhere(other)
+		own := s.expect(resultPaid, s.call)
+		s.expect(client.NameIdempotencyConflict, other)
+		s.loseStore()
+		s.expectSame(resultAdopted, own)
+	}},
+	{"the lookup can be skipped", 2, func(s *scenario) {
+		s.elsewhere(s.call)
+		s.call.skipLookup = true
+		s.expect(resultPaid, s.call)
+	}},
+	{"a node without the lookup pays", 1, func(s *scenario) {
+		s.intercept(findPayment, errorReply(jsonrpc.CodeMethodNotFound, jsonrpc.KindMethod.Name))
+		s.expect(resultPaid, s.call)
+	}},
+	{"a node without the lookup does not hide another node's answer", 1, func(s *scenario) {
+		first := s.elsewhere(s.call)
+		s.intercept(findPayment, errorReply(jsonrpc.CodeMethodNotFound, jsonrpc.KindMethod.Name))
+		s.call.nodes = append(s.call.nodes, s.node.URL())
+		s.expectSame(resultAdopted, first)
+	}},
+	{"an unfinished index leaves the outcome unknown", 0, func(s *scenario) {
+		s.expectUnknownAfter(errorReply(jsonrpc.KindIndexing.Code, jsonrpc.KindIndexing.Name))
+	}},
+	{"a failed lookup leaves the outcome unknown", 0, func(s *scenario) {
+		s.expectUnknownAfter(errorReply(jsonrpc.KindInternal.Code, jsonrpc.KindInternal.Name))
+	}},
+	{"an empty answer leaves the outcome unknown", 0, func(s *scenario) {
+		s.expectUnknownAfter(resultReply(struct{}{}))
+	}},
+	{"an answer about another payment is not adopted", 0, func(s *scenario) {
+		s.call.leg.Reference = "another program's"
+		other := s.sign(0, time.Hour)
+		s.call.leg.Reference = "own"
+		s.expectUnknownAfter(resultReply(wire.FoundPayment{Status: wire.PaymentPending, Height: 1, Raw: other.Raw}))
+	}},
+	{"a receipt from a replaced block is an error that pays nothing", 0, func(s *scenario) {
+		s.recordLostPayment(1)
+		s.expect(wire.NameHistoryChanged, s.call)
+		s.expect(wire.NameHistoryChanged, s.call)
+	}},
+	{"a lagging node does not void a receipt", 0, func(s *scenario) {
+		s.expectSame(resultPaid, s.recordLostPayment(1_000_000))
+	}},
+	{"a pruned node does not void a receipt", 0, func(s *scenario) {
+		stored := s.recordLostPayment(1)
+		s.call.nodes = []string{newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
+			if strings.Contains(call.Method, "Block") {
+				return errorReply(jsonrpc.KindNotRetained.Code, jsonrpc.KindNotRetained.Name)
+			}
+			return nil
+		})}
+		s.expectSame(resultPaid, stored)
+	}},
+	{"an unreachable node does not void a receipt", 1, func(s *scenario) {
+		first := s.expect(resultPaid, s.call)
+		s.call.nodes = []string{"http://" + devnettest.FreeAddress(s.t)}
+		s.expectSame(resultPaid, first)
+	}},
+	{"reads leave a node that is behind", 1, func(s *scenario) {
+		frozen, freeze := s.laggingNode()
+		s.expectBalance(funds, frozen)
+		freeze()
+		s.elsewhere(s.call)
+		s.expectBalance(funds-scenarioAmount, frozen, s.node.URL())
+		s.expectBalance(funds, frozen) // a stale answer is better than none
+	}},
+}
+
+// The Go client, the command line and the TypeScript package behave alike in every scenario.
+func TestClientScenarios(t *testing.T) {
+	t.Parallel()
+	clients := []scenarioClient{goClient{}, commandClient{Build(t)}}
+	if buildTypeScript(t) {
+		clients = append(clients, typeScriptClient{})
+	}
+	var payers []string
+	for _, c := range clients {
+		for _, row := range clientScenarios {
+			payers = append(payers, c.name()+row.name, c.name()+row.name+" neighbour")
+		}
+	}
+	n := New(t, 1, Options{People: payers})
+	n.StartAll()
+	direct, err := client.Dial(t.Context(), n.RPC(0).URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer direct.Close()
+	asset, err := direct.Asset(t.Context(), Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, c := range clients {
+		running.Go(func() {
+			for _, row := range clientScenarios {
+				t.Run(c.name()+"/"+row.name, func(t *testing.T) {
+					payer, payee := ledgertest.Key(c.name()+row.name), ledgertest.Address(t.Name())
+					s := &scenario{t: t, client: c, node: n.RPC(0), direct: direct, neighbour: ledgertest.Key(c.name() + row.name + " neighbour")}
+					s.call = clientCall{network: n.Ledger, nodes: []string{s.node.URL()}, home: t.TempDir(), store: client.DirectoryStore(t.TempDir()),
+						key: "invoice-17", payer: payer, timeout: stallTimeout,
+						leg: ledger.Leg{From: payer.Address(), To: payee, Asset: asset.Asset, Amount: ledger.NewAmount(scenarioAmount), Reference: "own"}}
+					row.play(s)
+					s.expectPayments(row.payments)
+				})
+			}
+		})
+	}
+}

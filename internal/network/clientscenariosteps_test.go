@@ -1,0 +1,184 @@
+//go:build long
+
+package network
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+const scenarioAmount = 1234
+
+// scenario is one row of clientScenarios, played by one client.
+type scenario struct {
+	t         *testing.T
+	client    scenarioClient
+	call      clientCall
+	neighbour *crypto.PrivateKey // another funded account
+
+	node   *Client
+	direct *client.Client
+}
+
+func (s *scenario) expect(result string, call clientCall) clientAnswer {
+	s.t.Helper()
+	answer := s.client.pay(s.t, call)
+	if answer.result != result {
+		s.t.Fatalf("the result is %s, want %s: %s", answer.result, result, answer.details)
+	}
+	return answer
+}
+
+// expectSame makes the scenario's call, and expects the receipt of an earlier answer.
+func (s *scenario) expectSame(result string, earlier clientAnswer) {
+	s.t.Helper()
+	if answer := s.expect(result, s.call); answer.hash != earlier.hash {
+		s.t.Fatalf("the receipt is for %s, want %s", answer.hash, earlier.hash)
+	}
+}
+
+func (s *scenario) expectBalance(want uint64, nodes ...string) {
+	s.t.Helper()
+	call := s.call
+	call.nodes = nodes
+	if got := s.client.balance(s.t, call); got != ledger.NewAmount(want) {
+		s.t.Fatalf("the balance from %v is %s, want %d", nodes, got, want)
+	}
+}
+
+// expectPayments counts the transactions that paid the payee.
+func (s *scenario) expectPayments(want uint64) {
+	s.t.Helper()
+	var got uint64
+	for _, err := range s.direct.WholeHistory(s.t.Context(), wire.Subject{Account: &s.call.leg.To}) {
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		got++
+	}
+	if got != want {
+		s.t.Errorf("the payee was paid %d times, want %d", got, want)
+	}
+}
+
+// elsewhere makes a payment with the Go client and a separate store.
+func (s *scenario) elsewhere(call clientCall) clientAnswer {
+	s.t.Helper()
+	call.nodes, call.store = []string{s.node.URL()}, client.DirectoryStore(s.t.TempDir())
+	answer := goClient{}.pay(s.t, call)
+	if answer.result != resultPaid {
+		s.t.Fatalf("the payment with another store is %s: %s", answer.result, answer.details)
+	}
+	return answer
+}
+
+// sign returns an attempt of the scenario's payment, without sending it.
+func (s *scenario) sign(nonce ledger.Nonce, validFor time.Duration) *ledger.Tx {
+	s.t.Helper()
+	memo, err := client.TagMemo("", s.call.key)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	body := ledger.Body{Sender: s.call.leg.From, Nonce: nonce, ValidUntil: ledger.UnixTime(time.Now().Add(validFor).Unix()),
+		Memo: memo, Op: &ledger.Transfer{Legs: []ledger.Leg{s.call.leg}}}
+	tx, err := s.direct.SignPayment(s.t.Context(), body, client.NewLocalSigner(s.call.payer))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return tx
+}
+
+// record stores a record in the format of release 0.4.0.
+func (s *scenario) record(version int, tx *ledger.Tx, outcome string, receipt *wire.Receipt) {
+	s.t.Helper()
+	record := map[string]any{"format": "tallystick-idempotency-record-1", "key": s.call.key,
+		"tx": &tx.Body, "bodyHash": tx.BodyHash, "raw": wire.Bytes(tx.Raw), "outcome": outcome}
+	if receipt != nil {
+		record["receipt"] = receipt
+	}
+	if created, err := s.call.store.Create(s.t.Context(), s.call.key, version, resultReply(record).Result); !created {
+		s.t.Fatalf("record %d was not stored: %v", version, err)
+	}
+}
+
+// recordLostPayment stores the payment as paid, in a block that this chain does not have.
+func (s *scenario) recordLostPayment(height uint64) clientAnswer {
+	s.t.Helper()
+	tx := s.sign(0, time.Hour)
+	s.record(1, tx, wire.OutcomeUnknown, nil)
+	s.record(2, tx, wire.OutcomePaid, &wire.Receipt{Hash: tx.Hash, BodyHash: tx.BodyHash, Height: height, BlockHash: crypto.Keccak256([]byte("lost")),
+		BlockTime: uint64(time.Now().Unix()), Sender: tx.Sender, Kind: "transfer", Status: "applied", Events: []wire.Event{}})
+	return clientAnswer{hash: tx.Hash}
+}
+
+// intercept puts a gateway in front of the node, which answers one method itself.
+func (s *scenario) intercept(method string, reply *response) {
+	s.call.nodes = []string{newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
+		if call.Method == method {
+			return reply
+		}
+		return nil
+	})}
+}
+
+// expectUnknownAfter answers every lookup with the reply. The client must neither fail nor sign.
+func (s *scenario) expectUnknownAfter(reply *response) {
+	var lookups atomic.Int64
+	s.call.nodes = []string{newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
+		switch {
+		case call.Method == findPayment:
+			lookups.Add(1)
+			return reply
+		case strings.HasPrefix(call.Method, "ledger_send"):
+			s.t.Errorf("the client called %s", call.Method)
+		}
+		return nil
+	})}
+	// A client may retry until its timeout, which must be long enough for one lookup.
+	for s.call.timeout = time.Second / 2; lookups.Load() == 0 && s.call.timeout < stallTimeout; s.call.timeout *= 2 {
+		s.expect(wire.OutcomeUnknown, s.call)
+	}
+	if _, version, err := s.call.store.Load(s.t.Context(), s.call.key); lookups.Load() == 0 || version != 0 || err != nil {
+		s.t.Errorf("after %d lookups, the store has %d records: %v", lookups.Load(), version, err)
+	}
+}
+
+// laggingNode returns the URL of a gateway. After freeze, the gateway says that it is behind, and repeats its earlier answers.
+func (s *scenario) laggingNode() (url string, freeze func()) {
+	var frozen atomic.Bool
+	var answers sync.Map
+	return newScriptedGateway(s.t, s.node, func(call gatewayCall) *response {
+		q := Ask(call.Method, call.Params...)
+		if q.Method == "ledger_status" {
+			status, err := s.node.Status(s.t.Context())
+			if err != nil {
+				return nil
+			}
+			status.CatchingUp = frozen.Load()
+			return resultReply(status)
+		}
+		result, err := s.node.Call(s.t.Context(), q)
+		if err != nil {
+			return nil
+		}
+		earliest, _ := answers.LoadOrStore(fmt.Sprint(q.Method, q.Params), result)
+		return resultReply(earliest.(json.RawMessage))
+	}), func() { frozen.Store(true) }
+}
+
+func (s *scenario) loseStore() {
+	if err := os.RemoveAll(string(s.call.store)); err != nil {
+		s.t.Fatal(err)
+	}
+}

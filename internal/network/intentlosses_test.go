@@ -1,0 +1,72 @@
+//go:build long
+
+package network
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
+)
+
+// storeLosses deletes idempotency stores and restores them from earlier backups, within the limits that docs/PAYMENTS.md
+// states: the senders use one node, which is up to date and has every block, and no two calls with one key overlap.
+type storeLosses struct {
+	network  *ledger.Network
+	node     *client.Client
+	machines []*machine // their faulty gateway leads only to that node
+
+	deleted, rolledBack atomic.Int64
+}
+
+// strike deletes a random number of the key's latest records, or does nothing.
+func (l *storeLosses) strike(ctx context.Context, in *intent) error {
+	data, latest, err := in.store.Load(ctx, in.idempotencyKey())
+	if err != nil || latest == 0 || in.random.IntN(3) == 0 {
+		return err
+	}
+	var record struct{ Raw wire.Bytes }
+	if err := json.Unmarshal(data, &record); err != nil {
+		return err
+	}
+	if err := l.deliver(ctx, record.Raw); err != nil {
+		return err
+	}
+	kept := in.random.IntN(latest)
+	if kept == 0 {
+		l.deleted.Add(1)
+		return os.RemoveAll(string(in.store))
+	}
+	l.rolledBack.Add(1)
+	for version := latest; version > kept; version-- {
+		if err := os.Remove(filepath.Join(in.store.KeyDir(in.idempotencyKey()), fmt.Sprint(version, ".json"))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deliver waits until the node has accepted a transaction, or never can. The transaction is then not pending elsewhere,
+// although the gateway may still hold a copy.
+func (l *storeLosses) deliver(ctx context.Context, raw []byte) error {
+	tx, code := ledger.Decode(l.network, raw)
+	if code != ledger.Applied {
+		return fmt.Errorf("the stored transaction is invalid: %s", code)
+	}
+	for ; ctx.Err() == nil; time.Sleep(10 * pollInterval) {
+		if _, err := l.node.Submit(ctx, raw); err == nil {
+			return nil
+		}
+		if s, err := l.node.Simulate(ctx, tx.Body); err == nil && neverPayable(ledger.Code(s.Code)) {
+			return nil
+		}
+	}
+	return ctx.Err()
+}
