@@ -5,6 +5,15 @@ import { text } from "node:stream/consumers";
 
 export const rpcError = (code, name) => JSON.stringify({ jsonrpc: "2.0", id: 1, error: { code, message: "gateway error", data: { name } } });
 
+export const disconnect = () => Promise.reject(new Error("disconnect"));
+
+// editResult returns a handler that alters the node's result.
+export const editResult = (edit) => async (forward) => {
+  const reply = JSON.parse(await forward());
+  if (reply.result) edit(reply.result);
+  return JSON.stringify(reply);
+};
+
 // startGateway returns the URL of a gateway that runs until test t ends. handlers maps a method
 // to an async function (forward, params) that returns the response body, or throws to drop the
 // connection. Other methods are forwarded.

@@ -114,6 +114,7 @@ export class Client {
    *
    * @throws {PaymentError} whose outcome is `failed` or `unknown`.
    * @throws {IdempotencyConflictError} if the key belongs to a different payment.
+   * @throws {TallystickError} with the code `historyChanged` if the network has lost the block that paid the key.
    */
   async pay({ from, to, asset, amount, reference, ...options }: PayOptions): Promise<Receipt> {
     return this.#execute({ ...options, sender: from }, (sender) => {

@@ -1,9 +1,11 @@
 // Follows the deposits to a set of accounts, across reconnections and changes of node.
 import { parseAddress } from "./address.js";
-import { CursorPrunedError, invalidArgument, type NodeError, TallystickError } from "./errors.js";
+import { blockStart, formatCursor, type Position, parseCursor, shortHash } from "./cursor.js";
+import { CursorPrunedError, invalidArgument, type NodeError, rpcCodes, type TallystickError } from "./errors.js";
+import { hashOfBlock, historyChanged } from "./history-check.js";
 import { asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
-import type { Cursor, Receipt } from "./openrpc.js";
-import { subscribe } from "./subscription.js";
+import type { Receipt, Status } from "./openrpc.js";
+import { Socket } from "./subscription.js";
 import type { Endpoint } from "./transport.js";
 import { Backoff } from "./waiting.js";
 
@@ -46,7 +48,6 @@ export interface DepositOptions {
   onRetry?: (error: NodeError) => void;
 }
 
-const blockStart = -2; // the cursor index before everything in a block
 const progressIntervalMs = 5_000;
 
 /** Returns a receipt's deposits to the given accounts. A payment to oneself and an amount of zero are not deposits. */
@@ -118,22 +119,21 @@ function permanentError(errors: NodeError[], cursor = ""): TallystickError {
   return pruned ? new CursorPrunedError(cursor, pruned) : clearest(errors);
 }
 
-// A cursor names its network, because heights restart on a successor.
-function startOf({ network }: Nodes, { cursor, fromHeight }: DepositOptions): Cursor | undefined {
-  if (cursor === undefined || cursor === null) {
-    if (fromHeight === undefined) return undefined;
-    if (!Number.isSafeInteger(fromHeight) || fromHeight < 1) throw invalidArgument("fromHeight must be a whole number from 1");
-    return { height: fromHeight, index: blockStart };
+function startOf({ network }: Nodes, { cursor, fromHeight }: DepositOptions): Position | undefined {
+  if (cursor !== undefined && cursor !== null) return parseCursor(network, cursor);
+  if (fromHeight === undefined) return undefined;
+  if (!Number.isSafeInteger(fromHeight) || fromHeight < 1) throw invalidArgument("fromHeight must be a whole number from 1");
+  return { height: fromHeight, index: blockStart };
+}
+
+// hashAt returns a block's shortHash, or undefined if the node has pruned the block or has not reached it.
+async function hashAt(socket: Socket, height: number): Promise<string | undefined> {
+  try {
+    return shortHash(hashOfBlock(socket.endpoint, height, await socket.call("ledger_getBlock", [height])));
+  } catch (error) {
+    if (asNodeError(error).rpcCode === rpcCodes.notFound) return undefined;
+    throw error;
   }
-  const [, networkId, height, index] = /^([\w.-]{1,50}):(\d{1,15}):(-[12]|\d{1,10})$/.exec(cursor) ?? [];
-  if (!networkId) throw invalidArgument("the cursor is invalid; pass the cursor of a batch unchanged");
-  if (networkId !== network.networkId) {
-    throw new TallystickError(
-      "network",
-      `the cursor belongs to the network ${networkId}, but the nodes belong to ${network.networkId}`,
-    );
-  }
-  return { height: Number(height), index: Number(index) };
 }
 
 class Follower {
@@ -143,28 +143,59 @@ class Follower {
   constructor(
     private readonly nodes: Nodes,
     private readonly accounts: Set<string>,
-    private position: Cursor | undefined, // every deposit up to here has been yielded
+    private position: Position | undefined, // every deposit up to here has been yielded
     private readonly signal: AbortSignal | undefined,
   ) {}
 
   get cursor(): string | undefined {
-    return this.position && `${this.nodes.network.networkId}:${this.position.height}:${this.position.index}`;
+    return this.position && formatCursor(this.nodes.network, this.position);
   }
 
   /** Follows one node until the connection ends, and then throws. */
   async *follow(endpoint: Endpoint): AsyncGenerator<DepositBatch, void> {
     await this.#checkAccess(endpoint);
+    const socket = new Socket(endpoint, this.signal);
+    try {
+      // A load balancer can route the WebSocket to another node than the HTTP requests.
+      this.nodes.checkNetwork(endpoint, Object(await socket.call("ledger_status", [])) as Status);
+      yield* this.#read(socket);
+    } finally {
+      socket.close();
+    }
+  }
+
+  async *#read(socket: Socket): AsyncGenerator<DepositBatch, void> {
+    let checked = await this.#checkHistory(socket);
     // A subscription can filter by only one account. For several accounts, the client filters all receipts.
     const [account] = this.accounts.size === 1 ? this.accounts : [];
-    for await (const { cursor, receipt } of subscribe(this.nodes, endpoint, { account, cursor: this.position }, this.signal)) {
+    const start = this.position && { height: this.position.height, index: this.position.index };
+    for await (const { cursor, receipt } of socket.subscribe({ account, cursor: start })) {
       this.signal?.throwIfAborted();
       const isNew = !this.position || (cursor.height - this.position.height || cursor.index - this.position.index) > 0;
+      if (isNew && !checked) {
+        await this.#checkHistory(socket); // a node that was lagging now has the cursor's height
+        checked = true;
+      }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
-      if (isNew) this.position = cursor;
-      if (deposits.length === 0 && performance.now() - this.#reportedAt < progressIntervalMs) continue;
+      const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
+      if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
+      else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };
+      if (!isDue) continue;
       this.#reportedAt = performance.now();
       yield { deposits, cursor: this.cursor as string };
     }
+  }
+
+  // checkHistory compares the cursor's block with the node's, and returns false if the node lacks that height. A cursor
+  // without a hash receives the node's.
+  async #checkHistory(socket: Socket): Promise<boolean> {
+    const { position } = this;
+    if (!position || position.index === blockStart) return true;
+    const hash = await hashAt(socket, position.height);
+    if (hash === undefined) return false;
+    position.hash ??= hash;
+    if (position.hash !== hash) throw historyChanged(socket.endpoint, position.height, `the cursor ${this.cursor}`);
+    return true;
   }
 
   // A subscription with a bound API key silently omits other accounts, which would be a gap. The HTTP request also gives

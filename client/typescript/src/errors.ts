@@ -14,6 +14,7 @@ export type ErrorCode =
   | "idempotencyConflict"
   | "idempotencyStore"
   | "cursorPruned"
+  | "historyChanged" // a recovery has replaced the block of a stored receipt or cursor
   | "invalidProof"
   | "invalidWebhook";
 
@@ -31,7 +32,13 @@ export class TallystickError extends Error {
 }
 
 /** The JSON-RPC error codes that the package acts on. */
-export const rpcCodes = { unavailable: -32002, rejected: -32003, methodNotFound: -32601, invalidParams: -32602 };
+export const rpcCodes = {
+  notFound: -32001,
+  unavailable: -32002,
+  rejected: -32003,
+  methodNotFound: -32601,
+  invalidParams: -32602,
+};
 
 /** A node returned an error, or no valid response. */
 export class NodeError extends TallystickError {

@@ -5,11 +5,11 @@ import { isObject, parseJson, stringifyJson } from "./json.js";
 import { toMessage } from "./message.js";
 import type { Receipt, UnsignedTransaction } from "./openrpc.js";
 import { spendsNonceOf } from "./submit.js";
-import { bodyHash, encodes, type SignedTransaction } from "./transaction.js";
+import { bodyHash, encodes, type SignedTransaction, type Timing } from "./transaction.js";
 import type { Network } from "./typed-data.js";
 
 /**
- * Stores the records of idempotency keys. A key protects only the clients that share its store.
+ * Stores the records of idempotency keys. Concurrent calls with one key must share a store.
  *
  * A record is opaque text. Each key has versions 1, 2, 3 and so on, which are never changed. Both methods must be safe for
  * concurrent use by every process that shares the store, and must report only data that would survive a power cut.
@@ -23,7 +23,8 @@ export interface IdempotencyStore {
 
 /** The latest transaction that was signed under a key, and what is known about it. */
 export type Attempt = { transaction: SignedTransaction } & (
-  | { outcome: "unknown" | "failed" }
+  | { outcome: "unknown"; adopted?: true } // adopted: a lookup found the transaction pending
+  | { outcome: "failed" }
   | { outcome: "paid"; receipt: Receipt }
 );
 
@@ -60,12 +61,17 @@ export function taggedMemo(key: string, memo = ""): string {
 
 /** Reports whether a request repeats a stored transaction. It ignores the fields that depend on when the request is made. */
 export function isSamePayment(network: Network, request: UnsignedTransaction, stored: SignedTransaction): boolean {
-  const tx = { ...request, nonce: stored.tx.nonce, validUntil: stored.tx.validUntil };
-  if ("createHold" in tx && "createHold" in stored.tx) tx.createHold = { ...tx.createHold, expiry: stored.tx.createHold.expiry };
-  if ("grantAllowance" in tx && "grantAllowance" in stored.tx) {
-    tx.grantAllowance = { ...tx.grantAllowance, expiry: stored.tx.grantAllowance.expiry };
-  }
-  return bodyHash(network, tx) === stored.bodyHash;
+  const { tx } = stored;
+  const expiry = "createHold" in tx ? tx.createHold.expiry : "grantAllowance" in tx ? tx.grantAllowance.expiry : 0;
+  return bodyHash(network, withTiming(request, { nonce: tx.nonce, validUntil: tx.validUntil, expiry })) === stored.bodyHash;
+}
+
+/** Returns another attempt of the same payment. */
+export function withTiming(request: UnsignedTransaction, { nonce, validUntil, expiry }: Timing): UnsignedTransaction {
+  const tx = { ...request, nonce, validUntil };
+  if ("createHold" in tx) tx.createHold = { ...tx.createHold, expiry };
+  if ("grantAllowance" in tx) tx.grantAllowance = { ...tx.grantAllowance, expiry };
+  return tx;
 }
 
 /** The records of one key. A failure of the store leaves the outcome unknown. */
@@ -117,6 +123,7 @@ export class Journal {
     if (bodyHash(this.network, tx) === rest.bodyHash && !encodes(this.network, tx, bytes))
       throw new Error("its bytes are damaged");
     const transaction = { tx, bodyHash: rest.bodyHash, raw, hash: toHex(keccak(bytes)) };
+    if (outcome === "unknown" && record.adopted === true) return { transaction, outcome, adopted: true };
     if (outcome === "unknown" || outcome === "failed") return { transaction, outcome };
     const isOurs =
       spendsNonceOf(transaction, receipt) && (receipt.bodyHash === rest.bodyHash || receipt.hash === transaction.hash);

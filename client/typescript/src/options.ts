@@ -3,7 +3,7 @@ import { invalidArgument } from "./errors.js";
 import type { Signer } from "./signer.js";
 
 export interface SendOptions {
-  /** How long to wait for the nodes, once to prepare a transaction and once for its receipt. Defaults to one minute. */
+  /** How long to wait for the nodes, for each step: the lookup of a key, the simulation and the receipt. Defaults to one minute. */
   timeoutMs?: number;
   /** Stops waiting. It does not cancel a transaction that has been sent, so the outcome can be `unknown`. */
   signal?: AbortSignal;
@@ -25,6 +25,8 @@ export interface BuildOptions extends TransactionOptions {
 export interface ExecuteOptions extends TransactionOptions, SendOptions {
   /** Names the payment, in 1 to 255 bytes. It is required if the client has a store. */
   idempotencyKey?: string;
+  /** Does not search the ledger for the key's payment, so a key that the store lacks always pays. */
+  skipLookup?: boolean;
   /** The key that authorises the transaction, or all such keys. */
   signer: Signer | readonly Signer[];
   /** The account whose nonce is spent. Defaults to the address of the first signer. */

@@ -1,8 +1,11 @@
 // Makes one payment at most once. A signed transaction is stored before it is sent, and another is signed only after the
 // stored one has failed. Callers that share a key never lock it: the store lets only one of them create each version.
+// A store can be lost or outdated, so the ledger is searched before signing, and before reporting an earlier attempt's failure.
 import { parseAddress } from "./address.js";
 import { IdempotencyConflictError, invalidArgument, messageOf, PaymentError, TallystickError } from "./errors.js";
+import { checkReceipt } from "./history-check.js";
 import { type Attempt, isSamePayment, type Journal, taggedMemo } from "./idempotency.js";
+import { type Found, findPayment } from "./lookup.js";
 import { toMessage } from "./message.js";
 import type { Nodes } from "./nodes.js";
 import type { Operation, Receipt, UnsignedTransaction } from "./openrpc.js";
@@ -21,8 +24,17 @@ interface Request {
   timeoutMs: number;
 }
 
+interface Failure {
+  error: PaymentError;
+  /** The key's version after the failure. */
+  version: number;
+  /** Whether the failed attempt was signed before this call, so that a later attempt may be missing from the store. */
+  needsLookup?: boolean;
+}
+
 export class Payment {
   readonly #skip = new NonceSkip();
+  readonly #failedBodies = new Set<string>(); // a mempool can still hold these transactions
 
   constructor(
     private readonly nodes: Nodes,
@@ -34,24 +46,39 @@ export class Payment {
   /** operationOf receives the sender, which can depend on the signer. */
   async run(operationOf: (sender: string) => Operation): Promise<Receipt> {
     const request = await this.#resolve(operationOf);
-    let failure: { error: PaymentError; version: number } | undefined;
+    let failure: Failure | undefined;
     for (;;) {
       const { version, attempt } = await this.journal.load();
       if (attempt && !isSamePayment(this.nodes.network, request.tx, attempt.transaction)) {
         throw new IdempotencyConflictError(this.journal.key, attempt.transaction);
       }
-      if (attempt?.outcome === "paid") return attempt.receipt;
+      if (attempt?.outcome === "paid") {
+        await withTimeout(request.timeoutMs, this.options.signal, (signal) => checkReceipt(this.nodes, attempt.receipt, signal));
+        return attempt.receipt;
+      }
+      if (attempt?.outcome === "failed") this.#failedBodies.add(attempt.transaction.bodyHash);
       // A failure stands only if no other caller has advanced the key. Its payment may be why a simulation failed.
-      if (failure?.version === version) throw failure.error;
-      const step = await this.#advance(request, version, attempt);
+      const step = await this.#advance(request, version, attempt, failure?.version === version ? failure : undefined);
       if (step && "hash" in step) return step;
       failure = step;
     }
   }
 
-  // advance returns the receipt, or a failure with the key's version after it, or undefined to start again.
-  async #advance(request: Request, version: number, attempt: Attempt | undefined) {
-    if (attempt?.outcome === "unknown") return this.#settle(request, version, attempt.transaction);
+  // advance returns the receipt, or a new failure, or undefined to start again.
+  async #advance(
+    request: Request,
+    version: number,
+    attempt?: Attempt,
+    failure?: Failure,
+  ): Promise<Receipt | Failure | undefined> {
+    if (failure && !failure.needsLookup) throw failure.error;
+    if (attempt?.outcome === "unknown") {
+      const result = await this.#settle(request, version, attempt.transaction, attempt.adopted);
+      return result && "error" in result ? { ...result, needsLookup: true } : result;
+    }
+    const found = await this.#lookUp(request);
+    if (found) return this.#adopt(version, found);
+    if (failure) return { ...failure, needsLookup: false };
     let transaction: SignedTransaction;
     try {
       transaction = await this.#sign(request);
@@ -64,7 +91,30 @@ export class Payment {
     return undefined;
   }
 
-  async #settle({ timeoutMs }: Request, version: number, transaction: SignedTransaction) {
+  get #looksUp(): boolean {
+    return this.options.idempotencyKey !== undefined && this.options.skipLookup !== true;
+  }
+
+  async #lookUp({ tx, timeoutMs }: Request): Promise<Found | undefined> {
+    if (!this.#looksUp) return undefined;
+    try {
+      const found = await withTimeout(timeoutMs, this.options.signal, (signal) => findPayment(this.nodes, tx, signal));
+      return found && (found.receipt || !this.#failedBodies.has(found.transaction.bodyHash)) ? found : undefined;
+    } catch (error) {
+      throw withOutcome("unknown", error);
+    }
+  }
+
+  // adopt returns undefined if the transaction is pending, or if another caller was first. The store then has the next step.
+  async #adopt(version: number, { transaction, receipt: original }: Found): Promise<Receipt | undefined> {
+    const receipt = original && { ...original, adopted: true };
+    const attempt: Attempt = receipt
+      ? { transaction, outcome: "paid", receipt }
+      : { transaction, outcome: "unknown", adopted: true };
+    return (await this.journal.create(version + 1, attempt)) ? receipt : undefined;
+  }
+
+  async #settle({ timeoutMs }: Request, version: number, transaction: SignedTransaction, adopted = false) {
     let receipt: Receipt;
     try {
       receipt = await withTimeout(timeoutMs, this.options.signal, (signal) => submit(this.nodes, transaction, signal));
@@ -76,6 +126,7 @@ export class Payment {
       this.#skip.widen();
       return undefined;
     }
+    if (adopted) receipt.adopted = true;
     // If this write fails, the next call finds the same receipt on a node.
     await this.journal.create(version + 1, { transaction, outcome: "paid", receipt }).catch(() => false);
     return receipt;
@@ -126,7 +177,9 @@ export class Payment {
   // An unusable request is a failure only if no earlier call with the key can have paid.
   async #reject(error: unknown, ifMayBePaid: (sent: SignedTransaction) => TallystickError): Promise<never> {
     const { attempt } = await this.journal.load();
-    throw !attempt || attempt.outcome === "failed" ? withOutcome("failed", error) : ifMayBePaid(attempt.transaction);
+    if (attempt && attempt.outcome !== "failed") throw ifMayBePaid(attempt.transaction);
+    // A signer that is unavailable prevents the lookup.
+    throw withOutcome(this.#looksUp && error instanceof TallystickError && error.code === "signer" ? "unknown" : "failed", error);
   }
 }
 

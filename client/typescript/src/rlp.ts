@@ -31,6 +31,12 @@ export function splitRlpList(list: Uint8Array): Uint8Array[] {
   return items;
 }
 
+/** Reads an encoded integer. The result is inexact from 2^53. */
+export function decodeRlpNumber(item: Uint8Array): number {
+  const { start, end } = bounds(item, 0);
+  return item.subarray(start, end).reduce((sum, byte) => sum * 256 + byte, 0);
+}
+
 // bounds locates the content of the item at an offset.
 function bounds(bytes: Uint8Array, at: number): { start: number; end: number } {
   const first = bytes[at] ?? 0;

@@ -1,52 +1,30 @@
 // One subscription to receipts, over one WebSocket.
 import { openWebSocket } from "#websocket";
 import { isObject } from "./json.js";
-import type { Nodes } from "./nodes.js";
-import type { Cursor, Notice, Status } from "./openrpc.js";
+import type { Cursor, Notice } from "./openrpc.js";
 import type { Endpoint } from "./transport.js";
 
 const silenceLimitMs = 30_000; // a node with new blocks sends a notice at least every ten seconds
 const maxBufferedLength = 8 << 20;
 
-/** Yields notices until the subscription ends, and then throws a NodeError. */
-export async function* subscribe(
-  nodes: Nodes,
-  endpoint: Endpoint,
-  filter: { account?: string; cursor?: Cursor },
-  signal?: AbortSignal,
-): AsyncGenerator<Notice, never> {
-  const socket = new Socket(endpoint, signal);
-  try {
-    // A load balancer can route the WebSocket to another node than the HTTP requests.
-    nodes.checkNetwork(endpoint, Object(await socket.call("ledger_status", [])) as Status);
-    await socket.call("ledger_subscribe", ["receipts", filter]);
-    for (;;) {
-      const { method, params } = await socket.read();
-      if (method !== "ledger_subscription") continue;
-      const notice = (isObject(params) ? params.result : undefined) as Notice | undefined;
-      if (notice?.error) throw endpoint.errorOf(notice.error);
-      if (!notice || !Number.isSafeInteger(notice.cursor?.height) || !Number.isSafeInteger(notice.cursor.index)) {
-        throw endpoint.invalidAnswer("a notice has no cursor");
-      }
-      yield notice;
-    }
-  } finally {
-    socket.close();
-  }
-}
-
-// Socket turns a WebSocket's events into reads. A WebSocket cannot be paused, so it is closed if the reader falls too far
-// behind. The reader then receives the buffered messages, and resubscribes from the last one.
-class Socket {
+/**
+ * A WebSocket to one node. Everything that it returns belongs to one history, because a recovery restarts the node. Every
+ * failure is a NodeError.
+ *
+ * A WebSocket cannot be paused, so it is closed if the reader falls too far behind. The reader then receives the buffered
+ * notices, and resubscribes from the last one.
+ */
+export class Socket {
   readonly #socket: WebSocket;
   readonly #buffer: string[] = [];
   #bufferedLength = 0;
+  #lastId = 0;
   #ended: { cause: unknown } | undefined;
   #wake = () => {};
   readonly #abort = () => this.close(this.signal?.reason);
 
   constructor(
-    private readonly endpoint: Endpoint,
+    readonly endpoint: Endpoint,
     private readonly signal: AbortSignal | undefined,
   ) {
     this.#socket = openWebSocket(endpoint.url, endpoint.apiKey);
@@ -58,20 +36,34 @@ class Socket {
     if (signal?.aborted) this.#abort();
   }
 
+  /** Makes one call at a time. Notices that arrive before the response stay in the buffer. */
   async call(method: string, params: unknown[]): Promise<unknown> {
     await this.#until(() => this.#socket.readyState === this.#socket.OPEN);
-    this.#socket.send(JSON.stringify({ jsonrpc: "2.0", id: 1, method, params }));
-    const { id, result, error } = await this.read();
-    if (isObject(error)) throw this.endpoint.errorOf(error);
-    if (id !== 1) throw this.endpoint.invalidAnswer(`${method} got no response`);
-    return result;
+    this.#socket.send(JSON.stringify({ jsonrpc: "2.0", id: ++this.#lastId, method, params }));
+    for (let at = 0; ; at++) {
+      const { id, result, error, method: notified } = await this.#peek(at);
+      if (notified) continue;
+      this.#remove(at);
+      if (isObject(error)) throw this.endpoint.errorOf(error);
+      if (id !== this.#lastId) throw this.endpoint.invalidAnswer(`${method} got no response`);
+      return result;
+    }
   }
 
-  async read(): Promise<Record<string, unknown>> {
-    await this.#until(() => this.#buffer.length > 0);
-    const text = this.#buffer.shift() as string;
-    this.#bufferedLength -= text.length;
-    return this.endpoint.parse(text, "a WebSocket message");
+  /** Yields the notices of receipts until the subscription ends, and then throws. */
+  async *subscribe(filter: { account?: string; cursor?: Cursor }): AsyncGenerator<Notice, never> {
+    await this.call("ledger_subscribe", ["receipts", filter]);
+    for (;;) {
+      const { method, params } = await this.#peek(0);
+      this.#remove(0);
+      if (method !== "ledger_subscription") continue;
+      const notice = (isObject(params) ? params.result : undefined) as Notice | undefined;
+      if (notice?.error) throw this.endpoint.errorOf(notice.error);
+      if (!notice || !Number.isSafeInteger(notice.cursor?.height) || !Number.isSafeInteger(notice.cursor.index)) {
+        throw this.endpoint.invalidAnswer("a notice has no cursor");
+      }
+      yield notice;
+    }
   }
 
   close(cause: unknown = "the WebSocket was closed"): void {
@@ -80,6 +72,16 @@ class Socket {
     this.signal?.removeEventListener("abort", this.#abort);
     this.#socket.close();
     this.#wake();
+  }
+
+  async #peek(at: number): Promise<Record<string, unknown>> {
+    await this.#until(() => this.#buffer.length > at);
+    return this.endpoint.parse(this.#buffer[at] as string, "a WebSocket message");
+  }
+
+  #remove(at: number): void {
+    const text = at === 0 ? this.#buffer.shift() : this.#buffer.splice(at, 1)[0];
+    this.#bufferedLength -= text?.length ?? 0;
   }
 
   #receive(text: string): void {

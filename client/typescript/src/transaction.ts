@@ -2,7 +2,7 @@
 import { concat, fromHex, type Hex, keccak, toHex, uintBytes, utf8 } from "./bytes.js";
 import { type Message, toMessage, type Value, zeroHash } from "./message.js";
 import type { UnsignedTransaction } from "./openrpc.js";
-import { encodeRlp, type Rlp, splitRlpList } from "./rlp.js";
+import { decodeRlpNumber, encodeRlp, type Rlp, splitRlpList } from "./rlp.js";
 import { actionNames, fieldsOf, itemType, operationNames, structName } from "./structs.js";
 import type { Network } from "./typed-data.js";
 
@@ -46,6 +46,23 @@ export function encodeTransaction(network: Network, tx: UnsignedTransaction, sig
 export function encodes(network: Network, tx: UnsignedTransaction, raw: Uint8Array): boolean {
   const unsigned = splitRlpList(raw.subarray(1)).slice(0, -1);
   return raw[0] === nativePrefix[0] && toHex(concat(unsigned)) === toHex(concat(body(network, tx).map(encodeRlp)));
+}
+
+/** The fields that depend on when a payment is attempted. Only createHold and grantAllowance have an expiry. */
+export interface Timing {
+  nonce: number;
+  validUntil: number | undefined;
+  expiry: number;
+}
+
+/** Reads the timing of a signed transaction. It does not validate the other fields. */
+export function timingOf(raw: Uint8Array): Timing {
+  const [, , nonce, validUntil, kind, fields] = splitRlpList(raw.subarray(1));
+  if (!nonce || !validUntil || !kind || !fields) throw new SyntaxError("not a native transaction");
+  const operation = operationNames[decodeRlpNumber(kind) - 1] ?? "";
+  const names = (fieldsOf(structName(operation)) ?? []).map(({ name }) => name);
+  const expiry = names.includes("expiry") && splitRlpList(fields)[names.indexOf("expiry") - names.indexOf("memo") - 1];
+  return { nonce: decodeRlpNumber(nonce), validUntil: decodeRlpNumber(validUntil), expiry: expiry ? decodeRlpNumber(expiry) : 0 };
 }
 
 const hashBody = ({ networkId }: Network, encoded: Uint8Array) => toHex(keccak(nativePrefix, keccak(utf8(networkId)), encoded));

@@ -11,6 +11,7 @@ const account = `0x${"1".repeat(40)}`;
 const network = { networkId: "test", chainId: 7077 };
 const status = { ...Object.fromEntries(resultShapes.ledger_status.fields.map((name) => [name, 0])), ...network };
 const blocks = 24;
+const hash = `0x${"2".repeat(64)}`;
 
 // startNode serves a chain with one deposit in each block. Its notices are large, and it sends them all at once.
 async function startNode(t) {
@@ -20,11 +21,16 @@ async function startNode(t) {
   const sockets = new WebSocketServer({ server }).on("connection", (socket) => {
     socket.on("message", (text) => {
       const { id, method, params } = JSON.parse(text);
-      socket.send(JSON.stringify({ id, result: method === "ledger_status" ? network : "0x1" }));
+      socket.send(
+        JSON.stringify({ id, result: { ledger_status: network, ledger_getBlock: { height: params[0], hash } }[method] ?? "0x1" }),
+      );
       if (method !== "ledger_subscribe") return;
       for (let { height } = params[1].cursor; height <= blocks; height++) {
         const events = [{ type: "issue", to: account, amount: String(height) }];
-        const result = { cursor: { height, index: 0 }, receipt: { height, events, message: "x".repeat(1 << 19) } };
+        const result = {
+          cursor: { height, index: 0 },
+          receipt: { height, blockHash: hash, events, message: "x".repeat(1 << 19) },
+        };
         socket.send(JSON.stringify({ method: "ledger_subscription", params: { result } }));
       }
     });

@@ -93,6 +93,20 @@ test("captures are deposits, with the explorer's ID; holds and payments to onese
   assert.ok(indexed.includes(deposit.hash));
 });
 
+test("a cursor names its block, also with a bound key, and a cursor of release 0.4.0 stays valid", async (t) => {
+  const bound = await open({ apiKey: keys.customer, nodes });
+  const idle = (await take(follow(t, bound, { accounts: [customer] }), 0)).cursor;
+  const receipt = await transfer([customer, 1n]);
+  const credited = (await take(follow(t, bound, { accounts: [customer], fromHeight: receipt.height }), 1)).cursor;
+  for (const cursor of [idle, credited]) {
+    const [network, height, index, hash] = cursor.split(":");
+    assert.equal(hash, (await client.call("ledger_getBlock", Number(height))).hash.slice(2, 18));
+    const old = `${network}:${height}:${index}`;
+    assert.equal((await take(follow(t, bound, { accounts: [customer], cursor: old }), 0)).cursor, cursor);
+    await assert.rejects(follow(t, bound, { accounts: [customer], cursor: `${old}:${"0".repeat(16)}` }).next(), { code: "historyChanged" });
+  }
+});
+
 test("an unusable cursor or list of accounts is an error, and an abort ends the iteration", async () => {
   const next = (options) => client.deposits({ accounts: [customer], ...options }).next();
   for (const options of [{ cursor: "" }, { cursor: "12" }, { accounts: [] }, { accounts: customer }, { fromHeight: 0 }]) {

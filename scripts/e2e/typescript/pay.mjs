@@ -5,23 +5,12 @@ import { keccak256 } from "ethers";
 import { IdempotencyConflictError, MemoryStore, PaymentError } from "../../../client/typescript/dist/index.js";
 import { DirectoryStore } from "../../../client/typescript/dist/directory-store.js";
 import { patience, until } from "../devnet.mjs";
-import { rpcError, startGateway } from "../gateway.mjs";
-import { asset, balance, client, keys, newAddress, newDirectory, node, nodes, open, payment, wallets } from "./network.mjs";
+import { disconnect, editResult, rpcError, startGateway } from "../gateway.mjs";
+import { asset, balance, client, keyed, keys, neverSigns, newAddress, newDirectory, node, nodes, open, payment, through, wallets } from "./network.mjs";
 
 const send = "ledger_sendRawTransactionSync";
-const keyed = (options) => payment({ idempotencyKey: "invoice-17", ...options });
 const forwardThen = (reply) => (forward) => forward().then(reply);
-const disconnect = () => Promise.reject(new Error("disconnect"));
 const rejection = () => rpcError(-32003, "insufficientBalance");
-const through = async (t, handlers, options) => open({ nodes: [await startGateway(t, node, handlers)], ...options });
-const neverSigns = { address: wallets[1].address, signTypedData: () => assert.fail("it signed again") };
-
-// editResult returns a handler that alters the node's result.
-const editResult = (edit) => forwardThen((text) => {
-  const reply = JSON.parse(text);
-  if (reply.result) edit(reply.result);
-  return JSON.stringify(reply);
-});
 
 test("concurrent calls with one key make one payment, whatever the gateway answers", async (t) => {
   const [request, directory] = [keyed(), newDirectory()];
