@@ -99,15 +99,22 @@ export async function* followDeposits(nodes: Nodes, options: DepositOptions): As
   for (let backoff = new Backoff(); !signal?.aborted; ) {
     const errors: NodeError[] = [];
     const before = follower.cursor;
-    for (const endpoint of nodes.endpoints) {
+    let reported = 0;
+    const report = () => {
+      for (; reported < errors.length && !signal?.aborted; reported++) onRetry?.(errors[reported] as NodeError);
+    };
+    for await (const endpoint of nodes.readers(errors, signal)) {
+      report();
       try {
         yield* follower.follow(endpoint);
       } catch (error) {
         if (signal?.aborted) return;
         errors.push(asNodeError(error));
-        onRetry?.(asNodeError(error));
+        report();
       }
     }
+    if (signal?.aborted) return;
+    report();
     if (follower.cursor !== before) backoff = new Backoff();
     else if (!errors.some((error) => error.temporary || error.code === "halted")) throw permanentError(errors, follower.cursor);
     await backoff.pause(signal, retryAfterMs(errors));

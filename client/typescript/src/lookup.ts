@@ -8,7 +8,7 @@ import { spendsNonceOf } from "./submit.js";
 import { bodyHash, encodes, type SignedTransaction, timingOf } from "./transaction.js";
 import type { Endpoint } from "./transport.js";
 import type { Network } from "./typed-data.js";
-import { Backoff } from "./waiting.js";
+import { alongside, Backoff } from "./waiting.js";
 
 /** A transaction that is pending if it has no receipt, and otherwise applied. */
 export interface Found {
@@ -27,7 +27,10 @@ export async function findPayment(nodes: Nodes, request: UnsignedTransaction, si
     const errors: NodeError[] = [];
     for (const endpoint of nodes.endpoints) {
       try {
-        const answer = await nodes.callOn(endpoint, "ledger_findPayment", [request.sender, contentHash], signal);
+        const answer = await alongside(
+          nodes.identify(endpoint, signal),
+          endpoint.call("ledger_findPayment", [request.sender, contentHash], signal),
+        );
         const found = verify(nodes.network, endpoint, request, answer);
         nodes.prefer(endpoint);
         return found;

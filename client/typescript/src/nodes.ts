@@ -1,16 +1,19 @@
 // Failover between the nodes of one network.
 import { invalidArgument, NodeError, rpcCodes } from "./errors.js";
 import type { Status } from "./openrpc.js";
+import { isOverload } from "./pacer.js";
 import { Endpoint, type Method, type Params, type Result } from "./transport.js";
 import { type Network, sameNetwork } from "./typed-data.js";
-import { Backoff } from "./waiting.js";
+import { Backoff, withTimeout } from "./waiting.js";
 
 const readRounds = 3;
 const maxRetryAfterMs = 5_000;
+const statusLifetimeMs = 1_000;
+const alternativeTimeoutMs = 3_000; // how long a read waits for another node if one that is behind could answer
 
 export class Nodes {
   #endpoints: Endpoint[]; // the node that answered last comes first
-  readonly #identified = new Set<Endpoint>();
+  readonly #statuses = new Map<Endpoint, { status: Status; at: number }>(); // of the nodes that belong to the network
 
   private constructor(
     endpoints: Endpoint[],
@@ -24,13 +27,17 @@ export class Nodes {
     if (!Array.isArray(urls) || urls.length === 0) throw invalidArgument("nodes must be an array of at least one URL");
     const endpoints = urls.map((url) => new Endpoint(url, apiKey));
     if (network) return new Nodes(endpoints, Object.freeze({ networkId: network.networkId, chainId: network.chainId }));
-    return firstResult(endpoints, undefined, async (endpoint) => {
-      const { networkId, chainId } = await endpoint.call("ledger_status", []);
-      const nodes = new Nodes(endpoints, Object.freeze({ networkId, chainId }));
-      nodes.#identified.add(endpoint);
-      nodes.prefer(endpoint);
-      return nodes;
-    });
+    return firstResult(
+      () => endpoints,
+      undefined,
+      async (endpoint) => {
+        const status = await endpoint.call("ledger_status", []);
+        const nodes = new Nodes(endpoints, Object.freeze({ networkId: status.networkId, chainId: status.chainId }));
+        nodes.#statuses.set(endpoint, { status, at: performance.now() });
+        nodes.prefer(endpoint);
+        return nodes;
+      },
+    );
   }
 
   get endpoints(): readonly Endpoint[] {
@@ -49,30 +56,63 @@ export class Nodes {
 
   /** Like call, for a question that can take several calls to one node. */
   ask<T>(question: (endpoint: Endpoint) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    return firstResult(this.#endpoints, signal, async (endpoint) => {
-      if (!this.#identified.has(endpoint)) await this.status(endpoint, signal);
-      const result = await question(endpoint);
-      this.prefer(endpoint);
-      return result;
-    });
+    return firstResult(
+      (errors) => this.readers(errors, signal),
+      signal,
+      async (endpoint) => {
+        await this.identify(endpoint, signal);
+        const result = await question(endpoint);
+        this.prefer(endpoint);
+        return result;
+      },
+    );
+  }
+
+  /**
+   * Yields the nodes to read from. Those that report being behind come last, and are omitted if `errors` shows that another
+   * node is only overloaded. If a node's status is unavailable, the error is added to `errors`.
+   */
+  async *readers(errors: NodeError[], signal?: AbortSignal): AsyncGenerator<Endpoint, void> {
+    if (this.#endpoints.length === 1) return yield* this.#endpoints;
+    const behind: { endpoint: Endpoint; height: number }[] = [];
+    for (const endpoint of this.#endpoints) {
+      const timeoutMs = behind.length > 0 ? alternativeTimeoutMs : Number.POSITIVE_INFINITY;
+      const status = await withTimeout(timeoutMs, signal, (signal) => this.recentStatus(endpoint, signal)).catch(asNodeError);
+      if (status instanceof NodeError) errors.push(status);
+      else if (status.catchingUp || status.halted) behind.push({ endpoint, height: status.height });
+      else yield endpoint;
+    }
+    if (errors.some(isOverload)) return;
+    for (const { endpoint } of behind.sort((a, b) => b.height - a.height)) yield endpoint;
   }
 
   /** Calls one node. Before the first call, it checks the node's network. */
   async callOn<M extends Method>(endpoint: Endpoint, method: M, params: Params<M>, signal?: AbortSignal): Promise<Result<M>> {
-    if (!this.#identified.has(endpoint)) await this.status(endpoint, signal);
+    await this.identify(endpoint, signal);
     return endpoint.call(method, params, signal);
   }
 
+  async identify(endpoint: Endpoint, signal?: AbortSignal): Promise<void> {
+    if (!this.#statuses.has(endpoint)) await this.status(endpoint, signal);
+  }
+
+  /** Like status, but reuses an answer from the last second. */
+  async recentStatus(endpoint: Endpoint, signal?: AbortSignal): Promise<Status> {
+    const known = this.#statuses.get(endpoint);
+    return known && performance.now() - known.at < statusLifetimeMs ? known.status : this.status(endpoint, signal);
+  }
+
+  /** Returns a node's status, after checking its network. */
   async status(endpoint: Endpoint, signal?: AbortSignal): Promise<Status> {
-    const status = await endpoint.call("ledger_status", [], signal);
+    const status = await endpoint.share("status", signal, (signal) => endpoint.call("ledger_status", [], signal));
     this.checkNetwork(endpoint, status);
-    this.#identified.add(endpoint);
+    this.#statuses.set(endpoint, { status, at: performance.now() });
     return status;
   }
 
   checkNetwork(endpoint: Endpoint, found: Network): void {
     if (sameNetwork(found, this.network)) return;
-    this.#identified.delete(endpoint);
+    this.#statuses.delete(endpoint);
     const name = ({ networkId, chainId }: Network) => `${networkId} (chain ${chainId})`;
     throw new NodeError("network", `node ${endpoint.url} belongs to ${name(found)}, not to ${name(this.network)}`, {
       node: endpoint.url,
@@ -97,14 +137,14 @@ export const retryAfterMs = (errors: NodeError[]) =>
   Math.min(Math.max(0, ...errors.map((error) => Number(error.data.retryAfterMs) || 0)), maxRetryAfterMs);
 
 async function firstResult<T>(
-  endpoints: Endpoint[],
+  endpoints: (errors: NodeError[]) => Iterable<Endpoint> | AsyncIterable<Endpoint>,
   signal: AbortSignal | undefined,
   ask: (endpoint: Endpoint) => Promise<T>,
 ): Promise<T> {
   const backoff = new Backoff();
   for (let round = 1; ; round++) {
-    const errors = [];
-    for (const endpoint of endpoints) {
+    const errors: NodeError[] = [];
+    for await (const endpoint of endpoints(errors)) {
       try {
         return await ask(endpoint);
       } catch (error) {

@@ -6,7 +6,7 @@ import { NonceAllocator } from "./nonces.js";
 import { type Authority, resultCodes, type Simulation, type UnsignedTransaction } from "./openrpc.js";
 import { bodyHash } from "./transaction.js";
 import type { Endpoint } from "./transport.js";
-import { Backoff } from "./waiting.js";
+import { alongside, Backoff } from "./waiting.js";
 
 const firstStateCode = 20; // lower result codes do not depend on the ledger's state
 
@@ -87,12 +87,10 @@ export class Preparer {
 
   async #prepareOn(endpoint: Endpoint, { tx: template, signers, skip, signal }: Preparation): Promise<UnsignedTransaction> {
     const { sender, validUntil = 0 } = template;
-    const { halted, catchingUp } = await this.nodes.status(endpoint, signal); // a successor may have replaced the network
-    const from = { node: endpoint.url, rpcCode: rpcCodes.unavailable };
-    if (halted) throw new NodeError("halted", halted, from);
-    if (catchingUp) throw new NodeError("catchingUp", `node ${endpoint.url} is catching up with the network`, from);
-    await this.#checkSubmitScope(endpoint, signal);
-    const next = await nextNonce(endpoint, sender, signal);
+    const next = await alongside(
+      this.#checkNode(endpoint, signal),
+      endpoint.share(`nonce ${sender}`, signal, (signal) => nextNonce(endpoint, sender, signal)),
+    );
     const tx = { ...template, nonce: this.nonces.reserve(sender, next, skip.pick(), validUntil) };
     try {
       const simulation = await endpoint.call("ledger_simulate", [tx], signal);
@@ -108,10 +106,20 @@ export class Preparer {
     return tx;
   }
 
+  async #checkNode(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
+    const { halted, catchingUp } = await this.nodes.recentStatus(endpoint, signal); // a successor may have replaced the network
+    const from = { node: endpoint.url, rpcCode: rpcCodes.unavailable };
+    if (halted) throw new NodeError("halted", halted, from);
+    if (catchingUp) throw new NodeError("catchingUp", `node ${endpoint.url} is catching up with the network`, from);
+    await this.#checkSubmitScope(endpoint, signal);
+  }
+
   // The probe contains no transaction. The same error for a real submission would leave the outcome unknown.
   async #checkSubmitScope(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
     if (!endpoint.apiKey || this.#maySubmit.has(endpoint)) return;
-    const result = await endpoint.request("ledger_sendRawTransaction", [], signal).catch(asNodeError);
+    const result = await endpoint
+      .share("scope", signal, (signal) => endpoint.request("ledger_sendRawTransaction", [], signal))
+      .catch(asNodeError);
     if (result instanceof NodeError && (result.code === "scopeMissing" || result.temporary)) throw result;
     this.#maySubmit.add(endpoint);
   }

@@ -3,7 +3,8 @@ import { concat } from "./bytes.js";
 import { invalidArgument, messageOf, NodeError } from "./errors.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import { type Methods, type NoticeError, resultShapes } from "./openrpc.js";
-import { withTimeout } from "./waiting.js";
+import { Pacer } from "./pacer.js";
+import { SharedTasks, withTimeout } from "./waiting.js";
 
 export type Method = keyof Methods;
 export type Params<M extends Method> = Methods[M]["params"];
@@ -12,10 +13,15 @@ export type Result<M extends Method> = Methods[M]["result"];
 export const requestTimeoutMs = 10_000;
 export const maxResponseBytes = 64 << 20;
 
+// The calls that each payment makes. Under a rate limit, a program's other calls do not wait for them.
+const bulkMethods = ["ledger_findPayment", "ledger_getAccountInfo", "ledger_simulate", "ledger_sendRawTransactionSync"];
+
 export class Endpoint {
   /** The node's URL, without its API key. */
   readonly url: string;
   readonly #apiKey: string | undefined;
+  readonly #pacer = new Pacer();
+  readonly #shared = new SharedTasks();
 
   /** A key in the path, as in `https://HOST/key/KEY`, takes precedence over apiKey. */
   constructor(address: string, apiKey?: string) {
@@ -45,7 +51,18 @@ export class Endpoint {
   }
 
   /** Like call, without checking the parameters or the result. */
-  async request(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
+  request(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
+    return this.#pacer.run(bulkMethods.includes(method), signal, () => this.#exchange(method, params, signal));
+  }
+
+  /** Asks a question, unless one with the same name is already waiting for its answer. Callers must not modify the answer. */
+  share<T>(name: string, signal: AbortSignal | undefined, question: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    return this.#shared.run(name, signal, question).catch((error) => {
+      throw signal?.aborted && error === signal.reason ? this.unreachable(error) : error;
+    });
+  }
+
+  async #exchange(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
     const { status, text } = await this.#post(stringifyJson({ jsonrpc: "2.0", id: 1, method, params }), signal);
     const reply = this.parse(text, `HTTP status ${status}`);
     if (isObject(reply.error)) throw this.errorOf(reply.error);

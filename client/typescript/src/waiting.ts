@@ -74,3 +74,38 @@ export class Semaphore {
     });
   }
 }
+
+/** Awaits two calls that are already running, and returns the second result. The first call's error takes precedence. */
+export async function alongside<T>(first: Promise<unknown>, second: Promise<T>): Promise<T> {
+  second.catch(() => {});
+  await first;
+  return second;
+}
+
+/** Lets concurrent callers share the task that is running for a key. The task is aborted when its last caller has left. */
+export class SharedTasks {
+  readonly #running = new Map<string, { result: Promise<unknown>; controller: AbortController; callers: number }>();
+
+  /** It throws the signal's reason if the signal aborts. */
+  async run<T>(key: string, signal: AbortSignal | undefined, task: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    signal?.throwIfAborted();
+    const controller = new AbortController();
+    const shared = this.#running.get(key) ?? { result: task(controller.signal), controller, callers: 0 };
+    this.#running.set(key, shared);
+    shared.callers++;
+    let leave = () => {};
+    try {
+      return await new Promise<T>((resolve, reject) => {
+        leave = () => reject(signal?.reason);
+        signal?.addEventListener("abort", leave);
+        (shared.result as Promise<T>).then(resolve, reject);
+      });
+    } finally {
+      signal?.removeEventListener("abort", leave);
+      if (--shared.callers === 0) {
+        this.#running.delete(key);
+        shared.controller.abort();
+      }
+    }
+  }
+}
