@@ -1,10 +1,12 @@
 import { randomBytes } from "@noble/hashes/utils.js";
 import { parseAddress } from "./address.js";
+import { copyOf, findMisplaced, startNow } from "./arguments.js";
 import { toHex } from "./bytes.js";
 import { type DepositBatch, type DepositOptions, followDeposits } from "./deposits.js";
 import type { Draft } from "./draft.js";
 import { invalidArgument, PaymentError, TallystickError } from "./errors.js";
-import { checkKey, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
+import { checkKey, hasTag, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
+import { stringifyJson } from "./json.js";
 import { Nodes } from "./nodes.js";
 import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, Receipt, Status } from "./openrpc.js";
 import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
@@ -32,10 +34,14 @@ export interface ClientOptions {
 const maxPaymentsInFlight = 512;
 
 /** Creates a client. It holds no connection that needs closing, and any number of calls can use it at once. */
-export async function connect({ nodes, apiKey, network, store }: ClientOptions): Promise<Client> {
+export async function connect(options: ClientOptions): Promise<Client> {
+  const { nodes, apiKey, network, store } = options;
+  const misplaced = findMisplaced("connect", [options]);
+  if (misplaced) throw misplaced;
   return new Client(await Nodes.connect(nodes, apiKey, network), store);
 }
 
+/** Each method copies its arguments when it is called, so the caller can then modify them. */
 export class Client {
   readonly #nodes: Nodes;
   readonly #store: IdempotencyStore | undefined;
@@ -54,8 +60,8 @@ export class Client {
   }
 
   /** Calls a native JSON-RPC method. Amounts are bigints in both the parameters and the result. */
-  call<M extends Method>(method: M, ...params: Params<M>): Promise<Result<M>> {
-    return this.#nodes.call(method, params);
+  async call<M extends Method>(method: M, ...params: Params<M>): Promise<Result<M>> {
+    return this.#nodes.call(method, JSON.parse(stringifyJson(params)));
   }
 
   status(): Promise<Status> {
@@ -81,7 +87,11 @@ export class Client {
   }
 
   /** Lists the history of an account, asset or reference, newest first. It throws if it reaches blocks that every node has pruned. */
-  async *history(subject: HistorySubject): AsyncGenerator<HistoryItem, void> {
+  history(subject: HistorySubject): AsyncGenerator<HistoryItem, void> {
+    return startNow(() => this.#history(JSON.parse(stringifyJson([subject]))[0]));
+  }
+
+  async *#history(subject: HistorySubject): AsyncGenerator<HistoryItem, void> {
     let cursor: string | undefined;
     do {
       const page = await this.call("ledger_getHistory", subject, { cursor });
@@ -105,7 +115,7 @@ export class Client {
    * atomically with its deposits, and pass the last one after a restart: no deposit is then missed or repeated.
    */
   deposits(options: DepositOptions): AsyncGenerator<DepositBatch, void> {
-    return followDeposits(this.#nodes, options);
+    return startNow(() => followDeposits(this.#nodes, options));
   }
 
   /**
@@ -116,32 +126,39 @@ export class Client {
    * @throws {IdempotencyConflictError} if the key belongs to a different payment.
    * @throws {TallystickError} with the code `historyChanged` if the network has lost the block that paid the key.
    */
-  async pay({ from, to, asset, amount, reference, ...options }: PayOptions): Promise<Receipt> {
-    return this.#execute({ ...options, sender: from }, (sender) => {
+  pay(options: PayOptions): Promise<Receipt>;
+  async pay({ from, to, asset, amount, reference, ...options }: PayOptions, ...extra: unknown[]): Promise<Receipt> {
+    return this.#execute("pay", { ...options, sender: from }, extra, (sender) => {
       if ("sender" in options) throw invalidArgument("pay has no option sender; use from");
       return { transfer: { legs: [{ from: sender, to, asset, amount, reference }] } };
     });
   }
 
   /** Like `pay`, for any operation. */
-  async execute(operation: Operation, options: ExecuteOptions): Promise<Receipt> {
-    return this.#execute(options, () => operation);
+  execute(operation: Operation, options: ExecuteOptions): Promise<Receipt>;
+  async execute(operation: Operation, options: ExecuteOptions, ...extra: unknown[]): Promise<Receipt> {
+    const copy = copyOf(operation);
+    return this.#execute("execute", options, extra, () => copy);
   }
 
   /** Builds an unsigned transaction for `signDraft` and `send`. Each call reserves a nonce, and so starts a separate payment. */
-  async build(operation: Operation, options: BuildOptions): Promise<Draft> {
+  build(operation: Operation, options: BuildOptions): Promise<Draft>;
+  async build(operation: Operation, options: BuildOptions, ...extra: unknown[]): Promise<Draft> {
+    const { nonce } = options;
+    const misplaced = findMisplaced("build", [options, ...extra], { nonce: Number(nonce) });
+    if (misplaced) throw misplaced;
     const sender = parseAddress(options.sender, "the sender");
     const unnumbered = {
       ...checkOperation(operation),
       sender,
-      nonce: options.nonce ?? 0,
+      nonce: nonce ?? 0,
       validUntil: expiryOf(options),
       memo: options.memo,
     };
     bodyHash(this.network, unnumbered); // validates the fields
-    const tx = structuredClone(unnumbered);
+    const tx = copyOf(unnumbered);
     await this.#preparer.checkFields(tx);
-    if (options.nonce === undefined) {
+    if (nonce === undefined) {
       const next = await this.#nodes.ask((endpoint) => nextNonce(endpoint, sender));
       tx.nonce = this.#preparer.nonces.reserve(sender, next, 0, tx.validUntil);
     }
@@ -154,11 +171,16 @@ export class Client {
    *
    * @throws {PaymentError} whose outcome is `failed` or `unknown`.
    */
-  async send(signed: Draft | SignedTransaction, options: SendOptions = {}): Promise<Receipt> {
+  send(signed: Draft | SignedTransaction, options?: SendOptions): Promise<Receipt>;
+  async send(signed: Draft | SignedTransaction, options: SendOptions = {}, ...extra: unknown[]): Promise<Receipt> {
     let transaction: SignedTransaction | undefined;
     try {
-      const encoded = "raw" in signed ? signed : encodeTransaction(signed, signed.tx, signed.signatures);
+      const encoded = copyOf("raw" in signed ? signed : encodeTransaction(signed, signed.tx, signed.signatures));
       transaction = encoded;
+      // The transaction of a PaymentError was signed under its key, so the options of that payment can be passed again.
+      const { memo, nonce } = encoded.tx;
+      const misplaced = findMisplaced("send", [signed, options, ...extra], { nonce, hasKey: (key) => hasTag(memo, key) });
+      if (misplaced) throw misplaced;
       if (encoded.bodyHash !== bodyHash(this.network, encoded.tx)) {
         throw new TallystickError("network", `the transaction was not signed for ${this.network.networkId}`);
       }
@@ -168,9 +190,17 @@ export class Client {
     }
   }
 
-  #execute(options: ExecuteOptions, operationOf: (sender: string) => Operation): Promise<Receipt> {
-    const payment = new Payment(this.#nodes, this.#preparer, this.#journal(options.idempotencyKey), options);
-    return this.#payments.run(options.signal, () => payment.run(operationOf));
+  #execute(
+    method: string,
+    given: ExecuteOptions,
+    extra: unknown[],
+    operationOf: (sender: string) => Operation,
+  ): Promise<Receipt> {
+    const { idempotencyKey, skipLookup, signer, sender, memo, validForMs, timeoutMs, signal } = given;
+    const options = { idempotencyKey, skipLookup, signer: [signer].flat(), sender, memo, validForMs, timeoutMs, signal };
+    const misplaced = findMisplaced(method, [given, ...extra], { hasKey: (key) => key === idempotencyKey });
+    const payment = new Payment(this.#nodes, this.#preparer, this.#journal(idempotencyKey), options);
+    return this.#payments.run(signal, () => (misplaced ? payment.refuse(misplaced) : payment.run(operationOf)));
   }
 
   #journal(key: string | undefined): Journal {

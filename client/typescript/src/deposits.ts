@@ -93,9 +93,19 @@ function addressSet(accounts: Iterable<string>): Set<string> {
   return set;
 }
 
-export async function* followDeposits(nodes: Nodes, options: DepositOptions): AsyncGenerator<DepositBatch, void> {
+export function followDeposits(nodes: Nodes, options: DepositOptions): AsyncGenerator<DepositBatch, void> {
   const { signal, onRetry } = options;
-  const follower = new Follower(nodes, addressSet(options.accounts), startOf(nodes, options), signal);
+  return reconnect(nodes, new Follower(nodes, addressSet(options.accounts), startOf(nodes, options), signal), {
+    signal,
+    onRetry,
+  });
+}
+
+async function* reconnect(
+  nodes: Nodes,
+  follower: Follower,
+  { signal, onRetry }: Pick<DepositOptions, "signal" | "onRetry">,
+): AsyncGenerator<DepositBatch, void> {
   for (let backoff = new Backoff(); !signal?.aborted; ) {
     const errors: NodeError[] = [];
     const before = follower.cursor;

@@ -1,5 +1,6 @@
 // Transactions that collect signatures before they are sent. These functions need no node.
 import { sameAddress } from "./address.js";
+import { copyOf } from "./arguments.js";
 import { invalidArgument, messageOf } from "./errors.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import type { UnsignedTransaction } from "./openrpc.js";
@@ -19,8 +20,9 @@ const maxSignatures = 64;
 /** Returns a copy of the draft with one more signature. Check `draft.tx` first if another party built the draft. */
 export async function signDraft(draft: Draft, signer: Signer): Promise<Draft> {
   const data = typedData(draft, draft.tx);
-  const signature = await signWith(await resolveSigner(signer, draft.tx.sender), data);
-  return { ...draft, signatures: [...draft.signatures.filter((other) => other.signer !== signature.signer), signature] };
+  const copy = { ...draft, tx: copyOf(draft.tx), signatures: copyOf(draft.signatures) };
+  const signature = await signWith(await resolveSigner(signer, copy.tx.sender), data);
+  return { ...copy, signatures: [...copy.signatures.filter((other) => other.signer !== signature.signer), signature] };
 }
 
 /** Returns the text of a transaction file, which `tally tx` can also sign and send. */

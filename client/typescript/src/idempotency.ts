@@ -45,10 +45,15 @@ export function checkKey(key: string): void {
 /** Returns 64 hexadecimal digits that identify a key. */
 export const keyDigest = (key: string) => toHex(keccak(utf8("tallystick/idempotency"), utf8(key))).slice(2);
 
+const tagOf = (key: string) => `idem:${keyDigest(key).slice(0, 32)}`;
+
+export const hasTag = (memo: unknown, key: unknown) =>
+  typeof memo === "string" && typeof key === "string" && memo.endsWith(tagOf(key));
+
 /** Appends the key's tag to a memo. The tag makes the transactions of different keys differ, whatever the signer and nonce. */
 export function taggedMemo(key: string, memo = ""): string {
-  const tag = `idem:${keyDigest(key).slice(0, 32)}`;
-  if (typeof memo === "string" && memo.endsWith(tag)) return memo;
+  if (hasTag(memo, key)) return memo;
+  const tag = tagOf(key);
   const limit = maxMemoBytes - tag.length - 1;
   if (typeof memo !== "string" || utf8(memo).length > limit) {
     throw new TallystickError(

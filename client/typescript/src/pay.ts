@@ -64,6 +64,11 @@ export class Payment {
     }
   }
 
+  /** Reports an unusable option. */
+  refuse(error: unknown): Promise<never> {
+    return this.#reject(error, (sent) => withOutcome("unknown", error, sent));
+  }
+
   // advance returns the receipt, or a new failure, or undefined to start again.
   async #advance(
     request: Request,
@@ -150,15 +155,13 @@ export class Payment {
 
   async #resolve(operationOf: (sender: string) => Operation): Promise<Request> {
     const { options, journal } = this;
-    const { signers, firstSigner, validUntil, timeoutMs } = await this.#resolveOptions().catch((error) =>
-      this.#reject(error, (sent) => withOutcome("unknown", error, sent)),
-    );
+    const { signers, firstSigner, validUntil, timeoutMs } = await this.#resolveOptions().catch((error) => this.refuse(error));
     try {
       const sender = parseAddress(options.sender ?? firstSigner, "the sender");
       const header = { sender, nonce: 0, validUntil, memo: taggedMemo(journal.key, options.memo) };
       const tx = { ...checkOperation(operationOf(sender)), ...header };
       toMessage(tx);
-      return { tx: structuredClone(tx), signers, timeoutMs };
+      return { tx, signers, timeoutMs };
     } catch (cause) {
       // The stored payment is valid, so this is a different one.
       return this.#reject(cause, (sent) => new IdempotencyConflictError(journal.key, sent, { cause }));
