@@ -3,6 +3,7 @@ import { parseAddress } from "./address.js";
 import { blockStart, formatCursor, type Position, parseCursor, shortHash } from "./cursor.js";
 import { CursorPrunedError, invalidArgument, type NodeError, rpcCodes, type TallystickError } from "./errors.js";
 import { hashOfBlock, historyChanged } from "./history-check.js";
+import { HoldReferences } from "./hold-references.js";
 import { asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
 import type { Receipt, Status } from "./openrpc.js";
 import { Socket } from "./subscription.js";
@@ -22,7 +23,12 @@ export interface Deposit {
   /** The asset's address. Anyone who can create an asset can send it, so check this field. */
   asset: string;
   amount: bigint;
+  /** For a captured hold, this is the capture's reference, which is often empty. */
   reference: string;
+  /** The ID of the hold, if the type is `holdCaptured`. */
+  hold?: string;
+  /** The reference that the hold was created with. Only `client.deposits` sets it, unless the nodes have pruned that block. */
+  holdReference?: string;
   /** The transaction's hash. */
   hash: string;
   height: number;
@@ -77,6 +83,7 @@ function select({ hash, height, index, blockTime, events, partial }: Receipt, ac
         asset,
         amount,
         reference,
+        ...(event.type === "holdCaptured" && { hold: event.hold }),
         hash,
         height,
         blockTime,
@@ -155,6 +162,7 @@ async function hashAt(socket: Socket, height: number): Promise<string | undefine
 
 class Follower {
   readonly #unchecked = new Map<Endpoint, Set<string>>();
+  readonly #holds: HoldReferences;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -162,7 +170,9 @@ class Follower {
     private readonly accounts: Set<string>,
     private position: Position | undefined, // every deposit up to here has been yielded
     private readonly signal: AbortSignal | undefined,
-  ) {}
+  ) {
+    this.#holds = new HoldReferences(nodes, signal);
+  }
 
   get cursor(): string | undefined {
     return this.position && formatCursor(this.nodes.network, this.position);
@@ -194,6 +204,9 @@ class Follower {
         checked = true;
       }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
+      for (const deposit of deposits) {
+        if (deposit.hold) deposit.holdReference = await this.#holds.find(deposit.hold, deposit.height);
+      }
       const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
       if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
       else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };

@@ -93,6 +93,21 @@ test("captures are deposits, with the explorer's ID; holds and payments to onese
   assert.ok(indexed.includes(deposit.hash));
 });
 
+test("a captured hold has the hold's ID and reference, while it is open and after it has ended, also with a bound key", async (t) => {
+  const [payee, expiry] = [wallets[9], Math.floor(Date.now() / 1000) + 3600];
+  const createHold = { from: wallets[1].address, to: payee.address, asset, amount: 5n, expiry, reference: "alice" };
+  const { hold } = (await client.execute({ createHold }, { signer: wallets[1], timeoutMs: patience })).events.find((event) => event.hold);
+  for (const [amount, reference] of [[2n, "first part"], [3n, ""]]) {
+    const receipt = await client.execute({ captureHold: { hold, amount, reference } }, { signer: payee, timeoutMs: patience });
+    assert.equal(depositsIn(receipt, [payee.address])[0].hold, hold);
+    for (const follower of [client, await open({ nodes, apiKey: keys.payer })]) {
+      const batches = follow(t, follower, { accounts: [payee.address], fromHeight: receipt.height });
+      const [deposit] = (await take(batches, 1)).deposits;
+      assert.deepEqual([deposit.hold, deposit.holdReference, deposit.reference], [hold, "alice", reference]);
+    }
+  }
+});
+
 test("a cursor names its block, also with a bound key, and a cursor of release 0.4.0 stays valid", async (t) => {
   const bound = await open({ apiKey: keys.customer, nodes });
   const idle = (await take(follow(t, bound, { accounts: [customer] }), 0)).cursor;
