@@ -4,10 +4,10 @@ import { copyOf, findMisplaced, startNow } from "./arguments.js";
 import { toHex } from "./bytes.js";
 import { type DepositBatch, type DepositOptions, followDeposits } from "./deposits.js";
 import type { Draft } from "./draft.js";
-import { invalidArgument, PaymentError, TallystickError } from "./errors.js";
+import { invalidArgument, NodeError, PaymentError, TallystickError } from "./errors.js";
 import { checkKey, hasTag, type IdempotencyStore, Journal, MemoryStore } from "./idempotency.js";
 import { stringifyJson } from "./json.js";
-import { Nodes } from "./nodes.js";
+import { asNodeError, Nodes } from "./nodes.js";
 import type { Account, Asset, Balance, HistoryItem, HistorySubject, Operation, Receipt, Status } from "./openrpc.js";
 import { type BuildOptions, type ExecuteOptions, expiryOf, type PayOptions, type SendOptions, timeoutOf } from "./options.js";
 import { checkOperation, Payment, withOutcome } from "./pay.js";
@@ -17,7 +17,7 @@ import { submit } from "./submit.js";
 import { bodyHash, encodeTransaction, type SignedTransaction } from "./transaction.js";
 import type { Method, Params, Result } from "./transport.js";
 import type { Network } from "./typed-data.js";
-import { Semaphore, withTimeout } from "./waiting.js";
+import { Backoff, Semaphore, withTimeout } from "./waiting.js";
 
 export interface ClientOptions {
   /** The HTTP or HTTPS URLs of one network's nodes. If a node fails, the client uses the next one. */
@@ -100,9 +100,13 @@ export class Client {
     } while (cursor !== undefined);
   }
 
-  /** Returns the text of a transaction's full receipt proof, for `verifyReceiptProof`. */
-  async receiptProof(hash: string): Promise<string> {
-    const proof = found(await this.call("ledger_getFullReceiptProof", hash), `the transaction ${hash}`);
+  /**
+   * Returns the text of a transaction's full receipt proof, for `verifyReceiptProof`. A proof needs the next block, for which
+   * it waits. An idle network makes one at every heartbeat.
+   */
+  async receiptProof(hash: string, options: SendOptions = {}): Promise<string> {
+    const result = await withTimeout(timeoutOf(options), options.signal, (signal) => this.#awaitProof(hash, signal));
+    const proof = found(result, `the transaction ${hash}`);
     // Another transaction's proof would pass verification.
     if (proof.receipt?.hash !== hash.toLowerCase()) {
       throw new TallystickError("invalidProof", `the node's receipt proof is not for the transaction ${hash}`);
@@ -160,7 +164,7 @@ export class Client {
     await this.#preparer.checkFields(tx);
     if (nonce === undefined) {
       const next = await this.#nodes.ask((endpoint) => nextNonce(endpoint, sender));
-      tx.nonce = this.#preparer.nonces.reserve(sender, next, 0, tx.validUntil);
+      tx.nonce = this.#preparer.nonces.reserveForDraft(sender, next, tx.validUntil);
     }
     return { ...this.network, tx, signatures: [] };
   }
@@ -188,6 +192,18 @@ export class Client {
     } catch (error) {
       throw error instanceof PaymentError ? error : withOutcome("unknown", error, transaction); // an earlier call may have sent it
     }
+  }
+
+  // awaitProof keeps asking the node that has the receipt, because another node may not have the transaction yet.
+  #awaitProof(hash: string, signal: AbortSignal): Promise<Result<"ledger_getFullReceiptProof">> {
+    return this.#nodes.ask(async (endpoint) => {
+      for (const backoff = new Backoff(); ; ) {
+        const result = await endpoint.call("ledger_getFullReceiptProof", [hash], signal).catch(asNodeError);
+        if (!(result instanceof NodeError)) return result;
+        if (result.code === "notYetProvable") await backoff.pause(signal);
+        if (result.code !== "notYetProvable" || signal.aborted) throw result;
+      }
+    }, signal);
   }
 
   #execute(

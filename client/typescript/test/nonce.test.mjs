@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect } from "@tallystick/client";
+import { NonceAllocator } from "../dist/nonces.js";
 import { resultShapes } from "../dist/openrpc.js";
 import { keySigner } from "./signers.mjs";
 
@@ -36,3 +37,21 @@ for (const [node, error] of Object.entries({
     assert.equal(calls.filter((method) => method === "ledger_getAccount").length, error ? 2 : 0);
   });
 }
+
+test("however many drafts are unsent, a payment gets a nonce in the window that no draft has", (t) => {
+  const seed = Number(process.env.SEED ?? Date.now() % 2 ** 31) || 1;
+  t.diagnostic(`SEED=${seed}`);
+  let state = seed;
+  const random = (limit) => {
+    state = (state * 48271) % (2 ** 31 - 1);
+    return state % limit;
+  };
+  const [nonces, drafts] = [new NonceAllocator(), new Set()];
+  for (let round = 0, next = random(5000); round < 40; round++) {
+    for (let count = round % 10 === 0 ? 1100 : random(30); count > 0; count--)
+      drafts.add(nonces.reserveForDraft(address, next, 0));
+    const nonce = nonces.reserve(address, next, random(2) * random(257), 0);
+    assert.ok(nonce >= next && nonce < next + 1024 && !drafts.has(nonce), `nonce ${nonce}, next ${next}`);
+    next = nonce + 1 + random(2) * random(600); // some drafts are sent
+  }
+});

@@ -39,10 +39,7 @@ async function payAndProve({ nodes, apiKey, to, timeoutMs }) {
   const { hash, height } = await client.pay({ signer: { request: window.wallet }, to, asset, amount: parseAmount("12.34", decimals), timeoutMs });
   for await (const { deposits } of client.deposits({ accounts: [to], fromHeight: height })) {
     if (deposits.length === 0) continue;
-    for (;;) {
-      const proof = await client.receiptProof(hash).catch((error) => (error.temporary ? undefined : Promise.reject(error)));
-      if (proof) return { hash, proof, deposited: formatAmount(deposits[0].amount, decimals) };
-    }
+    return { hash, proof: await client.receiptProof(hash, { timeoutMs }), deposited: formatAmount(deposits[0].amount, decimals) };
   }
 }
 
