@@ -43,7 +43,7 @@ test("other contents, another sender and skipLookup make new payments", async ()
 test("holds and allowances are adopted with their original expiries", async () => {
   const operations = {
     createHold: { from: wallets[1].address, to: wallets[2].address, asset, amount: 1n, reference: "adopted" },
-    grantAllowance: { spender: wallets[2].address, purpose: "adopted", asset, amount: 1n, anyPayee: true },
+    grantAllowance: { spender: wallets[2].address, purpose: "pay", asset, amount: 1n, payees: [wallets[2].address] },
   };
   for (const [name, fields] of Object.entries(operations)) {
     const execute = async (seconds, signer) => (await open()).execute(
